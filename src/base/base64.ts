@@ -1,12 +1,9 @@
-/** Standard base64 (RFC 4648, section 4) without Node's Buffer, so that it also works in a browser. */
+/** Standard base64 (RFC 4648, section 4). Errors: if the text is not base64, which `Buffer` alone would accept. */
 export function bytesFromBase64(text: string): Uint8Array {
-  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  // NOTE: a copy, because a Buffer is written differently as JSON, and may share its memory with others.
+  return new Uint8Array(Buffer.from(atob(text), 'latin1'));
 }
 
 export function base64FromBytes(bytes: Uint8Array): string {
-  let text = '';
-  // In chunks, because a call can only have a limited number of arguments.
-  for (let offset = 0; offset < bytes.length; offset += 0x8000)
-    text += String.fromCharCode(...bytes.subarray(offset, offset + 0x8000));
-  return btoa(text);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
 }

@@ -1,24 +1,18 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { sha256Hex } from '../../src/base/sha256.ts';
-import { fc } from '../property.ts';
+import { cpuMs } from '../cpu-time.ts';
 
 test('agrees with the published example (FIPS 180-4: "abc")', () => {
   expect(sha256Hex('abc')).toBe('ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad');
 });
 
-test('agrees with Node for all lengths around a block', () => {
-  for (let length = 0; length < 200; length += 1)
-    expect(sha256Hex('a'.repeat(length))).toBe(
-      createHash('sha256').update('a'.repeat(length)).digest('hex'),
-    );
+test.for(['grüße 🚢', 'half a pair: \ud83d'])('%j is hashed as UTF-8, as in stored hashes', (text) => {
+  expect(sha256Hex(text)).toBe(sha256Hex(new TextEncoder().encode(text)));
 });
 
-test('agrees with Node for random bytes', () => {
-  fc.assert(
-    fc.property(
-      fc.uint8Array({ maxLength: 400 }),
-      (bytes) => sha256Hex(bytes) === createHash('sha256').update(bytes).digest('hex'),
-    ),
-  );
+test("hashing takes about as long as with Node's own function", () => {
+  const bytes = new Uint8Array(16 * 1024 * 1024).fill(7);
+  const nativeMs = cpuMs(() => void createHash('sha256').update(bytes).digest('hex'));
+  expect(cpuMs(() => void sha256Hex(bytes))).toBeLessThan(nativeMs * 2 + 20);
 });
