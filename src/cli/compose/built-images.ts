@@ -6,6 +6,7 @@ import { buildServices } from '../build/build-services.ts';
 import { imageNameOf } from '../build/service-build.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import type { PrintModes } from '../print/modes.ts';
+import { loginsForPull } from '../registry-logins.ts';
 import type { LoadedProject } from './load-project.ts';
 import type { UpOptions } from './up-options.ts';
 
@@ -28,16 +29,14 @@ type Services = Readonly<Record<string, Service>>;
  * Errors: CLI_IMAGE_MISSING with `--no-build`; those of builds, which have been printed.
  */
 export async function haveImages(input: ImagesInput): Promise<Services> {
-  const { context, client, loaded, options, modes } = input;
+  const { context, loaded, options, modes } = input;
   const { services, noDeps } = options.deployment;
   const { project } = loaded.deployment;
   const selection = select(project, { services, withDependencies: !noDeps });
   const buildable = selection.all.filter((name) => project.services[name]?.build !== undefined);
   if (buildable.length === 0) return project.services;
   const isWanted = await Promise.all(
-    buildable.map((name) =>
-      isToBuild(client, project.services[name], imageNameOf(project, name), options),
-    ),
+    buildable.map((name) => isToBuild(input, project.services[name], imageNameOf(project, name))),
   );
   const names = buildable.filter((_, index) => isWanted[index] === true);
   const named = withBuiltNames(project);
@@ -66,18 +65,20 @@ export function withBuiltNames(project: Project): Services {
 }
 
 async function isToBuild(
-  client: ApiClient,
+  input: ImagesInput,
   service: Service | undefined,
   image: string,
-  { build, deployment: { pull } }: UpOptions,
 ): Promise<boolean> {
+  const { client, options } = input;
+  const { build } = options;
+  const { pull } = options.deployment;
   const policy = pull === 'policy' ? service?.pull_policy : pull;
   if (build === true || (build === null && service?.pull_policy === 'build')) return true;
   const isNamed = (service?.image ?? '') !== '';
   if (policy !== 'always' || !isNamed) {
     if (await isHere(client, image)) return false;
   }
-  if (isNamed && policy !== 'never' && policy !== 'build' && (await tryPull(client, image, service)))
+  if (isNamed && policy !== 'never' && policy !== 'build' && (await tryPull(input, image, service)))
     return false;
   if (build !== false) return true;
   if (await isHere(client, image)) return false;
@@ -100,7 +101,7 @@ async function isHere(client: ApiClient, name: string): Promise<boolean> {
 
 /** NOTE: an image that no registry has is built, so the error is not printed. */
 async function tryPull(
-  client: ApiClient,
+  { client, context }: ImagesInput,
   reference: string,
   service: Service | undefined,
 ): Promise<boolean> {
@@ -108,8 +109,9 @@ async function tryPull(
   const images = [
     { reference, policy: 'always' as const, ...(platform === undefined ? {} : { platform }) },
   ];
+  const logins = await loginsForPull([reference], context.env);
   try {
-    for await (const _ of client.events(pullImages, { body: { images } }));
+    for await (const _ of client.events(pullImages, { body: { images, logins } }));
     return true;
   } catch (error) {
     if (isAppError(error) && error.code.startsWith('ENGINE_')) return false;
