@@ -3,7 +3,7 @@ import type { TaskObject, TaskStatus } from '../model/task-object.ts';
 import type { TaskEvidence } from '../model/service-update.ts';
 
 /** Node.js prints the reason of a missing module 18 lines before the end. */
-const linesMax = 20;
+export const evidenceLinesMax = 20;
 const lineLengthMax = 300;
 
 /**
@@ -77,12 +77,20 @@ export async function failureEvidence(
   const probe = containers.get(containerId)?.healthLog.findLast((one) => one.exitCode !== 0);
   const log: string[] = [];
   try {
-    const options = { follow: false, tailLines: linesMax, sinceMs: null, untilMs: null };
-    for await (const { text } of containers.logs(containerId, options))
-      log.push(text.trimEnd().slice(0, lineLengthMax));
+    const options = { follow: false, tailLines: evidenceLinesMax, sinceMs: null, untilMs: null };
+    for await (const { text } of containers.logs(containerId, options)) log.push(shownLine(text));
   } catch {
     // The container has been removed.
   }
-  const health = shownText(probe?.output ?? '').slice(-lineLengthMax);
-  return { log: log.slice(-linesMax), health: health === '' ? null : health };
+  return evidenceOf(log, probe?.output ?? '');
+}
+
+export function shownLine(text: string): string {
+  return text.trimEnd().slice(0, lineLengthMax);
+}
+
+/** In: lines from `shownLine`, and the output of the last failed health check. */
+export function evidenceOf(log: readonly string[], probeOutput: string): TaskEvidence {
+  const health = shownText(probeOutput).slice(-lineLengthMax);
+  return { log: log.slice(-evidenceLinesMax), health: health === '' ? null : health };
 }

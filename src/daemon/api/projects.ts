@@ -1,4 +1,3 @@
-import { failureEvidence } from '../../agent/failure-evidence.ts';
 import type { InputOf } from '../../api/operation.ts';
 import {
   downProject,
@@ -8,15 +7,14 @@ import {
   projectLogs,
   removeServices,
   restartProject,
-  type ServiceExplanation,
   startProject,
   stopProject,
 } from '../../api/projects.ts';
 import { AppError } from '../../base/app-error.ts';
-import type { TaskStatus } from '../../model/task-object.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Route } from '../../wire/http-server.ts';
 import type { RemoteLogs } from '../cluster/remote-logs.ts';
+import { explain } from '../explain-services.ts';
 import { projectLogs as readProjectLogs } from '../project-logs.ts';
 import { imagesToRemove } from '../project-images.ts';
 import { deployRoutes } from './deploy.ts';
@@ -37,7 +35,9 @@ export function projectRoutes(
     ),
     ...deployRoutes(context),
     implement(listRevisions, async ({ project }) => [...context.queries.revisions(project)]),
-    implement(explainServices, ({ project, service }) => explain(context, project, service ?? [])),
+    implement(explainServices, ({ project, service }, { signal }) =>
+      explain(context, { projectName: project, names: service ?? [], signal }),
+    ),
     implement(stopProject, ({ project: projectName, body }, caller) =>
       follow(contextOf(body), caller, projectName, 'stopped', null, ({ control }) =>
         control.stop({
@@ -109,33 +109,6 @@ export function projectRoutes(
         }),
     ),
   ];
-}
-
-/** Adds the last output of failed containers. */
-async function explain(
-  { queries, engine, clock }: ProjectContext,
-  projectName: string,
-  names: readonly string[],
-): Promise<ServiceExplanation[]> {
-  const known = queries.services(projectName).map((one) => one.name);
-  const explanations: ServiceExplanation[] = [];
-  for (const serviceName of known.filter((one) => names.length === 0 || names.includes(one)).sort()) {
-    const lines = [...queries.explain({ projectName, serviceName, nowMs: clock.nowMs() })];
-    for (const { containerName, containerId } of queries
-      .tasks(projectName)
-      .filter((task) => task.serviceName === serviceName && hasFailed(task.status))) {
-      const { log, health } = await failureEvidence(engine.containers, containerId);
-      if (health !== null) lines.push(`the health check of ${containerName} said: ${health}`);
-      if (log.length > 0) lines.push(`the last output of ${containerName}:`);
-      lines.push(...log.map((line) => `  ${line}`));
-    }
-    explanations.push({ service: serviceName, lines });
-  }
-  return explanations;
-}
-
-function hasFailed({ state, health, exitCode }: TaskStatus): boolean {
-  return health === 'unhealthy' || ((state === 'exited' || state === 'restarting') && exitCode !== 0);
 }
 
 type DownRequest = InputOf<typeof downProject.parameters, typeof downProject.body>['body'];

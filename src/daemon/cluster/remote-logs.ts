@@ -1,5 +1,5 @@
 import { createClient } from '../../api/client.ts';
-import { readContainerOutput } from '../../api/containers.ts';
+import { inspectContainer, readContainerOutput } from '../../api/containers.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { LogCursor, LogOptions } from '../../engine/engine.ts';
@@ -35,6 +35,8 @@ export type RemoteLogs = {
    * `follow`, continue when the node is back.
    */
   readonly read: (task: TaskObject, options: RemoteLogOptions) => AsyncIterable<LogLine>;
+  /** The output of the container's last failed health check; '' if there is none. */
+  readonly failedProbe: (task: TaskObject, signal: AbortSignal) => Promise<string>;
 };
 
 type Parts = {
@@ -50,7 +52,25 @@ export function remoteLogs(parts: Parts): RemoteLogs {
     task.nodeId === null || task.nodeId === nodeId
       ? null
       : (queries.get('node', task.nodeId)?.hostname ?? task.nodeId);
-  return { nodeOf, read: (task, options) => readOn(parts, task, options) };
+  return {
+    nodeOf,
+    read: (task, options) => readOn(parts, task, options),
+    failedProbe: (task, signal) => failedProbe(parts, task, signal),
+  };
+}
+
+async function failedProbe(
+  { transportTo, clock }: Parts,
+  task: TaskObject,
+  signal: AbortSignal,
+): Promise<string> {
+  const nodeId = task.nodeId ?? '';
+  const silence = new AbortController();
+  const cancel = clock.after(silentMsMax, () => silence.abort(silent(task)), true);
+  const { State } = await createClient(transportTo(nodeId, nodeId))
+    .call(inspectContainer, { name: task.containerId }, AbortSignal.any([signal, silence.signal]))
+    .finally(cancel);
+  return State.Health?.Log.findLast((one) => one.ExitCode !== 0)?.Output ?? '';
 }
 
 async function* readOn(
