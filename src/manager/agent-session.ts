@@ -135,11 +135,8 @@ export class AgentSession {
     this.#options.end.close();
   }
 
-  /**
-   * This manager is no longer the leader: the other nodes look for the new one. This node's own agent keeps
-   * its session.
-   */
-  leave(): void {
+  /** Makes the node connect to the leader again. The agent of a laptop can't, and keeps its session. */
+  disconnect(): void {
     if (this.#options.end.peer !== null) this.#options.end.close();
   }
 

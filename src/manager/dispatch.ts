@@ -46,12 +46,14 @@ export class Dispatch {
           if (kind === 'remove' || object.status === 'down') this.#confirmations.gone(object.id);
           // A node that was removed from the cluster is disconnected.
           if (kind === 'remove') this.#sessions.get(object.id)?.end();
+          // Only a new session makes a node ready, and has it report everything. It starts one when it runs again.
+          else if (object.status === 'down') this.#sessions.get(object.id)?.disconnect();
         }
       }),
       options.store.onLeadership(({ isLeader }) => {
         for (const session of this.#sessions.values())
           if (isLeader) session.resume();
-          else session.leave();
+          else session.disconnect();
         if (!isLeader) this.#responses.giveUp();
       }),
     ];

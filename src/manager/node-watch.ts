@@ -1,16 +1,13 @@
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
-import { type Contacts, decideNodeHealth, downAfterMs } from '../cluster/decide/node-health.ts';
+import { type Contacts, decideNodeHealth, leaderGraceMs } from '../cluster/decide/node-health.ts';
 import { allOf } from '../cluster/state/view.ts';
 import type { Planner } from './planner.ts';
 import type { ClusterStore } from './store/store.ts';
 
-/**
- * If a timer is this late, the process was suspended, and messages from the nodes are still waiting to be
- * read.
- */
-const lateMs = 500;
-const retryMs = 1_000;
+const checkMs = 500;
+/** After this long without a check, the leader itself has stalled, and nodes may have given up their sessions. */
+const stallMs = 1_500;
 
 type NodeWatchOptions = {
   readonly store: ClusterStore;
@@ -22,59 +19,79 @@ type NodeWatchOptions = {
 };
 
 /**
- * Records which nodes are down while this manager is the leader. It uses the monotonic clock, and a timer for
- * when the next node could be down instead of polling: a laptop, with its only node in the same process,
- * never has a timer.
+ * Records which nodes are down while this manager is the leader. It checks regularly, which also tells it when the
+ * leader itself has stalled. A laptop, with its only node in the same process, never has a timer.
  */
 export class NodeWatch {
   readonly #options: NodeWatchOptions;
   readonly #unsubscribe: () => void;
   #leadsSinceMs: number;
   #notBeforeMs = 0;
-  #timer: { readonly dueMs: number; readonly cancel: () => void } | null = null;
+  /** The last check, by both clocks; null if no other one is planned. */
+  #last: Pick<Contacts, 'nowMs' | 'timeMs'> | null = null;
+  #cancelTimer = (): void => undefined;
+  #isRecording = false;
   #isClosed = false;
 
   constructor(options: NodeWatchOptions) {
     this.#options = options;
     this.#leadsSinceMs = options.clock.monotonicMs();
     this.#unsubscribe = options.store.onLeadership((leadership) => {
-      if (!leadership.isLeader) return;
-      this.#leadsSinceMs = options.clock.monotonicMs();
+      if (leadership.isLeader) this.#leadsSinceMs = options.clock.monotonicMs();
       this.check();
     });
   }
 
-  /** Checks now, and again when the next node could be down. Call this when a node has connected. */
+  /** Checks now, and again as long as a node could go down. Call this when a node has connected. */
   check(): void {
-    const { store, planner, clock, log } = this.#options;
-    this.#timer?.cancel();
-    this.#timer = null;
-    if (this.#isClosed || !store.leadership().isLeader) return;
-    const { changes, wakeAtMs } = decideNodeHealth(store.view(), this.#contacts());
-    if (wakeAtMs !== null) this.#checkAt(wakeAtMs);
-    if (changes.length === 0) return;
-    log.warn('manager.nodes-down', {
-      nodes: changes.flatMap((one) => (one.kind === 'put' ? [one.object.id] : [])),
-    });
-    planner
-      .submit((view) => ({
-        changes: decideNodeHealth(view, this.#contacts()).changes,
-        result: null,
-      }))
-      .catch((error: unknown) => {
-        log.warn('manager.node-down-not-noted', { error: String(error) });
-        this.#checkAt(clock.monotonicMs() + retryMs);
-      });
+    const { store, clock } = this.#options;
+    this.#cancelTimer();
+    if (this.#isClosed || !store.leadership().isLeader) {
+      this.#last = null;
+      return;
+    }
+    const contacts = this.#contacts();
+    const { changes, wakeAtMs } = decideNodeHealth(store.view(), contacts);
+    this.#last = changes.length === 0 && wakeAtMs === null ? null : contacts;
+    if (this.#last === null) return;
+    const waitMs = Math.min(checkMs, (wakeAtMs ?? Infinity) - contacts.nowMs);
+    this.#cancelTimer = clock.after(waitMs, () => this.check(), true);
+    if (changes.length > 0 && !this.#isRecording) void this.#record();
   }
 
   close(): void {
     this.#isClosed = true;
     this.#unsubscribe();
-    this.#timer?.cancel();
+    this.#cancelTimer();
+  }
+
+  /** Decides again when it is the planner's turn. If that fails, the next check tries again. */
+  async #record(): Promise<void> {
+    const { planner, log } = this.#options;
+    this.#isRecording = true;
+    try {
+      const { result: nodes } = await planner.submit((view) => {
+        const { changes } = decideNodeHealth(view, this.#contacts());
+        return {
+          changes,
+          result: changes.flatMap((one) => (one.kind === 'put' ? [one.object.id] : [])),
+        };
+      });
+      if (nodes.length > 0) log.warn('manager.nodes-down', { nodes });
+    } catch (error) {
+      log.warn('manager.node-down-not-noted', { error: String(error) });
+    } finally {
+      this.#isRecording = false;
+    }
   }
 
   #contacts(): Contacts {
     const { clock, heardMs, store } = this.#options;
+    const [nowMs, timeMs] = [clock.monotonicMs(), clock.nowMs()];
+    const last = this.#last ?? { nowMs, timeMs };
+    // NOTE: the monotonic clock stands still while a machine is suspended.
+    if (Math.max(nowMs - last.nowMs, timeMs - last.timeMs) > stallMs)
+      this.#notBeforeMs = nowMs + leaderGraceMs;
     const membersMs = new Map(
       allOf(store.view(), 'node').flatMap(({ id, memberId }) => {
         const atMs = memberId === undefined ? null : store.heardMs(memberId);
@@ -82,26 +99,12 @@ export class NodeWatch {
       }),
     );
     return {
-      nowMs: clock.monotonicMs(),
-      timeMs: clock.nowMs(),
+      nowMs,
+      timeMs,
       notBeforeMs: this.#notBeforeMs,
       leadsSinceMs: this.#leadsSinceMs,
       heardMs: heardMs(),
       membersMs,
     };
-  }
-
-  #checkAt(atMs: number): void {
-    if (this.#isClosed || (this.#timer !== null && this.#timer.dueMs <= atMs)) return;
-    this.#timer?.cancel();
-    const { clock } = this.#options;
-    const run = (): void => {
-      const nowMs = clock.monotonicMs();
-      if (nowMs > atMs + lateMs) this.#notBeforeMs = nowMs + downAfterMs;
-      this.#timer = null;
-      this.check();
-    };
-    const cancel = clock.after(Math.max(0, atMs - clock.monotonicMs()), run, true);
-    this.#timer = { dueMs: atMs, cancel };
   }
 }

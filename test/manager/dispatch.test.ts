@@ -122,9 +122,35 @@ describe('a node without contact', () => {
     line.cut();
     await one.freeze(20_000);
     expect(one.status('a')).toBe('ready');
-    await one.elapse(3_600);
+    await one.elapse(5_900);
+    expect(one.status('a')).toBe('ready');
+    await one.elapse(200);
     expect(one.status('a')).toBe('down');
   });
+
+  test('loses its session when it is down, so that it introduces itself again', async () => {
+    const one = await setup('a');
+    const line = await one.connect('a');
+    line.cut();
+    await one.elapse(3_400);
+    expect(line.isClosed()).toBe(false);
+    await one.elapse(200);
+    expect([one.status('a'), line.isClosed()]).toEqual(['down', true]);
+    const next = await one.connect('a');
+    await one.elapse(10_000);
+    expect([one.status('a'), next.isClosed()]).toEqual(['ready', false]);
+  });
+
+  test.for([2_600, 2_900, 3_400, 60_000])(
+    'is not down because the leader stalled for %i ms before it read the next heartbeat',
+    async (ms) => {
+      const one = await setup('a');
+      (await one.connect('a')).cut();
+      await one.elapse(900);
+      await one.freeze(ms);
+      expect(one.status('a')).toBe('ready');
+    },
+  );
 });
 
 test('a new leader gives nodes time to connect', async () => {
