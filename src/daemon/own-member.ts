@@ -40,7 +40,8 @@ export async function openMember(options: MemberOptions): Promise<OwnMember> {
   const membership = await OwnMembership.open(rootDir, unlockKey);
   if (membership !== null) await removeFormerStores(rootDir, membership.now);
   const isWorker = membership?.now.identity.role === 'worker';
-  const listener = membership === null || isWorker ? null : await ClusterListener.open(membership, log);
+  const listener =
+    membership === null || isWorker ? null : await ClusterListener.open(membership, clock, log);
   const takeRole =
     membership === null
       ? () => Promise.resolve(false)

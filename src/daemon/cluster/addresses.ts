@@ -23,7 +23,7 @@ export function clusterAddresses(
   const listen = resolved(given.listen ?? '0.0.0.0', clusterPort, known);
   if (given.advertise !== undefined)
     return { listen, advertise: resolved(given.advertise, listen.port, known) };
-  if (listen.host !== '0.0.0.0' && listen.host !== '::') return { listen, advertise: listen };
+  if (!isWildcard(listen)) return { listen, advertise: listen };
   if (usual !== null) return { listen, advertise: { host: usual, port: listen.port } };
   const [only, ...others] = known;
   if (only !== undefined && others.length === 0)
@@ -36,6 +36,11 @@ export function clusterAddresses(
         : `this machine has several addresses: ${known.map((one) => `${one.address} (${one.link})`).join(', ')}`,
     hint: 'choose the one that the other nodes can reach: --advertise-addr ADDRESS',
   });
+}
+
+/** Whether it stands for all addresses of the machine. */
+export function isWildcard({ host }: NodeAddress): boolean {
+  return host === '0.0.0.0' || host === '::';
 }
 
 /**

@@ -1,12 +1,16 @@
-import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { AppError } from '../../base/app-error.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { codeOf } from '../../wire/http-client.ts';
 import { type ApiServer, createApiServer, type Route } from '../../wire/http-server.ts';
-import { createNodeServer } from '../../wire/node-tls.ts';
+import { createNodeServer, type NodeAddress } from '../../wire/node-tls.ts';
 import { type PeerListener, peerPath, type UpgradeHandler } from '../../wire/peer-transport.ts';
-import { managerAddress } from './addresses.ts';
+import { isWildcard, managerAddress } from './addresses.ts';
 import type { OwnMembership } from './membership.ts';
+
+const listenRetryMs = 1_000;
 
 /**
  * Accepts a manager's connections from other nodes: from members of the store, sessions of agents, and API
@@ -14,7 +18,10 @@ import type { OwnMembership } from './membership.ts';
  */
 export class ClusterListener implements PeerListener {
   readonly #api: ApiServer;
+  /** For this manager's calls to itself, if it listens on a single address: the machine may lose that one. */
+  readonly #loopback = createServer({ noDelay: true }, (socket) => this.#api.accept(socket));
   #peer: UpgradeHandler | null = null;
+  #cancelRetry = (): void => undefined;
 
   private constructor(membership: OwnMembership, log: Log) {
     const { server, remoteEndOf, replaceCredentials } = createNodeServer(membership.now.credentials);
@@ -32,10 +39,36 @@ export class ClusterListener implements PeerListener {
     });
   }
 
-  static async open(membership: OwnMembership, log: Log): Promise<ClusterListener> {
+  static async open(membership: OwnMembership, clock: Clock, log: Log): Promise<ClusterListener> {
     const listener = new ClusterListener(membership, log);
-    await listener.#api.listen(managerAddress(membership.now.listenAddress));
+    const { listenAddress } = membership.now;
+    const address = managerAddress(listenAddress);
+    try {
+      await listener.#api.listen(address);
+    } catch (error) {
+      if (codeOf(error) !== 'EADDRNOTAVAIL') throw error;
+      log.error('cluster.not-listening', {
+        code: 'DAEMON_ADDRESS_UNCLEAR',
+        message: `other nodes can't connect until this machine has the address ${address.host} again`,
+      });
+      listener.#listenLater(address, clock);
+    }
+    const port = isWildcard(address) ? address.port : await listener.#listenOnLoopback();
+    membership.setLoopbackAddress(`127.0.0.1:${port}`);
     return listener;
+  }
+
+  #listenLater(address: NodeAddress, clock: Clock): void {
+    const listen = (): void =>
+      void this.#api.listen(address).catch(() => this.#listenLater(address, clock));
+    this.#cancelRetry = clock.after(listenRetryMs, listen, true);
+  }
+
+  /** Returns the port. */
+  async #listenOnLoopback(): Promise<number> {
+    await once(this.#loopback.listen(0, '127.0.0.1'), 'listening');
+    // NOTE: a TCP server's address is an object; only pipes have a text.
+    return (this.#loopback.address() as AddressInfo).port;
   }
 
   readonly onPeer = (handler: UpgradeHandler): void => {
@@ -52,6 +85,8 @@ export class ClusterListener implements PeerListener {
   }
 
   close(): Promise<void> {
+    this.#cancelRetry();
+    this.#loopback.close();
     return this.#api.close();
   }
 }

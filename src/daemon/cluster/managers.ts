@@ -21,13 +21,23 @@ type ManagerTrust = {
   readonly clusterId: string;
   readonly credentials: Partial<NodeCredentials>;
   readonly formerManagers?: readonly string[] | undefined;
+  /** As in `Membership`. */
+  readonly advertiseAddress?: string;
+  readonly loopbackAddress?: string | undefined;
   /** As in `nodeTransport`. */
   readonly abandon?: AbortSignal;
 };
 
 /** How this node recognizes managers. */
-export function managerTrust({ identity, credentials, formerManagers }: Membership): ManagerTrust {
-  return { clusterId: identity.clusterId, credentials, formerManagers };
+export function managerTrust(membership: Membership): ManagerTrust {
+  const { identity, credentials, formerManagers, advertiseAddress, loopbackAddress } = membership;
+  return {
+    clusterId: identity.clusterId,
+    credentials,
+    formerManagers,
+    advertiseAddress,
+    loopbackAddress,
+  };
 }
 
 /** Sends requests to a manager of the cluster, after authenticating it. */
@@ -37,10 +47,12 @@ export function managerClient(address: string, trust: ManagerTrust): Client<Swit
 
 export function managerTransport(
   address: string,
-  { clusterId, credentials, formerManagers = [], abandon }: ManagerTrust,
+  { clusterId, credentials, formerManagers = [], abandon, ...own }: ManagerTrust,
 ): HttpTransport<Duplex> {
   const transport = nodeTransport({
-    address: managerAddress(address),
+    address: managerAddress(
+      address === own.advertiseAddress ? (own.loopbackAddress ?? address) : address,
+    ),
     credentials,
     abandon,
     refusal: (subject) => {

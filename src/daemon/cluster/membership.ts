@@ -36,6 +36,8 @@ export type Membership = {
   /** Where it listens for other nodes if it is a manager, and the address that they use. */
   readonly listenAddress: string;
   readonly advertiseAddress: string;
+  /** Where a manager reaches itself: the advertised address may not lead back to it. Not saved. */
+  readonly loopbackAddress?: string;
   /** The last known addresses of managers. */
   readonly managers: readonly string[];
   /** IDs of nodes that are not trusted as managers any more, although their certificates may be valid. */
@@ -112,6 +114,10 @@ export class OwnMembership {
 
   get now(): Membership {
     return this.#now;
+  }
+
+  setLoopbackAddress(loopbackAddress: string): void {
+    this.#now = { ...this.#now, loopbackAddress };
   }
 
   onChange(listener: (now: Membership) => void): void {
@@ -198,7 +204,7 @@ function damaged(rootDir: string, reason: string): AppError {
 /** The daemon uses it from its next start. */
 export async function writeMembership(
   rootDir: string,
-  { identity, credentials, ...rest }: Membership,
+  { identity, credentials, loopbackAddress: _, ...rest }: Membership,
   locks: KeyLocks = [null],
 ): Promise<void> {
   const { certificate, ca, privateKey } = credentials;
