@@ -156,6 +156,10 @@ export class Agent {
     return this.#objects;
   }
 
+  get hasHeard(): boolean {
+    return this.#hasHeard;
+  }
+
   /** Stops driving tasks; containers and the network stay as they are. */
   async close(): Promise<void> {
     this.#isClosed = true;

@@ -27,7 +27,8 @@ export type SwarmStatus = ValueOf<typeof swarmStatusMessage>;
 const swarmStatusMessage = named(
   'SwarmStatus',
   'Whether this node is part of a cluster, and its role. `locked`: it is a manager that needs the unlock ' +
-    'key. `managers`: the known addresses of managers.',
+    'key. `managers`: the known addresses of managers. `isReady`: it can get containers, and a manager has its ' +
+    'vote. `heartbeatMs`: the heartbeat period of the cluster; only managers know it.',
   object({
     state: oneOf('inactive', 'active', 'locked'),
     nodeId: text,
@@ -36,6 +37,8 @@ const swarmStatusMessage = named(
     managers: listOf(text),
     /** Where other nodes reach this one. */
     address: optional(nullable(text)),
+    isReady: optional(flag),
+    heartbeatMs: optional(integer),
   }),
 );
 
@@ -74,12 +77,20 @@ export const leaveSwarm = operation({
   response: message(none),
 });
 
+export const heartbeatRangeMs = { min: 1_000, max: 86_400_000 } as const;
+
 export const updateSwarm = operation({
   method: 'POST',
   path: '/v1/swarm',
   permission: 'admin',
   summary: 'Change settings of the cluster. Returns the unlock key if autolock is enabled',
-  body: message(object({ isAutolocked: optional(flag), certificateMs: optional(integer) })),
+  body: message(
+    object({
+      isAutolocked: optional(flag),
+      certificateMs: optional(integer),
+      heartbeatMs: optional(integerFrom(heartbeatRangeMs.min, heartbeatRangeMs.max)),
+    }),
+  ),
   response: message(object({ unlockKey: nullable(text) })),
 });
 

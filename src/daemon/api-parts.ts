@@ -65,6 +65,7 @@ export function apiPartsOf(options: {
       facts,
       clock,
       hostSubnets: net.hostSubnets,
+      isIntroduced: () => agent.hasHeard,
       checkListen,
       expectRemoval: member.expectRemoval,
       removeTasks: () => agent.leave(),

@@ -79,12 +79,19 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   // NOTE: both directories are locked now, so no other daemon is using them.
   keepRunFilesInMemory(options, machine);
   const { net, isolated } = openNet(options);
-  const [engine, nodeId, hostSubnets] = await Promise.all([
+  const [engine, nodeId, hostSubnets, overlay] = await Promise.all([
     openEngine(engineOptions({ ...options, clock, random }, machine, isolated)),
     membership?.now.identity.nodeId ?? nodeIdOf(config.rootDir, random),
     net.hostSubnets(),
+    // If this fails, the agent tries again and logs why.
+    membership === null ? null : net.overlaySupport().catch(() => null),
   ]);
-  const facts = nodeFacts(machine, { nodeId, hostSubnets, membership });
+  const facts = nodeFacts(machine, {
+    nodeId,
+    hostSubnets,
+    membership,
+    ...(overlay === null ? {} : { overlay }),
+  });
   const manager =
     store === null
       ? null
@@ -191,7 +198,12 @@ function followKeys(
 ): () => void {
   if (membership === null) return () => undefined;
   const clock = realClock;
-  const stopRenewal = keepCertificate({ membership, clock, log, renew: renewalBy(manager, membership) });
+  const stopRenewal = keepCertificate({
+    membership,
+    clock,
+    log,
+    renew: renewalBy(manager, membership, clock),
+  });
   const stopAutolock =
     store === null ? () => undefined : followAutolock({ store, membership, queries, key, clock, log });
   return () => {
@@ -206,7 +218,9 @@ function nodeFacts(
   {
     membership,
     ...known
-  }: Pick<NodeFacts, 'nodeId' | 'hostSubnets'> & { readonly membership: OwnMembership | null },
+  }: Pick<NodeFacts, 'nodeId' | 'hostSubnets' | 'overlay'> & {
+    readonly membership: OwnMembership | null;
+  },
 ): NodeFacts {
   const { hostname, os, architecture, cpuCount, memoryBytes, bootId } = machine;
   return {

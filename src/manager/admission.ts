@@ -159,20 +159,22 @@ export class Admission {
     readonly isAutolocked?: boolean | undefined;
     readonly isRotation?: boolean | undefined;
     readonly certificateMs?: number | undefined;
+    readonly heartbeatMs?: number | undefined;
   }): Promise<void> {
     const { planner, random } = this.#options;
     const made = makeUnlockKey((count) => random.bytes(count)).reveal();
     await planner.submit((view) => {
       const cluster = clusterOf(view);
       const trust = trustOf(cluster);
-      const { isAutolocked, isRotation = false, certificateMs } = wanted;
+      const { isAutolocked, isRotation = false, certificateMs, heartbeatMs } = wanted;
       const unlockKey = isRotation || trust.unlockKey == null ? made : trust.unlockKey;
       const next = {
         ...trust,
         ...(isAutolocked === undefined ? {} : { unlockKey: isAutolocked ? unlockKey : null }),
         ...(certificateMs === undefined ? {} : { certificateMs }),
       };
-      return { changes: [patch<'cluster'>(cluster, { trust: next })], result: null };
+      const fields = { trust: next, ...(heartbeatMs === undefined ? {} : { heartbeatMs }) };
+      return { changes: [patch<'cluster'>(cluster, fields)], result: null };
     });
   }
 

@@ -91,7 +91,7 @@ export class NodeWatch {
     const last = this.#last ?? { nowMs, timeMs };
     // NOTE: the monotonic clock stands still while a machine is suspended.
     if (Math.max(nowMs - last.nowMs, timeMs - last.timeMs) > stallMs)
-      this.#notBeforeMs = nowMs + leaderGraceMs;
+      this.#notBeforeMs = nowMs + leaderGraceMs(store.view());
     const membersMs = new Map(
       allOf(store.view(), 'node').flatMap(({ id, memberId }) => {
         const atMs = memberId === undefined ? null : store.heardMs(memberId);

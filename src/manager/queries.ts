@@ -2,6 +2,7 @@ import { compareText } from '../base/compare-text.ts';
 import { type DataKind, dataOf, findData } from '../cluster/decide/data.ts';
 import { put } from '../cluster/decide/draft.ts';
 import { nodeBindingOf } from '../cluster/decide/node-bindings.ts';
+import { heartbeatMsOf } from '../cluster/decide/node-health.ts';
 import { findNode, removalCommand } from '../cluster/decide/nodes.ts';
 import { applyChanges } from '../cluster/state/apply.ts';
 import { servicesUsing, userNames } from '../cluster/decide/users.ts';
@@ -51,6 +52,8 @@ export type Queries = {
   readonly isBound: (task: TaskObject) => boolean;
   /** By id, host name or the beginning of an id. Errors: CLUSTER_NODE_NOT_FOUND. */
   readonly node: (reference: string) => NodeObject;
+  /** The heartbeat period of the cluster. */
+  readonly heartbeatMs: () => number;
   /** The command that gives up a node that is down. */
   readonly removalCommand: (node: NodeObject) => string;
   /** Services that use a network or a volume, or will use it: `app (web, db)`; '' for none. */
@@ -117,6 +120,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
       return isLeft && service !== undefined && nodeBindingOf(view, service, task) !== null;
     },
     node: (reference) => findNode(store.view(), reference),
+    heartbeatMs: () => heartbeatMsOf(store.view()),
     removalCommand: (node) => removalCommand(store.view(), node),
     users: (kind, id) => userNames(servicesUsing(store.view(), kind, id)),
     data: (kind) => dataOf(store.view(), kind),

@@ -15,6 +15,8 @@ export type ClusterObject = ObjectBase<'cluster'> & {
   readonly addressPools: readonly { readonly cidr: string; readonly prefixLength: number }[];
   /** Absent until `swarm init`. */
   readonly trust?: ClusterTrust;
+  /** `--dispatcher-heartbeat`; absent unless it was set. */
+  readonly heartbeatMs?: number;
   /** The number that a node got last; see `NodeObject.number`. */
   readonly lastNodeNumber?: number;
 };

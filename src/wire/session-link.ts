@@ -145,6 +145,7 @@ export class AgentLink implements AgentEnd {
     const { dial, clock, log } = this.#options;
     const { signal } = this.#closing;
     this.#cancelRetry = null;
+    const beganMs = clock.monotonicMs();
     try {
       const connection = await dial(signal);
       if (signal.aborted) return void connection.socket.destroy();
@@ -163,17 +164,18 @@ export class AgentLink implements AgentEnd {
       this.#opened();
     } catch (error) {
       log.warn('session.not-opened', { error: String(error) });
-      this.#retry();
+      this.#retry(clock.monotonicMs() - beganMs);
     }
   }
 
   /**
    * If a manager accepts connections and closes them immediately, the delay between attempts also increases.
+   * `spentMs`: the failed attempt counts towards the delay, so that a manager that was silent is found soon.
    */
-  #retry(): void {
+  #retry(spentMs: number = 0): void {
     this.#channel = null;
     if (this.#closing.signal.aborted) return;
-    const waitMs = this.#backoffMs * (0.5 + this.#options.random.float() / 2);
+    const waitMs = Math.max(0, this.#backoffMs * (0.5 + this.#options.random.float() / 2) - spentMs);
     this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMs.most);
     this.#cancelRetry = this.#options.clock.after(waitMs, () => void this.#connect(), true);
   }

@@ -35,6 +35,7 @@ const facts: Shape<NodeFacts> = struct<NodeFacts>({
   hostSubnets: listOf(text),
   address: optional(text),
   trustDigest: optional(text),
+  overlay: optional(overlaySupportShape),
 });
 
 const held: Shape<HeldObjects> = struct<HeldObjects>({

@@ -1,4 +1,5 @@
 import type { AgentReport, Assignment, HeldObjects } from '../model/assignment.ts';
+import type { OverlaySupport } from '../model/node-network.ts';
 
 /** What a node reports about itself when its session begins. */
 export type NodeFacts = {
@@ -15,6 +16,8 @@ export type NodeFacts = {
   readonly address?: string;
   /** Identifies the CAs that it trusts; missing on a laptop. */
   readonly trustDigest?: string;
+  /** As in its reports: with this, networks can span a new node as soon as it is ready. */
+  readonly overlay?: OverlaySupport;
 };
 
 export type ManagerMessage =

@@ -1,13 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import {
-  type Contacts,
-  decideNodeHealth,
-  downAfterMs,
-  leaderGraceMs,
-} from '../../src/cluster/decide/node-health.ts';
+import { type Contacts, decideNodeHealth } from '../../src/cluster/decide/node-health.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import { fc } from '../property.ts';
 import { World } from './world.ts';
+
+const [downAfterMs, leaderGraceMs] = [3_500, 6_000];
 
 function world(): World {
   const one = new World();

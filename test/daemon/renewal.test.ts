@@ -81,9 +81,12 @@ test('a certificate and its key are renewed after half of the lifetime, and save
   stop();
 });
 
-test('an expired certificate is renewed immediately; failures are retried every minute', async () => {
+test.for([
+  [4, 60_000],
+  [30, 1_000],
+] as const)('a renewal that fails after %i days is tried again after %i ms', async ([days, retryMs]) => {
   const { membership, renew } = await member();
-  nowMs += 30 * dayMs;
+  nowMs += days * dayMs;
   let tries = 0;
   const failed = Promise.withResolvers<void>();
   const log = { ...silentLog, warn: () => failed.resolve() };
@@ -98,10 +101,34 @@ test('an expired certificate is renewed immediately; failures are retried every 
   });
   await failed.promise;
   const done = renewed(membership);
-  elapse(60_000);
+  elapse(retryMs - 1);
+  expect(tries).toBe(1);
+  elapse(1_000);
   await done;
   expect(tries).toBe(2);
   stop();
+});
+
+test('a certificate that expired while the machine was suspended is renewed within a second', async () => {
+  const { membership, renew } = await member();
+  let suspendedMs = 0;
+  const suspending = { ...clock, nowMs: () => nowMs + suspendedMs };
+  const asked: string[] = [];
+  const stop = keepCertificate({
+    membership,
+    clock: suspending,
+    log: silentLog,
+    renew: (key) => {
+      asked.push(key);
+      return renew(key);
+    },
+  });
+  suspendedMs = 10 * dayMs;
+  elapse(1_000);
+  expect(asked).toHaveLength(1);
+  stop();
+  await renewed(membership);
+  await membership.update({});
 });
 
 test('nothing is written after the node has left the cluster', async () => {

@@ -8,7 +8,7 @@ import { allOf, get } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from '../../src/cluster/view/assignment.ts';
 import { createManager } from '../../src/manager/manager.ts';
 import type { HeldObjects } from '../../src/model/assignment.ts';
-import type { ManagerEnd, ManagerMessage } from '../../src/wire/session.ts';
+import type { ManagerEnd, ManagerMessage, NodeFacts } from '../../src/wire/session.ts';
 import { memorySession } from '../../src/wire/session.ts';
 import { deployment, node, service, World } from '../cluster/world.ts';
 import { memoryStore, type MemoryStore } from '../fakes/memory-store.ts';
@@ -27,20 +27,23 @@ type Setup = {
   readonly connect: (
     nodeId: string,
     peer?: ManagerEnd['peer'],
-    said?: { readonly address?: string; readonly held?: HeldObjects },
+    said?: Pick<NodeFacts, 'address' | 'overlay'> & { readonly held?: HeldObjects },
   ) => Promise<Line>;
   readonly elapse: (ms: number) => Promise<void>;
   /** The process is suspended. */
   readonly freeze: (ms: number) => Promise<void>;
+  /** The machine is suspended: only the wall clock goes on. */
+  readonly suspend: (ms: number) => void;
+  readonly setHeartbeat: (ms: number) => Promise<void>;
   readonly status: (nodeId: string) => string | undefined;
 };
 
 /** A leading manager with a manual clock. */
 async function setup(...nodeIds: readonly string[]): Promise<Setup> {
-  let nowMs = 0;
+  let [nowMs, suspendedMs] = [0, 0];
   const timers = new Set<{ readonly atMs: number; readonly fn: () => void }>();
   const clock: Clock = {
-    nowMs: () => 1_000_000 + nowMs,
+    nowMs: () => 1_000_000 + nowMs + suspendedMs,
     monotonicMs: () => nowMs,
     sleep: () => new Promise(() => undefined),
     after: (ms, fn) => {
@@ -84,6 +87,11 @@ async function setup(...nodeIds: readonly string[]): Promise<Setup> {
     freeze: async (ms) => {
       nowMs += ms;
       await run();
+    },
+    suspend: (ms) => void (suspendedMs += ms),
+    setHeartbeat: async (heartbeatMs) => {
+      await manager.admission.begin('', '');
+      await manager.admission.update({ heartbeatMs });
     },
     status: (nodeId) => get(store.view(), 'node', nodeId)?.status,
   };
@@ -168,6 +176,53 @@ test('a new leader gives nodes time to connect', async () => {
   expect([one.status('a'), one.status('b')]).toEqual(['ready', 'down']);
 });
 
+test('a leader whose machine was suspended gives nodes time to connect', async () => {
+  const one = await setup('a');
+  (await one.connect('a')).cut();
+  await one.elapse(900);
+  one.suspend(3 * 86_400_000);
+  await one.elapse(5_900);
+  expect(one.status('a')).toBe('ready');
+  await one.elapse(700);
+  expect(one.status('a')).toBe('down');
+});
+
+describe('with a heartbeat period of 5 s', () => {
+  test('a node is down after 15.5 s, even if it was already silent when that was set', async () => {
+    const one = await setup('a');
+    (await one.connect('a')).close();
+    await one.elapse(3_000);
+    await one.setHeartbeat(5_000);
+    await one.elapse(12_400);
+    expect(one.status('a')).toBe('ready');
+    await one.elapse(100);
+    expect(one.status('a')).toBe('down');
+  });
+
+  test.for(['is new', 'has stalled'])('a leader that %s waits for 18 s', async (what) => {
+    const one = await setup('a');
+    (await one.connect('a')).close();
+    await one.setHeartbeat(5_000);
+    if (what === 'is new') one.store.setLeader(false);
+    await one.freeze(60_000);
+    if (what === 'is new') one.store.setLeader(true);
+    await one.elapse(17_900);
+    expect(one.status('a')).toBe('ready');
+    await one.elapse(100);
+    expect(one.status('a')).toBe('down');
+  });
+
+  test('a shorter period applies at once', async () => {
+    const one = await setup('a');
+    await one.setHeartbeat(5_000);
+    (await one.connect('a')).cut();
+    await one.elapse(5_000);
+    await one.setHeartbeat(1_000);
+    await one.elapse(500);
+    expect(one.status('a')).toBe('down');
+  });
+});
+
 describe('a session', () => {
   test('ends when its node starts another one, and has no further effect', async () => {
     const one = await setup('a');
@@ -197,6 +252,20 @@ describe('a session', () => {
     await one.elapse(100);
     expect(lines.map((line) => line.isClosed())).toEqual([true, false]);
     expect(get(one.store.view(), 'node', 'a')?.address).toBeNull();
+  });
+
+  test('lets networks span a new node as soon as it is ready, and keeps a key that is newer', async () => {
+    const one = await setup('a');
+    const seen: unknown[] = [];
+    one.store.onCommit(() => {
+      const { status, overlay, number } = get(one.store.view(), 'node', 'a') ?? {};
+      if (status === 'ready') seen.push({ overlay, number });
+    });
+    const peer = { nodeId: 'a', role: 'worker' } as const;
+    await one.connect('a', peer, { address: '10.0.0.2', overlay: { publicKey: 'first' } });
+    expect(seen[0]).toEqual({ overlay: { publicKey: 'first' }, number: 1 });
+    await one.connect('a', peer, { address: '10.0.0.2', overlay: { publicKey: 'stale' } });
+    expect(get(one.store.view(), 'node', 'a')?.overlay).toEqual({ publicKey: 'first' });
   });
 
   test('of a demoted manager adds no containers, although its certificate is still valid', async () => {

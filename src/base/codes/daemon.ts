@@ -31,6 +31,7 @@ export const daemonCodes = {
   DAEMON_SUBNET_OVERLAP:
     'A network of the cluster overlaps with a subnet that the joining machine can reach.',
   DAEMON_ADDRESS_UNCLEAR: 'The address that other nodes should use is unknown or ambiguous.',
+  DAEMON_NOT_READY: 'A node has joined a cluster, but the leader has not recorded it as ready in time.',
   DAEMON_CLOCKS_DIFFER: 'The clocks of two nodes are too far apart for certificates.',
   DAEMON_MEMBERSHIP_DAMAGED: "The file with this node's cluster membership can't be read.",
   DAEMON_IS_MANAGER: 'A manager leaves its cluster only after it was demoted, or with `--force`.',

@@ -2,7 +2,7 @@ import { type SwarmStatus, swarmStatus } from '../../api/swarm.ts';
 import { info } from '../../api/system.ts';
 import { isRecord } from '../../base/record.ts';
 import type { ValueOf } from '../../base/shape.ts';
-import { bytesSize } from '../../base/units.ts';
+import { bytesSize, humanDuration } from '../../base/units.ts';
 import { text } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { parseCommand } from '../parse-command.ts';
@@ -19,11 +19,15 @@ export async function runInfo(args: readonly string[], context: CliContext): Pro
   const client = await context.daemon();
   const node = await client.call(info, {});
   const swarm = await client.call(swarmStatus, {});
-  const { state, role } = swarm;
+  const { state, role, heartbeatMs } = swarm;
   if (print !== null)
     return context.out.write(`${print({ ...withDockerNames(node), Swarm: swarmFields(swarm) })}\n`);
   const ofManager = role === null ? {} : { 'Is Manager': role === 'manager' };
-  context.out.write(infoText({ ...node, Swarm: state, ...ofManager }));
+  const ofCluster =
+    heartbeatMs === undefined
+      ? {}
+      : { Dispatcher: { 'Heartbeat Period': humanDuration(heartbeatMs / 1000) } };
+  context.out.write(infoText({ ...node, Swarm: state, ...ofManager, ...ofCluster }));
 }
 
 type NodeInfo = ValueOf<typeof info.response.shape>;
@@ -39,14 +43,16 @@ function withDockerNames(
 
 /** With the names of `docker info`. */
 function swarmFields(swarm: SwarmStatus): Readonly<Record<string, unknown>> {
-  const { state, role, nodeId, clusterId, managers, address } = swarm;
+  const { state, role, nodeId, clusterId, managers, address, heartbeatMs } = swarm;
+  const spec =
+    heartbeatMs === undefined ? {} : { Spec: { Dispatcher: { HeartbeatPeriod: heartbeatMs * 1e6 } } };
   return {
     NodeID: nodeId,
     NodeAddr: address?.replace(/:\d+$/, '').replace(/^\[|\]$/g, '') ?? '',
     LocalNodeState: state,
     ControlAvailable: role === 'manager',
     RemoteManagers: managers.map((one) => ({ Addr: one })),
-    ...(clusterId === null ? {} : { Cluster: { ID: clusterId } }),
+    ...(clusterId === null ? {} : { Cluster: { ID: clusterId, ...spec } }),
   };
 }
 

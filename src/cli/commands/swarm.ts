@@ -3,6 +3,7 @@ import {
   createJoinToken,
   getCa,
   getUnlockKey,
+  heartbeatRangeMs,
   initSwarm,
   joinSwarm,
   leaveSwarm,
@@ -13,7 +14,7 @@ import {
   updateSwarm,
 } from '../../api/swarm.ts';
 import { nanosToMs, parseDuration } from '../../base/duration.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { text, usage } from '../compose/options.ts';
 import { realClock } from '../../os/real-clock.ts';
 import type { ApiClient, CliContext } from '../context.ts';
@@ -53,6 +54,11 @@ const addressFlags = {
   listen: ['--listen-addr <node-addr>', 'Listen address (format: "<ip|interface>[:port]")'],
 } as const;
 
+const heartbeatFlag = [
+  '--dispatcher-heartbeat <duration>',
+  'Dispatcher heartbeat period (ns|us|ms|s|m|h); a node that misses three is down (default 1s)',
+] as const;
+
 async function runInit(args: readonly string[], context: CliContext): Promise<void> {
   const { options } = await parseCommand('swarm init', args, context, (command) =>
     command
@@ -61,13 +67,17 @@ async function runInit(args: readonly string[], context: CliContext): Promise<vo
       )
       .option(...addressFlags.advertise)
       .option(...addressFlags.listen)
+      .option(...heartbeatFlag)
       .option(
         '--autolock',
         'Enable manager autolocking (requiring an unlock key to start a stopped manager)',
       ),
   );
+  const heartbeatMs = heartbeatOf(text(options['dispatcherHeartbeat']));
   const client = await context.daemon();
   const { nodeId } = await client.call(initSwarm, { body: addressesOf(options) });
+  if (heartbeatMs !== undefined) await client.call(updateSwarm, { body: { heartbeatMs } });
+  await untilReady(client);
   context.out.write(`Swarm initialized: current node (${nodeId}) is now a manager.\n\n`);
   context.out.write(await joinText(client, 'worker'));
   context.out.write(
@@ -93,9 +103,31 @@ async function runJoin(args: readonly string[], context: CliContext): Promise<vo
   const client = await context.daemon();
   const body = { token, managers: [...managers], ...addressesOf(options) };
   const { role } = await client.call(joinSwarm, { body });
-  // The daemon responds once it has restarted as a node of the cluster.
-  await client.call(swarmStatus, {});
+  await untilReady(client);
   context.out.write(`This node joined a swarm as a ${role}.\n`);
+}
+
+const readyMsMax = 60_000;
+const readyPollMs = 25;
+
+/** Waits until the daemon has restarted as a node of the cluster, and can be used. Errors: DAEMON_NOT_READY. */
+async function untilReady(client: ApiClient): Promise<void> {
+  const untilMs = realClock.monotonicMs() + readyMsMax;
+  for (;;) {
+    // NOTE: an older daemon doesn't say.
+    const { isReady = true, role, address, managers } = await client.call(swarmStatus, {});
+    if (isReady) return;
+    if (realClock.monotonicMs() > untilMs)
+      throw new AppError({
+        code: 'DAEMON_NOT_READY',
+        message: `this node is part of the swarm, but is not ready after ${readyMsMax / 1000} s; it keeps trying`,
+        hint:
+          `check that it can reach the managers (${managers.join(', ')})` +
+          (role === 'manager' ? `, and that they can reach it at ${address}` : '') +
+          '; to give up: flotilla swarm leave --force',
+      });
+    await realClock.sleep(readyPollMs);
+  }
 }
 
 async function runJoinToken(args: readonly string[], context: CliContext): Promise<void> {
@@ -159,7 +191,6 @@ async function runAccessToken(args: readonly string[], context: CliContext): Pro
 
 async function runUpdate(args: readonly string[], context: CliContext): Promise<void> {
   const refused = {
-    'dispatcher-heartbeat <duration>': 'a node counts as down after 3.5 seconds',
     'external-ca <specification>': 'the cluster has its own authority',
     'max-snapshots <uint>': 'the store keeps two snapshots',
     'snapshot-interval <uint>': 'the store decides by the size of its log',
@@ -169,18 +200,21 @@ async function runUpdate(args: readonly string[], context: CliContext): Promise<
     declareRefused(command, refused)
       .description('Update the swarm')
       .option('--autolock [bool]', 'Change manager autolocking setting (true|false)')
-      .option('--cert-expiry <duration>', 'Validity period for node certificates (ns|us|ms|s|m|h)'),
+      .option('--cert-expiry <duration>', 'Validity period for node certificates (ns|us|ms|s|m|h)')
+      .option(...heartbeatFlag),
   );
   refuseFlags('swarm update', options, refused);
   const isAutolocked = isOn(options['autolock']);
   const certificateMs = expiryOf(text(options['certExpiry']));
-  if (isAutolocked === undefined && certificateMs === undefined)
-    throw usage('specify what to change: --autolock or --cert-expiry');
+  const heartbeatMs = heartbeatOf(text(options['dispatcherHeartbeat']));
+  if (isAutolocked === undefined && certificateMs === undefined && heartbeatMs === undefined)
+    throw usage('specify what to change: --autolock, --cert-expiry or --dispatcher-heartbeat');
   const client = await context.daemon();
   const { unlockKey } = await client.call(updateSwarm, {
     body: {
       ...(isAutolocked === undefined ? {} : { isAutolocked }),
       ...(certificateMs === undefined ? {} : { certificateMs }),
+      ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
     },
   });
   context.out.write('Swarm updated.\n');
@@ -197,6 +231,13 @@ function expiryOf(given: string | null): number | undefined {
   const ms = durationMs(given);
   if (ms >= hourMs) return ms;
   throw usage(`--cert-expiry takes a duration of at least one hour, such as 720h, not "${given}"`);
+}
+
+function heartbeatOf(given: string | null): number | undefined {
+  if (given === null) return undefined;
+  const ms = durationMs(given);
+  if (ms >= heartbeatRangeMs.min && ms <= heartbeatRangeMs.max) return ms;
+  throw usage(`--dispatcher-heartbeat takes a duration from 1s to 24h, such as 5s, not "${given}"`);
 }
 
 /** 0 if it is invalid. */

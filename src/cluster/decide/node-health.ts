@@ -2,10 +2,20 @@ import type { Change } from '../../model/transaction.ts';
 import { allOf, type View } from '../state/view.ts';
 import { patch } from './draft.ts';
 
-/** A node without contact for this long is down. A node that freezes for 1.5 s keeps its tasks. */
-export const downAfterMs = 3_500;
-/** After a change of leader, nodes have this long to connect to the new one, so that it moves no tasks. */
-export const leaderGraceMs = 6_000;
+/** Nodes send a heartbeat every second. A longer period only makes the leader wait longer for them. */
+export function heartbeatMsOf(view: View): number {
+  return allOf(view, 'cluster')[0]?.heartbeatMs ?? 1_000;
+}
+
+/** A node is down when it has missed three heartbeats, as in Swarm: after 3.5 s, unless the period was changed. */
+export function downAfterMs(view: View): number {
+  return 3 * heartbeatMsOf(view) + 500;
+}
+
+/** Nodes have this long to connect to a leader that is new or has stalled, so that it moves no tasks. */
+export function leaderGraceMs(view: View): number {
+  return downAfterMs(view) + 2_500;
+}
 
 /** A living member of the store responds to a new leader within this time. */
 const memberResponseMs = 1_000;
@@ -50,10 +60,11 @@ export function decideNodeHealth(
   contacts: Contacts,
 ): { readonly changes: readonly Change[]; readonly wakeAtMs: number | null } {
   const { nowMs, notBeforeMs, leadsSinceMs, heardMs, timeMs } = contacts;
+  const [silentMsMax, graceMs] = [downAfterMs(view), leaderGraceMs(view)];
   const graceUntilMs = (nodeId: string): number => {
     const memberMs = contacts.membersMs.get(nodeId) ?? Infinity;
-    const silentUntilMs = Math.max(leadsSinceMs + memberResponseMs, memberMs + downAfterMs);
-    return Math.min(leadsSinceMs + leaderGraceMs, silentUntilMs);
+    const silentUntilMs = Math.max(leadsSinceMs + memberResponseMs, memberMs + silentMsMax);
+    return Math.min(leadsSinceMs + graceMs, silentUntilMs);
   };
   const changes: Change[] = [];
   let wakeAtMs = Infinity;
@@ -62,7 +73,7 @@ export function decideNodeHealth(
     const lastMs = heardMs.get(node.id);
     const dueMs = Math.max(
       notBeforeMs,
-      lastMs === undefined || lastMs < leadsSinceMs ? graceUntilMs(node.id) : lastMs + downAfterMs,
+      lastMs === undefined || lastMs < leadsSinceMs ? graceUntilMs(node.id) : lastMs + silentMsMax,
     );
     if (dueMs > nowMs) wakeAtMs = Math.min(wakeAtMs, dueMs);
     else

@@ -86,7 +86,7 @@ function waitingError(task: TaskObject, status: TaskStatus): ObjectError | null 
  */
 export function decideHello(
   view: View,
-  facts: NodeIntroduction,
+  { overlay, ...facts }: NodeIntroduction & Pick<AgentReport, 'overlay'>,
   held: HeldObjects | null = null,
   isBehind: boolean = false,
 ): Change[] {
@@ -95,6 +95,10 @@ export function decideHello(
   const node = introduced(view, known ?? newNode(nodeId, 'manager'), facts);
   const draft = new Draft(view, 0);
   if (known === undefined || JSON.stringify(known) !== JSON.stringify(node)) draft.apply([put(node)]);
+  const stored = get(draft.view, 'node', nodeId);
+  // NOTE: only for a new node. Later keys come with reports, and may be newer than this one.
+  if (stored !== undefined && stored.overlay === undefined && overlay !== undefined)
+    draft.apply(reportedNode(draft.view, stored, { nodeId, tasks: [], removedVolumes: [], overlay }));
   if (held !== null) draft.apply(decideAdopt(view, { nodeId, held, isBehind }));
   const running = new Set(
     held?.bootId === facts.bootId

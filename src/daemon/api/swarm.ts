@@ -15,6 +15,7 @@ import { AppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Manager } from '../../manager/manager.ts';
 import type { OpenedStore } from '../../manager/store/opened-store.ts';
+import { clusterLimits } from '../../manager/store/store-limits.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { hostAddresses } from '../../os/host-addresses.ts';
 import { createKeyPair } from '../../trust/certificate.ts';
@@ -45,6 +46,8 @@ export type SwarmParts = {
   readonly clock: Clock;
   /** Subnets that this machine reaches by other routes. */
   readonly hostSubnets: () => Promise<readonly string[]>;
+  /** Whether the leader has recorded this node as ready since the daemon started. */
+  readonly isIntroduced: () => boolean;
   /** Errors: if this address can't be listened on. */
   readonly checkListen: (address: string) => Promise<void>;
   /** From now on, the removal of this node's store from the cluster is expected, and not a failure. */
@@ -65,6 +68,10 @@ export function swarmRoutes(parts: SwarmParts): readonly Route[] {
       role: membership?.now.identity.role ?? null,
       managers: [...(membership?.now.managers ?? [])],
       address: membership?.now.advertiseAddress ?? null,
+      ...(membership === null ? {} : { isReady: parts.isIntroduced() && !waitsForVote(parts) }),
+      ...(membership === null || parts.manager === null
+        ? {}
+        : { heartbeatMs: parts.queries.heartbeatMs() }),
     })),
     implement(initSwarm, async ({ body }, caller) => {
       refuseMember(membership);
@@ -114,6 +121,14 @@ export function swarmRoutes(parts: SwarmParts): readonly Route[] {
     }),
     implement(unlockSwarm, () => Promise.reject(notLocked('this node is not locked'))),
   ];
+}
+
+/** A new manager gets its vote when it has caught up, unless the store has enough voters. */
+function waitsForVote({ manager }: SwarmParts): boolean {
+  if (manager === null) return false;
+  const { members, memberId } = manager.store.status();
+  const voters = members.filter((one) => one.role === 'voter');
+  return voters.length < clusterLimits.votersMax && !voters.some((one) => one.id === memberId);
 }
 
 /** The leader creates join tokens, and changes the settings. */

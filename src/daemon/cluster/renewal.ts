@@ -3,10 +3,13 @@ import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import type { Manager } from '../../manager/manager.ts';
 import { createKeyPair, validityOf } from '../../trust/certificate.ts';
-import { askLeader, managerClient, managerTrust } from './managers.ts';
+import { firstLeader, managerClient, managerTrust, withinTime } from './managers.ts';
 import type { OwnMembership } from './membership.ts';
 
 const retryMs = 60_000;
+/** NOTE: timers stand still while a machine is suspended, and its certificate may expire meanwhile. */
+const checkMs = 1_000;
+const answerMsMax = 5_000;
 
 /**
  * Returns a function that gets a new certificate for a key. A manager signs its own one: after a long
@@ -15,15 +18,24 @@ const retryMs = 60_000;
 export function renewalBy(
   manager: Pick<Manager, 'admission'> | null,
   membership: OwnMembership,
+  clock: Clock,
 ): (publicKey: string) => Promise<string> {
   return async (publicKey) => {
     const { identity, managers } = membership.now;
     if (manager !== null) return manager.admission.renew(identity, publicKey);
-    const { certificate } = await askLeader(managers, (address) =>
-      managerClient(address, managerTrust(membership.now)).call(renewCertificate, {
-        body: { publicKey },
-      }),
-    );
+    const { certificate } = await firstLeader({
+      managers,
+      clock,
+      signal: new AbortController().signal,
+      ask: (address, signal) =>
+        withinTime({ clock, signal, ms: answerMsMax }, (limit) =>
+          managerClient(address, managerTrust(membership.now)).call(
+            renewCertificate,
+            { body: { publicKey } },
+            limit,
+          ),
+        ),
+    });
     return certificate;
   };
 }
@@ -50,18 +62,22 @@ export function keepCertificate(options: {
     log.info('cluster.certificate-renewed', { untilMs: validityOf(certificate).untilMs });
   };
   const plan = (): void => {
-    if (isStopped) return;
     const { fromMs, untilMs } = validityOf(membership.now.credentials.certificate);
-    const waitMs = (fromMs + untilMs) / 2 - clock.nowMs();
-    if (waitMs > 0) {
-      cancel = clock.after(waitMs, plan, true);
-      return;
-    }
-    replace().then(plan, (error: unknown) => {
+    const renewAt = (dueMs: number): void => {
       if (isStopped) return;
-      log.warn('cluster.certificate-not-renewed', { error: String(error) });
-      cancel = clock.after(retryMs, plan, true);
-    });
+      if (clock.nowMs() < dueMs) {
+        cancel = clock.after(checkMs, () => renewAt(dueMs), true);
+        return;
+      }
+      replace().then(plan, (error: unknown) => {
+        if (isStopped) return;
+        log.warn('cluster.certificate-not-renewed', { error: String(error) });
+        // Once it has expired, the node can't connect: then each check tries again.
+        const nextMs = Math.min(clock.nowMs() + retryMs, untilMs);
+        cancel = clock.after(checkMs, () => renewAt(nextMs), true);
+      });
+    };
+    renewAt((fromMs + untilMs) / 2);
   };
   plan();
   return () => {
