@@ -1,3 +1,4 @@
+import { closeRootfs, openRootfs } from '../../os/rootfs.ts';
 import type { EngineContext } from './engine-context.ts';
 import { rootfsOf } from './managed-container.ts';
 import type { ManagedContainer } from './managed-container.ts';
@@ -34,5 +35,12 @@ export async function prepareEarly(context: EngineContext, container: ManagedCon
     if (mount.kind !== 'volume' || (await context.volumes.get(mount.volumeName)) !== null) continue;
     await context.volumes.create({ name: mount.volumeName, driver: 'local', labels: {}, options: {} });
   }
-  await context.rootfs.mount(container.id, rootfsOf(container));
+  const root = openRootfs(await context.rootfs.mount(container.id, rootfsOf(container)));
+  try {
+    for (const mount of mounts)
+      if (mount.kind === 'volume' && !mount.noCopy && (mount.subpath ?? '') === '')
+        await context.volumes.offerOwner(mount.volumeName, { root, target: mount.target });
+  } finally {
+    closeRootfs(root);
+  }
 }

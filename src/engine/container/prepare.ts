@@ -170,6 +170,7 @@ async function source(
         target,
         subpath: mount.subpath,
         pinAt: context.layout.mount(container.id, index),
+        readOnly: mount.readOnly,
       });
       const isDirectory = statFileSync(path)?.isDirectory === true;
       return {

@@ -3,24 +3,22 @@ import { AppError } from '../../base/app-error.ts';
 import { closeFd } from '../../os/fd-ops.ts';
 import { ensureDir, removeTree, renameDurable, renamePath } from '../../os/files.ts';
 import { openDirInside } from '../../os/rootfs.ts';
-import type { Rootfs } from '../../os/rootfs.ts';
 import { startChild } from '../../os/spawn.ts';
 import { listDirSync, statFileSync } from '../../os/sync-files.ts';
+import type { ImageDir } from './image-owner.ts';
 
 /**
- * Copies the image's files at `target`, with owners, modes and times. If no other container uses the volume,
- * the empty directory is replaced; otherwise, it is kept and the files are moved into it. A crash leaves
- * nothing, or everything after the next `recover`. The source is read through a descriptor in the container's
- * root.
+ * Copies the image's directory, with owners, modes and times, to `to` in the volume's own directory `dir`. A crash
+ * leaves nothing there, or everything. The source is read through a descriptor in the container's root.
+ * Out: whether the image has the directory.
  */
 export async function copyUp(
-  root: Rootfs,
-  target: string,
-  volume: { readonly dir: string; readonly isShared: boolean },
-): Promise<void> {
+  { root, target }: ImageDir,
+  { dir, to }: { readonly dir: string; readonly to: string },
+): Promise<boolean> {
   const source = openDirInside(root, target);
-  if (source === null) return;
-  const fresh = join(volume.dir, '_data.new');
+  if (source === null) return false;
+  const fresh = join(dir, '_data.new');
   try {
     await removeTree(fresh);
     await ensureDir(fresh, 0o755);
@@ -37,16 +35,15 @@ export async function copyUp(
         code: 'ENGINE_MOUNT_TARGET',
         message: `the image's files at ${target} can't be copied into the volume: ${complaint.trim()}`,
       });
-    await renameDurable(fresh, join(volume.dir, volume.isShared ? '_data.fill' : '_data'));
-    if (volume.isShared) await moveFill(volume.dir);
+    await renameDurable(fresh, to);
+    return true;
   } finally {
     closeFd(source);
   }
 }
 
-/** A file that a container has written in the meantime is kept. */
-export async function moveFill(dir: string): Promise<void> {
-  const [fill, data] = [join(dir, '_data.fill'), join(dir, '_data')];
+/** Moves the files of a complete copy, if there is one. A file that a container has written in the meantime is kept. */
+export async function moveFill(fill: string, data: string): Promise<void> {
   if (statFileSync(fill) === null) return;
   const there = new Set(listDirSync(data));
   for (const name of listDirSync(fill))

@@ -2,21 +2,18 @@ import { join } from 'node:path';
 import { closeFd } from '../../os/fd-ops.ts';
 import { statFileSync, listDirSync, removeTreeSync, replaceFileSync } from '../../os/sync-files.ts';
 import { openDirInside, realPath } from '../../os/rootfs.ts';
-import type { Rootfs } from '../../os/rootfs.ts';
 import { startFileProcess } from '../build/file-process.ts';
+import type { ImageDir } from './image-owner.ts';
 
 /**
  * Fills an empty volume that is mounted from elsewhere (a host directory, a tmpfs, a disk) with the image's
- * files at `target`. The volume's own owner and mode don't change. A file beside the volume marks an
- * incomplete copy, which the next start finishes, because nothing can be renamed into place there. In: `dir`,
- * the volume's own directory; `data`, where it is mounted. Errors: ENGINE_BUILD_FILES, ENGINE_BUILD_LIMIT.
+ * files at `target`. The file `note` marks an incomplete copy, which the next start finishes, because nothing can
+ * be renamed into place there. In: `data`, where the volume is mounted. Errors: ENGINE_BUILD_FILES, ENGINE_BUILD_LIMIT.
  */
 export async function fillMounted(
-  root: Rootfs,
-  target: string,
-  { dir, data }: { readonly dir: string; readonly data: string },
+  { root, target }: ImageDir,
+  { data, note }: { readonly data: string; readonly note: string },
 ): Promise<void> {
-  const note = join(dir, 'filling');
   if (statFileSync(note) === null && listDirSync(data).length > 0) return;
   const source = openDirInside(root, target);
   if (source === null) return;

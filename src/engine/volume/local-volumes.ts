@@ -5,11 +5,12 @@ import type { VolumeInfo } from '../../model/container.ts';
 import { ensureDir, listDir, removeTree } from '../../os/files.ts';
 import { listMounts, mount, mountFlags, unmountAll } from '../../os/mount.ts';
 import type { Rootfs } from '../../os/rootfs.ts';
-import { listDirSync, setOwnerAndMode, statFileSync } from '../../os/sync-files.ts';
+import { setOwnerAndMode, statFileSync } from '../../os/sync-files.ts';
 import { keyedLock } from '../container/keyed-lock.ts';
 import type { Volumes } from '../engine.ts';
-import { copyUp, moveFill } from './copy-up.ts';
-import { fillMounted } from './fill-mounted.ts';
+import { moveFill } from './copy-up.ts';
+import { dataDirOf, fillSubpath, fillVolume } from './fill-volume.ts';
+import { type ImageDir, noteOwner, takeImageOwner } from './image-owner.ts';
 import { volumeMount } from './mount-options.ts';
 import { pinSubpath } from './pinned-mount.ts';
 import {
@@ -32,6 +33,11 @@ export type LocalVolumes = Volumes & {
     name: string,
     options: VolumeUse,
   ) => Promise<{ readonly path: string; readonly readOnly: boolean }>;
+  /**
+   * Gives an empty volume that has no owner yet that of the image's directory. Called when a container is created, so
+   * that it also applies if one that starts earlier writes to the volume.
+   */
+  readonly offerOwner: (name: string, image: ImageDir) => Promise<void>;
   /** Unmounts a volume with mount options once no container uses it. */
   readonly release: (name: string) => Promise<void>;
   /** Finishes or removes incomplete operations. */
@@ -43,6 +49,7 @@ export type VolumeUse = {
   readonly target: string;
   readonly subpath: string | null;
   readonly pinAt: string;
+  readonly readOnly: boolean;
 };
 
 type NewVolume = Parameters<Volumes['create']>[0];
@@ -56,6 +63,7 @@ export const targetLabel = 'io.flotilla.target';
 /**
  * Volumes are in dataRoot/volumes/<name>/volume.json and /_data. `_data.new` is a copy in progress,
  * `_data.fill` a complete copy that is being moved into `_data`, `.<name>.gone` a removal in progress.
+ * `owner` is the note of image-owner.ts.
  * `usersOf` returns the names of containers that mount a volume.
  */
 export function localVolumes(options: {
@@ -107,28 +115,38 @@ export function localVolumes(options: {
         await files.discard(name);
       });
     },
-    use: async (name, { root, target, subpath, pinAt }) =>
+    use: async (name, { root, target, subpath, pinAt, readOnly }) =>
       await locked(name, async () => {
         const stored =
           (await read(name)) ?? (await createVolume({ name, driver: 'local', labels: {}, options: {} }));
-        const wanted = volumeMount(name, stored.options);
+        const [dir, wanted] = [dirOf(name), volumeMount(name, stored.options)];
         const isReadOnly = wanted !== null && (wanted.flags & mountFlags.readOnly) !== 0;
-        if (wanted !== null) {
-          mountOnce(dataOf(name), wanted);
-          // NOTE: a running container with the volume could redirect the copy with links, and it already uses
-          // the volume as it is.
-          if (root !== null && !isReadOnly && !options.isInUse(name))
-            await fillMounted(root, target, { dir: dirOf(name), data: dataOf(name) });
-        } else {
-          await moveFill(dirOf(name));
-          if (root !== null && listDirSync(dataOf(name)).length === 0)
-            await copyUp(root, target, { dir: dirOf(name), isShared: options.usersOf(name).length > 1 });
+        if (wanted === null) await moveFill(join(dir, '_data.fill'), dataOf(name));
+        else if (mountOnce(dataOf(name), wanted))
+          noteOwner(dataDirOf(dir, wanted), { isFromImage: false });
+        const isWhole = subpath === null || subpath === '';
+        if (!isWhole) pinSubpath(name, { data: dataOf(name), subpath, pinAt });
+        if (root !== null && !isReadOnly) {
+          const filling = {
+            dir,
+            mount: wanted,
+            image: { root, target },
+            isReader: readOnly,
+            isShared: options.usersOf(name).length > 1,
+            isInUse: options.isInUse(name),
+          };
+          await (isWhole ? fillVolume(filling) : fillSubpath(filling, { subpath, pinAt }));
         }
         // NOTE: a read-only volume must also be read-only in the container, because bind mounts don't inherit
         // this option.
-        if (subpath === null || subpath === '') return { path: dataOf(name), readOnly: isReadOnly };
-        pinSubpath(name, { data: dataOf(name), subpath, pinAt });
-        return { path: pinAt, readOnly: isReadOnly };
+        return { path: isWhole ? dataOf(name) : pinAt, readOnly: isReadOnly };
+      }),
+    offerOwner: async (name, image) =>
+      await locked(name, async () => {
+        const stored = await read(name);
+        // NOTE: what the options mount may not exist before the start.
+        if (stored !== null && volumeMount(name, stored.options) === null)
+          takeImageOwner(dataDirOf(dirOf(name), null), image, { mayReplace: false });
       }),
     release: async (name) => {
       const stored = await read(name);
@@ -143,7 +161,7 @@ export function localVolumes(options: {
         else {
           await removeTree(join(dirOf(name), '_data.new'));
           if (statFileSync(dataOf(name)) === null) await ensureDir(dataOf(name), 0o755);
-          await moveFill(dirOf(name));
+          await moveFill(join(dirOf(name), '_data.fill'), dataOf(name));
         }
       }
     },
@@ -191,6 +209,7 @@ async function writeVolume(
   return stored;
 }
 
+/** Returns false if it was mounted already. */
 function mountOnce(
   target: string,
   wanted: {
@@ -199,8 +218,8 @@ function mountOnce(
     readonly flags: number;
     readonly data: string;
   },
-): void {
-  if (listMounts().some((one) => one.target === target)) return;
+): boolean {
+  if (listMounts().some((one) => one.target === target)) return false;
   try {
     mount({ source: wanted.source, target, type: wanted.type, flags: wanted.flags, data: wanted.data });
     // NOTE: the kernel ignores options such as read-only for bind mounts; they need a second call.
@@ -213,6 +232,7 @@ function mountOnce(
         flags: mountFlags.remount | mountFlags.bind | extra,
         data: '',
       });
+    return true;
   } catch (error) {
     throw new AppError({
       code: 'ENGINE_MOUNT_SOURCE',

@@ -61,7 +61,7 @@ describe('volumes', () => {
     await engine.volumes.remove('bare');
   });
 
-  test('that are host directories are also filled from the image, and keep their own mode', async () => {
+  test('that are host directories are also filled from the image, and get its owner and mode', async () => {
     const source = join(roots.dataRoot, 'of-the-host');
     mkdirSync(source, { mode: 0o750 });
     await engine.volumes.create({
@@ -81,7 +81,7 @@ describe('volumes', () => {
     const command = ['sh', '-c', 'cat /data/link; stat -c "%u %g %a" /data/file.txt; rm /data/file.txt'];
     const { out } = await runOnce({ mounts: [mount], command });
     expect(out.split('\n')).toEqual(['from the image', '1000 1001 640']);
-    expect(statSync(source).mode & 0o777).toBe(0o750);
+    expect(statSync(source)).toMatchObject({ uid: 1000, gid: 1001, mode: 0o40755 });
     // An existing volume is not changed: the removed file does not come back.
     expect((await runOnce({ mounts: [mount], command: ['ls', '/data'] })).out).toBe('link\nsub');
     await engine.volumes.remove('host-dir');
