@@ -41,10 +41,16 @@ export function isJob({ deploy }: Pick<Service, 'deploy'>): boolean {
  * Source: Compose spec, `restart` and `deploy.restart_policy`.
  */
 export function restartPolicyOf(spec: Pick<Service, 'restart' | 'deploy'>): RestartPolicy {
+  const policy = declaredPolicyOf(spec);
+  // As in Swarm, no policy repeats a job that has succeeded.
+  return isJob(spec) && policy.condition !== 'no' ? { ...policy, condition: 'on-failure' } : policy;
+}
+
+function declaredPolicyOf(spec: Pick<Service, 'restart' | 'deploy'>): RestartPolicy {
   const policy = spec.deploy?.restart_policy;
   if (policy !== undefined) {
     return {
-      condition: conditionOf(policy.condition ?? (isJob(spec) ? 'on-failure' : 'any')),
+      condition: conditionOf(policy.condition ?? 'any'),
       attemptsMax:
         policy.max_attempts === undefined || policy.max_attempts === 0 ? null : policy.max_attempts,
       delayMs: durationMs(policy.delay),

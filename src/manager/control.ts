@@ -11,6 +11,7 @@ import {
   type DownOptions,
   heldBack,
   orphansLeft,
+  type StartOptions,
   type StopOptions,
 } from '../cluster/decide/commands.ts';
 import { type IdGenerator, patch } from '../cluster/decide/draft.ts';
@@ -21,6 +22,7 @@ import {
   type RemovalOptions,
 } from '../cluster/decide/nodes.ts';
 import { decideContainerUpdate } from '../cluster/decide/container-update.ts';
+import { resultOf } from '../cluster/decide/ended-tasks.ts';
 import { decideRename } from '../cluster/decide/rename.ts';
 import { decideRollback } from '../cluster/decide/rollback.ts';
 import { serviceRollback } from '../cluster/decide/service-change.ts';
@@ -74,7 +76,7 @@ export type Control = {
     readonly serviceName: string;
   }) => Promise<ControlResponse>;
   readonly stop: (options: StopOptions) => Promise<ControlResponse>;
-  readonly start: (options: Omit<StopOptions, 'stopGraceMs'>) => Promise<ControlResponse>;
+  readonly start: (options: StartOptions) => Promise<ControlResponse>;
   readonly restart: (
     options: StopOptions & { readonly withDependents: boolean },
   ) => Promise<ControlResponse>;
@@ -176,7 +178,10 @@ export function createControl(options: {
         return { ...withServices(changes), warnings: running.map(keptWarning) };
       }),
     removeTask: async (taskId, one) => {
-      await planner.submit((view) => ({ changes: decideRemoveTask(view, taskId, one), result: null }));
+      await planner.submit((view, idGenerator) => ({
+        changes: decideRemoveTask(view, taskId, one, idGenerator),
+        result: null,
+      }));
     },
     updateNode: async (reference, update) => {
       await planner.submit((view, idGenerator) => ({
@@ -242,6 +247,7 @@ export function decideRemoveTask(
   view: View,
   taskId: string,
   { volumes, stopGraceMs }: Parameters<Control['removeTask']>[1],
+  idGenerator: IdGenerator,
 ): Change[] {
   const task = get(view, 'task', taskId);
   if (task === undefined || task.desired === 'removed') return [];
@@ -259,7 +265,7 @@ export function decideRemoveTask(
       tasksOfService(view, service.id).every((one) => one.id === taskId));
   return service !== undefined && isLast
     ? [removal, patch<'service'>(service, { desired: 'removed' })]
-    : [removal];
+    : [removal, ...resultOf(view, task, idGenerator)];
 }
 
 function withServices(changes: readonly Change[]): Decision {

@@ -242,7 +242,10 @@ function hasReached(
   const isUpToDate = status.desired === task.desired;
   switch (goal) {
     case 'created':
-      return isUpToDate && (status.state === 'prepared' || status.state === 'exited' || isAlive(task));
+      return (
+        task.isDone ||
+        (isUpToDate && (status.state === 'prepared' || status.state === 'exited' || isAlive(task)))
+      );
     case 'started':
       return hasStarted(task);
     case 'restarted':

@@ -32,6 +32,7 @@ const options: Shape<DeploymentOptions> = struct<DeploymentOptions>({
   removeOrphans: flag,
   renewAnonVolumes: flag,
   noStart: flag,
+  noRerun: optional(flag),
   stopGraceMs: nullable(number),
   pull: oneOf('always', 'missing', 'never', 'policy'),
 });

@@ -62,6 +62,8 @@ export type DeploymentOptions = {
   readonly renewAnonVolumes: boolean;
   /** Creates everything but starts nothing. */
   readonly noStart: boolean;
+  /** Containers that have completed only run again if their service has changed. */
+  readonly noRerun?: boolean;
   readonly stopGraceMs: number | null;
   readonly pull: 'always' | 'missing' | 'never' | 'policy';
 };

@@ -254,6 +254,11 @@ export type ServiceObject = ObjectBase<'service'> & {
   readonly removeVolumes: boolean;
   /** Increased by `--force-recreate`: tasks with a lower count are outdated. */
   readonly forceCount: number;
+  /**
+   * The dependencies that the last command did not name, and that don't hold back its containers. Removed when they
+   * have started, so that the order applies again after a reboot.
+   */
+  readonly ignoredDependencies?: readonly string[];
   /** The last update of its containers; missing if there was none. */
   readonly update?: ServiceUpdate | null;
   /**

@@ -89,7 +89,9 @@ test('a container that is removed from a node that is down releases its name and
   const { id = '' } = world.task('box') ?? {};
   world.cut('node2');
   world.settle();
-  world.decide((view) => decideRemoveTask(view, id, { volumes: false, stopGraceMs: 0 }));
+  world.decide((view) =>
+    decideRemoveTask(view, id, { volumes: false, stopGraceMs: 0 }, world.idGenerator),
+  );
   world.settle();
   expect(world.up(standalone('b', 'box', { spec: boxOn('node3') })).diagnostics).toEqual([]);
   world.settle();

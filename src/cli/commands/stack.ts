@@ -1,7 +1,7 @@
 import { listServices } from '../../api/services.ts';
 import { listProjects } from '../../api/projects.ts';
 import { listTasks } from '../../api/tasks.ts';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { usage } from '../compose/options.ts';
 import { runCompose } from '../compose/program.ts';
 import type { ApiClient, CliContext } from '../context.ts';
@@ -60,18 +60,23 @@ async function runDeploy(args: readonly string[], context: CliContext): Promise<
       .option('--with-registry-auth', 'Send registry authentication details to Swarm agents'),
   );
   const pull = pullOf(options['resolveImage']);
-  await runCompose(
-    [
-      ...(options['quiet'] === true ? ['--progress', 'quiet'] : []),
-      ...['-p', names[0] ?? ''],
-      ...filesOf(options['composeFile']),
-      ...['up', '--detach'],
-      ...(options['detach'] === false ? ['--wait'] : []),
-      ...(options['prune'] === true ? ['--remove-orphans'] : []),
-      ...pull,
-    ],
-    context,
-  );
+  const up = [
+    ...(options['quiet'] === true ? ['--progress', 'quiet'] : []),
+    ...['-p', names[0] ?? ''],
+    ...filesOf(options['composeFile']),
+    ...['up', '--detach'],
+    ...(options['detach'] === false ? ['--wait'] : []),
+    ...(options['prune'] === true ? ['--remove-orphans'] : []),
+    ...pull,
+  ];
+  await runCompose([...up, '--no-rerun'], context).catch((error: unknown) => {
+    // The leader may be upgraded last.
+    if (!isAppError(error, 'DAEMON_NODE_OUTDATED') || !error.message.includes('noRerun')) throw error;
+    context.err.write(
+      'warning: the leader runs an older version, which runs completed containers again\n',
+    );
+    return runCompose(up, context);
+  });
 }
 
 /** When to check the registry for a newer version of an image. */

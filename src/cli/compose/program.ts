@@ -187,6 +187,7 @@ function addUp(program: Command, flags: () => ComposeFlags, context: CliContext)
     .option('--no-recreate', "If containers already exist, don't recreate them")
     .option('--always-recreate-deps', 'Recreate dependent containers')
     .option('--no-deps', "Don't start linked services")
+    .option('--no-rerun', "Don't run completed containers again unless their service has changed")
     .option('--no-start', "Don't start the services after creating them; running ones keep running")
     .option('--remove-orphans', 'Remove containers for services not defined in the Compose file')
     .option(

@@ -128,6 +128,7 @@ function deploymentOptions(
     removeOrphans: options['removeOrphans'] === true || flags.areOrphansRemoved === true,
     renewAnonVolumes: options['renewAnonVolumes'] === true,
     noStart: options['start'] === false,
+    ...(options['rerun'] === false ? { noRerun: true } : {}),
     stopGraceMs: secondsFlag('--timeout', options['timeout']),
     pull: pull ?? 'policy',
   };

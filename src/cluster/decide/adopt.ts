@@ -16,6 +16,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import { allOf, get, servicesOfProject, tasksOfNode, tasksOfService, type View } from '../state/view.ts';
 import { Draft, patch, put, remove, unstored } from './draft.ts';
+import { afterLoss } from './ended-tasks.ts';
 import { isLeaving } from './facts.ts';
 
 /** A task with the definition that it was created from: without one, it can't be adopted. */
@@ -60,7 +61,7 @@ export function decideAdopt(
   draft.apply(
     tasksOfNode(view, nodeId)
       .filter((task) => !there.has(task.id))
-      .map(remove),
+      .map((task) => afterLoss(view, task)),
   );
   draft.apply(unknown.flatMap((one) => adoptProject(draft.view, one)));
   adoptNetworks(draft, held.networks);

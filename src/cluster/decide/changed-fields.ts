@@ -3,7 +3,7 @@ import { bytesSize } from '../../base/units.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
 import type { Mount, Port, Service } from '../../model/project.ts';
 import { isLoginKey } from '../lower/logins.ts';
-import { isPartKey, pathOfPart } from '../lower/project-files.ts';
+import { isDeployedMount, isPartKey, pathOfPart, withPathsOf } from '../lower/project-files.ts';
 import { stableText } from './stable-text.ts';
 
 /** Keys that don't affect containers. */
@@ -12,6 +12,9 @@ const unrelated: ReadonlySet<string> = new Set([
   'pull_policy',
   'scale',
   'depends_on',
+  'develop',
+  'env_file',
+  'label_file',
   'profiles',
   'deploy.replicas',
 ]);
@@ -44,7 +47,8 @@ export function changedFields(before: Service, after: Service): string[] {
 }
 
 /** Like `changedFields`, but also compares the objects that the definition refers to. */
-export function versionChanges(before: ServiceVersion, after: ServiceVersion): string[] {
+export function versionChanges(former: ServiceVersion, after: ServiceVersion): string[] {
+  const before: ServiceVersion = { ...former, ...withPathsOf(former, after) };
   const moved = (kind: keyof ServiceVersion['refs']): string[] =>
     Object.keys(after.refs[kind]).filter(
       (key) => before.refs[kind][key] !== undefined && before.refs[kind][key] !== after.refs[kind][key],
@@ -56,6 +60,7 @@ export function versionChanges(before: ServiceVersion, after: ServiceVersion): s
     ...(isMoved
       ? [`image ${after.spec.image}: ${images.map((id) => id ?? 'unknown').join(' → ')}`]
       : []),
+    ...deliveryChanges(before, after),
     ...moved('networks').map((key) => `network ${key}: recreated`),
     ...moved('volumes').map((key) => `volume ${key}: a different one`),
     ...moved('secrets')
@@ -67,6 +72,17 @@ export function versionChanges(before: ServiceVersion, after: ServiceVersion): s
       ),
     ),
   ];
+}
+
+/** Files are mounted from their directory on a single node, and copied in a cluster, unless they are too large. */
+function deliveryChanges(before: ServiceVersion, after: ServiceVersion): string[] {
+  return (after.spec.volumes ?? []).flatMap((mount) => {
+    const isDeployed = isDeployedMount(after.refs, mount);
+    const wasMounted = before.spec.volumes?.some((one) => isSame(one, mount)) === true;
+    if (!wasMounted || isDeployed === isDeployedMount(before.refs, mount)) return [];
+    const how = isDeployed ? 'copied to the nodes instead of mounted' : 'mounted instead of copied';
+    return [`files in ${mount.source ?? ''}: ${how}`];
+  });
 }
 
 function differences(path: string, before: unknown, after: unknown): string[] {

@@ -11,6 +11,7 @@ import {
   volumesOfProject,
   type View,
 } from '../state/view.ts';
+import { isJob } from '../restart.ts';
 import { patch } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { isAlive } from '../state/node-use.ts';
@@ -20,7 +21,7 @@ import { howToStop } from './stops.ts';
 import { scaled } from './versions.ts';
 import { select, withRestartedDependents } from '../../graph/selection.ts';
 import { servicesUsing, userNames } from './users.ts';
-import { wake } from './wake.ts';
+import { ignoringOthers, wake } from './wake.ts';
 
 /**
  * The commands that change a deployed project. No `services` means all of them. Each command returns changes
@@ -50,15 +51,20 @@ export function decideStop(view: View, options: StopOptions): Change[] {
     .map((one) => patch<'service'>(one, { desired: 'stopped', ...howToStop(one, options) }));
 }
 
+export type StartOptions = Omit<StopOptions, 'stopGraceMs'> & {
+  /** Only the named services start, whatever the state of their dependencies: `start CONTAINER`. */
+  readonly isAlone?: boolean;
+};
+
 /**
  * Starts the given services and their dependencies, in order. `services` in the result: those and their
  * dependencies, if anything changes.
  */
 export function decideStart(
   view: View,
-  options: Omit<StopOptions, 'stopGraceMs'>,
+  options: StartOptions,
 ): { readonly changes: readonly Change[]; readonly services: readonly string[] } {
-  const services = chosen(view, options, true);
+  const services = chosen(view, options, options.isAlone !== true);
   const unmade = options.services.filter((name) => !services.some((one) => one.name === name));
   if (unmade.length > 0) {
     throw new AppError({
@@ -67,16 +73,17 @@ export function decideStart(
       hint: `flotilla compose up -d ${unmade.join(' ')}`,
     });
   }
-  const changes = services.flatMap((service) => startOne(view, service));
+  const changes = services.flatMap((service) => startOne(view, service, options));
   return { changes, services: changes.length === 0 ? [] : services.map((one) => one.name).sort() };
 }
 
-function startOne(view: View, service: ServiceObject): Change[] {
-  const next: ServiceObject = { ...service, desired: 'running', stopGraceMs: null };
-  return [
-    ...(service.desired === 'running' ? [] : [patch<'service'>(service, next)]),
-    ...wake(next, tasksOfService(view, service.id)),
-  ];
+function startOne(view: View, service: ServiceObject, options: StartOptions): Change[] {
+  const isKept = isJob(service.spec) && !options.services.includes(service.name);
+  const tasks = tasksOfService(view, service.id).filter((task) => !(isKept && task.isDone));
+  const woken = wake(service, tasks);
+  if (service.desired === 'running' && (woken.length === 0 || options.isAlone !== true)) return woken;
+  const ignored = options.isAlone === true ? ignoringOthers(service.spec, options.services) : {};
+  return [patch<'service'>(service, { desired: 'running', stopGraceMs: null, ...ignored }), ...woken];
 }
 
 /**
@@ -104,6 +111,7 @@ export function decideRestart(
         desired: 'running',
         restartCount: service.restartCount + 1,
         ...howToStop(service, { ...options, stopSignal }),
+        ...(options.withDependents ? {} : ignoringOthers(service.spec, names)),
       };
       return [patch<'service'>(service, next), ...wake(next, tasksOfService(view, service.id))];
     });

@@ -8,8 +8,9 @@ import { matchesConstraint, parseConstraint } from './schedule/constraint.ts';
 
 /**
  * Gives global services a slot for each node: new nodes get one when they are ready, and a drained or removed
- * node loses its own. A node that is down keeps its container, but gets no new one: after an update, or `down` and
- * `up`, it gets one when it is back. On a cluster of one node, such a service is one with one container.
+ * node loses its own, unless its job has completed: it would run again when the node is active. A node that is down
+ * keeps its container, but gets no new one: after an update, or `down` and `up`, it gets one when it is back. On a
+ * cluster of one node, such a service is one with one container.
  */
 export function placeGlobals(view: View, projectName: string): Change[] {
   const nodes = allOf(view, 'node');
@@ -33,11 +34,14 @@ function placesOf(view: View, service: ServiceObject, nodes: readonly NodeObject
     service.places ?? tasks.flatMap(({ slot, nodeId }) => (nodeId === null ? [] : [{ slot, nodeId }]));
   const fitting = nodes.filter((node) => node.availability !== 'drain' && fits(service, node));
   const places: ServicePlace[] = [];
-  for (const node of fitting) {
+  for (const node of nodes) {
     const own = known.find((one) => one.nodeId === node.id);
-    const isKept =
-      node.status === 'ready' ||
-      tasks.some((one) => one.nodeId === node.id && !isLeaving(one) && isCurrent(one, service));
+    const current = tasks.filter(
+      (one) => one.slot === own?.slot && !isLeaving(one) && isCurrent(one, service),
+    );
+    const isKept = fitting.includes(node)
+      ? node.status === 'ready' || current.some((one) => one.nodeId === node.id || one.isDone)
+      : current.some((one) => one.isDone);
     if (own !== undefined && isKept) places.push({ slot: own.slot, nodeId: node.id });
   }
   const taken = new Set([...places, ...tasks.filter((task) => !isLeaving(task))].map((one) => one.slot));

@@ -1,7 +1,7 @@
 import type { Service } from '../../model/project.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
 import { withoutLogins } from '../lower/logins.ts';
-import { isPartKey } from '../lower/project-files.ts';
+import { isPartKey, withPathsOf } from '../lower/project-files.ts';
 import { reloadSignal } from '../lower/reload-signal.ts';
 import { stableText } from './stable-text.ts';
 
@@ -9,6 +9,9 @@ import { stableText } from './stable-text.ts';
 const aboutContainers: readonly (keyof Service)[] = [
   'build',
   'depends_on',
+  'develop',
+  'env_file',
+  'label_file',
   'profiles',
   'pull_policy',
   'restart',
@@ -39,7 +42,7 @@ export function canUpdateInPlace(
   before: Pick<ServiceVersion, 'spec' | 'refs'>,
   after: Pick<ServiceVersion, 'spec' | 'refs'>,
 ): boolean {
-  return textOf(before, after.spec) === textOf(after, after.spec);
+  return textOf(withPathsOf(before, after), after.spec) === textOf(after, after.spec);
 }
 
 function textOf({ spec, refs: known }: Pick<ServiceVersion, 'spec' | 'refs'>, now: Service): string {

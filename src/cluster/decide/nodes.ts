@@ -4,6 +4,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { hasEnded } from '../state/node-use.ts';
 import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
+import { afterLoss } from './ended-tasks.ts';
 import { ownNodeBindingOf } from './node-bindings.ts';
 import { patch, remove } from './draft.ts';
 
@@ -140,7 +141,7 @@ export function decideRemoveNode(
     allOf(view, 'volume').some((one) => one.id !== id && one.name === name && one.desired === 'present');
   const tasks = tasksOfNode(view, node.id);
   return [
-    ...tasks.map(remove),
+    ...tasks.map((task) => afterLoss(view, task)),
     ...tasks.flatMap((task) => removedRun(view, task)),
     ...volumes.map((one) =>
       isReplaced(one)

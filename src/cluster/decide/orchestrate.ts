@@ -11,6 +11,7 @@ import { noteFailure } from './revisions.ts';
 import { type ServiceContext, type FilledSlot, isServing, slotsOf } from './slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { isPaused, presentUpdate, stepUpdate } from './update.ts';
+import { respectDependencies } from './wake.ts';
 
 /** Changes, and when to decide again even if nothing has happened; null: never. */
 export type Orchestration = { readonly changes: Change[]; readonly wakeAtMs: number | null };
@@ -101,6 +102,7 @@ function keep(context: ServiceContext): Orchestration {
   for (const task of dependentsToPause) changes.push(patch<'task'>(task, { desired: 'prepared' }));
   if (service.desired === 'stopped') changes.push(...stop(context));
   else changes.push(...restart(context));
+  if (changes.length === 0) changes.push(...respectDependencies(service, tasks));
   return { changes, wakeAtMs: step?.wakeAtMs ?? null };
 }
 

@@ -3,7 +3,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { Plan, PlannedObject, PlannedService, PlannedStep } from '../../model/plan.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
-import { get, type View } from '../state/view.ts';
+import type { View } from '../state/view.ts';
 import { versionChanges } from './changed-fields.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { networkKindOf } from './namespaces.ts';
@@ -27,7 +27,7 @@ export function planOf(
   const before = projectGraph(base, projectName);
   const after = projectGraph(end, projectName);
   const names = [...new Set([...after.order, ...before.order])];
-  const services = names.map((name) => planService({ before, after, end, name }));
+  const services = names.map((name) => planService({ before, after, name }));
   return {
     objects: commits.flatMap(({ events }) =>
       events.flatMap((event) => objectChange(event, projectName)),
@@ -88,12 +88,11 @@ function hasContainer(task: TaskObject | null): boolean {
 type Context = {
   readonly before: ProjectGraph;
   readonly after: ProjectGraph;
-  readonly end: View;
   readonly name: string;
 };
 
 function planService(context: Context): PlannedService {
-  const { before, after, end, name } = context;
+  const { before, after, name } = context;
   const old = before.services.get(name);
   const service = after.services.get(name);
   const oldTasks = staying(before.tasks.get(name));
@@ -122,7 +121,7 @@ function planService(context: Context): PlannedService {
     reasons:
       old === undefined || service === undefined || replaced?.from === undefined
         ? adjustments
-        : reasonsOf(end, { old, service, from: replaced.from, to: replaced.to }),
+        : reasonsOf({ old, service, from: replaced.from, to: replaced.to }),
     order,
     connections: connectionsOf({ spec: (service ?? old)?.spec, order, pairs }),
   };
@@ -145,20 +144,17 @@ function actionOf(from: TaskObject | undefined, to: TaskObject | undefined): Con
 }
 
 /** Why a container is replaced: the changes in its definition or, if there are none, another reason. */
-function reasonsOf(
-  end: View,
-  {
-    old,
-    service,
-    from,
-    to,
-  }: {
-    readonly old: ServiceObject;
-    readonly service: ServiceObject;
-    readonly from: TaskObject;
-    readonly to: TaskObject | undefined;
-  },
-): string[] {
+function reasonsOf({
+  old,
+  service,
+  from,
+  to,
+}: {
+  readonly old: ServiceObject;
+  readonly service: ServiceObject;
+  readonly from: TaskObject;
+  readonly to: TaskObject | undefined;
+}): string[] {
   const version = versionOf(old, from);
   if (version === null) return ['its definition is no longer known'];
   const reasons = versionChanges(version, presentVersion(service));
@@ -167,8 +163,7 @@ function reasonsOf(
   if (from.joins.length > 0 && from.joins.join() !== to?.joins.join())
     return ['a container whose namespaces it shares is replaced'];
   if (from.forceCount !== service.forceCount) return ['requested by the command'];
-  const project = get(end, 'project', service.projectName);
-  return [`the project directory has changed to ${project?.workingDir ?? ''}`];
+  return ['its definition has changed'];
 }
 
 const defaultGrace = '10s';

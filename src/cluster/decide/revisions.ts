@@ -15,6 +15,7 @@ import {
   type View,
 } from '../state/view.ts';
 import { withoutLogins } from '../lower/logins.ts';
+import { withPathsOf } from '../lower/project-files.ts';
 import { patch, put, remove, unstored, type IdGenerator } from './draft.ts';
 import { stableText } from './stable-text.ts';
 
@@ -40,12 +41,12 @@ export function recordRevision(
   const services: Record<string, { readonly definitionId: string; readonly replicas: number }> = {};
   for (const service of servicesAfter(view, project.name, changes)) {
     const { name, spec, refs, image = null, specHash, replicas } = service;
-    const content = stableText([specHash, spec, withoutLogins(refs)]);
+    const content = definitionText(service);
     let definition = known.find(
       (one) =>
         one.serviceName === name &&
         one.specHash === specHash &&
-        stableText([specHash, one.spec, withoutLogins(one.refs)]) === content,
+        definitionText(withPathsOf(one, service)) === content,
     );
     if (definition === undefined) {
       const fields = { projectName: project.name, serviceName: name, spec, refs, image, specHash };
@@ -78,6 +79,12 @@ export function recordRevision(
   return [...added.map(put), put(revision)];
 }
 
+/** Without the keys that only name files on the machine that deployed it. */
+function definitionText({ spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>): string {
+  const { build: _build, develop: _develop, env_file: _env, label_file: _labels, ...rest } = spec;
+  return stableText([rest, withoutLogins(refs)]);
+}
+
 /** Notes that the last deployment has failed. */
 export function noteFailure(view: View, projectName: string): Change[] {
   const [last] = revisionsOfProject(view, projectName);
@@ -105,9 +112,10 @@ function servicesAfter(view: View, projectName: string, changes: readonly Change
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
+/** The directory and the names of the files don't count: a rollback to the same content would change nothing. */
 function isSameContent(a: Content, b: Content): boolean {
-  const text = ({ workingDir, configFiles, services, networks, volumes }: Content): string =>
-    stableText([workingDir, configFiles, services, networks, volumes]);
+  const text = ({ services, networks, volumes }: Content): string =>
+    stableText([services, networks, volumes]);
   return text(a) === text(b);
 }
 

@@ -47,6 +47,7 @@ export function decideRollback(
         ...plainDeploymentOptions,
         scale: Object.fromEntries(scale),
         removeOrphans: true,
+        noRerun: true,
         pull: 'never',
       },
     },

@@ -66,6 +66,7 @@ export function serviceUpdate(
       ...plainDeploymentOptions,
       services: [serviceName],
       noDeps: true,
+      noRerun: true,
       forceRecreate: isForced,
       scale: namesReplicas(spec) ? {} : { [serviceName]: service.replicas },
     },

@@ -80,7 +80,8 @@ function hasServed(task: TaskObject): boolean {
 
 /** A container that shares the namespace of a removed container can only be recreated. */
 function hasLostNamespace(context: ServiceContext, task: TaskObject): boolean {
-  if (task.joins.length === 0) return false;
+  // A replacement would run a completed job again.
+  if (task.joins.length === 0 || task.isDone) return false;
   const standing = new Set<string>();
   for (const tasks of context.project.tasks.values())
     for (const one of tasks) if (!isLeaving(one)) standing.add(one.containerId);

@@ -14,7 +14,6 @@ import {
   type View,
 } from '../state/view.ts';
 import { loginKey } from '../lower/logins.ts';
-import { partKey, pathOfPart } from '../lower/project-files.ts';
 import { stableText } from './stable-text.ts';
 import { patch, put, unstored, type IdGenerator } from './draft.ts';
 import { volumeNamed } from './node-bindings.ts';
@@ -359,45 +358,6 @@ export function resolveData(
   }
   return { ids, changes, diagnostics };
 }
-
-/**
- * Resolves the files of the project that services mount, by path. The same content is the same objects, as for
- * configs.
- */
-export function resolveFiles(context: StackContext, paths: ReadonlySet<string>): Resolved {
-  const { view, deployment, idGenerator } = context;
-  const { name: projectName } = deployment.project;
-  const ids = new Map<string, string>();
-  const changes: Change[] = [];
-  const own = configsOfProject(view, projectName);
-  for (const [path, { digest, parts }] of Object.entries(deployment.files ?? {})) {
-    if (!paths.has(path)) continue;
-    const known = own.filter((one) => one.digest === digest && pathOfPart(one.key) === path);
-    // NOTE: the order of the store is not that of the parts, and a crash may have left only some of them.
-    const isComplete =
-      known.length > 0 && known.every((one) => one.labels[partsLabel] === `${known.length}`);
-    for (const [part, dataBase64] of parts.entries()) {
-      const key = partKey(path, part);
-      const existing = isComplete ? known.find((one) => one.key === key) : undefined;
-      const object: ConfigObject = existing ?? {
-        kind: 'config',
-        id: idGenerator.id(),
-        ...unstored,
-        name: key,
-        projectName,
-        key,
-        labels: { [partsLabel]: `${parts.length}` },
-        dataBase64,
-        digest,
-      };
-      if (existing === undefined) changes.push(put(object));
-      ids.set(key, object.id);
-    }
-  }
-  return { ids, changes, diagnostics: [] };
-}
-
-const partsLabel = 'flotilla.parts';
 
 /** Stores the logins for the registries of these images, if other nodes may need them. */
 export function resolveLogins(context: StackContext, images: readonly string[]): Resolved {

@@ -3,36 +3,26 @@ import { sha256Hex } from '../../base/sha256.ts';
 import { select, type Selection } from '../../graph/selection.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import { withoutEmptyItems } from '../../model/empty-items.ts';
-import type {
-  PinnedImage,
-  ServiceObject,
-  ServiceRefs,
-  ServiceRun,
-  ServiceVersion,
-} from '../../model/objects.ts';
-import type { TaskObject } from '../../model/task-object.ts';
+import type { ServiceObject, ServiceRefs, ServiceRun, ServiceVersion } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
-import type { ServiceUpdate } from '../../model/service-update.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
-import { withoutLogins } from '../lower/logins.ts';
 import { refuse } from '../lower/refuse.ts';
-import { isJob } from '../restart.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { type IdGenerator, patch, put, unstored } from './draft.ts';
 import { withChosenPorts } from './chosen-ports.ts';
-import { canUpdateInPlace } from './live-update.ts';
+import { versionFor } from './deployed-version.ts';
 import { networkKeysOf } from './namespaces.ts';
 import { isGlobal } from './neighbours.ts';
 import { namesReplicas, refuseReplicas, replicasOf, withManualScale } from './replicas.ts';
 import { recordRevision } from './revisions.ts';
 import { stableText } from './stable-text.ts';
 import { checkNetworks, checkPorts, checkReloads } from './stack-checks.ts';
+import { resolveFiles } from './stack-files.ts';
 import { checkNames } from './stack-names.ts';
 import {
   problem,
   resolveData,
-  resolveFiles,
   resolveLogins,
   resolveNetworks,
   resolveVolumes,
@@ -41,8 +31,9 @@ import {
 import { boundPathsOf, type Ids, refsOf, sourcesOf, volumeKeysOf } from './stack-refs.ts';
 import { orphanWarning, tiedByFiles } from './stack-warnings.ts';
 import { checkTakenPorts } from './taken-ports.ts';
-import { onPresentObjects, presentVersion, withVersion } from './versions.ts';
-import { wake } from './wake.ts';
+import { isToRetry } from './update.ts';
+import { presentVersion, withVersion } from './versions.ts';
+import { ignoringOthers, wakeByDeployment } from './wake.ts';
 
 /** Rejected: nothing changes, and `diagnostics` has all errors. Accepted: `diagnostics` only has warnings. */
 export type StackDecision = {
@@ -182,7 +173,7 @@ function serviceChanges(
   const version =
     existing !== undefined && isKept
       ? presentVersion(existing)
-      : versionFor(view, context.deployment, {
+      : versionFor(context.deployment, {
           name,
           spec,
           refs: refsOf(spec, input.ids),
@@ -217,7 +208,8 @@ function serviceChanges(
     forceCount: (existing?.forceCount ?? 0) + (isForced && !isKept && tasks.length > 0 ? 1 : 0),
     ...(existing?.addresses === undefined ? {} : { addresses: existing.addresses }),
     // An update that was paused by a failure starts again.
-    ...(existing?.update == null || isStopped(existing.update) ? {} : { update: existing.update }),
+    ...(existing?.update == null || isToRetry(existing.update) ? {} : { update: existing.update }),
+    ...(options.noDeps ? ignoringOthers(spec, input.selection.all) : {}),
     ...(run?.service === name ? { run: withoutName(run) } : {}),
   };
   const changes =
@@ -234,59 +226,11 @@ function serviceChanges(
       ? []
       : [put(service)];
   if (service.desired !== 'running') return changes;
-  // NOTE: `create` starts nothing, but recreates containers that could not be created.
-  const stopped = options.noStart ? tasks.filter((task) => task.status.state === 'rejected') : tasks;
-  // A job that has succeeded only runs again if it has changed.
-  return [...changes, ...wake(service, isJob(spec) ? stopped.filter((task) => !task.isDone) : stopped)];
+  return [...changes, ...wakeByDeployment(service, tasks, options)];
 }
 
 function withoutName({ of, isAutoRemoved, hasInputOnce }: ServiceRun): ServiceRun {
   return { of, isAutoRemoved, hasInputOnce };
-}
-
-function versionFor(
-  view: View,
-  { project, serviceHashes, workingDir, images, versions }: PreparedDeployment,
-  wanted: Pick<ServiceVersion, 'spec' | 'refs'> & {
-    readonly name: string;
-    readonly existing: ServiceObject | undefined;
-    readonly tasks: readonly TaskObject[];
-  },
-): ServiceVersion {
-  const { name, spec, refs, existing, tasks } = wanted;
-  const former = versions?.[name];
-  if (former !== undefined) return onPresentObjects(former, refs);
-  const image = images?.[name] ?? null;
-  // Containers that can be updated in place are not replaced.
-  if (
-    existing !== undefined &&
-    get(view, 'project', project.name)?.workingDir === workingDir &&
-    canUpdateInPlace(existing, wanted) &&
-    isSameImage(existing, tasks, image)
-  )
-    return { spec, refs, image: image ?? existing.image ?? null, specHash: existing.specHash };
-  const content = [
-    serviceHashes[name] ?? spec,
-    withoutLogins(refs),
-    workingDir,
-    ...(image === null ? [] : [image.id]),
-  ];
-  return { spec, refs, image, specHash: sha256Hex(stableText(content)) };
-}
-
-/** In services deployed by older versions, the image is not recorded: use that of their containers. */
-function isSameImage(
-  existing: ServiceObject,
-  tasks: readonly TaskObject[],
-  image: PinnedImage | null,
-): boolean {
-  const known =
-    existing.image?.id ?? tasks.find((one) => one.status.image !== undefined)?.status.image?.id;
-  return image === null || known === undefined || known === image.id;
-}
-
-function isStopped({ state, failures }: ServiceUpdate): boolean {
-  return state === 'paused' || state === 'rollback_paused' || failures.length > 0;
 }
 
 /** If a network is recreated, so are all services on it, selected or not, as in Compose. */

@@ -47,6 +47,7 @@ export function restart(context: ServiceContext): Change[] {
   const isBlocked = (project.graph.needs.get(service.name) ?? []).some((edge) => {
     const dependency = project.services.get(edge.to);
     if (dependency === undefined || dependency.desired !== 'running') return false;
+    if (service.ignoredDependencies?.includes(edge.to) === true) return false;
     return (project.tasks.get(edge.to) ?? []).some(
       (task) =>
         isRestartDue(task, dependency) ||

@@ -83,6 +83,11 @@ export function isPaused(service: ServiceObject): boolean {
   return state === 'paused' || state === 'rollback_paused';
 }
 
+/** Whether the next deployment of the same version tries the update again. */
+export function isToRetry({ state, failures }: ServiceUpdate): boolean {
+  return state === 'paused' || state === 'rollback_paused' || failures.length > 0;
+}
+
 function isSameVersion(a: UpdateVersion, b: UpdateVersion): boolean {
   return a.specHash === b.specHash && a.forceCount === b.forceCount;
 }

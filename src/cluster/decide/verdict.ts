@@ -29,9 +29,7 @@ export function verdictOf(
   service: ServiceObject,
   among: readonly string[] | null = null,
 ): Verdict {
-  const edges = needsOf(project, service.name).filter(
-    (edge) => among === null || among.includes(edge.to),
-  );
+  const edges = needsOf(project, service).filter((edge) => among === null || among.includes(edge.to));
   const verdicts = edges.map((edge) => verdictOfEdge(project, edge));
   return (
     verdicts.find((one) => one.kind === 'failed') ??
@@ -44,11 +42,12 @@ export function verdictOf(
  * What a service waits for. After a reboot, a finished job is not run again, so the service waits for the
  * job's dependencies instead: with web → migrate (done) → db, db still starts before web.
  */
-function needsOf(project: ProjectGraph, name: string): Edge[] {
+function needsOf(project: ProjectGraph, { name, ignoredDependencies = [] }: ServiceObject): Edge[] {
   const found: Edge[] = [];
   const seen = new Set([name]);
   for (const next of seen) {
     for (const edge of project.graph.needs.get(next) ?? []) {
+      if (ignoredDependencies.includes(edge.to)) continue;
       found.push(edge);
       if (isFinished(project, edge.to)) seen.add(edge.to);
     }

@@ -1,7 +1,10 @@
 import type { Change } from '../../model/transaction.ts';
+import type { DeploymentOptions } from '../../model/deployment.ts';
+import type { Service } from '../../model/project.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { patch } from './draft.ts';
+import { isJob } from '../restart.ts';
+import { patch, put } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { hasEnded } from '../state/node-use.ts';
 import { endOf } from './task-history.ts';
@@ -9,14 +12,41 @@ import { endOf } from './task-history.ts';
 /**
  * How `up` and `start` treat existing containers that are not running: each is started again, even a
  * completed migration, as in Compose. Only commands do this; report.ts decides what happens after a reboot.
- * Containers that could not be created are recreated.
+ * Containers that could not be created, or whose node was removed, are recreated.
  */
 export function wake(service: ServiceObject, tasks: readonly TaskObject[]): Change[] {
   return tasks.flatMap((task) => {
     if (isLeaving(task) || !isCurrent(task, service)) return [];
-    if (task.status.state === 'rejected')
-      return [patch<'task'>(task, { desired: 'removed', ...endOf(task) })];
     const isDown = task.isDone || task.desired === 'stopped' || hasEnded(task);
+    if (task.status.state === 'rejected' || (isDown && task.nodeId === null))
+      return [patch<'task'>(task, { desired: 'removed', ...endOf(task) })];
     return isDown ? [patch<'task'>(task, { desired: 'prepared', isDone: false })] : [];
   });
+}
+
+/** What a deployment starts again. A job that has succeeded only runs again if it has changed. */
+export function wakeByDeployment(
+  service: ServiceObject,
+  tasks: readonly TaskObject[],
+  { noStart, noRerun = false }: DeploymentOptions,
+): Change[] {
+  // NOTE: `create` starts nothing, but recreates containers that could not be created.
+  const due = noStart ? tasks.filter((task) => task.status.state === 'rejected') : tasks;
+  return wake(service, noRerun || isJob(service.spec) ? due.filter((task) => !task.isDone) : due);
+}
+
+/** For a command that only starts the `named` services: the service does not wait for any other. */
+export function ignoringOthers(
+  spec: Service,
+  named: readonly string[],
+): Pick<ServiceObject, 'ignoredDependencies'> {
+  const ignoredDependencies = Object.keys(spec.depends_on ?? {}).filter((one) => !named.includes(one));
+  return ignoredDependencies.length === 0 ? {} : { ignoredDependencies };
+}
+
+/** Once no container of such a command waits any more, the dependencies of the service count again. */
+export function respectDependencies(service: ServiceObject, tasks: readonly TaskObject[]): Change[] {
+  if (service.ignoredDependencies === undefined) return [];
+  const { ignoredDependencies: _, ...rest } = service;
+  return tasks.some(({ desired }) => desired === 'fetched' || desired === 'prepared') ? [] : [put(rest)];
 }

@@ -2,6 +2,7 @@ import { counted, humanDuration } from '../../base/units.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
+import { isJob } from '../restart.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import { versionChanges } from './changed-fields.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
@@ -65,7 +66,7 @@ function situationOf(context: Context): string {
       .join('; ');
   if (status.state === 'rejected')
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
-  if (task.isDone) return 'has completed: it exited (0), and runs again with the next `up`';
+  if (task.isDone) return completedText(service);
   switch (task.desired) {
     case 'stopped':
       return status.startedMs !== null || service.desired === 'stopped'
@@ -76,6 +77,11 @@ function situationOf(context: Context): string {
     default:
       return waitingText(context);
   }
+}
+
+function completedText({ spec }: ServiceObject): string {
+  const when = isJob(spec) ? 'if the service changes' : 'with the next `compose up`';
+  return `has completed: it exited (0), and runs again ${when}`;
 }
 
 function waitingText({ project, service, task }: Context): string {

@@ -1,5 +1,5 @@
 import type { AssignedTask } from '../../model/assignment.ts';
-import type { ConfigObject, ServiceRefs } from '../../model/objects.ts';
+import type { ConfigObject, ServiceRefs, ServiceVersion } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
 
 /**
@@ -23,6 +23,33 @@ export function pathOfPart(key: string): string {
 /** Whether the files that this mount refers to are deployed with the service. */
 export function isDeployedMount({ configs }: Pick<ServiceRefs, 'configs'>, mount: Mount): boolean {
   return mount.type === 'bind' && configs[partKey(mount.source ?? '', 0)] !== undefined;
+}
+
+type Definition = Pick<ServiceVersion, 'spec' | 'refs'>;
+
+/**
+ * A definition as if it had been deployed from the directory of another one: containers don't see where their deployed
+ * files came from.
+ */
+export function withPathsOf({ spec, refs }: Definition, other: Definition): Definition {
+  const paths = new Map<string, string>();
+  const volumes = (spec.volumes ?? []).map((mount) => {
+    const twin = other.spec.volumes?.find((one) => one.target === mount.target);
+    if (
+      twin?.source === undefined ||
+      !isDeployedMount(refs, mount) ||
+      !isDeployedMount(other.refs, twin)
+    )
+      return mount;
+    paths.set(mount.source ?? '', twin.source);
+    return { ...mount, source: twin.source };
+  });
+  if (paths.size === 0) return { spec, refs };
+  const configs = Object.entries(refs.configs).map(([key, id]) => {
+    const path = isPartKey(key) ? paths.get(pathOfPart(key)) : undefined;
+    return [path === undefined ? key : `${path}${key.slice(key.lastIndexOf('#'))}`, id];
+  });
+  return { spec: { ...spec, volumes }, refs: { ...refs, configs: Object.fromEntries(configs) } };
 }
 
 export type DeployedFiles = { readonly digest: string; readonly parts: readonly ConfigObject[] };

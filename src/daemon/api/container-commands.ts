@@ -61,7 +61,9 @@ export function containerCommandRoutes(
   };
   const start = (container: KnownContainer, caller: Caller): Promise<void> => {
     const scope = scopeOf(container);
-    return reach(context, caller, { ...scope, goal: 'started' }, () => control.start(scope));
+    return reach(context, caller, { ...scope, goal: 'started' }, () =>
+      control.start({ ...scope, isAlone: true }),
+    );
   };
   return [
     implement(startContainer, async ({ name }, caller) => {
@@ -75,7 +77,7 @@ export function containerCommandRoutes(
     implement(restartContainer, async ({ name, ...how }, caller) => {
       const scope = scopeOf(find(name));
       await reach(context, caller, { ...scope, goal: 'restarted' }, () =>
-        control.restart({ ...scope, ...stopOptionsOf(how), withDependents: true }),
+        control.restart({ ...scope, ...stopOptionsOf(how), withDependents: false }),
       );
       return {};
     }),

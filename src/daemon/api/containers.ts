@@ -124,6 +124,7 @@ async function remove({
   });
   const service = queries.get('service', task.serviceId);
   const isWanted =
+    !task.isDone &&
     service !== null &&
     service.desired !== 'removed' &&
     (service.places?.some((one) => one.slot === task.slot) ?? task.slot <= service.replicas);

@@ -6,7 +6,7 @@ import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../
 import { fixedPort } from '../allocate-ports.ts';
 import { isLocalVolume, oldVolumesOf, projectFilesOf } from '../node-bindings.ts';
 import { patch } from '../draft.ts';
-import { isLeaving, sortTasks } from '../facts.ts';
+import { sortTasks } from '../facts.ts';
 import { failuresMany, failuresOn } from '../failures.ts';
 import { neighboursOf } from '../neighbours.ts';
 import { PortBook } from '../port-book.ts';
@@ -25,7 +25,7 @@ export function schedule(view: View, projectName: string): Change[] {
   const pass = new Pass(view);
   for (const service of servicesOfProject(view, projectName)) {
     const own = tasksOfService(view, service.id);
-    const tasksWithoutNode = own.filter((task) => task.nodeId === null && !isLeaving(task));
+    const tasksWithoutNode = own.filter((task) => task.nodeId === null && task.desired === 'fetched');
     if (tasksWithoutNode.length > 0) pass.place(service, own, tasksWithoutNode);
   }
   return pass.changes;
