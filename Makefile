@@ -68,6 +68,10 @@ JOBS ?= 1
 sim: node_modules  ## Simulate managers with fault injection: SEEDS=n [SEED=first] [JOBS=n]; SEEDS=1 SEED=s replays a run with its trace
 	@node test/sim/main.ts $(or $(SEEDS),1000) $(or $(SEED),1) $(or $(JOBS),1)
 
+.PHONY: sim-operators
+sim-operators: build  ## Simulate what operators do to a cluster: SEEDS=n [SEED=first]; SEEDS=1 SEED=s replays a run with all its output
+	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 test/operators/main.ts $(SEEDS) $(SEED)
+
 .PHONY: wal-crash
 wal-crash: node_modules  ## Test the store's log with kill -9, a full disk and failing syncs: [KILLS=n]
 	@node test/manager/store/wal-crash.ts

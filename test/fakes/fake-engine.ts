@@ -10,9 +10,10 @@ import {
   type LogLine,
   type VolumeInfo,
 } from '../../src/model/container.ts';
-import type { ContainerSpec } from '../../src/model/container-spec.ts';
+import type { ContainerMount, ContainerSpec } from '../../src/model/container-spec.ts';
 import { familiar, fakeImages } from './fake-images.ts';
 import type { Containers, Engine, ExecOptions, ExecSession, Volumes } from '../../src/engine/engine.ts';
+import { anonymousLabel, slotLabel, targetLabel } from '../../src/engine/volume/local-volumes.ts';
 
 /**
  * An engine in memory that passes the same contract tests as the real one, with functions to trigger events.
@@ -35,12 +36,23 @@ type Row = {
   /** Lines, and the starts of all runs but the first. */
   logs: (LogLine | { readonly nextRunMs: number })[];
   anonymous: readonly string[];
+  /** Those of its spec, then the volumes of its image. */
+  mounts: readonly ContainerMount[];
   waiters: (() => void)[];
 };
+
+const imageVolume = {
+  kind: 'volume',
+  volumeName: '',
+  readOnly: false,
+  noCopy: false,
+  subpath: null,
+} as const;
 
 export function fakeEngine(options: {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly pullable?: readonly string[];
+  readonly registry?: ReadonlyMap<string, ImageInfo>;
   readonly onExec?: (
     id: string,
     options: ExecOptions,
@@ -70,9 +82,7 @@ export function fakeEngine(options: {
   };
   const usersOf = (name: string): string[] =>
     [...rows.values()]
-      .filter((one) =>
-        one.spec.mounts.some((mount) => mount.kind === 'volume' && mount.volumeName === name),
-      )
+      .filter((one) => one.mounts.some((mount) => mount.kind === 'volume' && mount.volumeName === name))
       .map((one) => one.spec.name);
   const end = (id: string, exitCode: number, oomKilled: boolean): void => {
     const one = row(id);
@@ -96,10 +106,23 @@ export function fakeEngine(options: {
     volumes.set(name, made);
     return made;
   };
+  /** The one that the slot's previous container has left at this target, or a new one. */
+  const anonymousVolume = (name: string, slot: string | undefined, target: string): string => {
+    const left = [...volumes.values()].findLast(
+      (one) =>
+        slot !== undefined &&
+        one.labels[slotLabel] === slot &&
+        one.labels[targetLabel] === target &&
+        usersOf(one.name).length === 0,
+    );
+    const labels = slot === undefined ? {} : { [slotLabel]: slot, [targetLabel]: target };
+    return (left ?? makeVolume(name, { [anonymousLabel]: '', ...labels })).name;
+  };
 
   const store = fakeImages({
     nowMs: now,
     pullable: options.pullable ?? [],
+    registry: options.registry ?? new Map(),
     isUsed: (tag) => [...rows.values()].some((one) => familiar(one.spec.image) === tag),
     calls,
     failIfAsked,
@@ -118,19 +141,22 @@ export function fakeEngine(options: {
           code: 'ENGINE_CONTAINER_NAME',
           message: `the name ${wanted.name} is taken`,
         });
-      const image = store.findImage(wanted.image);
+      const image = store.findImage(wanted.imageId ?? wanted.image);
       if (image === undefined)
         throw new AppError({
           code: 'ENGINE_IMAGE_MISSING',
           message: `the image ${wanted.image} is not on this node`,
         });
       const anonymous: string[] = [];
-      const mounts = wanted.mounts.map((mount) => {
+      const ofImage = image.config.volumes
+        .filter((target) => !wanted.mounts.some((one) => one.target === target))
+        .map((target): ContainerMount => ({ ...imageVolume, target }));
+      const mounts = [...wanted.mounts, ...ofImage].map((mount) => {
         if (mount.kind !== 'volume') return mount;
-        const volumeName =
-          mount.volumeName === '' ? `anonymous-${id.slice(0, 8)}-${anonymous.length}` : mount.volumeName;
-        if (mount.volumeName === '') anonymous.push(volumeName);
-        makeVolume(volumeName);
+        if (mount.volumeName !== '') return { ...mount, volumeName: makeVolume(mount.volumeName).name };
+        const name = `anonymous-${id.slice(0, 8)}-${anonymous.length}`;
+        const volumeName = anonymousVolume(name, wanted.labels[slotLabel], mount.target);
+        anonymous.push(volumeName);
         return { ...mount, volumeName };
       });
       const info: ContainerInfo = {
@@ -154,7 +180,8 @@ export function fakeEngine(options: {
         ],
         exposedPorts: image.config.exposedPorts,
       };
-      rows.set(id, { spec: { ...wanted, mounts }, info, logs: [], anonymous, waiters: [] });
+      const spec = { ...wanted, mounts: mounts.slice(0, wanted.mounts.length) };
+      rows.set(id, { spec, info, logs: [], anonymous, mounts, waiters: [] });
       emit({ kind: 'created', containerId: id, timeMs: now() });
       return info;
     },
@@ -226,7 +253,7 @@ export function fakeEngine(options: {
     list: () => [...rows.values()].map((one) => one.info),
     get: (id) => rows.get(id)?.info ?? null,
     spec: (id) => rows.get(id)?.spec ?? null,
-    mounts: (id) => rows.get(id)?.spec.mounts ?? [],
+    mounts: (id) => rows.get(id)?.mounts ?? [],
     paths: (id) => ({
       log: `/fake/${id}/container.log`,
       injected: { '/etc/hosts': `/fake/${id}/hosts` },

@@ -7,6 +7,8 @@ type FakeImagesOptions = {
   readonly nowMs: () => number;
   /** The images that registries have. */
   readonly pullable: readonly string[];
+  /** More of them, by tag or digest. Their tags may move. */
+  readonly registry: ReadonlyMap<string, ImageInfo>;
   /** Whether a container uses the image of this name. */
   readonly isUsed: (tag: string) => boolean;
   readonly calls: string[];
@@ -17,6 +19,7 @@ type FakeImagesOptions = {
 export function fakeImages({
   nowMs,
   pullable,
+  registry,
   isUsed,
   calls,
   failIfAsked,
@@ -25,7 +28,8 @@ export function fakeImages({
   readonly findImage: (name: string) => ImageInfo | undefined;
 } {
   const images = new Map<string, ImageInfo>();
-  const findImage = (name: string): ImageInfo | undefined => images.get(familiar(name));
+  const findImage = (name: string): ImageInfo | undefined =>
+    images.get(familiar(name)) ?? [...images.values()].find((one) => one.id === name);
   const addImage = (reference: string, config: Partial<ImageConfig> = {}): ImageInfo => {
     const image: ImageInfo = {
       id: `sha256:${familiar(reference)}`,
@@ -44,6 +48,9 @@ export function fakeImages({
     pull: async ({ reference, onProgress }) => {
       calls.push(`pull ${reference}`);
       failIfAsked('pull');
+      const published = registry.get(reference);
+      // An image stays when its tag moves on.
+      if (published !== undefined) images.set(reference, published).set(published.id, published);
       const found = findImage(reference);
       if (found === undefined && !pullable.includes(reference))
         throw new AppError({ code: 'ENGINE_PULL_NOT_FOUND', message: `no registry has ${reference}` });
@@ -99,9 +106,8 @@ export function fakeImages({
         throw new AppError({ code: 'ENGINE_PULL_NOT_FOUND', message: `no registry has ${reference}` });
       return `${reference}@${found.id}`;
     },
-    list: async () => [...images.values()],
-    get: async (reference) =>
-      findImage(reference) ?? [...images.values()].find((one) => one.id === reference) ?? null,
+    list: async () => [...new Set(images.values())],
+    get: async (reference) => findImage(reference) ?? null,
     remove: async (reference) => {
       const tag = familiar(reference);
       if (isUsed(tag)) throw new AppError({ code: 'ENGINE_IMAGE_IN_USE', message: `${tag} is in use` });

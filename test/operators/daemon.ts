@@ -1,0 +1,141 @@
+import { Agent } from '../../src/agent/agent.ts';
+import { type Log, silentLog } from '../../src/base/log.ts';
+import type { ApiParts } from '../../src/daemon/api/routes.ts';
+import type { Membership, OwnMembership } from '../../src/daemon/cluster/membership.ts';
+import { EventLog } from '../../src/daemon/event-log.ts';
+import { createManager, type Manager } from '../../src/manager/manager.ts';
+import type { OpenedStore } from '../../src/manager/store/opened-store.ts';
+import type { ClusterStore } from '../../src/manager/store/store.ts';
+import { AgentLink, managerEnd } from '../../src/wire/session-link.ts';
+import { type AgentEnd, memorySession, type NodeFacts } from '../../src/wire/session.ts';
+import { node } from '../cluster/world.ts';
+import type { Cluster } from './cluster.ts';
+import type { Machine } from './machine.ts';
+
+/** The daemon of a manager. */
+export type Daemon = { readonly manager: Manager; readonly parts: ApiParts; readonly log: Log };
+
+/** Connects the real parts as src/daemon/compose-root.ts does. Out: null on a worker. */
+export async function startDaemon(cluster: Cluster, machine: Machine): Promise<Daemon | null> {
+  const { name, nodeId, address, net } = machine;
+  const { clock } = machine.process;
+  const { random } = cluster.world;
+  const log = logOf(cluster, machine);
+  const engine = machine.slowEngine();
+  const bootId = `${name}-boot-${machine.bootCount}`;
+  const facts: NodeFacts = {
+    ...node,
+    nodeId,
+    hostname: name,
+    bootId,
+    ...(cluster.isSwarm ? { address } : {}),
+  };
+  const store = cluster.store.members.has(machine) ? cluster.store.open(machine) : null;
+  const manager =
+    store && createManager({ store, clock, random, log, addressPools: [], machine: { nodeId, bootId } });
+  const agent = await Agent.start({
+    ...{ engine, net, clock, random, log, facts },
+    session:
+      manager === null || cluster.isSwarm ? leaderSession(cluster, machine, store) : ownSession(manager),
+    defer: (callback) => void clock.after(0, callback),
+    hostResolvConf: 'nameserver 192.0.2.53\n',
+    hostsFileOfHost: '127.0.0.1 localhost\n',
+    dataDir: `/${name}/data`,
+    runDir: `/${name}/run`,
+    requestImage: null,
+  });
+  if (manager === null || store === null) return null;
+  const { queries } = manager;
+  const identity = { clusterId: 'cluster', nodeId, role: 'manager', memberId: nodeId } as const;
+  const membership = only<OwnMembership>({
+    now: only<Membership>({ identity, managers: [], advertiseAddress: address }),
+  });
+  // The step that demotes a manager changes the members itself.
+  const opened = only<OpenedStore>({
+    ...store,
+    changeMembers: async () => only({}),
+    node: only({ state: only<OpenedStore['node']['state']>({ removed: [] }) }),
+  });
+  const parts: ApiParts = {
+    ...{ engine, net, queries, clock, random, facts },
+    manager: { ...manager, store: opened },
+    eventLog: new EventLog({ queries, clock }),
+    swarm: only({
+      membership: cluster.isSwarm ? membership : null,
+      manager: { ...manager, store: opened },
+      queries,
+      facts,
+      clock,
+      isIntroduced: () => true,
+    }),
+    builder: only({}),
+    proxies: only({}),
+    transportTo: null,
+    quorum: null,
+    lateRemovals: null,
+    refreshHost: async () => undefined,
+    networkApplied: (revision) => agent.whenApplied(revision),
+  };
+  return { manager, log, parts };
+}
+
+/** A part with only what the simulated commands use: they need no builder, certificates, or files of the store. */
+function only<T>(part: Partial<NoInfer<T>>): T {
+  return part as T;
+}
+
+function ownSession(manager: Manager): AgentEnd {
+  const session = memorySession(queueMicrotask);
+  manager.connectAgent(session.manager);
+  return session.agent;
+}
+
+/** The real session, with its heartbeats and retries, over a simulated connection. */
+function leaderSession(cluster: Cluster, machine: Machine, store: ClusterStore | null): AgentEnd {
+  const { process, nodeId } = machine;
+  const head = new Uint8Array();
+  let connectedTo: string | null = null;
+  const link = new AgentLink({
+    dial: async () => {
+      await process.clock.sleep(5);
+      const { leader } = cluster;
+      if (leader === null) throw new Error('no leader responds');
+      const { manager, log } = leader.daemon;
+      const [near, far] = process.connect(leader.machine.process);
+      const peer =
+        store === null
+          ? { role: 'worker' as const, memberId: null }
+          : { role: 'manager' as const, memberId: nodeId };
+      const { clock } = leader.machine.process;
+      manager.connectAgent(
+        managerEnd({ connection: { socket: far, head }, peer: { nodeId, ...peer }, clock, log }),
+      );
+      connectedTo = leader.machine.nodeId;
+      return { socket: near, head };
+    },
+    onManagers: () => undefined,
+    onCall: () => undefined,
+    onRole: () => undefined,
+    clock: process.clock,
+    random: cluster.world.random,
+    log: logOf(cluster, machine),
+  });
+  store?.onLeadership(({ leaderId }) => {
+    if (leaderId !== null && leaderId !== connectedTo) link.reconnect();
+  });
+  return link;
+}
+
+/** Nothing that happens here is a reason for a daemon to log an error. */
+function logOf({ world }: Cluster, { name }: Machine): Log {
+  const log: Log = {
+    ...silentLog,
+    warn: (event, fields) => {
+      if (event !== 'session.not-opened')
+        world.detail(`${name} logs ${event} ${JSON.stringify(fields)}`);
+    },
+    error: (event, fields) => world.fail('error', `${name} logs ${event} ${JSON.stringify(fields)}`),
+    child: () => log,
+  };
+  return log;
+}

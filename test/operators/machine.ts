@@ -1,0 +1,179 @@
+import type { Engine } from '../../src/engine/engine.ts';
+import { type ContainerInfo, isUp } from '../../src/model/container.ts';
+import { type FakeEngine, fakeEngine } from '../fakes/fake-engine.ts';
+import { createFakeNet, type FakeNet } from '../fakes/fake-net.ts';
+import { removeTree } from './memory-files.ts';
+import { epochMs, Process } from './process.ts';
+import type { Registry } from './registry.ts';
+import { pick, type World } from './world.ts';
+
+/** A container, as its machine and its image know it. `epoch`: see `Application`. */
+export type Container = {
+  readonly id: string;
+  readonly machine: Machine;
+  readonly service: string;
+  readonly slot: string;
+  readonly epoch: number;
+  readonly version: number;
+  readonly specHash: string;
+};
+
+/** A writable mount, and the entries that containers have written into it. */
+export type Directory = {
+  readonly kind: 'volume' | 'anonymous' | 'bind';
+  /** What the file says: a volume's name, or a path on the host; empty for an anonymous volume. */
+  readonly source: string;
+  readonly target: string;
+  readonly entries: Set<symbol>;
+};
+
+export type Witness = {
+  readonly started: (container: Container, directories: readonly Directory[]) => void;
+  readonly finished: (container: Container) => void;
+};
+
+/** Hardware, kernel and disk: what outlives a daemon. */
+export class Machine {
+  readonly name: string;
+  readonly nodeId: string;
+  readonly address: string;
+  readonly engine: FakeEngine;
+  readonly net: FakeNet;
+  /** The daemon's process. */
+  process: Process;
+  bootCount = 1;
+  /** When its containers have last lost their power. */
+  cutMs: number = -Infinity;
+  readonly #world: World;
+  readonly #witness: Witness;
+  readonly #binds = new Map<string, Set<symbol>>();
+  /** A volume that is removed and created again is another object, and empty. */
+  readonly #volumes = new WeakMap<object, Set<symbol>>();
+
+  constructor(
+    number: number,
+    world: World,
+    parts: { readonly registry: Registry; readonly witness: Witness },
+  ) {
+    this.name = `n${number}`;
+    this.nodeId = `node${number}`.padEnd(25, '0');
+    this.address = `192.0.2.${number}`;
+    this.#world = world;
+    this.#witness = parts.witness;
+    this.process = new Process(world);
+    this.engine = fakeEngine({
+      clock: { nowMs: () => epochMs + Math.floor(world.nowMs) },
+      registry: parts.registry,
+    });
+    this.net = createFakeNet({ overlay: { publicKey: Buffer.alloc(32, number).toString('base64') } });
+  }
+
+  get isRunning(): boolean {
+    return this.process.state === 'running';
+  }
+
+  get runningContainers(): readonly Container[] {
+    return this.engine.containers
+      .list()
+      .filter(isUp)
+      .map((one) => this.#containerOf(one));
+  }
+
+  /** The engine for the current process: its calls take time, and never return once the process is dead. */
+  slowEngine(): Engine {
+    const { engine, process } = this;
+    const { containers, images } = engine;
+    const slow =
+      <A extends unknown[], R>(call: (...given: A) => Promise<R>, times: readonly number[]) =>
+      async (...given: A): Promise<R> => {
+        await process.clock.sleep(pick(this.#world.random, times));
+        return call(...given);
+      };
+    return {
+      ...engine,
+      images: { ...images, pull: slow(images.pull, [50, 400]) },
+      containers: {
+        ...containers,
+        create: slow(containers.create, [10, 60]),
+        start: slow((id: string) => this.#start(id), [5, 30]),
+        stop: slow(containers.stop, [5, 50, 1_000]),
+        remove: slow(containers.remove, [5, 30]),
+        onEvent: (listener) => containers.onEvent((event) => process.handle(() => listener(event))),
+      },
+    };
+  }
+
+  cutPower(): void {
+    this.process.kill({ hasPower: false });
+    this.bootCount += 1;
+    this.cutMs = this.#world.nowMs;
+    for (const { id } of this.runningContainers) this.engine.exit(id, 255);
+    void this.net.purge();
+    void removeTree(`/${this.name}/run`);
+  }
+
+  async #start(id: string): Promise<ContainerInfo> {
+    const before = this.engine.containers.get(id);
+    if (before !== null && isUp(before)) return before;
+    const directories = await this.#directories(id);
+    const info = await this.engine.containers.start(id);
+    const container = this.#containerOf(info);
+    this.#world.detail(
+      `${this.name} starts ${info.name} ${id.slice(0, 6)}, version ${container.version}`,
+    );
+    this.#witness.started(container, directories);
+    this.#behave(info, container);
+    return info;
+  }
+
+  #behave({ id, pid, labels, health }: ContainerInfo, container: Container): void {
+    const { engine } = this;
+    const later = (ms: number, run: () => void): void =>
+      void this.#world.scheduler.after(ms, () => engine.containers.get(id)?.pid === pid && run());
+    const { behaviour } = labels;
+    if (behaviour === 'crashes') return later(150, () => engine.exit(id, 1));
+    if (behaviour === 'finishes')
+      return later(300, () => {
+        this.#witness.finished(container);
+        engine.exit(id, 0);
+      });
+    if (health === 'none') return;
+    if (behaviour === 'migrates') later(1_000, () => engine.setHealth(id, 'unhealthy'));
+    later(behaviour === 'migrates' ? 4_000 : 200, () => engine.setHealth(id, 'healthy'));
+  }
+
+  async #directories(id: string): Promise<Directory[]> {
+    const found: Directory[] = [];
+    for (const mount of this.engine.containers.mounts(id)) {
+      if (mount.kind === 'bind' && !mount.readOnly) {
+        const entries = this.#binds.get(mount.source) ?? new Set();
+        this.#binds.set(mount.source, entries);
+        found.push({ kind: 'bind', source: mount.source, target: mount.target, entries });
+      } else if (mount.kind === 'volume' && !mount.readOnly) {
+        const volume = (await this.engine.volumes.get(mount.volumeName)) ?? {};
+        const entries = this.#volumes.get(volume) ?? new Set();
+        this.#volumes.set(volume, entries);
+        const source = mount.volumeName.startsWith('anonymous-') ? '' : mount.volumeName;
+        found.push({
+          kind: source === '' ? 'anonymous' : 'volume',
+          source,
+          target: mount.target,
+          entries,
+        });
+      }
+    }
+    return found;
+  }
+
+  #containerOf({ id, labels }: ContainerInfo): Container {
+    return {
+      id,
+      machine: this,
+      service: labels['com.docker.compose.service'] ?? '',
+      slot: labels['com.docker.compose.container-number'] ?? '',
+      epoch: Number(labels['epoch']),
+      version: Number(labels['version']),
+      specHash: labels['com.docker.compose.config-hash'] ?? '',
+    };
+  }
+}

@@ -1,0 +1,59 @@
+import { registerHooks } from 'node:module';
+
+/**
+ * `node test/operators/main.ts SEEDS [FIRST]`: the last line is `N passed, N failed`. A failure prints its `SEED=…`
+ * and the steps that it needs. With a single seed, it also prints what the commands and containers did.
+ */
+const [count = 100, first = 1] = process.argv.slice(2).map(Number);
+if (![count, first].every((one) => Number.isSafeInteger(one) && one > 0)) {
+  console.error('SEEDS and SEED must be whole numbers above 0: make sim-operators SEEDS=100 SEED=1');
+  process.exit(3);
+}
+
+/** Later failures of the same invariant only get one line. */
+const tracesMax = 1;
+
+// Real files would take real time, so that no two runs would be the same.
+const memoryFiles = import.meta.resolve('./memory-files.ts');
+const resolved = new Map<string, { readonly url: string; readonly shortCircuit: true }>();
+registerHooks({
+  resolve: (specifier, context, next) => {
+    const key = `${context.parentURL} ${specifier}`;
+    const isReplaced =
+      /\/src\/agent\/\S+ \.\.\/os\/(sync-)?files\.ts$/.test(key) ||
+      key.endsWith('/src/cli/read-project.ts ../os/plain-file.ts');
+    const found = resolved.get(key) ?? {
+      url: isReplaced ? memoryFiles : next(specifier, context).url,
+      shortCircuit: true,
+    };
+    resolved.set(key, found);
+    return found;
+  },
+});
+const { runSeed, shortened } = await import('./run-seed.ts');
+
+const failures = new Map<string, number>();
+const tally = new Map<string, number>();
+for (let seed = first; seed < first + count; seed += 1) {
+  const result = await runSeed(seed);
+  for (const [name, times] of result.tally) tally.set(name, (tally.get(name) ?? 0) + times);
+  const { failure } = result;
+  if (failure !== null) failures.set(failure.invariant, (failures.get(failure.invariant) ?? 0) + 1);
+  const isTraced =
+    count === 1 || (failure !== null && (failures.get(failure.invariant) ?? 0) <= tracesMax);
+  const shown = isTraced ? await shortened(seed, result) : result;
+  if (shown.failure !== null)
+    console.log(`SEED=${seed} ${shown.failure.invariant}: ${shown.failure.message}`);
+  for (const line of isTraced ? shown.trace : [])
+    if (count === 1 || !line.isDetail) console.log(`    ${line.text}`);
+}
+const listed = (counts: ReadonlyMap<string, number>): string =>
+  Array.from(counts, ([name, times]) => `${name} ${times}`)
+    .sort()
+    .join(', ');
+const { user, system } = process.cpuUsage();
+const failed = [...failures.values()].reduce((sum, one) => sum + one, 0);
+console.log(`${listed(tally)}\n${Math.round((user + system) / 1000 / count)} ms of CPU time per seed`);
+if (failed > 0) console.log(`violated: ${listed(failures)}`);
+console.log(`${count - failed} passed, ${failed} failed`);
+process.exitCode = failed > 0 ? 1 : 0;

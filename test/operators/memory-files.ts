@@ -1,0 +1,44 @@
+import type { FoundFile } from '../../src/os/plain-file.ts';
+
+// What the agents and the reader of compose files get instead of src/os: see main.ts.
+
+/** The content of all files, by path. */
+export const files: Map<string, string> = new Map();
+
+export function replaceFileSync(path: string, content: string | readonly string[]): void {
+  files.set(path, typeof content === 'string' ? content : content.join(''));
+}
+
+export async function writeFileWhole(path: string, content: string | readonly string[]): Promise<void> {
+  replaceFileSync(path, content);
+}
+
+export { replaceFileSync as replaceVolatileSync, writeFileWhole as writeFileDurable };
+
+export async function readTextIfThere(path: string): Promise<string | null> {
+  return files.get(path) ?? null;
+}
+
+export function readPlainFile(path: string): FoundFile {
+  const text = files.get(path);
+  return text === undefined ? { kind: 'missing' } : { kind: 'file', content: Buffer.from(text) };
+}
+
+export async function removeFile(path: string): Promise<void> {
+  files.delete(path);
+}
+
+export async function removeTree(dir: string): Promise<void> {
+  for (const path of files.keys()) if (path.startsWith(`${dir}/`)) files.delete(path);
+}
+
+export async function listDir(dir: string): Promise<string[]> {
+  const below = [...files.keys()].filter((path) => path.startsWith(`${dir}/`));
+  return [...new Set(below.map((path) => path.slice(dir.length + 1).split('/')[0] ?? ''))].sort();
+}
+
+export async function ensureDir(): Promise<void> {}
+
+export function isOnTmpfs(): boolean {
+  return true;
+}

@@ -1,0 +1,91 @@
+import type { Random } from '../../src/base/random.ts';
+import { type Application, imageOf, type Service } from './application.ts';
+import type { Cluster } from './cluster.ts';
+import { type Outcome, runCommand } from './command.ts';
+import { files } from './memory-files.ts';
+import type { Oracle } from './oracle.ts';
+import { pick, type World } from './world.ts';
+
+/** What the steps act on. */
+export type Operator = {
+  readonly world: World;
+  readonly cluster: Cluster;
+  readonly app: Application;
+  readonly oracle: Oracle;
+  /** The numbers of the current step. */
+  random: Random;
+  /** Where the compose file is, on every manager. */
+  directory: string;
+  /** The services that run as the file says, as far as the operator was told. */
+  readonly deployed: Set<Service>;
+};
+
+const commandMsMax = 60_000;
+
+/** Runs a command on any manager, once there is a leader. */
+export async function flotilla(operator: Operator, line: string): Promise<Outcome> {
+  const { world, cluster, random, directory: cwd } = operator;
+  await world.pass(5_000, () => cluster.leader !== null && cluster.store.hasQuorum);
+  const managers = [...cluster.store.members].filter((one) => one.isRunning);
+  if (managers.length === 0) return 'lost';
+  // As in Swarm, a command waits while no node is allowed to run a container.
+  const mayWait = lacksWorker(operator) || [...cluster.machines].some((one) => cluster.isDrained(one));
+  const msMax = mayWait ? 8_000 : commandMsMax;
+  const outcome = await runCommand(cluster, { machine: pick(random, managers), cwd, line, msMax });
+  const isLed = cluster.leader !== null && cluster.inTouchMs(cluster.leader.machine) > msMax / 2;
+  if (outcome === 'waiting' && isLed && !mayWait)
+    world.fail('stuck', `flotilla ${line} still waits after a minute`);
+  return outcome;
+}
+
+export function lacksWorker({ app, cluster }: Operator): boolean {
+  return (
+    app.services.some((one) => one.isOnWorkers) && cluster.machines.size === cluster.store.members.size
+  );
+}
+
+/** Deploys the file as it is. */
+export async function deploy(operator: Operator): Promise<Outcome> {
+  const { app, oracle, random, directory } = operator;
+  files.set(`${directory}/stack.yaml`, app.text());
+  const line = pick(random, [
+    'stack deploy --detach=false -c stack.yaml app',
+    'stack deploy -c stack.yaml app',
+    'compose -p app -f stack.yaml up -d',
+  ]);
+  // Data at a path that the file no longer has is given up.
+  oracle.forget(({ by, into }) => {
+    const { path = 0, storage = null } = app.services.find((one) => one.name === by.service) ?? {};
+    const name = `${by.service}${path}`;
+    return (
+      into.source !== '' && !into.source.endsWith(storage === 'relative' ? `${directory}/${name}` : name)
+    );
+  });
+  return change(operator, line, app.services);
+}
+
+/** Runs a command that makes these services match the file, and checks its exit code. */
+export async function change(
+  operator: Operator,
+  line: string,
+  services: readonly Service[],
+): Promise<Outcome> {
+  const { cluster, app, oracle, deployed } = operator;
+  for (const service of app.services) {
+    if (service.kind === 'step') oracle.allowRerun(service);
+    if (service.failureAction === 'rollback') oracle.allowRollback(service);
+  }
+  // NOTE: a revision is only pinned to a digest if the leader has the image.
+  if (process.env['UNPINNED'] === undefined)
+    for (const service of services.filter((one) => one.isLatest))
+      for (const { engine } of cluster.store.members)
+        await engine.images.pull({ reference: imageOf(service) });
+  for (const service of services) deployed.delete(service);
+  const outcome = await flotilla(operator, line);
+  if (outcome !== 'ok') return outcome;
+  for (const service of services) deployed.add(service);
+  // A container that crashes was started, which is all that some commands promise.
+  const lasting = services.filter((one) => one.kind === 'server' && one.behaviour !== 'crashes');
+  oracle.checkRunning(cluster, lasting, app.epoch);
+  return outcome;
+}

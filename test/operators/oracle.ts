@@ -1,0 +1,162 @@
+import type { Service } from './application.ts';
+import type { Cluster } from './cluster.ts';
+import type { Container, Directory, Machine, Witness } from './machine.ts';
+import type { World } from './world.ts';
+
+/** A node is Ready this long after it runs again. */
+export const readyMs = 5_000;
+
+/** The last entry that a slot of a service wrote into a mount. */
+export type Write = {
+  readonly by: Container;
+  readonly into: Omit<Directory, 'entries'>;
+  readonly entry: symbol;
+};
+
+type Finish = { readonly by: Container; readonly atMs: number; isKnown: boolean };
+
+/** Judges by what happens on the machines and by what the operator asked for. It only reads node states from the store. */
+export class Oracle implements Witness {
+  readonly #world: World;
+  readonly #writes = new Map<string, Write>();
+  readonly #finishes = new Map<string, Finish>();
+  readonly #images = new Map<string, Container>();
+  /** What the operator has given up. Containers on nodes that don't know yet may still write there. */
+  #givenUp: readonly ((write: Write) => boolean)[] = [];
+  /** By service: an older version may open the data of versions up to this one. */
+  readonly #rollbacks = new Map<string, number>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  started(container: Container, directories: readonly Directory[]): void {
+    this.#checkImage(container);
+    this.#checkJob(container);
+    for (const { entries, ...into } of directories) {
+      const write = { by: container, into, entry: Symbol() };
+      if (this.#isGivenUp(write)) continue;
+      const key = `${container.service} ${container.slot} ${into.target} ${into.source}`;
+      const last = this.#writes.get(key);
+      if (last !== undefined && !this.#isGivenUp(last)) this.#checkData(container, last, entries);
+      entries.add(write.entry);
+      this.#writes.set(key, write);
+    }
+  }
+
+  finished(container: Container): void {
+    this.#finishes.set(jobKey(container), { by: container, atMs: this.#world.nowMs, isKnown: false });
+  }
+
+  /** Out: takes it back, for a command that was refused. */
+  giveUp(isMeant: (write: Write) => boolean): () => void {
+    this.#givenUp = [...this.#givenUp, isMeant];
+    return () => void (this.#givenUp = this.#givenUp.filter((one) => one !== isMeant));
+  }
+
+  /** Gives up what has been written so far. */
+  forget(isMeant: (write: Write) => boolean): void {
+    for (const [key, write] of this.#writes) if (isMeant(write)) this.#writes.delete(key);
+  }
+
+  allowRollback({ name, version }: Service): void {
+    this.#rollbacks.set(name, version);
+  }
+
+  allowRerun({ name }: Service): void {
+    for (const [key, { by }] of this.#finishes) if (by.service === name) this.#finishes.delete(key);
+  }
+
+  /** Call this regularly. */
+  watch(cluster: Cluster): void {
+    for (const machine of cluster.machines) {
+      const status = cluster.nodeOf(machine)?.status;
+      if (cluster.inTouchMs(machine) > readyMs && status !== undefined && status !== 'ready')
+        this.#world.fail(
+          'ready',
+          `${machine.name} is ${status}, although it and the leader have run for 5 s`,
+        );
+    }
+    // A job whose node is lost before it can tell anybody has to run again.
+    for (const finish of this.#finishes.values())
+      finish.isKnown ||=
+        this.#world.nowMs - finish.atMs > 500 && cluster.inTouchMs(finish.by.machine) > readyMs;
+  }
+
+  /** After exit code 0: these services run as the file says. Nodes that are out of touch may have more containers. */
+  checkRunning(
+    cluster: Cluster,
+    services: readonly Pick<Service, 'name' | 'version' | 'replicas'>[],
+    epoch: number,
+  ): void {
+    const machines = [...cluster.machines];
+    // The response was on its way.
+    if (machines.some((one) => this.#world.nowMs - one.cutMs < 10)) return;
+    const isInTouch = (machine: Machine): boolean => cluster.inTouchMs(machine) > readyMs + 2_000;
+    for (const { name, version, replicas } of services) {
+      const running = machines
+        .flatMap((one) => one.runningContainers)
+        .filter((one) => one.service === name);
+      const isWanted = (one: Container): boolean => one.version === version && one.epoch === epoch;
+      const certain = running.filter((one) => isInTouch(one.machine));
+      this.#world.count('checks of exit 0');
+      if (
+        running.filter(isWanted).length >= replicas &&
+        certain.length <= replicas &&
+        certain.every(isWanted)
+      )
+        continue;
+      const found = running.map((one) => `version ${one.version} on ${one.machine.name}`).join(', ');
+      this.#world.fail(
+        'exit 0',
+        `${name} should run ${replicas} × version ${version}, but runs: ${found || 'nothing'}`,
+      );
+    }
+  }
+
+  #checkData(container: Container, { by, into, entry }: Write, entries: ReadonlySet<symbol>): void {
+    const what = `${into.kind} ${into.source || into.target}`;
+    const { service, slot, machine, version } = container;
+    this.#world.count('checks of data');
+    if (!entries.has(entry))
+      this.#world.fail(
+        'data',
+        `${service}.${slot} starts on ${machine.name} without what it wrote into ${what} on ${by.machine.name}`,
+      );
+    else if (version < by.version && by.version > (this.#rollbacks.get(service) ?? 0))
+      this.#world.fail(
+        'downgrade',
+        `${service}.${slot} starts version ${version} on ${what}, which version ${by.version} has opened`,
+      );
+  }
+
+  #checkJob(container: Container): void {
+    const finish = this.#finishes.get(jobKey(container));
+    this.#finishes.delete(jobKey(container));
+    if (finish?.isKnown !== true || finish.by.version !== container.version) return;
+    const { service, machine } = container;
+    this.#world.fail(
+      'job',
+      `${service} has finished on ${finish.by.machine.name}, and runs again on ${machine.name}`,
+    );
+  }
+
+  #checkImage(container: Container): void {
+    const first = this.#images.get(container.specHash) ?? container;
+    this.#images.set(container.specHash, first);
+    if (first.version === container.version) return;
+    this.#world.fail(
+      'digest',
+      `one revision of ${first.service} has image ${first.version} on ${first.machine.name}, ` +
+        `and image ${container.version} on ${container.machine.name}`,
+    );
+  }
+
+  #isGivenUp(write: Write): boolean {
+    return this.#givenUp.some((isMeant) => isMeant(write));
+  }
+}
+
+function jobKey({ service, epoch }: Container): string {
+  return `${service} ${epoch}`;
+}

@@ -1,0 +1,99 @@
+import { seededRandom } from '../../src/base/random.ts';
+import { Application, describe } from './application.ts';
+import { Cluster } from './cluster.ts';
+import { files } from './memory-files.ts';
+import { deploy, flotilla, lacksWorker, type Operator } from './operator.ts';
+import { Oracle, readyMs } from './oracle.ts';
+import { join, type Step, steps } from './steps.ts';
+import { pick, World } from './world.ts';
+
+export type Result = Pick<World, 'failure' | 'trace' | 'tally'>;
+
+const stepCount = 12;
+const watchMs = 250;
+
+let current: World | null = null;
+for (const event of ['unhandledRejection', 'uncaughtException'])
+  process.on(event, (error: unknown) =>
+    current?.fail('error', error instanceof Error ? `${error.stack}` : `${error}`),
+  );
+
+/** Sets up a cluster, deploys, takes random steps except the `skipped` ones, and then checks that it recovers. */
+export async function runSeed(seed: number, skipped: ReadonlySet<number> = new Set()): Promise<Result> {
+  files.clear();
+  const world = new World(seed);
+  current = world;
+  const oracle = new Oracle(world);
+  const cluster = new Cluster(world, oracle);
+  const randomOf = (step: number) => seededRandom(seed * 100 + step);
+  const random = randomOf(99);
+  const roles = pick(random, [
+    [],
+    ['worker'],
+    ['worker', 'worker'],
+    ['manager', 'worker'],
+    ['manager', 'manager'],
+  ] as const);
+  const app = new Application(random, cluster.registry, { hasWorkers: roles.at(-1) === 'worker' });
+  const operator: Operator = {
+    world,
+    cluster,
+    app,
+    oracle,
+    random,
+    directory: '/srv/a',
+    deployed: new Set(),
+  };
+  const watch = (): void => {
+    cluster.store.elect();
+    oracle.watch(cluster);
+    world.scheduler.after(watchMs, watch);
+  };
+  const setUp: Step = async () => {
+    world.note(`stack.yaml has ${app.services.map(describe).join(', ')}`);
+    cluster.begin();
+    watch();
+    await world.pass(100);
+    for (const role of roles) await join(operator, role);
+    await deploy(operator);
+  };
+  const chosen = Array.from({ length: stepCount }, () => pick(random, steps));
+  for (const [number, step] of [setUp, ...chosen, recover].entries()) {
+    if (world.failure !== null || skipped.has(number)) continue;
+    operator.random = randomOf(number);
+    await step(operator).catch((error: Error) => world.fail('error', `${error.stack}`));
+    await world.pass(pick(operator.random, [0, 0, 500, 2_000, 7_000]));
+  }
+  return world;
+}
+
+/** The same failure with fewer steps. */
+export async function shortened(seed: number, result: Result): Promise<Result> {
+  let [skipped, shortest] = [new Set<number>(), result];
+  for (let step = stepCount; step > 0 && result.failure !== null; step -= 1) {
+    const fewer = new Set([...skipped, step]);
+    const tried = await runSeed(seed, fewer);
+    if (tried.failure?.invariant === result.failure.invariant) [skipped, shortest] = [fewer, tried];
+  }
+  return shortest;
+}
+
+/** Whatever has happened: once all machines are back, good versions can be deployed, and find their data. */
+async function recover(operator: Operator): Promise<void> {
+  const { world, cluster, app } = operator;
+  await world.pass(60_000, () =>
+    [...cluster.machines].every((one) => cluster.inTouchMs(one) > readyMs + 500),
+  );
+  for (const machine of cluster.machines)
+    if (cluster.isDrained(machine))
+      await flotilla(operator, `node update --availability active ${machine.name}`);
+  if (lacksWorker(operator)) await join(operator, 'worker');
+  for (const service of app.servers) {
+    app.release(service, 'serves');
+    service.replicas = Math.max(1, service.replicas);
+  }
+  world.note(`good versions are published: ${app.servers.map(describe).join(', ')}`);
+  const outcome = await deploy(operator);
+  if (outcome !== 'ok')
+    world.fail('stuck', `all machines are back, but the deployment ends as ${outcome}`);
+}

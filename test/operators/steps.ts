@@ -1,0 +1,218 @@
+import { imageOf, type Service } from './application.ts';
+import type { Machine } from './machine.ts';
+import { change, deploy, flotilla, type Operator } from './operator.ts';
+import { pick } from './world.ts';
+
+export type Step = (operator: Operator) => Promise<unknown>;
+
+const machinesMax = 5;
+
+/** What operators do, and what happens to their machines, each as often as it is to be chosen. */
+export const steps: readonly Step[] = (
+  [
+    [2, deploy],
+    [4, deployNewVersion],
+    [1, deployFromOtherDirectory],
+    [1, deployOtherPath],
+    [2, updateService],
+    [3, scale],
+    [2, rollBack],
+    [2, removeStack],
+    [1, removeVolume],
+    [3, join],
+    [2, setAvailability],
+    [3, removeNode],
+    [3, stall],
+    [2, reboot],
+    [1, rebootAll],
+    [1, restartDaemon],
+  ] as const
+).flatMap(([weight, step]) => Array<Step>(weight).fill(step));
+
+function release({ app, world, random }: Operator, service: Service): void {
+  app.release(service, pick(random, ['serves', 'serves', 'serves', 'migrates', 'crashes']));
+  world.note(`version ${service.version} of ${service.name} is published; it ${service.behaviour}`);
+}
+
+async function deployNewVersion(operator: Operator): Promise<void> {
+  release(operator, pick(operator.random, operator.app.services));
+  await deploy(operator);
+}
+
+async function deployFromOtherDirectory(operator: Operator): Promise<void> {
+  operator.directory = operator.directory === '/srv/a' ? '/srv/b' : '/srv/a';
+  await deploy(operator);
+}
+
+async function deployOtherPath(operator: Operator): Promise<void> {
+  const service = pick(operator.random, operator.app.servers);
+  service.path += 1;
+  operator.world.note(`the file gives ${service.name} another volume or directory, if it names one`);
+  await deploy(operator);
+}
+
+async function updateService(operator: Operator): Promise<void> {
+  const service = pick(operator.random, operator.app.servers);
+  if (!operator.deployed.has(service)) return;
+  const isForced = operator.random.float() < 0.3;
+  if (!isForced) release(operator, service);
+  const flag = isForced ? '--force' : `--image ${imageOf(service)}`;
+  await change(operator, `service update ${flag} app_${service.name}`, [service]);
+}
+
+async function scale(operator: Operator): Promise<void> {
+  const { app, random, deployed } = operator;
+  const service = pick(random, app.servers);
+  service.replicas = pick(
+    random,
+    [0, 1, 2, 3].filter((one) => one !== service.replicas),
+  );
+  if (deployed.has(service))
+    await change(operator, `service scale app_${service.name}=${service.replicas}`, [service]);
+  else operator.world.note(`the file gets ${service.replicas} replicas of ${service.name}`);
+}
+
+async function rollBack(operator: Operator): Promise<void> {
+  const { app, oracle, random, deployed } = operator;
+  const service = random.float() < 0.5 ? pick(random, app.servers) : null;
+  for (const one of service === null ? app.services : [service]) {
+    oracle.allowRollback(one);
+    // The revision before may have another version of a job.
+    if (one.kind === 'step' || one.version > 1) oracle.allowRerun(one);
+    deployed.delete(one);
+  }
+  await flotilla(
+    operator,
+    service === null ? 'compose -p app rollback' : `service rollback app_${service.name}`,
+  );
+}
+
+async function removeStack(operator: Operator): Promise<void> {
+  const { cluster, app, oracle, random, deployed } = operator;
+  const withVolumes = random.float() < 0.3;
+  const { epoch } = app;
+  // As in Docker, the next deployment has new anonymous volumes.
+  oracle.giveUp(
+    ({ by, into }) =>
+      by.epoch <= epoch && into.kind !== 'bind' && (withVolumes || into.kind === 'anonymous'),
+  );
+  app.epoch += 1;
+  deployed.clear();
+  if ((await flotilla(operator, withVolumes ? 'compose -p app down -v' : 'stack rm app')) === 'ok')
+    oracle.checkRunning(
+      cluster,
+      app.services.map((one) => ({ ...one, replicas: 0 })),
+      epoch,
+    );
+}
+
+async function removeVolume(operator: Operator): Promise<void> {
+  const service = operator.app.services.find((one) => one.storage === 'volume');
+  if (service === undefined) return;
+  const name = `app_${service.name}${service.path}`;
+  if ((await flotilla(operator, `volume rm ${name}`)) !== 'failed')
+    operator.oracle.forget(({ into }) => into.source === name);
+}
+
+export async function join(
+  { world, cluster, random }: Operator,
+  role?: 'manager' | 'worker',
+): Promise<void> {
+  const { leader } = cluster;
+  if (leader === null || !cluster.store.hasQuorum) return;
+  if (role === undefined && cluster.machines.size >= machinesMax) return;
+  if (!cluster.isSwarm) {
+    world.note(`${leader.machine.name}$ flotilla swarm init`);
+    await cluster.init(leader.machine);
+    await world.pass(100);
+  }
+  const chosen = role ?? pick(random, ['manager', 'worker'] as const);
+  world.note(`${(await cluster.join(chosen)).name} joins as a ${chosen}`);
+  await world.pass(100);
+}
+
+async function setAvailability(operator: Operator): Promise<void> {
+  const { cluster, random } = operator;
+  const machine = pick(random, [...cluster.machines]);
+  const availability = cluster.isDrained(machine) ? 'active' : 'drain';
+  if (cluster.isSwarm)
+    await flotilla(operator, `node update --availability ${availability} ${machine.name}`);
+}
+
+/** Turns a machine off, and removes its node. If that is refused, the operator turns it on again, now or later. */
+async function removeNode(operator: Operator): Promise<void> {
+  const { world, cluster, oracle, random } = operator;
+  const { members } = cluster.store;
+  const candidates = [...cluster.machines].filter(
+    (one) => one.isRunning && (!members.has(one) || members.size > 2),
+  );
+  if (candidates.length === 0) return;
+  const machine = pick(random, candidates);
+  const isForced = random.float() < 0.3;
+  world.note(`${machine.name} is turned off`);
+  machine.cutPower();
+  await world.pass(10_000, () => cluster.nodeOf(machine)?.status === 'down');
+  if (members.has(machine)) await flotilla(operator, `node update --role worker ${machine.name}`);
+  if (cluster.nodeOf(machine)?.role === 'worker') members.delete(machine);
+  const takeBack = oracle.giveUp(({ by }) => isForced && by.machine === machine);
+  const outcome = await flotilla(operator, `node rm ${isForced ? '--force ' : ''}${machine.name}`);
+  if (cluster.nodeOf(machine) === undefined) return cluster.discard(machine);
+  if (outcome === 'ok') world.fail('exit 0', `${machine.name} is still a node`);
+  takeBack();
+  turnOn(operator, machine, pick(random, [0, 15_000]));
+}
+
+function turnOn({ world, cluster }: Operator, machine: Machine, afterMs: number): void {
+  const { process } = machine;
+  world.scheduler.after(afterMs, () => {
+    if (machine.process !== process || !cluster.machines.has(machine)) return;
+    world.note(`${machine.name} is turned on`);
+    cluster.start(machine);
+  });
+}
+
+/** Lets something happen to a running machine: now, or in the middle of the next steps. */
+async function strike(
+  { world, cluster, random }: Operator,
+  fault: (machine: Machine) => void,
+): Promise<void> {
+  const machine = pick(random, [...cluster.machines]);
+  const delayMs = random.float() < 0.5 ? 0 : Math.floor(random.float() * 1_500);
+  world.scheduler.after(delayMs, () => machine.isRunning && fault(machine));
+  await world.pass(0);
+}
+
+function stall(operator: Operator): Promise<void> {
+  const { world, random } = operator;
+  const ms =
+    pick(random, [1_000, 3_000, 4_000, 5_000, 8_000, 15_000]) + Math.floor(random.float() * 1_000);
+  const isSuspended = random.float() < 0.3;
+  return strike(operator, (machine) => {
+    world.note(`${machine.name} ${isSuspended ? 'is suspended' : 'stalls'} for ${ms} ms`);
+    machine.process.stall(ms, isSuspended);
+  });
+}
+
+function reboot(operator: Operator): Promise<void> {
+  const offMs = pick(operator.random, [1_000, 5_000, 15_000]);
+  return strike(operator, (machine) => {
+    operator.world.note(`${machine.name} loses its power`);
+    machine.cutPower();
+    turnOn(operator, machine, offMs);
+  });
+}
+
+async function rebootAll(operator: Operator): Promise<void> {
+  operator.world.note('all machines lose their power');
+  for (const machine of operator.cluster.machines) {
+    machine.cutPower();
+    turnOn(operator, machine, pick(operator.random, [500, 1_000, 8_000]));
+  }
+}
+
+function restartDaemon(operator: Operator): Promise<void> {
+  return strike(operator, (machine) => {
+    operator.world.note(`the daemon of ${machine.name} is killed, and starts again`);
+    operator.cluster.restart(machine);
+  });
+}
