@@ -14,6 +14,7 @@ const daemons: Readonly<Record<string, string>> = {
   daemon: 'src/daemon/main.ts',
   'store-ops': 'src/daemon/store-ops.ts',
   'wal-worker': 'src/manager/store/wal-worker.ts',
+  'heartbeat-worker': 'src/wire/heartbeat-worker.ts',
   'name-server': 'src/net/dns/name-server.ts',
   'layer-worker': 'src/engine/image/layer-worker.ts',
 };

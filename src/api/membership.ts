@@ -133,6 +133,15 @@ export const openSession = operation({
   response: connection('flotilla-session'),
 });
 
+export const sendHeartbeat = operation({
+  method: 'POST',
+  path: '/v1/cluster/heartbeat',
+  permission: 'read',
+  summary:
+    'Say that the calling node is running, although its session is silent: its disk may have stalled',
+  response: message(object({})),
+});
+
 export const provideImage = operation({
   method: 'POST',
   path: '/v1/cluster/images/{id}',

@@ -51,6 +51,7 @@ import {
   clusterCa,
   openSession,
   provideImage,
+  sendHeartbeat,
   renewCertificate,
   takeRole,
 } from './membership.ts';
@@ -225,6 +226,7 @@ export const operations: Readonly<Record<string, Readonly<Record<string, Operati
     findImageOnNode,
     saveImageOnNode,
     loadImageOnNode,
+    sendHeartbeat,
     provideImage,
   },
   Store: {

@@ -21,8 +21,8 @@ type DispatchOptions = {
 export class Dispatch {
   readonly #options: DispatchOptions;
   readonly #sessions = new Map<string, AgentSession>();
-  /** The last contact with nodes that have no session, monotonic. */
-  readonly #leftMs = new Map<string, number>();
+  /** The last contact with nodes outside of their current sessions, monotonic. */
+  readonly #contactMs = new Map<string, number>();
   readonly #watch: NodeWatch;
   readonly #confirmations: Confirmations;
   readonly #responses: Responses;
@@ -82,12 +82,17 @@ export class Dispatch {
     });
     end.onClose(() => {
       if (session === null || this.#sessions.get(session.nodeId) !== session) return;
-      this.#leftMs.set(session.nodeId, session.heardMs());
+      this.#contactMs.set(session.nodeId, this.#heardMsOf(session));
       this.#sessions.delete(session.nodeId);
       this.#confirmations.forget(session.nodeId);
       session.close();
     });
   }
+
+  /** A node's process is running, although its session is silent. That keeps it ready, but doesn't make it ready. */
+  readonly noteHeartbeat = (nodeId: string): void => {
+    this.#contactMs.set(nodeId, this.#options.clock.monotonicMs());
+  };
 
   /**
    * Calls back once all these nodes have responded, and everything that they had reported is stored; returns how to
@@ -131,7 +136,7 @@ export class Dispatch {
       onIntroduced: () => this.#watch.check(),
     });
     this.#sessions.set(nodeId, session);
-    this.#leftMs.delete(nodeId);
+    this.#contactMs.delete(nodeId);
     former?.end();
     session.resume();
     this.#responses.connected(nodeId);
@@ -162,9 +167,13 @@ export class Dispatch {
   }
 
   #heardMs(): ReadonlyMap<string, number> {
-    const heard = new Map(this.#leftMs);
-    for (const [nodeId, session] of this.#sessions) heard.set(nodeId, session.heardMs());
+    const heard = new Map(this.#contactMs);
+    for (const [nodeId, session] of this.#sessions) heard.set(nodeId, this.#heardMsOf(session));
     return heard;
+  }
+
+  #heardMsOf(session: AgentSession): number {
+    return Math.max(session.heardMs(), this.#contactMs.get(session.nodeId) ?? -Infinity);
   }
 
   close(): void {

@@ -24,6 +24,7 @@ export type Manager = {
   /** For `--dry-run` and `--plan`. */
   readonly dryRun: (images: ReadonlyMap<string, TaskImage>) => DryRun;
   readonly connectAgent: (end: ManagerEnd) => void;
+  readonly noteHeartbeat: Dispatch['noteHeartbeat'];
   /** Stops the manager; containers and the store are not affected. */
   readonly close: () => Promise<void>;
 };
@@ -68,6 +69,7 @@ export function createManager(options: ManagerOptions): Manager {
     resources: createResources(planner, store.view),
     dryRun: (images) => createDryRun({ store, clock, images }),
     connectAgent: (end) => dispatch.connect(end),
+    noteHeartbeat: dispatch.noteHeartbeat,
     close: async () => {
       unsubscribe();
       dispatch.close();

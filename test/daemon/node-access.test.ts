@@ -84,6 +84,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   // They only concern the node in the certificate; a removed one is disconnected (dispatch.ts).
   openSession: nodes,
   answerCall: nodes,
+  sendHeartbeat: nodes,
   // Only images of the node's own containers: see below.
   provideImage: nodes.filter((one) => one !== 'a removed manager'),
 };

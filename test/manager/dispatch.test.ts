@@ -35,6 +35,7 @@ type Setup = {
   /** The machine is suspended: only the wall clock goes on. */
   readonly suspend: (ms: number) => void;
   readonly setHeartbeat: (ms: number) => Promise<void>;
+  readonly noteHeartbeat: (nodeId: string) => void;
   readonly status: (nodeId: string) => string | undefined;
 };
 
@@ -93,6 +94,7 @@ async function setup(...nodeIds: readonly string[]): Promise<Setup> {
       await manager.admission.begin('', '');
       await manager.admission.update({ heartbeatMs });
     },
+    noteHeartbeat: manager.noteHeartbeat,
     status: (nodeId) => get(store.view(), 'node', nodeId)?.status,
   };
 }
@@ -174,6 +176,24 @@ test('a new leader gives nodes time to connect', async () => {
   expect([one.status('a'), one.status('b')]).toEqual(['ready', 'ready']);
   await one.elapse(1_000);
   expect([one.status('a'), one.status('b')]).toEqual(['ready', 'down']);
+});
+
+test('heartbeats outside of the session keep a node ready, also when the session ends', async () => {
+  const one = await setup('a');
+  const line = await one.connect('a');
+  line.cut();
+  for (let beats = 0; beats < 4; beats += 1) {
+    await one.elapse(3_000);
+    one.noteHeartbeat('a');
+  }
+  line.close();
+  await one.elapse(3_400);
+  expect(one.status('a')).toBe('ready');
+  await one.elapse(100);
+  expect(one.status('a')).toBe('down');
+  one.noteHeartbeat('a');
+  await one.elapse(1_000);
+  expect(one.status('a')).toBe('down');
 });
 
 test('a leader whose machine was suspended gives nodes time to connect', async () => {

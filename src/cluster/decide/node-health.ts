@@ -73,7 +73,8 @@ export function decideNodeHealth(
     const lastMs = heardMs.get(node.id);
     const dueMs = Math.max(
       notBeforeMs,
-      lastMs === undefined || lastMs < leadsSinceMs ? graceUntilMs(node.id) : lastMs + silentMsMax,
+      (lastMs ?? -Infinity) + silentMsMax,
+      lastMs === undefined || lastMs < leadsSinceMs ? graceUntilMs(node.id) : 0,
     );
     if (dueMs > nowMs) wakeAtMs = Math.min(wakeAtMs, dueMs);
     else

@@ -7,6 +7,7 @@ import {
   openSession,
   provideImage,
   renewCertificate,
+  sendHeartbeat,
   takeRole,
 } from '../../api/membership.ts';
 import { AppError } from '../../base/app-error.ts';
@@ -32,7 +33,10 @@ import { callHere } from './leader-calls.ts';
 import { changeMembers, managersOf, requireLeadership, waitForLeader } from './leader.ts';
 
 export type NodeRoutesParts = {
-  readonly manager: Pick<Manager, 'admission' | 'connectAgent' | 'queries' | 'control' | 'resources'>;
+  readonly manager: Pick<
+    Manager,
+    'admission' | 'connectAgent' | 'noteHeartbeat' | 'queries' | 'control' | 'resources'
+  >;
   readonly store: OpenedStore;
   readonly clock: Clock;
   readonly log: Log;
@@ -164,6 +168,10 @@ export function nodeRoutes({
         check(end);
         rotate();
       };
+    }),
+    implement(sendHeartbeat, async (_, { remote }) => {
+      manager.noteHeartbeat(proven(remote, []).nodeId);
+      return {};
     }),
     implement(provideImage, async ({ id }, { remote, signal }) => {
       const { nodeId: node } = proven(remote, []);

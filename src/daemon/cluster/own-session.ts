@@ -1,15 +1,19 @@
+import { sendHeartbeat } from '../../api/membership.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import type { Random } from '../../base/random.ts';
 import type { Manager } from '../../manager/manager.ts';
 import type { OpenedStore } from '../../manager/store/opened-store.ts';
+import { type HeartbeatTargets, startHeartbeatThread } from '../../wire/heartbeat-thread.ts';
 import type { ApiServer } from '../../wire/http-server.ts';
+import { parseNodeAddress, tlsOptionsOf } from '../../wire/node-tls.ts';
 import { AgentLink } from '../../wire/session-link.ts';
 import { type AgentEnd, memorySession } from '../../wire/session.ts';
+import { clusterPort } from './addresses.ts';
 import { managersOf, remoteLeaderOf } from './leader.ts';
 import { dialForCall, dialLeader } from './managers.ts';
-import type { OwnMembership } from './membership.ts';
+import type { Membership, OwnMembership } from './membership.ts';
 
 type SessionParts = {
   readonly clock: Clock;
@@ -60,7 +64,18 @@ function leaderSession(membership: OwnMembership, parts: SessionParts): AgentLin
     const leader = isLeader ? membership.now.advertiseAddress : remoteLeaderOf(store);
     if (leader !== null && leader !== connectedTo) link.reconnect();
   });
+  link.onClose(startHeartbeatThread({ ...parts, targets: () => heartbeatTargets(membership.now) }));
   return link;
+}
+
+function heartbeatTargets({ managers, advertiseAddress, credentials }: Membership): HeartbeatTargets {
+  return {
+    managers: managers.flatMap((one) =>
+      one === advertiseAddress ? [] : (parseNodeAddress(one, clusterPort) ?? []),
+    ),
+    path: sendHeartbeat.path,
+    tls: tlsOptionsOf(credentials),
+  };
 }
 
 /** Only the leader waits for this connection, and it has a timeout. */

@@ -80,3 +80,30 @@ test('the only manager does not take its own stall for that of the worker', asyn
   await serves();
   expect(downs()).toBe(before);
 }, 90_000);
+
+test('a worker whose disk stalls while it gets a container stays ready', async () => {
+  const before = downs();
+  node(2).shell('mountpoint -q "$FLOTILLA_ROOT" && fsfreeze --freeze "$FLOTILLA_ROOT"');
+  try {
+    const where = ['--constraint', 'node.hostname==node2'];
+    await node(1).ok([
+      'service',
+      'create',
+      '-d',
+      '--name',
+      'late',
+      ...where,
+      'busybox',
+      'sleep',
+      '3600',
+    ]);
+    await stall(6_000);
+  } finally {
+    node(2).shell('fsfreeze --unfreeze "$FLOTILLA_ROOT"');
+  }
+  await eventually(
+    () => node(1).ok(['service', 'ls', '--format', '{{.Replicas}}']),
+    (all) => all === '1/1\n1/1\n1/1\n',
+  );
+  expect(downs()).toBe(before);
+}, 90_000);
