@@ -5,7 +5,7 @@ import { type Backpressure, writeChunk } from '../os/backpressure.ts';
  * Frames on an upgraded connection (exec, attach, run): a type byte, a length (u32, big endian), a payload.
  * Types: 0 stdin, 1 stdout, 2 stderr, 3 end of input, 4 resize (JSON {columns, rows}), 5 signal (text), 6
  * exit (JSON {exitCode} or an error), 7 window (u32, big endian), 8 event (JSON: progress before the output
- * begins).
+ * begins), 9 heartbeat (empty, between nodes: call-beats.ts).
  *
  * Output uses the flow control of the connection. Input can't, because signals and the end of the client
  * would have to wait behind it: the client may send `limits.inputWindowBytes` and then pauses until a window
@@ -23,7 +23,11 @@ export const frameTypes = {
   exit: 6,
   window: 7,
   event: 8,
+  beat: 9,
 } as const;
+
+/** In the header `upgrade`. */
+export const framesProtocol = 'flotilla';
 
 const headBytes = 5;
 const nothing: Uint8Array = new Uint8Array(0);

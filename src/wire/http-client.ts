@@ -1,7 +1,7 @@
 import { AppError } from '../base/app-error.ts';
 import type { Secret } from '../base/secret.ts';
 import { writeChunk } from '../os/backpressure.ts';
-import { type ParsedResponse, readResponse } from './http-response.ts';
+import { beatsHeader, type ParsedResponse, readResponse } from './http-response.ts';
 import { type Connection, connectLocally } from './local-socket.ts';
 
 export type HttpRequest = {
@@ -17,6 +17,12 @@ export type HttpRequest = {
   readonly signal: AbortSignal | undefined;
   /** The user's access token. */
   readonly authorization?: Secret | null;
+  /** See call-watch.ts. `hasBeats`: asks the server for heartbeats. */
+  readonly watch?: {
+    readonly onDial: (socket: Connection) => void;
+    readonly onOpen: (socket: Connection) => void;
+    readonly hasBeats: boolean;
+  };
 };
 
 export type HttpResponse<Socket extends Connection = Connection> = {
@@ -46,6 +52,8 @@ export type Dialling<Socket extends Connection> = {
   /** The socket's event for an established connection. */
   readonly openEvent: 'connect' | 'secureConnect' | null;
   readonly unreachable: (cause: unknown) => unknown;
+  /** The error for a connection that ends too early, if the server is not this machine's daemon. */
+  readonly lost?: () => AppError;
 };
 
 /**
@@ -71,8 +79,10 @@ async function exchange<Socket extends Connection>(
   request: HttpRequest,
 ): Promise<HttpResponse<Socket>> {
   const { signal } = request;
+  const { lost = lostDaemon } = dialling;
   signal?.throwIfAborted();
   const socket = dialling.dial();
+  request.watch?.onDial(socket);
   const abort = (): void => void socket.destroy();
   signal?.addEventListener('abort', abort);
   socket.on('close', () => signal?.removeEventListener('abort', abort));
@@ -83,7 +93,8 @@ async function exchange<Socket extends Connection>(
     return failure === null ? error : failure.error;
   };
   try {
-    if (dialling.openEvent !== null) await opened(socket, dialling.openEvent);
+    if (dialling.openEvent !== null) await opened(socket, dialling.openEvent, lost);
+    request.watch?.onOpen(socket);
     // NOTE: one packet, because a server may reject a request after reading only its head: if it closed the
     // connection before our next write, we could not read the response.
     socket.cork();
@@ -94,7 +105,7 @@ async function exchange<Socket extends Connection>(
     });
     socket.uncork();
     const response = await readResponse(socket, lost);
-    const body = bodyOf(socket, response, reasonOf);
+    const body = bodyOf(socket, response, { reasonOf, lost });
     const { status, warning } = response;
     return { status, warning, body, switched: () => ({ socket, head: response.takeRest() }) };
   } catch (error) {
@@ -104,9 +115,10 @@ async function exchange<Socket extends Connection>(
   }
 }
 
-function headOf({ method, target, body, protocol, authorization }: HttpRequest): string {
+function headOf({ method, target, body, protocol, authorization, watch }: HttpRequest): string {
   const lines = [`${method} ${target} HTTP/1.1`, 'host: daemon'];
   if (authorization != null) lines.push(`authorization: Bearer ${authorization.reveal()}`);
+  if (watch?.hasBeats === true) lines.push(`${beatsHeader}: 1`);
   if (protocol !== null) lines.push('connection: Upgrade', `upgrade: ${protocol}`);
   // NOTE: if a daemon rejects a stream early, it has to keep reading: if it closed the connection, our next
   // write would fail before we read the response.
@@ -142,7 +154,7 @@ async function send(socket: Connection, body: HttpRequest['body']): Promise<void
 async function* bodyOf(
   socket: Connection,
   response: ParsedResponse,
-  reasonOf: (error: unknown) => unknown,
+  { reasonOf, lost }: { readonly reasonOf: (error: unknown) => unknown; readonly lost: () => AppError },
 ): AsyncGenerator<Uint8Array, void, undefined> {
   try {
     yield* response.body();
@@ -154,7 +166,11 @@ async function* bodyOf(
   }
 }
 
-function opened(socket: Connection, openEvent: 'connect' | 'secureConnect'): Promise<void> {
+function opened(
+  socket: Connection,
+  openEvent: 'connect' | 'secureConnect',
+  lost: () => AppError,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     socket.once('error', reject);
     socket.once('close', () => reject(lost()));
@@ -165,7 +181,7 @@ function opened(socket: Connection, openEvent: 'connect' | 'secureConnect'): Pro
   });
 }
 
-function lost(): AppError {
+function lostDaemon(): AppError {
   return new AppError({
     code: 'WIRE_LOST',
     message: 'the daemon exited before its response was complete',
@@ -174,7 +190,7 @@ function lost(): AppError {
 }
 
 function unreachable(
-  { unreachable: errorOf }: Pick<Dialling<Connection>, 'unreachable'>,
+  { unreachable: errorOf, lost = lostDaemon }: Pick<Dialling<Connection>, 'unreachable' | 'lost'>,
   cause: unknown,
 ): unknown {
   if (cause instanceof AppError) return cause;

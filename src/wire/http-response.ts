@@ -22,6 +22,8 @@ export type ParsedResponse = {
 
 /** Its value is percent-encoded. */
 export const warningHeader = 'flotilla-warning';
+/** In a request, it asks for heartbeats (call-beats.ts); in a response, it promises them. */
+export const beatsHeader = 'flotilla-beats';
 const headBytesMax = 64 * 1024;
 const headEnd = Buffer.from('\r\n\r\n');
 const lineEnd = Buffer.from('\r\n');
@@ -29,6 +31,7 @@ const lineEnd = Buffer.from('\r\n');
 /** Reads the status and the headers. Errors: `lost()`, WIRE_BAD_RESPONSE. */
 export async function readResponse(socket: Connection, lost: () => Error): Promise<ParsedResponse> {
   const input = new Input(socket, lost);
+  await input.skipBeats();
   const head = await input.until(headEnd, headBytesMax);
   const [first = '', ...lines] = head.toString('latin1').split('\r\n');
   const status = Number(/^HTTP\/1\.[01] (\d{3})(?: |$)/.exec(first)?.[1] ?? Number.NaN);
@@ -55,6 +58,8 @@ async function* bodyOf(
   if (headers.get('transfer-encoding') === 'chunked') {
     for (;;) {
       const text = (await input.until(lineEnd, headBytesMax)).toString('latin1');
+      // A heartbeat.
+      if (text === '') continue;
       const cutBy = /;error="([^"]*)"$/.exec(text)?.[1];
       if (cutBy !== undefined) throw errorFromEnvelope(JSON.parse(decodeURIComponent(cutBy)));
       const size = Number.parseInt(text, 16);
@@ -118,6 +123,14 @@ class Input {
       from = Math.max(0, this.#waiting.length - mark.length + 1);
       if (this.#waiting.length > sizeMax) throw malformed(`more than ${sizeMax} bytes without an end`);
       await this.#more();
+    }
+  }
+
+  async skipBeats(): Promise<void> {
+    for (;;) {
+      while (this.#waiting.length < lineEnd.length) await this.#more();
+      if (!this.#waiting.subarray(0, lineEnd.length).equals(lineEnd)) return;
+      this.#take(lineEnd.length);
     }
   }
 

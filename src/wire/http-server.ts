@@ -2,10 +2,15 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { AppError } from '../base/app-error.ts';
+import type { Clock } from '../base/clock.ts';
 import { limits } from '../base/limits.ts';
 import type { Log } from '../base/log.ts';
 import { Secret } from '../base/secret.ts';
+import { realClock } from '../os/real-clock.ts';
+import { sendBeats, wantsBeats } from './call-beats.ts';
+import { encodeFrame, frameTypes } from './frames.ts';
 import { type ApiReply, failureOf, reply, sendFailure, statusOf } from './http-reply.ts';
+import { beatsHeader } from './http-response.ts';
 import { bySpecificity, type PathMatcher, pathMatcher } from './path-pattern.ts';
 import { atMost, readBeforeSwitch } from './request-body.ts';
 
@@ -72,6 +77,8 @@ type Matched = { readonly route: Route; readonly match: PathMatcher };
 type ApiServerOptions = {
   readonly routes: readonly Route[] | null;
   readonly log: Log;
+  /** For heartbeats. */
+  readonly clock?: Pick<Clock, 'after'>;
   readonly server?: Server;
   readonly remoteOf?: (request: IncomingMessage) => RemoteEnd;
   /** After this time without data, clients without a valid certificate are disconnected. */
@@ -85,7 +92,7 @@ type ApiServerOptions = {
  * `replaceRoutes`.
  */
 export function createApiServer(options: ApiServerOptions): ApiServer {
-  const { log, takeUpgrade, untrustedIdleMs = 60_000 } = options;
+  const { log, takeUpgrade, clock = realClock, untrustedIdleMs = 60_000 } = options;
   const remoteOf = (request: IncomingMessage): RemoteEnd | null => {
     const remote = options.remoteOf?.(request) ?? null;
     // NOTE: they could otherwise keep any number of unfinished requests open.
@@ -105,13 +112,19 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     for (const socket of switched) socket.destroy();
   };
   server.on('request', (request, response) => {
-    void handleRequest({ request, response, table, log, remote: remoteOf(request) });
+    const remote = remoteOf(request);
+    // NOTE: a heartbeat counts as data, so the connection would never be idle.
+    if (wantsBeats(request) && !isUntrusted(remote)) {
+      response.setHeader(beatsHeader, '1');
+      sendBeats(request.socket, clock, () => (response.writableEnded ? null : '\r\n'));
+    }
+    void handleRequest({ request, response, table, log, remote });
   });
   server.on('upgrade', (request, socket, head) => {
     if (takeUpgrade?.(request, socket, head) === true) return;
     switched.add(socket);
     socket.on('close', () => switched.delete(socket));
-    void switchConnection({ request, socket, head, table, log, remote: remoteOf(request) });
+    void switchConnection({ request, socket, head, table, log, clock, remote: remoteOf(request) });
   });
   return {
     listen: (target) => listen(server, target),
@@ -215,10 +228,13 @@ type Switch = {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
   readonly head: Uint8Array;
+  readonly clock: Pick<Clock, 'after'>;
   readonly table: RouteTable;
   readonly log: Log;
   readonly remote: RemoteEnd | null;
 };
+
+const beatFrame = encodeFrame(frameTypes.beat, new Uint8Array(0));
 
 async function switchConnection(options: Switch): Promise<void> {
   const { request, socket, head, table, log, remote } = options;
@@ -226,6 +242,8 @@ async function switchConnection(options: Switch): Promise<void> {
   socket.on('close', () => disconnected.abort());
   socket.on('error', () => disconnected.abort());
   let isSwitched = false;
+  const hasBeats = wantsBeats(request) && !isUntrusted(remote);
+  if (hasBeats) sendBeats(socket, options.clock, () => (isSwitched ? beatFrame : '\r\n'));
   try {
     const { route, params, query } = find(await table.get(), request);
     if (route.protocol === undefined) {
@@ -247,7 +265,8 @@ async function switchConnection(options: Switch): Promise<void> {
     if (given.kind !== 'connection')
       throw new Error(`${route.path} has a protocol, but its reply is ${given.kind}`);
     socket.write(
-      `HTTP/1.1 101 Switching Protocols\r\nconnection: Upgrade\r\nupgrade: ${route.protocol}\r\n\r\n`,
+      `HTTP/1.1 101 Switching Protocols\r\nconnection: Upgrade\r\nupgrade: ${route.protocol}\r\n` +
+        (hasBeats ? `${beatsHeader}: 1\r\n\r\n` : '\r\n'),
     );
     isSwitched = true;
     await given.serve(socket, rest);

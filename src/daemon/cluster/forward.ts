@@ -1,13 +1,14 @@
 import type { Duplex } from 'node:stream';
 import { type Operation, targetOf } from '../../api/operation.ts';
 import { operations } from '../../api/operations.ts';
-import { type AppError, isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import { errorFromEnvelope } from '../../base/error-envelope.ts';
 import type { Secret } from '../../base/secret.ts';
 import { parseTolerant, problemsText } from '../../base/shape.ts';
 import type { OpenedStore } from '../../manager/store/opened-store.ts';
-import { pipeChunks, writeChunk } from '../../os/backpressure.ts';
+import { type Backpressure, pipeChunks, writeChunk } from '../../os/backpressure.ts';
+import { frameReader, frameTypes, writeFrame } from '../../wire/frames.ts';
 import type {
   HttpRequest,
   HttpResponse,
@@ -18,6 +19,7 @@ import type { ApiReply } from '../../wire/http-reply.ts';
 import type { ApiRequest, Route } from '../../wire/http-server.ts';
 import { readJsonBody } from '../../wire/request-body.ts';
 import { readInput } from '../api/implement.ts';
+import { endSession } from '../serve-session.ts';
 import { remoteLeaderOf, untilAccepted, waitForLeader } from './leader.ts';
 import { leaderTransport } from './managers.ts';
 import type { OwnMembership } from './membership.ts';
@@ -148,7 +150,7 @@ export async function forward(
     case 'connection':
       return {
         kind: 'connection',
-        serve: async (socket, head) => splice(socket, head, response.switched()),
+        serve: async (socket, head) => splice(socket, head, { ...response.switched(), name }),
       };
   }
 }
@@ -180,21 +182,55 @@ async function jsonOf({ body }: HttpResponse): Promise<unknown> {
   return readJsonBody(body);
 }
 
-/** Copies data in both directions until either end closes. */
+/**
+ * Copies frames in both directions until either end closes. If the other node is lost before the command has exited,
+ * the client gets an error. In: `name`, that node, for users.
+ */
 export function splice(
   near: Duplex,
   head: Uint8Array,
-  { socket: far, head: farHead }: SwitchedConnection,
+  {
+    socket: far,
+    head: farHead,
+    name = 'the node of the container',
+  }: SwitchedConnection & { readonly name?: string },
 ): void {
-  far.on('error', () => near.destroy());
+  let hasExited = false;
+  let drained: Backpressure;
+  // NOTE: whole frames, so that heartbeats and an error fit between them.
+  const read = frameReader(({ type, payload }) => {
+    hasExited ||= type === frameTypes.exit;
+    if (type !== frameTypes.beat) drained = writeFrame(near, type, payload) ?? drained;
+  });
+  const pass = (chunk: Uint8Array): Backpressure => {
+    drained = undefined;
+    if (!read(chunk)) far.destroy();
+    return drained;
+  };
+  const end = (cause?: unknown): void => {
+    if (!near.writable) return;
+    if (hasExited) near.end();
+    else endSession(near, { error: isAppError(cause) ? cause : lostSession(name) });
+  };
+  far.on('error', end);
+  far.on('end', () => end());
+  far.on('close', () => end());
   near.on('error', () => far.destroy());
   near.on('close', () => far.destroy());
-  far.on('end', () => near.end());
   near.on('end', () => far.end());
+  if (far.destroyed) end();
   void writeChunk(far, head);
-  void writeChunk(near, farHead);
+  void pass(farHead);
   pipeChunks(near, (chunk) => writeChunk(far, chunk));
-  pipeChunks(far, (chunk) => writeChunk(near, chunk));
+  pipeChunks(far, pass);
   near.resume();
   far.resume();
+}
+
+function lostSession(name: string): AppError {
+  return new AppError({
+    code: 'WIRE_LOST',
+    message: `the connection to ${name} was lost before the command exited`,
+    hint: 'flotilla node ls',
+  });
 }

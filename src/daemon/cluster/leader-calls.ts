@@ -1,10 +1,12 @@
 import { createClient } from '../../api/client.ts';
 import { callLeader } from '../../api/membership.ts';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Control } from '../../manager/control.ts';
+import { nodesOf } from '../../manager/goals.ts';
 import type { Resources } from '../../manager/resources.ts';
 import type { OpenedStore } from '../../manager/store/opened-store.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
 import { remoteLeaderOf, untilAccepted, waitForLeader } from './leader.ts';
 import { leaderTransport } from './managers.ts';
 import type { OwnMembership } from './membership.ts';
@@ -53,6 +55,17 @@ const writing: {
 
 const catchUpMsMax = 5_000;
 
+/** The call that follows a change to its end, without reporting its progress. */
+const confirmation = 'confirm';
+
+type LeaderCall = {
+  readonly part: string;
+  readonly name: string;
+  readonly given: readonly unknown[];
+  /** Only ends a confirmation. */
+  readonly signal?: AbortSignal;
+};
+
 type Call = (...given: readonly unknown[]) => Promise<unknown>;
 
 /**
@@ -83,18 +96,54 @@ export function writersViaLeader(
     });
     return { ...own[part], ...Object.fromEntries(calls) };
   };
-  return { control: via('control'), resources: via('resources') };
+  async function* progress(scope: ProgressScope): AsyncGenerator<ChangeEvent, void, undefined> {
+    const wasLeader = options.store.leadership().isLeader;
+    yield* own.control.progress(scope);
+    if (!wasLeader || !options.store.leadership().isLeader) await confirmed(own, scope, options);
+  }
+  return { control: { ...via('control'), progress }, resources: via('resources') };
+}
+
+type ProgressScope = Parameters<Control['progress']>[0];
+
+/**
+ * Waits until the leader also finds the goal reached. Only it can ask the nodes, whose last reports may be from before
+ * they lost power (manager/proof.ts). Errors: those of `Control.progress`.
+ */
+async function confirmed(
+  own: Writers,
+  { signal, ...scope }: ProgressScope,
+  options: Parameters<typeof writersViaLeader>[1],
+): Promise<void> {
+  const { store, membership, clock, quorum } = options;
+  if (nodesOf(store.view(), scope).every((one) => one === membership.now.identity.nodeId)) return;
+  const call = { part: 'control', name: confirmation, given: [scope], signal };
+  const attempt = async (): Promise<unknown> => {
+    await waitForLeader(store, clock);
+    const leader = remoteLeaderOf(store);
+    return leader === null ? callHere(own, call) : callOn(leader, call, options);
+  };
+  // It changes nothing, so it is repeated if the leader is lost.
+  const again = (error: unknown): Promise<unknown> =>
+    isAppError(error, 'WIRE_LOST') ? untilAccepted(clock, attempt) : Promise.reject(error);
+  try {
+    await quorum.during(() => untilAccepted(clock, attempt).catch(again));
+  } catch (error) {
+    // An older leader can't confirm it.
+    if (!signal.aborted && !isAppError(error, 'DAEMON_NODE_OUTDATED')) throw error;
+  }
 }
 
 /** Makes a call for another manager. Errors: WIRE_NO_ROUTE for a call that only a newer version has. */
 export async function callHere(
   own: Writers,
-  {
-    part,
-    name,
-    given,
-  }: { readonly part: string; readonly name: string; readonly given: readonly unknown[] },
+  { part, name, given, signal = new AbortController().signal }: LeaderCall,
 ): Promise<unknown> {
+  if (part === 'control' && name === confirmation) {
+    // NOTE: as for the other calls, managers trust each other's arguments.
+    for await (const _ of own.control.progress({ ...(given[0] as ProgressScope), signal }));
+    return null;
+  }
   if ((part !== 'control' && part !== 'resources') || !Object.hasOwn(writing[part], name))
     throw new AppError({ code: 'WIRE_NO_ROUTE', message: `managers have no call ${part}.${name}` });
   return (await callOf(own, part, name)(...given)) ?? null;
@@ -102,18 +151,18 @@ export async function callHere(
 
 async function callOn(
   leader: string,
-  {
-    part,
-    name,
-    given,
-  }: { readonly part: string; readonly name: string; readonly given: readonly unknown[] },
+  { part, name, given, signal }: LeaderCall,
   { store, membership, clock }: Parameters<typeof writersViaLeader>[1],
 ): Promise<unknown> {
   const client = createClient(leaderTransport(leader, { store, membership, clock }));
   // NOTE: the second argument of `deploy` is an earlier check, which the leader makes again.
-  const { result, revision } = await client.call(callLeader, {
-    body: { part, name, given: name === 'deploy' ? given.slice(0, 1) : given },
-  });
+  const { result, revision } = await client.call(
+    callLeader,
+    {
+      body: { part, name, given: name === 'deploy' ? given.slice(0, 1) : given },
+    },
+    signal,
+  );
   await caughtUp(store, revision, clock);
   return result;
 }

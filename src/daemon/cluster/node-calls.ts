@@ -5,8 +5,10 @@ import type { Clock } from '../../base/clock.ts';
 import { randomId } from '../../base/ids.ts';
 import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
+import { silentBeatsMax, watchedCalls } from '../../wire/call-watch.ts';
 import { type HttpTransport, transportOver } from '../../wire/http-client.ts';
 import type { RemoteAgent } from '../../wire/session-link.ts';
+import { withDeadlines } from './call-deadlines.ts';
 import { namingOutdated } from './peer-version.ts';
 
 const answerMsMax = 3_000;
@@ -47,7 +49,7 @@ export class NodeCalls {
   to(nodeId: string, hostname: string): HttpTransport {
     // NOTE: a hostile worker must not fill the leader's memory.
     const peer = { name: `node ${hostname}`, errorBytesMax: limits.untrustedRequestBytesMax };
-    return namingOutdated(peer, async (request) => {
+    const call: HttpTransport = async (request) => {
       const socket = await this.#open(nodeId, hostname);
       if (request.signal?.aborted === true) socket.destroy();
       const transport = transportOver({
@@ -55,9 +57,16 @@ export class NodeCalls {
         dial: () => socket.resume() as Socket,
         openEvent: null,
         unreachable: (cause) => unreachable(hostname, String(cause)),
+        lost: () => unreachable(hostname, 'the connection was closed before its response was complete'),
       });
       return transport(request);
-    });
+    };
+    const clock = this.#clock;
+    const silent = (): AppError =>
+      unreachable(hostname, `it has not responded for ${silentBeatsMax.open} s`);
+    const late = (ms: number): AppError =>
+      unreachable(hostname, `it has not answered the call for ${ms / 1000} s`);
+    return namingOutdated(peer, withDeadlines(watchedCalls(call, { clock, silent }), { clock, late }));
   }
 
   #open(nodeId: string, hostname: string): Promise<Duplex> {

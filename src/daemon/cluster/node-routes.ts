@@ -146,11 +146,11 @@ export function nodeRoutes({
         store: memberId === null || !isNew ? null : store.invite(memberId),
       };
     }),
-    implement(callLeader, async ({ body }, { remote }) => {
+    implement(callLeader, async ({ body }, { remote, signal }) => {
       provenManager(remote, queries);
       await waitForLeader(store, clock);
       requireLeadership(store);
-      const result = await callHere(manager, body);
+      const result = await callHere(manager, { ...body, signal });
       return { result, revision: store.view().revision };
     }),
     implement(openSession, async (_, { remote }) => {

@@ -10,6 +10,8 @@ import type { HttpTransport } from '../../wire/http-client.ts';
 
 /** The same time after which a node counts as down. */
 const silentMsMax = 3500;
+/** For the next of the lines that exist already; heartbeats don't count. */
+const pastMsMax = 20_000;
 const retryMs = 2000;
 
 export type ContainerExit = {
@@ -119,7 +121,7 @@ async function* readOnce(
   const { cursor, follow, tailLines, sinceMs, untilMs } = options;
   const nodeId = task.nodeId ?? '';
   const silence = new AbortController();
-  const listen = (): (() => void) => clock.after(silentMsMax, () => silence.abort(silent(task)), true);
+  const listen = (ms: number): (() => void) => clock.after(ms, () => silence.abort(silent(task)), true);
   const events = createClient(transportTo(nodeId, nodeId)).events(
     readContainerOutput,
     {
@@ -133,12 +135,16 @@ async function* readOnce(
     AbortSignal.any([options.signal, silence.signal]),
   );
   let knownLines = progress.linesAfterCursor;
-  let cancel = listen();
+  let [cancel, cancelPast] = [listen(silentMsMax), listen(pastMsMax)];
+  let isFollowing = false;
   try {
     for await (const event of events) {
       // NOTE: a slow client of ours is no silence of the node.
       cancel();
-      options.onContact(true);
+      const isProgress = event.kind === 'line' || event.kind === 'present';
+      isFollowing ||= follow && event.kind === 'present';
+      if (isProgress) cancelPast();
+      if (isProgress || isFollowing) options.onContact(true);
       if (event.kind === 'exited') options.onExit(event);
       if (event.kind === 'nextRun') options.onNextRun?.(event.startMs);
       if (event.kind === 'present') {
@@ -152,10 +158,12 @@ async function* readOnce(
         progress.linesAfterCursor += 1;
         yield event.line;
       }
-      cancel = listen();
+      cancel = listen(silentMsMax);
+      if (isProgress && !isFollowing) cancelPast = listen(pastMsMax);
     }
   } finally {
     cancel();
+    cancelPast();
   }
 }
 
