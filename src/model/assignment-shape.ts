@@ -330,6 +330,7 @@ const remoteTask: Shape<RemoteTask> = struct<RemoteTask>({
   ),
   state: oneOf('serving', 'running', 'coming', 'idle', 'leaving'),
   isSuccessor: flag,
+  isLost: optional(flag),
 });
 
 export const authorityShape: Shape<Authority> = struct<Authority>({

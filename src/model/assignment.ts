@@ -63,6 +63,8 @@ export type RemoteTask = {
   readonly state: RemoteTaskState;
   /** It replaces another container, or is being restarted by a command. */
   readonly isSuccessor: boolean;
+  /** It is leaving, and its node is down, so nobody closes its connections. Missing: it is not. */
+  readonly isLost?: boolean;
 };
 
 /** The ports that lead to a container on another node, and its address for them. */

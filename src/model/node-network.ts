@@ -33,6 +33,8 @@ export type Overlay = {
    * on every node.
    */
   readonly entrances: readonly Entrance[];
+  /** The addresses of containers that were given up with their node, if any: their connections are reset. */
+  readonly lostIps?: readonly string[];
 };
 
 /**

@@ -26,6 +26,7 @@ import { kernelNames } from './link-names.ts';
 import { endpointOfAlias } from './link-rules.ts';
 import { createLinks } from './links.ts';
 import type { Net } from './net.ts';
+import { createConnectionResets } from './overlay/connection-resets.ts';
 import { createEncryption } from './overlay/encryption.ts';
 import { createFastPath } from './overlay/fast-path.ts';
 import { createGreetings } from './overlay/greetings.ts';
@@ -86,6 +87,7 @@ export function createNet(options: NetOptions): Net {
   const greetings = createGreetings();
   const filter = createFilter(names);
   const fastPath = createFastPath(names, { log, links: links.list });
+  const resets = createConnectionResets(names, { clock, log, onMarked: fastPath.reset });
   const flows = openNetlink(netlinkFamily.netfilter);
   const forwarding = createForwarding(options.runRoot);
   const ports = createPortReservations();
@@ -118,6 +120,7 @@ export function createNet(options: NetOptions): Net {
     encryption,
     paths,
     fastPath,
+    resets,
     filter,
     balancedOf: createBalancedList(),
     membersOf: createMemberIndex(),
@@ -182,6 +185,7 @@ export function createNet(options: NetOptions): Net {
     stopAudit();
     force = null;
     stopAdmission?.();
+    resets.close();
     await queue(() => dns.close());
     await removals.idle();
     ports.close();

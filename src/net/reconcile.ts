@@ -17,6 +17,7 @@ import type { KernelNames } from './link-names.ts';
 import { buildGateways, buildLinks, buildRoutes } from './link-rules.ts';
 import type { Links } from './links.ts';
 import type { CheckedOverlay } from './overlay/checked-overlay.ts';
+import type { ConnectionResets } from './overlay/connection-resets.ts';
 import type { FastPath } from './overlay/fast-path.ts';
 import type { Encryption } from './overlay/encryption.ts';
 import { factsText } from './overlay/facts-text.ts';
@@ -37,6 +38,7 @@ export type NetParts = {
   readonly encryption: Encryption;
   readonly paths: PathMtus;
   readonly fastPath: FastPath;
+  readonly resets: ConnectionResets;
   readonly filter: Filter;
   readonly balancedOf: ReturnType<typeof createBalancedList>;
   readonly membersOf: ReturnType<typeof createMemberIndex>;
@@ -109,6 +111,7 @@ async function change(parts: NetParts, desiredState: DesiredState): Promise<Reco
     overlay === null ? { changes: 0, error: null } : await parts.encryption.set(overlay);
   const links = await reconcileLinks(parts, state, encryption.error === null);
   for (const mark of marksOfLostNodes(rules.removed)) deleteMarkedFlows(parts.flows, mark);
+  parts.resets.follow(desiredState.desired);
   const isStale = staleFlows(rules, parts.membersOf(balanced), {
     hostAddresses: parts.links.hostAddresses,
     datagramIds: filter.datagramIds,

@@ -19,6 +19,9 @@ import { afInet } from './socket-address.ts';
 export type Flow = {
   readonly original: FlowTuple;
   readonly reply: FlowTuple;
+  /** Only in lists: whether there was a reply, and whether it is a TCP connection that is established or half closed. */
+  readonly isAnswered?: boolean;
+  readonly isOpen?: boolean;
   readonly raw: { readonly family: number; readonly original: Buffer; readonly id: Buffer | undefined };
 };
 export type FlowTuple = {
@@ -33,23 +36,50 @@ const subsystem = 1 << 8;
 const bothFamilies = 0;
 const tcp = 6;
 const tcpEstablished = 3;
+const tcpCloseWait = 5;
+const seenReply = 2;
 
 /**
  * The connections that the kernel tracks in this namespace, without those of TCP, of which a busy machine has
  * many thousands. The kernel walks its whole table, which takes 10 ms and more even if it is nearly empty.
  */
 export async function listFlowsExceptTcp(socket: NetlinkSocket): Promise<Flow[]> {
+  return listFlows(socket, isNotTcp);
+}
+
+/** The connections in which one of these addresses sends, before its packets are translated. */
+export async function listFlowsFrom(
+  socket: NetlinkSocket,
+  isWanted: (address: Buffer) => boolean,
+): Promise<Flow[]> {
+  return listFlows(socket, (payload) =>
+    [1, 2].some((direction) => {
+      const tuple = findAttribute(payload, direction, 4);
+      const ips = tuple && findAttribute(tuple, 1, 0);
+      const source = ips && (findAttribute(ips, 1, 0) ?? findAttribute(ips, 3, 0));
+      return source !== undefined && isWanted(source);
+    }),
+  );
+}
+
+async function listFlows(
+  socket: NetlinkSocket,
+  isWanted: (payload: Buffer) => boolean,
+): Promise<Flow[]> {
   const request = { type: subsystem | 1, flags: 0, payload: header(bothFamilies) };
-  return (await socket.dumpSlow(request, isNotTcp)).flatMap((one) => {
+  return (await socket.dumpSlow(request, isWanted)).flatMap((one) => {
     const parts = decodeAttributes(one.payload.subarray(4));
     const original = parts.get(1);
     const reply = parts.get(2);
+    const state = tcpStateOf(parts) ?? 0;
     return original === undefined || reply === undefined
       ? []
       : [
           {
             original: tupleOf(original),
             reply: tupleOf(reply),
+            isAnswered: ((parts.get(3)?.readUInt32BE(0) ?? 0) & seenReply) !== 0,
+            isOpen: state >= tcpEstablished && state <= tcpCloseWait,
             raw: { family: one.payload.readUInt8(0), original, id: parts.get(12) },
           },
         ];
@@ -68,6 +98,21 @@ export function deleteFlows(socket: NetlinkSocket, flows: readonly Flow[]): void
     ]),
   }));
   for (let at = 0; at < messages.length; at += 256) socket.request(messages.slice(at, at + 256));
+}
+
+/** Sets the mark of tracked connections, if they still exist. */
+export function markFlows(socket: NetlinkSocket, flows: readonly Flow[], mark: number): void {
+  socket.request(
+    flows.map(({ raw }) => ({
+      type: subsystem,
+      flags: netlinkFlags.request | netlinkFlags.ack,
+      payload: Buffer.concat([
+        header(raw.family),
+        attribute(1 | 0x8000, raw.original),
+        u32beAttribute(8, mark),
+      ]),
+    })),
+  );
 }
 
 /** Deletes all tracked connections with this mark. */
@@ -93,10 +138,7 @@ export function findTcpFlow(socket: NetlinkSocket, tuple: FlowTuple): Flow | nul
   const parts = decodeAttributes(reply.payload.subarray(4));
   const original = parts.get(1);
   const answer = parts.get(2);
-  const states = decodeAttributes(
-    decodeAttributes(parts.get(4) ?? Buffer.alloc(0)).get(1) ?? Buffer.alloc(0),
-  );
-  return original === undefined || answer === undefined || states.get(1)?.readUInt8(0) !== tcpEstablished
+  return original === undefined || answer === undefined || tcpStateOf(parts) !== tcpEstablished
     ? null
     : {
         original: tupleOf(original),
@@ -121,6 +163,11 @@ export function tolerateGaps(socket: NetlinkSocket, flow: Flow): boolean {
     { type: subsystem, flags: netlinkFlags.request | netlinkFlags.ack, payload },
   ]);
   return answer?.errno === 0;
+}
+
+function tcpStateOf(parts: ReadonlyMap<number, Buffer>): number | undefined {
+  const ofTcp = decodeAttributes(parts.get(4) ?? Buffer.alloc(0)).get(1);
+  return ofTcp && findAttribute(ofTcp, 1, 0)?.readUInt8(0);
 }
 
 function tupleAttribute(tuple: FlowTuple): Buffer {

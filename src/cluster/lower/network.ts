@@ -51,6 +51,7 @@ export function createNetworkLowering(nodeId: string): (input: NetworkInput) => 
     remotePorts: list((one) => one.remotePorts),
     singles: list((one) => one.singles),
     entrances: list((one) => one.entrances),
+    lostIps: list((one) => one.lostIps),
   };
   const remotesOf = mappedList((one: ServiceNetwork) => one.remotes);
   const networksOf = derivedFromLists(lowerNetworks);
@@ -64,6 +65,7 @@ export function createNetworkLowering(nodeId: string): (input: NetworkInput) => 
     const parts = servicesOf(groupsOf({ services, local, remote: remoteTasks, networks }));
     const self = nodes.find((one) => one.id === nodeId);
     const others = nodes.filter((one) => one !== self);
+    const lostIps = lists.lostIps(parts);
     return {
       networks: networksOf(networks),
       endpoints: endpointsOf(lists.endpoints(parts)),
@@ -84,6 +86,7 @@ export function createNetworkLowering(nodeId: string): (input: NetworkInput) => 
               peers: peersOf(others, networks, lists.singles(parts)),
               endpoints: remotesOf(parts),
               entrances: entrancesOf(lists.entrances(parts)),
+              ...(lostIps.length === 0 ? {} : { lostIps }),
             },
           }),
     };

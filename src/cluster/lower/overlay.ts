@@ -98,6 +98,13 @@ export function lowerRemote(task: RemoteTask, context: NameContext): RemoteEndpo
     : [{ id: task.containerId, attachments: attachments.map((one) => lowerNames(task, one, context)) }];
 }
 
+/** The addresses of a container that was lost with its node; none for others. */
+export function lostIpsOf({ isLost, attachments, entrance }: RemoteTask): string[] {
+  if (isLost !== true) return [];
+  const all = [...attachments, ...(entrance === null ? [] : [entrance])];
+  return [...new Set(all.flatMap(({ ip, ip6 }) => [ip, ip6 ?? ip]))];
+}
+
 /** Also of containers that are not in rotation: other nodes may not know that yet. */
 export function entrancesOf(assigned: AssignedTask, networks: Networks): Entrance[] {
   const ports = assigned.task.ports.filter((one) => one.isOnEveryNode);

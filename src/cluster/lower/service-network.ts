@@ -4,7 +4,7 @@ import type { NetworkObject } from '../../model/objects.ts';
 import type { TaskAttachment } from '../../model/task-object.ts';
 import { type Attached, gatewayNetwork, orderedAttachments, useOf } from './gateway-network.ts';
 import { lowerNames, type NameContext } from './names.ts';
-import { entrancesOf, lowerRemote, lowerSingles, type SingleAddress } from './overlay.ts';
+import { entrancesOf, lostIpsOf, lowerRemote, lowerSingles, type SingleAddress } from './overlay.ts';
 import { localHolder, type PortHolder, remoteHolder } from './ports.ts';
 import { isAwaited, type LocalTask, membersOf } from './rotation.ts';
 import { lowerAddresses, virtualNamesOf } from './services.ts';
@@ -29,6 +29,7 @@ export type ServiceNetwork = {
   readonly remotes: readonly RemoteEndpoint[];
   readonly singles: readonly SingleAddress[];
   readonly entrances: readonly Entrance[];
+  readonly lostIps: readonly string[];
 };
 
 /** The network namespace of a task's container. `none` is its own namespace without links. */
@@ -57,6 +58,7 @@ export function lowerService(objects: ServiceObjects): ServiceNetwork {
     remotes: remote.flatMap((one) => lowerRemote(one, names)),
     singles: lowerSingles(remote, networks),
     entrances: connected.flatMap(({ assigned }) => entrancesOf(assigned, networks)),
+    lostIps: remote.flatMap(lostIpsOf),
   };
 }
 

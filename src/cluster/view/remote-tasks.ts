@@ -6,6 +6,7 @@ import type {
 } from '../../model/assignment.ts';
 import type { NetworkObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { isLost } from '../decide/facts.ts';
 import { versionOf } from '../decide/versions.ts';
 import { gatewayNetwork } from '../lower/gateway-network.ts';
 import { isEncrypted } from '../lower/network-options.ts';
@@ -51,6 +52,7 @@ export function remoteTaskOf(
     entrance,
     state: stateOf(view, task),
     isSuccessor: isSuccessor(task),
+    ...(isLost(view, task) ? { isLost: true } : {}),
   };
 }
 

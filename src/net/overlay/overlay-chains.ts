@@ -1,7 +1,7 @@
 import type { OverlayPorts } from '../../model/node-network.ts';
 import { anyLinkPrefix } from '../link-names.ts';
 import type { KernelNames } from '../link-names.ts';
-import { instanceMask, ownMark, plainBit } from './ways.ts';
+import { instanceMask, lostMark, ownMark, plainBit } from './ways.ts';
 
 /**
  * What the table of filter-rules.ts has in addition on a node of a cluster. A packet's mark says which node sent
@@ -73,6 +73,7 @@ export function buildOverlayRules(names: KernelNames, ports: OverlayPorts): Over
   const wireguard = `"${names.wireguardLink}"`;
   const any = `"${anyLinkPrefix}*"`;
   const own = hex(ownMark(names));
+  const lost = hex(lostMark(names));
   const port = ports.plain;
   const isOurs = (mark: string): string => `${mark} & ${hex(instanceMask)} == ${hex(names.mark)}`;
   const arrivesAt = (sets: readonly [string, string], plain: string): string =>
@@ -103,7 +104,10 @@ ${arrivesAt(overlaySets.plainEntrances, hex(plainBit))}`,
 		iifname ${link} return`,
     // Resets and errors of this host take the way back of their connection.
     outputHook: 'route hook output priority mangle',
+    // The resets and prompts of connection-resets.ts belong to the lost connections, too.
     output: `
+		ct mark ${lost} tcp flags & (syn | rst) == 0 goto refuse
+		ct mark ${lost} accept
 		${isOurs('ct mark')} ct direction reply meta mark set ct mark`,
     returning: `
 		ip saddr . ip daddr @home4 snat ip to oifname map @gateways4
@@ -138,9 +142,11 @@ ${arrivesAt(overlaySets.plainEntrances, hex(plainBit))}`,
 	chain by_port {
 		ct original zone set meta mark map @zones
 	}
+	# Connections of lost containers are reset before routing, because their node may have no route any more.
 	chain remember {
 		type filter hook prerouting priority mangle; policy accept;
 		meta mark != 0 iifname ${link} goto remember_node
+		ct mark ${lost} iifname != "lo" goto refuse
 		${isOurs('ct mark')} ct direction reply meta mark set ct mark
 	}
 	chain remember_node {

@@ -26,6 +26,11 @@ export function ownMark(names: KernelNames): number {
   return wayMark(names, { nodeNumber: ownNumber, isEncrypted: true });
 }
 
+/** Only on tracked connections: the other end was lost with its node, so they are reset. */
+export function lostMark(names: KernelNames): number {
+  return wayMark(names, { nodeNumber: ownNumber, isEncrypted: false });
+}
+
 /**
  * A node's own addresses between nodes. IPv4: link-local, as no other network has these, and outside of the
  * ranges that cloud providers use. Two clusters on one machine have different ports, so usually also

@@ -53,6 +53,10 @@ export type Order =
       readonly bytes: number;
       readonly timeoutMs: number;
     }
+  /** Opens a connection to a server of `listenEcho`, and keeps it under a name. */
+  | { readonly op: 'open'; readonly name: string; readonly host: string; readonly port: number }
+  /** `open` if that connection is, and still gets an answer if `isAsking`; otherwise, its error. */
+  | { readonly op: 'stateOf'; readonly name: string; readonly isAsking?: boolean }
   | { readonly op: 'listenEcho'; readonly host: string; readonly port: number }
   /** Opens one connection after the other, ten at once, and returns how many were answered. */
   | { readonly op: 'connects'; readonly host: string; readonly port: number; readonly forMs: number }

@@ -212,6 +212,27 @@ async function askHeld({ timeoutMs }: Extract<Order, { op: 'askHeld' }>): Promis
   return String(count);
 }
 
+const opened = new Map<string, TcpSocket>();
+
+async function open({ name, host, port }: Extract<Order, { op: 'open' }>): Promise<string> {
+  opened.set(
+    name,
+    connect({ host, port }).on('error', () => undefined),
+  );
+  return stateOf({ op: 'stateOf', name, isAsking: true });
+}
+
+async function stateOf({ name, isAsking }: Extract<Order, { op: 'stateOf' }>): Promise<string> {
+  const socket = opened.get(name);
+  if (socket === undefined) return 'unknown';
+  if (isAsking === true && !socket.destroyed) {
+    socket.write('x');
+    await once(socket, 'data').catch(() => undefined);
+  }
+  const error: NodeJS.ErrnoException | null = socket.errored;
+  return error?.code ?? (socket.destroyed ? 'closed' : 'open');
+}
+
 async function names(order: Extract<Order, { op: 'names' }>): Promise<string> {
   const resolver = new Resolver({ timeout: order.timeoutMs ?? 700, tries: order.tries ?? 1 });
   resolver.setServers([order.server]);
@@ -274,6 +295,10 @@ function run(order: Order): Promise<string> {
       return Promise.resolve(rawTcp(order));
     case 'hold':
       return hold(order);
+    case 'open':
+      return open(order);
+    case 'stateOf':
+      return stateOf(order);
     case 'askHeld':
       return askHeld(order);
     case 'nameRate':
