@@ -116,14 +116,19 @@ export function nodesOf(view: View, scope: GoalScope): string[] {
 }
 
 /**
- * The new containers of an update can't start because a dependency has failed; the update continues once that
- * is fixed.
+ * The new containers of an update can't start because no node fits or a dependency has failed; the update continues
+ * once that is fixed.
  */
 function blockedUpdate(
   view: View,
   service: ServiceObject,
   tasks: readonly TaskObject[],
 ): Failure | null {
+  const unplaced = tasks.find(
+    (one) => one.rollout !== undefined && one.nodeId === null && !isLeaving(one),
+  );
+  const error = unplaced === undefined ? null : failureOf(view, unplaced, 'started');
+  if (unplaced !== undefined && error !== null) return { task: unplaced, error };
   const task = tasks.find((one) => one.rollout !== undefined && one.desired === 'fetched');
   if (task === undefined) return null;
   const verdict = verdictOf(projectGraph(view, service.projectName), service);
