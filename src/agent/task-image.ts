@@ -11,6 +11,7 @@ export function taskImageOf({ id, config, ...image }: ImageInfo): TaskImage {
   return {
     id,
     hasVolumes: volumes.length > 0,
+    ...(volumes.length === 0 || volumes.join().length > volumesLengthMax ? {} : { volumes }),
     hasHealthcheck: healthcheck !== null && healthcheck.test[0] !== 'NONE',
     ...(entrypoint.length === 0 ? {} : { entrypoint: cut(entrypoint) }),
     ...(cmd.length === 0 ? {} : { cmd: cut(cmd) }),
@@ -52,6 +53,7 @@ const shownLengthMax = 500;
 /** For an architecture or a port. */
 const wordLengthMax = 40;
 const exposedPortsMax = 20;
+const volumesLengthMax = 2_000;
 
 function shortened(word: string): string {
   return word.slice(0, wordLengthMax);

@@ -48,6 +48,10 @@ const nodeSummary = named(
     cpuCount: number,
     memoryBytes: number,
     daemonVersion: text,
+    /** What only this node has; only for a single node. */
+    data: optional(
+      listOf(object({ kind: oneOf('volume', 'path', 'anonymous'), name: text, services: listOf(text) })),
+    ),
   }),
 );
 
@@ -72,7 +76,9 @@ export const updateNode = operation({
   method: 'POST',
   path: '/v1/nodes/{node}',
   permission: 'admin',
-  summary: 'Change the availability, the role or the labels of a node',
+  summary:
+    'Change the availability, the role or the labels of a node. `forgottenData`: paths on it, or services with ' +
+    'anonymous volumes there, that services may start without',
   parameters: { node: text },
   body: message(
     object({
@@ -80,6 +86,7 @@ export const updateNode = operation({
       role: optional(role),
       addedLabels: optional(mapOf(text)),
       removedLabels: optional(listOf(text)),
+      forgottenData: optional(listOf(text)),
     }),
   ),
   response: message(nodeSummary),
@@ -94,4 +101,17 @@ export const removeNode = operation({
     'to the cluster',
   parameters: { node: text, force: optional(flag) },
   response: message(none),
+});
+
+export type PathEntry = ValueOf<typeof pathEntry>;
+const pathEntry = object({ name: text, modifiedMs: number });
+
+export const listPathOnNode = operation({
+  method: 'POST',
+  path: '/v1/node/path-entries',
+  permission: 'admin',
+  summary:
+    'The first entries of a directory on the node, or those of `names` that it has. A file has the one entry `.`',
+  body: message(object({ path: text, names: optional(listOf(text)) })),
+  response: message(listOf(pathEntry)),
 });

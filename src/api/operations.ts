@@ -56,7 +56,7 @@ import {
   takeRole,
 } from './membership.ts';
 import { createData, inspectData, listData, removeData } from './data.ts';
-import { inspectNode, listNodes, removeNode, updateNode } from './nodes.ts';
+import { inspectNode, listNodes, listPathOnNode, removeNode, updateNode } from './nodes.ts';
 import {
   connectNetwork,
   createNetwork,
@@ -228,6 +228,7 @@ export const operations: Readonly<Record<string, Readonly<Record<string, Operati
     loadImageOnNode,
     sendHeartbeat,
     provideImage,
+    listPathOnNode,
   },
   Store: {
     storeStatus,

@@ -17,6 +17,8 @@ const service = struct<PlannedService>({
     }),
   ),
   connections: nullable(text),
+  data: optional(listOf(text)),
+  obstacle: optional(text),
 });
 
 export const plan: Shape<Plan> = named(

@@ -1,6 +1,8 @@
 import { compareText } from '../base/compare-text.ts';
 import { type DataKind, dataOf, findData } from '../cluster/decide/data.ts';
 import { put } from '../cluster/decide/draft.ts';
+import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
+import { dataOnNode } from '../cluster/decide/locations/node-data.ts';
 import { nodeBindingOf } from '../cluster/decide/node-bindings.ts';
 import { heartbeatMsOf } from '../cluster/decide/node-health.ts';
 import { findNode, removalCommand } from '../cluster/decide/nodes.ts';
@@ -22,6 +24,8 @@ import {
 } from '../cluster/state/view.ts';
 import { imagesOfNode } from '../cluster/view/assignment.ts';
 import type { NodeObjects } from '../model/assignment.ts';
+import type { NodeData, PathChange } from '../model/data-record.ts';
+import type { PreparedDeployment } from '../model/deployment.ts';
 import type {
   ConfigObject,
   NodeObject,
@@ -50,6 +54,10 @@ export type Queries = {
   readonly taskOfContainer: (containerId: string) => TaskObject | null;
   /** Whether a task stays on a node that is drained or down, because its data is only there. */
   readonly isBound: (task: TaskObject) => boolean;
+  /** The data that only this node has. */
+  readonly dataOnNode: (node: NodeObject) => readonly NodeData[];
+  /** The mounts that a deployment would give another path than the one with their data. */
+  readonly pathChanges: (deployment: PreparedDeployment) => readonly PathChange[];
   /** By id, host name or the beginning of an id. Errors: CLUSTER_NODE_NOT_FOUND. */
   readonly node: (reference: string) => NodeObject;
   /** The heartbeat period of the cluster. */
@@ -119,6 +127,8 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
       const isLeft = node?.status === 'down' || node?.availability === 'drain';
       return isLeft && service !== undefined && nodeBindingOf(view, service, task) !== null;
     },
+    dataOnNode: (node) => dataOnNode(store.view(), node),
+    pathChanges: (deployment) => pathChanges(store.view(), deployment),
     node: (reference) => findNode(store.view(), reference),
     heartbeatMs: () => heartbeatMsOf(store.view()),
     removalCommand: (node) => removalCommand(store.view(), node),

@@ -168,6 +168,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
     struct<TaskImage>({
       id: text,
       hasVolumes: flag,
+      volumes: optional(texts),
       hasHealthcheck: flag,
       entrypoint: optional(texts),
       cmd: optional(texts),

@@ -1,3 +1,4 @@
+import type { MissingFiles } from './data-record.ts';
 import type { FormerVersion, PinnedImage, ServiceRun } from './objects.ts';
 import type { Project, Service } from './project.ts';
 
@@ -46,6 +47,8 @@ export type PreparedDeployment = Deployment & {
   readonly images?: Readonly<Record<string, PinnedImage>>;
   /** Registry → credentials for the images from there, as JSON in base64. Other nodes pull with them. */
   readonly logins?: Readonly<Record<string, string>>;
+  /** If it comes from another directory: what the paths there lack. Paths that could not be compared are absent. */
+  readonly missingFiles?: readonly MissingFiles[];
   /** The versions of services to restore, for a rollback. */
   readonly versions?: Readonly<Record<string, FormerVersion>>;
 };

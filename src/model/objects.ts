@@ -1,5 +1,6 @@
 import type { Project, Service } from './project.ts';
 import type { ClusterTrust } from './cluster-trust.ts';
+import type { DataRecord } from './data-record.ts';
 import type { ObjectBase, ObjectKind } from './object-base.ts';
 import type { OverlaySupport, PortProblem } from './node-network.ts';
 import type { ServiceUpdate } from './service-update.ts';
@@ -66,6 +67,8 @@ export type NodeObject = ObjectBase<'node'> & {
   readonly overlay?: OverlaySupport;
   /** 1 to 4094, set with `overlay`. Numbers of removed nodes are reused as late as possible. */
   readonly number?: number;
+  /** What containers have written there, oldest first; absent if there never was anything. */
+  readonly data?: readonly DataRecord[];
 };
 
 /** A compose project. Its id is its name. */

@@ -28,6 +28,10 @@ export type PlannedService = {
   readonly order: { readonly order: 'start-first' | 'stop-first'; readonly reason: string } | null;
   /** The effect on connections; null if there is none. */
   readonly connections: string | null;
+  /** On a cluster, where its data is: `volume shop_data on node2`. Absent if it has none. */
+  readonly data?: readonly string[];
+  /** Why a new container would find no node; absent if all would get one. */
+  readonly obstacle?: string;
 };
 
 export type PlannedStep = {

@@ -70,6 +70,8 @@ export type TaskImage = {
   readonly id: string;
   /** The image declares volumes: their data is passed on when the container is replaced. */
   readonly hasVolumes: boolean;
+  /** Their targets; missing if there are none, or too many. */
+  readonly volumes?: readonly string[];
   readonly hasHealthcheck: boolean;
   /** To show what its containers run, so very long ones are cut; missing if it has none. */
   readonly entrypoint?: readonly string[];

@@ -117,7 +117,7 @@ describe('removing a node', () => {
     world.settle();
     expect(
       codeOf(() => decideRemoveNode(world.view, 'worker1', { isForced: false, hasLeft: false })),
-    ).toBe('CLUSTER_NODE_NEEDED: node worker1 has the data of shop-db-1');
+    ).toBe('CLUSTER_NODE_NEEDED: node worker1 has data that no other node has: volume shop_data');
     world.decide((view) => decideUpdateNode(view, 'worker2', { availability: 'active' }, 'm9'));
     world.decide((view) => decideRemoveNode(view, 'worker1', { isForced: true, hasLeft: false }));
     world.settle();

@@ -317,6 +317,7 @@ async function cluster(): Promise<Cluster> {
     engine,
     clock,
     preflight: { engine, net, queries },
+    listPath: async () => [],
     refreshHost: async () => undefined,
     nodeOf: () => node.nodeId,
     remoteLogs: null,

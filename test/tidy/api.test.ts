@@ -9,6 +9,7 @@ import { type ApiParts, apiRoutes, routesForManagers } from '../../src/daemon/ap
 import { nodeImageRoutes } from '../../src/daemon/api/shared-images.ts';
 import { forwardedOperations } from '../../src/daemon/cluster/forward-to-node.ts';
 import { nodeRoutes, type NodeRoutesParts } from '../../src/daemon/cluster/node-routes.ts';
+import { listPathRoute } from '../../src/daemon/missing-files.ts';
 import { root, sourceFiles } from './rooms.ts';
 
 const all = Object.values(operations).flatMap((group) => Object.entries(group));
@@ -35,6 +36,7 @@ describe('each API operation', () => {
       ...apiRoutes(parts),
       ...nodeRoutes(parts),
       ...nodeImageRoutes({ ...parts, nodeId: '' }),
+      listPathRoute(),
     ];
     const placeOf = ({ method, path }: { readonly method: string; readonly path: string }): string =>
       `${method} ${path}`;

@@ -17,6 +17,10 @@ export const clusterCodes = {
     'A volume already exists with a different definition; it is kept unchanged because it may hold data.',
   CLUSTER_DATA_IN_USE: 'The secret or config is used by a service.',
   CLUSTER_DATA_TOO_LARGE: 'The secret or config is empty or too large.',
+  CLUSTER_DATA_LEFT_BEHIND:
+    'A service would start without the data that it had; a warning if that seems to be intended.',
+  CLUSTER_DATA_MOUNTED: "The data can't be forgotten while a container has it.",
+  CLUSTER_DATA_UNKNOWN: 'The node has no data with this name.',
   CLUSTER_SECRET_NOT_FOUND: 'A secret does not exist, or its content was not given.',
   CLUSTER_CONFIG_NOT_FOUND: 'A config does not exist, or its content was not given.',
   CLUSTER_CANNOT_CONNECT: "The container can't be connected to the network, or disconnected from it.",

@@ -2,6 +2,8 @@ import { inspectNode, listNodes, type NodeSummary, removeNode, updateNode } from
 import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { text, usage } from '../compose/options.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { cleanPath } from '../../base/clean-path.ts';
+import { dataText } from '../../model/data-record.ts';
 import { realClock } from '../../os/real-clock.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
@@ -9,6 +11,7 @@ import { collectText, type Filters, readFilters } from '../filters.ts';
 import { parseCommand } from '../parse-command.ts';
 import { formatPrinter } from '../print/go-template.ts';
 import { inspectedNode, nodeColumns, nodeRow, prettyNode } from '../print/node-text.ts';
+import { plainLine } from '../print/plain-text.ts';
 import { formatRows } from '../print/rows.ts';
 import { type Group, runGroup } from '../run-group.ts';
 import { printTasks, taskFilterNames, taskFlags } from '../task-list.ts';
@@ -124,6 +127,11 @@ async function runUpdate(args: readonly string[], context: CliContext): Promise<
       .description('Update a node')
       .argument('<node>')
       .option('--availability <string>', 'Availability of the node ("active", "pause", "drain")')
+      .option(
+        '--forget-data <name>',
+        'Let services start without a path, or the anonymous volumes of a service, on this node',
+        collectText,
+      )
       .option('--label-add <list>', 'Add or update a node label ("key=value")', collectText)
       .option('--label-rm <list>', 'Remove a node label if exists', collectText)
       .option('--role <string>', 'Role of the node ("worker", "manager")'),
@@ -135,6 +143,7 @@ async function runUpdate(args: readonly string[], context: CliContext): Promise<
     'drain',
   ] as const);
   const role = wordOf('--role', options['role'], ['worker', 'manager'] as const);
+  const forgottenData = listOf(options['forgetData']).map(cleanPath);
   const client = await context.daemon();
   const updated = await client.call(updateNode, {
     node,
@@ -143,6 +152,7 @@ async function runUpdate(args: readonly string[], context: CliContext): Promise<
       ...(role === null ? {} : { role }),
       addedLabels: Object.fromEntries(listOf(options['labelAdd']).map(labelOf)),
       removedLabels: listOf(options['labelRm']),
+      ...(forgottenData.length === 0 ? {} : { forgottenData }),
     },
   });
   context.out.write(`${node}\n`);
@@ -157,6 +167,9 @@ async function warnOfStaying(node: NodeSummary, context: CliContext): Promise<vo
   const staying = (await client.call(listTasks, { node: node.id })).filter((task) => task.isBound);
   for (const task of staying)
     context.err.write(`${task.containerName} stays on ${node.hostname}: its data is there\n`);
+  const data = (node.data ?? []).map(dataText).join(', ');
+  if (data !== '')
+    context.err.write(`${plainLine(`draining does not move the data on ${node.hostname}: ${data}`)}\n`);
 }
 
 function wordOf<T extends string>(flag: string, given: unknown, words: readonly T[]): T | null {

@@ -46,15 +46,19 @@ function pack(path: string, leftBytes: number): PackedFiles | string {
 }
 
 function mountedFiles({ project, workingDir }: Pick<Deployment, 'project' | 'workingDir'>): string[] {
-  const sources = Object.values(project.services).flatMap(({ volumes = [] }) =>
-    volumes.flatMap(({ type, source = '', read_only: isReadOnly }) =>
-      type === 'bind' &&
-      isReadOnly === true &&
-      (source === workingDir || source.startsWith(`${workingDir}/`))
-        ? [source]
-        : [],
-    ),
+  const binds = Object.values(project.services).flatMap(({ volumes = [] }) =>
+    volumes.filter((one) => one.type === 'bind'),
   );
+  const isIn = (directory: string, path: string): boolean => `${path}/`.startsWith(`${directory}/`);
+  // What one service writes and another one reads is data: a copy would never change.
+  const written = binds.flatMap((one) => (one.read_only === true ? [] : (one.source ?? [])));
+  const sources = binds
+    .flatMap((one) => (one.read_only === true ? (one.source ?? []) : []))
+    .filter(
+      (source) =>
+        isIn(workingDir, source) &&
+        !written.some((one) => one === source || (!isIn(one, workingDir) && isIn(one, source))),
+    );
   return [...new Set(sources)].sort();
 }
 

@@ -1,4 +1,5 @@
 import type { NodeSummary } from '../../api/nodes.ts';
+import { dataText } from '../../model/data-record.ts';
 import { goTime } from './image-rows.ts';
 import { plainLine } from './plain-text.ts';
 import type { Columns, Row } from './rows.ts';
@@ -28,7 +29,7 @@ export function nodeRow(one: NodeSummary): Row {
 
 /** With the field names of `docker node inspect`. */
 export function inspectedNode(one: NodeSummary): unknown {
-  const { managerStatus, address, managerAddress = address } = one;
+  const { managerStatus, address, managerAddress = address, data = [] } = one;
   return {
     ID: one.id,
     Version: { Index: one.version },
@@ -46,6 +47,11 @@ export function inspectedNode(one: NodeSummary): unknown {
       Addr: address ?? '',
       ...messageOf(one),
     },
+    ...(data.length === 0
+      ? {}
+      : {
+          Data: data.map(({ kind, name, services }) => ({ Kind: kind, Name: name, Services: services })),
+        }),
     ...(managerStatus === null
       ? {}
       : {
@@ -68,7 +74,7 @@ const copiedText = 'another machine used a copy of its data directory, and was r
 /** `node inspect --pretty`. Source: docker/cli, cli/command/node. */
 export function prettyNode(one: NodeSummary): string {
   const labels = Object.entries(one.labels).sort(([a], [b]) => (a < b ? -1 : 1));
-  const { managerStatus } = one;
+  const { managerStatus, data = [] } = one;
   const lines = [
     `ID:\t\t\t${one.id}`,
     ...(labels.length === 0 ? [] : ['Labels:', ...labels.map(([name, value]) => ` - ${name}=${value}`)]),
@@ -94,6 +100,7 @@ export function prettyNode(one: NodeSummary): string {
     ` CPUs:\t\t\t${one.cpuCount}`,
     ` Memory:\t\t${memoryText(one.memoryBytes)}`,
     `Engine Version:\t\t${one.daemonVersion}`,
+    ...(data.length === 0 ? [] : ['Data:', ...data.map((some) => ` - ${dataText(some)}`)]),
   ];
   return `${lines.map(plainLine).join('\n')}\n`;
 }

@@ -65,6 +65,8 @@ function serviceLines(service: PlannedService): string[] {
     ...service.reasons.map((reason) => `    ${reason}`),
     ...(service.order === null ? [] : [`    ${service.order.order}: ${service.order.reason}`]),
     ...(service.connections === null ? [] : [`    connections: ${service.connections}`]),
+    ...(service.data ?? []).map((place) => `    data: ${place}`),
+    ...(service.obstacle === undefined ? [] : [`    would fail: ${service.obstacle}`]),
   ];
 }
 

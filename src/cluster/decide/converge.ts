@@ -1,14 +1,17 @@
 import { assert } from '../../base/assert.ts';
+import type { NodeObject } from '../../model/objects.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
 import { allocate } from './allocate.ts';
 import type { Draft, IdGenerator } from './draft.ts';
 import { leaveFailingNodes } from './failing-nodes.ts';
 import { gate } from './gate.ts';
+import { recordData } from './locations/record.ts';
 import { orchestrate } from './orchestrate.ts';
 import { reap } from './reap.ts';
 import { placeGlobals } from './global.ts';
 import { noteWaiting } from './relocate.ts';
 import { schedule } from './schedule/schedule.ts';
+import { stableText } from './stable-text.ts';
 import { useOf } from '../state/node-use.ts';
 import { allOf, get, type View } from '../state/view.ts';
 
@@ -26,7 +29,8 @@ function convergeProjects(draft: Draft, projectNames: Iterable<string>, idGenera
     let rounds = 0;
     for (let isChanged = true; isChanged; rounds += 1) {
       assert(rounds < roundsMax, `the decisions about ${projectName} don't converge`);
-      isChanged = draft.apply(reap(draft.view, projectName));
+      isChanged = draft.apply(recordData(draft.view, projectName));
+      isChanged = draft.apply(reap(draft.view, projectName)) || isChanged;
       isChanged = draft.apply(noteWaiting(draft.view, projectName)) || isChanged;
       isChanged = draft.apply(leaveFailingNodes(draft.view, projectName)) || isChanged;
       isChanged = draft.apply(placeGlobals(draft.view, projectName)) || isChanged;
@@ -76,7 +80,9 @@ export function converge(draft: Draft, more: Iterable<string>, idGenerator: IdGe
 /** The projects affected by an entry. Objects without a project (a node, a pool) affect all of them. */
 export function concernedProjects(view: View, events: readonly StoreEvent[]): Set<string> {
   const names = new Set<string>();
-  for (const { object } of events) {
+  for (const event of events) {
+    const { object } = event;
+    if (isOnlyDataRecorded(event)) continue;
     if (object.kind === 'project') names.add(object.name);
     else if (object.kind === 'node' || object.kind === 'cluster' || object.projectName === null)
       for (const name of projectNames(view)) names.add(name);
@@ -89,6 +95,16 @@ export function concernedProjects(view: View, events: readonly StoreEvent[]): Se
   // A removal releases an address, a port or a name that others may be waiting for.
   if (events.some(makesRoom)) for (const name of view.indexes.waitingTasks.keys()) names.add(name);
   return names;
+}
+
+/** New records concern no other project, and the one that they belong to is being decided about. */
+function isOnlyDataRecorded(event: StoreEvent): boolean {
+  if (event.kind !== 'put' || event.object.kind !== 'node' || event.previous?.kind !== 'node')
+    return false;
+  const rest = (node: NodeObject): string =>
+    stableText({ ...node, data: null, version: 0, updatedMs: 0 });
+  const [before, after] = [event.previous, event.object];
+  return (after.data?.length ?? 0) > (before.data?.length ?? 0) && rest(before) === rest(after);
 }
 
 function makesRoom(event: StoreEvent): boolean {

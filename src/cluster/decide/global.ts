@@ -3,6 +3,7 @@ import type { Change } from '../../model/transaction.ts';
 import { allOf, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { patch, put } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
+import { recordsOf } from './locations/record.ts';
 import { isGlobal } from './neighbours.ts';
 import { matchesConstraint, parseConstraint } from './schedule/constraint.ts';
 
@@ -45,11 +46,20 @@ function placesOf(view: View, service: ServiceObject, nodes: readonly NodeObject
     if (own !== undefined && isKept) places.push({ slot: own.slot, nodeId: node.id });
   }
   const taken = new Set([...places, ...tasks.filter((task) => !isLeaving(task))].map((one) => one.slot));
+  // A container gets the anonymous volumes of the one that had its slot.
+  const reserved = new Map(
+    nodes.flatMap((node) =>
+      recordsOf(node, service.projectName)
+        .filter((one) => one.kind === 'anonymous' && one.source === service.id)
+        .map((one) => [node.id, one.slot] as const),
+    ),
+  );
+  const reservedSlots = new Set(reserved.values());
   for (const node of fitting) {
     const isNew = !places.some((one) => one.nodeId === node.id);
     if (!isNew || node.status !== 'ready' || node.availability !== 'active') continue;
-    let slot = 1;
-    while (taken.has(slot)) slot += 1;
+    let slot = reserved.get(node.id) ?? 1;
+    while (taken.has(slot) || (slot !== reserved.get(node.id) && reservedSlots.has(slot))) slot += 1;
     taken.add(slot);
     places.push({ slot, nodeId: node.id });
   }

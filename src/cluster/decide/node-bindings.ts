@@ -1,18 +1,12 @@
 import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { allOf, get, tasksOfService, type View } from '../state/view.ts';
-import { isDeployedMount } from '../lower/project-files.ts';
 import { isLeaving } from './facts.ts';
-import { isGlobal, neighboursOf } from './neighbours.ts';
+import { boundPaths, hasAnonymousVolumes, isLocalVolume, isOverlapping } from './locations/mounts.ts';
+import { mayHaveRun, recordsOf } from './locations/record.ts';
+import { isProjectFile } from './locations/ties.ts';
+import { neighboursOf } from './neighbours.ts';
 import { asVersionOf } from './versions.ts';
-
-/** Mounts of these types are remote: every node can reach the same files. */
-const sharedTypes: ReadonlySet<string> = new Set(['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'glusterfs']);
-
-/** Whether the volume's data is on a single node. */
-export function isLocalVolume({ options }: Pick<VolumeObject, 'options'>): boolean {
-  return !sharedTypes.has(options['type'] ?? '');
-}
 
 /**
  * The volume of this name, preferably of the given application. One that is being removed can still be kept, unless its
@@ -83,43 +77,19 @@ export function ownNodeBindingOf(view: View, service: ServiceObject, task: TaskO
     if (volume !== undefined && volume.nodeId === task.nodeId && isLocalVolume(volume))
       return `the data of its volume ${volume.name} is there`;
   }
-  const bind = (spec.volumes ?? []).find(
-    (one) =>
-      one.type === 'bind' &&
-      !isDeployedMount(refs, one) &&
-      !isOfEveryNode(one.source ?? '') &&
-      (one.read_only !== true || isProjectFile(view, service, one.source ?? '')),
+  const node = get(view, 'node', task.nodeId ?? '');
+  const records = node === undefined ? [] : recordsOf(node, task.projectName);
+  const bind = boundPaths({ spec, refs }).find(
+    ({ source, isWritable }) =>
+      isWritable ||
+      isProjectFile(view, service, source) ||
+      records.some((one) => one.kind === 'path' && isOverlapping(one.source, source)),
   );
-  return bind === undefined ? null : `its files in ${bind.source ?? ''} are there`;
-}
-
-/** The project files that a service mounts, and the node that has them; null if it mounts none. */
-export function projectFilesOf(
-  view: View,
-  service: ServiceObject,
-): { readonly nodeId: string; readonly path: string } | null {
-  const nodeId = get(view, 'project', service.projectName)?.nodeId;
-  if (nodeId === undefined || isGlobal(service)) return null;
-  const bind = (service.spec.volumes ?? []).find(
-    (one) =>
-      one.type === 'bind' &&
-      !isDeployedMount(service.refs, one) &&
-      isProjectFile(view, service, one.source ?? ''),
-  );
-  return bind === undefined ? null : { nodeId, path: bind.source ?? '' };
-}
-
-function isProjectFile(view: View, { projectName }: ServiceObject, path: string): boolean {
-  const workingDir = get(view, 'project', projectName)?.workingDir ?? '';
-  return workingDir !== '' && isWithin(workingDir, path);
-}
-
-/** Sockets and kernel file systems exist on every node, and contain no data. */
-function isOfEveryNode(path: string): boolean {
-  return ['/run', '/var/run', '/dev', '/proc', '/sys'].some((root) => isWithin(root, path));
-}
-
-/** Whether the path is this directory, or in it. */
-export function isWithin(directory: string, path: string): boolean {
-  return path === directory || path.startsWith(`${directory}/`);
+  if (bind !== undefined) return `its files in ${bind.source} are there`;
+  const hasVolumes =
+    (mayHaveRun(task) && hasAnonymousVolumes(spec, task.status.image)) ||
+    records.some(
+      (one) => one.kind === 'anonymous' && one.source === service.id && one.slot === task.slot,
+    );
+  return hasVolumes ? 'its anonymous volumes are there' : null;
 }

@@ -1,10 +1,12 @@
 import { AppError } from '../../base/app-error.ts';
+import { dataText } from '../../model/data-record.ts';
 import type { NodeObject, VolumeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { hasEnded } from '../state/node-use.ts';
 import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
 import { afterLoss } from './ended-tasks.ts';
+import { dataOnNode, inheritData, withoutData } from './locations/node-data.ts';
 import { ownNodeBindingOf } from './node-bindings.ts';
 import { patch, remove } from './draft.ts';
 
@@ -14,6 +16,8 @@ export type NodeUpdate = {
   readonly role?: NodeObject['role'] | undefined;
   readonly addedLabels?: Readonly<Record<string, string>> | undefined;
   readonly removedLabels?: readonly string[] | undefined;
+  /** Paths and anonymous volumes that services may start without. */
+  readonly forgottenData?: readonly string[] | undefined;
 };
 
 /**
@@ -63,7 +67,7 @@ export function returnedNode(view: View, left: NodeObject): NodeObject | null {
 
 /**
  * `newId`: the member id of a node that becomes a manager, because a removed one can't be used again.
- * Errors: CLUSTER_NODE_NOT_FOUND, CLUSTER_NODE_NEEDED for the last manager.
+ * Errors: CLUSTER_NODE_NOT_FOUND, CLUSTER_NODE_NEEDED for the last manager; those of `withoutData`.
  */
 export function decideUpdateNode(
   view: View,
@@ -88,13 +92,16 @@ export function decideUpdateNode(
       });
     delete labels[name];
   }
+  const { forgottenData = [] } = update;
   const next = {
     availability: update.availability ?? node.availability,
     role: update.role ?? node.role,
     labels,
+    ...(forgottenData.length === 0 ? {} : { data: withoutData(view, node, forgottenData) }),
     ...(update.role === 'manager' && node.role === 'worker' ? { memberId: newId } : {}),
   };
   const isSame =
+    forgottenData.length === 0 &&
     next.availability === node.availability &&
     next.role === node.role &&
     JSON.stringify(labels) === JSON.stringify(node.labels);
@@ -113,8 +120,8 @@ export type RemovalOptions = {
 
 /**
  * Removes a node from the cluster, with all of its tasks. If its machine has joined again, that node takes over its
- * volumes. Otherwise, they are considered lost: services that use one get a new, empty one. Containers of `run` are
- * not started elsewhere.
+ * data. Otherwise, that is considered lost: services start elsewhere without it. Containers of `run` are not started
+ * elsewhere.
  * Errors: CLUSTER_NODE_NOT_FOUND; CLUSTER_NODE_NEEDED, unless forced, if it is up, is a manager, or has data or
  * containers of `run`.
  */
@@ -134,7 +141,8 @@ export function decideRemoveNode(
       hint: refusal.hint,
     });
   const volumes = allOf(view, 'volume').filter((one) => one.nodeId === node.id);
-  const nodeId = returnedNode(view, node)?.id ?? null;
+  const heir = returnedNode(view, node);
+  const nodeId = heir?.id ?? null;
   // Otherwise, every node would remove its volume of this name.
   const isReplaced = ({ id, name, desired }: VolumeObject): boolean =>
     desired === 'removed' &&
@@ -148,6 +156,7 @@ export function decideRemoveNode(
         ? remove(one)
         : patch<'volume'>(one, { nodeId: one.desired === 'removed' ? null : nodeId }),
     ),
+    ...(heir === null ? [] : inheritData(view, node, heir)),
     ...distrusted(view, node),
     remove(node),
   ];
@@ -211,11 +220,20 @@ export function removalHint(view: View, node: NodeObject): string {
     : `to let the new node take over its volumes: ${command}`;
 }
 
+const shownDataMax = 10;
+
 function useRefusalOf(view: View, node: NodeObject, hasLeft: boolean): Refusal | null {
   if (node.status === 'ready' && !hasLeft)
     return {
       reason: "is not down and can't be removed",
       hint: `stop its daemon first, or: flotilla node rm --force ${nodeReference(view, node)}`,
+    };
+  const data = dataOnNode(view, node).map(dataText);
+  const more = data.length > shownDataMax ? ` and ${data.length - shownDataMax} more` : '';
+  if (data.length > 0)
+    return {
+      reason: `has data that no other node has: ${data.slice(0, shownDataMax).join(', ')}${more}`,
+      hint: removalHint(view, node),
     };
   const bound = tasksOfNode(view, node.id).find((task) => {
     const service = get(view, 'service', task.serviceId);

@@ -6,6 +6,7 @@ import { isAlive } from '../state/node-use.ts';
 import type { View } from '../state/view.ts';
 import { versionChanges } from './changed-fields.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
+import { dataPlaces } from './locations/explain.ts';
 import { networkKindOf } from './namespaces.ts';
 import type { SimulatedCommit } from './simulate.ts';
 import { updateOrderOf, updatePolicyOf } from './update-config.ts';
@@ -104,9 +105,14 @@ function planService(context: Context): PlannedService {
     old === undefined || service === undefined || old.specHash !== service.specHash
       ? []
       : versionChanges(presentVersion(old), presentVersion(service));
+  // Its old container keeps running, but that is not what the deployment asks for.
+  const stuck = (after.tasks.get(name) ?? []).find(
+    (one) => !isLeaving(one) && one.status.error?.code === 'CLUSTER_NO_NODE',
+  );
   const containers = pairs.flatMap(({ from, to }): Container[] => {
     const isAdjusted = adjustments.length > 0 && to !== undefined && isAlive(to);
-    const action = actionOf(from, to) ?? (isAdjusted ? 'adjust' : null);
+    const isStuck = stuck !== undefined && stuck.slot === to?.slot;
+    const action = actionOf(from, to) ?? (isStuck ? 'recreate' : isAdjusted ? 'adjust' : null);
     return action === null ? [] : [{ name: (to ?? from)?.containerName ?? '', action }];
   });
   const replaced = pairs.find(({ from, to }) => actionOf(from, to) === 'recreate');
@@ -115,6 +121,8 @@ function planService(context: Context): PlannedService {
     service === undefined || !isServing
       ? null
       : updateOrderOf(after, service, replaced.to?.status.image, false);
+  const data = service === undefined || containers.length === 0 ? [] : dataPlaces(after.view, service);
+  const { message = '', hint = null } = stuck?.status.error ?? {};
   return {
     name,
     containers,
@@ -124,6 +132,8 @@ function planService(context: Context): PlannedService {
         : reasonsOf({ old, service, from: replaced.from, to: replaced.to }),
     order,
     connections: connectionsOf({ spec: (service ?? old)?.spec, order, pairs }),
+    ...(data.length === 0 ? {} : { data }),
+    ...(stuck === undefined ? {} : { obstacle: hint === null ? message : `${message}: ${hint}` }),
   };
 }
 

@@ -12,6 +12,7 @@ import { get, servicesOfProject, tasksOfService, type View } from '../state/view
 import { type IdGenerator, patch, put, unstored } from './draft.ts';
 import { withChosenPorts } from './chosen-ports.ts';
 import { versionFor } from './deployed-version.ts';
+import { checkPathChanges } from './locations/changed-paths.ts';
 import { networkKeysOf } from './namespaces.ts';
 import { isGlobal } from './neighbours.ts';
 import { namesReplicas, refuseReplicas, replicasOf, withManualScale } from './replicas.ts';
@@ -29,7 +30,7 @@ import {
   type StackContext,
 } from './stack-objects.ts';
 import { boundPathsOf, type Ids, refsOf, sourcesOf, volumeKeysOf } from './stack-refs.ts';
-import { orphanWarning, tiedByFiles } from './stack-warnings.ts';
+import { freshVolumeWarnings, orphanWarning, tiedByFiles } from './stack-warnings.ts';
 import { checkTakenPorts } from './taken-ports.ts';
 import { isToRetry } from './update.ts';
 import { presentVersion, withVersion } from './versions.ts';
@@ -102,6 +103,7 @@ export function decideStack(
     ...checkPorts(deployment, chosen),
     ...checkTakenPorts(view, deployment, chosen, networks),
     ...checkReloads(chosen),
+    ...checkPathChanges(view, deployment),
     ...[networks, volumes, secrets, configs].flatMap((one) => one.diagnostics),
   ];
   const isRefused = diagnostics.some((one) => one.severity === 'error');
@@ -125,7 +127,7 @@ export function decideStack(
   ];
   changes.push(...recordRevision(view, deployment, changes, idGenerator));
   if (!options.removeOrphans && orphans.length > 0) diagnostics.push(orphanWarning(orphans));
-  diagnostics.push(...tiedByFiles(view, deployment, chosen));
+  diagnostics.push(...tiedByFiles(view, deployment, chosen), ...freshVolumeWarnings(view, changes));
   return {
     isRefused,
     changes,

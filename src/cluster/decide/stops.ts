@@ -3,7 +3,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
 import { patch } from './draft.ts';
-import { isLeaving, isQuiet, isWantedSlot } from './facts.ts';
+import { isCurrent, isLeaving, isQuiet, isWantedSlot } from './facts.ts';
 import type { ServiceContext } from './slots.ts';
 import { endOf } from './task-history.ts';
 
@@ -104,7 +104,8 @@ export function removal(task: TaskObject, service: ServiceObject, isDraining = f
   return patch<'task'>(task, {
     desired: 'removed',
     stopGraceMs: service.stopGraceMs ?? task.stopGraceMs,
-    removeVolumes: service.removeVolumes,
+    // `up --renew-anon-volumes` only concerns the containers that it replaces.
+    removeVolumes: service.removeVolumes && (service.desired === 'removed' || !isCurrent(task, service)),
     ...(service.desired === 'removed' ? {} : endOf(task)),
     ...(isDraining ? { isDraining } : {}),
   });

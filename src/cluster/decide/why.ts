@@ -6,6 +6,7 @@ import { isJob } from '../restart.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import { versionChanges } from './changed-fields.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
+import { dataPlaces } from './locations/explain.ts';
 import { excludedFrom, networksOfService, spansNodes } from './spans.ts';
 import { presentUpdate } from './update.ts';
 import { updateOrderOf } from './update-config.ts';
@@ -39,6 +40,7 @@ export function explainService(
   const { order, reason } = updateOrderOf(project, service, image, false);
   return [
     ...tasks.map((task) => `${task.containerName} ${situationOf({ project, service, task, since })}`),
+    ...dataPlaces(view, service).map((place) => `it has data that other nodes don't: ${place}`),
     ...misplacedLines(view, tasks),
     ...updateLines(service, since),
     ...networkLines(view, service),

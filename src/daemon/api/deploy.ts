@@ -7,6 +7,7 @@ import type { ChangeEvent, Goal } from '../../model/progress.ts';
 import type { CredentialSource } from '../../os/registry-credentials.ts';
 import type { Route } from '../../wire/http-server.ts';
 import { imageFacts, missingImages, pinnedImages } from '../deployed-images.ts';
+import { missingFilesOf } from '../missing-files.ts';
 import { preflight } from '../preflight.ts';
 import { follow, type ProjectContext } from './follow-change.ts';
 import { credentialsOf, storedLogins } from './image-transfers.ts';
@@ -51,12 +52,12 @@ export async function* up(
   if (!isDryRun) context.engine.containers.expectStart();
   // Only a new network needs a subnet.
   if (hasOwnNetworks(deployment)) await context.refreshHost();
-  const nodeId = context.nodeOf(caller);
+  const located = await locate(context, deployment, caller);
   const control = isDryRun
     ? context.dryRun(await imageFacts(context.engine, deployment)).control
     : context.control;
   const images = await pinnedImages(context, deployment);
-  const checked = await control.check({ ...deployment, images, nodeId });
+  const checked = await control.check({ ...located, images });
   yield* preflight(context.preflight, deployment, { ...caller, isDryRun });
   if (isDryRun)
     for (const { name, action } of await missingImages(context.engine, deployment))
@@ -69,8 +70,18 @@ export async function* up(
   const fetched = await pinnedImages(context, deployment);
   const isSame = JSON.stringify(fetched) === JSON.stringify(images);
   yield* follow({ ...context, control }, caller, deployment.project.name, goal, timeoutMs, () =>
-    control.deploy({ ...deployment, images: fetched, nodeId }, isSame ? checked : undefined),
+    control.deploy({ ...located, images: fetched }, isSame ? checked : undefined),
   );
+}
+
+/** Adds the node that its paths refer to, and what they lack if it comes from another directory. */
+async function locate(
+  context: ProjectContext,
+  deployment: Deployment,
+  caller: Caller,
+): Promise<PreparedDeployment> {
+  const located = { ...deployment, nodeId: context.nodeOf(caller) };
+  return { ...located, missingFiles: await missingFilesOf(context, located, caller.signal) };
 }
 
 function hasOwnNetworks({ project }: Deployment): boolean {
@@ -82,10 +93,10 @@ async function plan(context: ProjectContext, deployment: Deployment, caller: Cal
   await context.refreshHost();
   const dryRun = context.dryRun(await imageFacts(context.engine, deployment));
   const images = await pinnedImages(context, deployment);
-  const nodeId = context.nodeOf(caller);
-  await dryRun.control.check({ ...deployment, images, nodeId });
+  const located = await locate(context, deployment, caller);
+  await dryRun.control.check({ ...located, images });
   for await (const _ of preflight(context.preflight, deployment, { ...caller, isDryRun: true }));
-  await dryRun.control.deploy({ ...deployment, images, nodeId });
+  await dryRun.control.deploy({ ...located, images });
   return {
     images: await missingImages(context.engine, deployment),
     ...dryRun.plan(deployment.project.name),

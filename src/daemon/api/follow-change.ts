@@ -5,6 +5,7 @@ import type { Control, ControlResponse } from '../../manager/control.ts';
 import type { Manager } from '../../manager/manager.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { ChangeEvent, Goal } from '../../model/progress.ts';
+import type { ListPath } from '../missing-files.ts';
 import type { Preflight } from '../preflight.ts';
 import type { Caller } from './implement.ts';
 
@@ -15,6 +16,7 @@ export type ProjectContext = {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly preflight: Preflight;
+  readonly listPath: ListPath;
   /** The node that received the call: host paths in a deployment refer to its files. */
   readonly nodeOf: (caller: Caller) => string;
   /** Updates the manager's list of subnets that this host can reach. */

@@ -27,18 +27,22 @@ export function nodeRoutes(context: NodesContext): readonly Route[] {
   const { control, queries, nodeOf } = context;
   const find = (reference: string, caller: Caller): NodeObject =>
     queries.node(reference === 'self' ? nodeOf(caller) : reference);
+  const inspect = (reference: string, caller: Caller): NodeSummary => {
+    const node = find(reference, caller);
+    return { ...summaryOf(context, node, caller), data: queries.dataOnNode(node) };
+  };
   return [
     implement(listNodes, async (_, caller) =>
       queries.all('node').map((one) => summaryOf(context, one, caller)),
     ),
-    implement(inspectNode, async ({ node }, caller) => summaryOf(context, find(node, caller), caller)),
+    implement(inspectNode, async ({ node }, caller) => inspect(node, caller)),
     implement(updateNode, async ({ node, body }, caller) => {
       const found = find(node, caller);
       const isDemoted = body.role === 'worker' && found.role === 'manager';
       if (isDemoted && queries.all('node').some((one) => one.role === 'manager' && one.id !== found.id))
         await context.releaseManager(found);
       await control.updateNode(found.id, body);
-      return summaryOf(context, find(found.id, caller), caller);
+      return inspect(found.id, caller);
     }),
     implement(removeNode, async ({ node, force }, caller) => {
       const found = find(node, caller);

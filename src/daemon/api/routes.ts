@@ -30,6 +30,7 @@ import { releaseManager } from '../cluster/role.ts';
 import { remoteLogs } from '../cluster/remote-logs.ts';
 import type { EventLog } from '../event-log.ts';
 import type { LateRemovals } from '../late-removals.ts';
+import { listPathRoute, pathsOfNodes } from '../missing-files.ts';
 import { findContainer, publishedPortsOf, type PublishedPortOf } from '../summaries.ts';
 import { buildRoutes } from './builds.ts';
 import { containerCommandRoutes } from './container-commands.ts';
@@ -146,6 +147,7 @@ export function routesForManagers(parts: ApiParts): readonly Route[] {
   return [
     ...ownContainerRoutes(parts),
     ...ownProcessRoutes(parts.engine),
+    listPathRoute(),
     ...nodeImageRoutes(ofImages(parts)),
   ];
 }
@@ -175,12 +177,13 @@ function commandRoutes(parts: ApiParts): readonly Route[] {
 }
 
 function projectContext(
-  { engine, net, queries, clock, refreshHost }: ApiParts,
+  { engine, net, queries, clock, refreshHost, facts, transportTo }: ApiParts,
   { control, dryRun }: NonNullable<ApiParts['manager']>,
   nodeOf: ProjectContext['nodeOf'],
 ): ProjectContext {
   const preflight = { engine, net, queries };
-  return { control, dryRun, queries, engine, clock, preflight, refreshHost, nodeOf };
+  const listPath = pathsOfNodes({ queries, transportTo, nodeId: facts.nodeId });
+  return { control, dryRun, queries, engine, clock, preflight, listPath, refreshHost, nodeOf };
 }
 
 /** The containers of all nodes; on a worker, other nodes' only for users with an access token. */

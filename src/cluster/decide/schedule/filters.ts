@@ -99,7 +99,8 @@ export const filters: readonly Filter[] = [
   },
   {
     name: 'ties',
-    refusal: (demand, { node }) => demand.ties.find((one) => one.nodeId !== node.id)?.reason ?? null,
+    refusal: (demand, { node }) =>
+      demand.ties.find((one) => !one.nodeIds.includes(node.id))?.reason ?? null,
     summary: (count) => `${counted(count, 'node')} excluded, because it is bound to another one`,
   },
   {

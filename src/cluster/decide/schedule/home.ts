@@ -1,21 +1,28 @@
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { get, tasksOfService, type View } from '../../state/view.ts';
-import { projectFilesOf, isLocalVolume, ownNodeBindingOf } from '../node-bindings.ts';
+import { ownNodeBindingOf } from '../node-bindings.ts';
 import { isLeaving } from '../facts.ts';
 import type { Tie } from './types.ts';
 
 /**
  * The node with the service's neighbours or their data; null if it can still be chosen. `placed`: tasks that
- * got a node since `view`. Tasks that are about to leave their node are ignored.
+ * got a node since `view`. `dataNodeOf`: a node with a service's data. Tasks that are about to leave their node are
+ * ignored.
  */
 export function homeOf(
   view: View,
   neighbours: readonly ServiceObject[],
-  placed: readonly TaskObject[],
+  {
+    placed,
+    dataNodeOf,
+  }: {
+    readonly placed: readonly TaskObject[];
+    readonly dataNodeOf: (service: ServiceObject) => string | null;
+  },
 ): Tie | null {
   for (const one of neighbours) {
-    const nodeId = dataNodeOf(view, one);
+    const nodeId = dataNodeOf(one);
     if (nodeId !== null) return tieTo(view, nodeId, one);
   }
   const counts = new Map<string, { readonly service: ServiceObject; readonly count: number }>();
@@ -31,19 +38,9 @@ export function homeOf(
   return most === undefined ? null : tieTo(view, most[0], most[1].service);
 }
 
-function dataNodeOf(view: View, service: ServiceObject): string | null {
-  const files = projectFilesOf(view, service);
-  if (files !== null) return files.nodeId;
-  for (const id of Object.values(service.refs.volumes)) {
-    const volume = get(view, 'volume', id);
-    if (volume !== undefined && volume.nodeId !== null && isLocalVolume(volume)) return volume.nodeId;
-  }
-  return null;
-}
-
 export function tieTo(view: View, nodeId: string, { name }: ServiceObject): Tie {
   const hostname = get(view, 'node', nodeId)?.hostname ?? nodeId;
-  return { nodeId, reason: `it shares a network with ${name}, which is on ${hostname}` };
+  return { nodeIds: [nodeId], reason: `it shares a network with ${name}, which is on ${hostname}` };
 }
 
 function isGoing(view: View, service: ServiceObject, task: TaskObject): boolean {

@@ -1,6 +1,6 @@
 import { failuresMany } from '../failures.ts';
 import { filters, refusalOf } from './filters.ts';
-import type { Candidate, Demand } from './types.ts';
+import type { Candidate, Demand, Tie } from './types.ts';
 
 export type Pick =
   | { readonly nodeId: string }
@@ -39,6 +39,25 @@ export function pickNode(demand: Demand, candidates: readonly Candidate[]): Pick
     summary: parts.length === 0 ? 'no suitable node' : `no suitable node (${parts.join('; ')})`,
     reasons: [...reasons].map(([reason, hostnames]) => `${hostnames.join(', ')}: ${reason}`),
   };
+}
+
+/**
+ * The same, on a preferred node if the task's own requirements permit one. A preferred node that is only unavailable,
+ * because it is down, paused or drained, is waited for.
+ */
+export function pickPreferred(
+  demand: Demand,
+  candidates: readonly Candidate[],
+  preferred: readonly Tie[],
+): Pick {
+  if (preferred.length === 0) return pickNode(demand, candidates);
+  const tied = { ...demand, ties: [...demand.ties, ...preferred] };
+  const couldFit = candidates.some(
+    (one) =>
+      refusalOf(tied, { ...one, node: { ...one.node, status: 'ready', availability: 'active' } }) ===
+      null,
+  );
+  return pickNode(couldFit ? tied : demand, candidates);
 }
 
 function byLoad(a: Candidate, b: Candidate): number {

@@ -4,16 +4,18 @@ import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
 import type { Port } from '../../../model/project.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { fixedPort } from '../allocate-ports.ts';
-import { isLocalVolume, oldVolumesOf, projectFilesOf } from '../node-bindings.ts';
+import { boundPaths, isLocalVolume } from '../locations/mounts.ts';
+import { oldVolumesOf } from '../node-bindings.ts';
 import { patch } from '../draft.ts';
 import { sortTasks } from '../facts.ts';
 import { failuresMany, failuresOn } from '../failures.ts';
 import { neighboursOf } from '../neighbours.ts';
 import { PortBook } from '../port-book.ts';
 import { isReachable, networksOfService } from '../spans.ts';
+import { DataBook } from './data-book.ts';
 import { homeOf, tieTo } from './home.ts';
 import { NodeLoad, portText } from './node-load.ts';
-import { pickNode } from './pick.ts';
+import { pickNode, pickPreferred } from './pick.ts';
 import type { Demand, Tie } from './types.ts';
 
 /**
@@ -23,12 +25,19 @@ import type { Demand, Tie } from './types.ts';
  */
 export function schedule(view: View, projectName: string): Change[] {
   const pass = new Pass(view);
-  for (const service of servicesOfProject(view, projectName)) {
+  const services = servicesOfProject(view, projectName);
+  // Services that only read a path follow those that write to it.
+  for (const service of services.toSorted((a, b) => Number(isReader(a)) - Number(isReader(b)))) {
     const own = tasksOfService(view, service.id);
     const tasksWithoutNode = own.filter((task) => task.nodeId === null && task.desired === 'fetched');
     if (tasksWithoutNode.length > 0) pass.place(service, own, tasksWithoutNode);
   }
   return pass.changes;
+}
+
+function isReader(service: ServiceObject): boolean {
+  const paths = boundPaths(service);
+  return paths.length > 0 && paths.every((one) => !one.isWritable);
 }
 
 /** Another node for a task that keeps failing on its own; null if none fits, or it keeps failing there, too. */
@@ -42,6 +51,7 @@ class Pass {
   readonly #view: View;
   readonly #nodes: readonly NodeObject[];
   readonly #ports: PortBook;
+  readonly #data: DataBook;
   readonly #placed = new Map<string, TaskObject[]>();
   readonly #volumeNodes = new Map<string, string>();
 
@@ -49,6 +59,7 @@ class Pass {
     this.#view = view;
     this.#nodes = allOf(view, 'node');
     this.#ports = new PortBook(view);
+    this.#data = new DataBook(view);
   }
 
   place(
@@ -60,20 +71,24 @@ class Pass {
     // With a single node, everything is on it anyway.
     const neighbours = this.#nodes.length < 2 ? [] : neighboursOf(this.#view, service);
     const together = neighbours.length === 0 ? [] : [service, ...neighbours];
-    let home = homeOf(this.#view, together, [...this.#placed.values()].flat());
+    let home = homeOf(this.#view, together, {
+      placed: [...this.#placed.values()].flat(),
+      dataNodeOf: this.#dataNodeOf,
+    });
     const ports = [service, ...neighbours].flatMap((one) =>
       fixedPorts(one, isReachable(this.#view, one)),
     );
     for (const task of sortTasks(tasksWithoutNode)) {
       const demand = this.#demandOf(service, task.slot);
-      const pick = pickNode(
+      const pick = pickPreferred(
         home === null
           ? { ...demand, companions: this.#companions(together) }
           : { ...demand, ties: [...demand.ties, home] },
         [...loads.values()].map((load) => load.candidate(task.slot, service.id, ports)),
+        this.#data.tiesOf(service)(task.slot).preferred,
       );
       if (pick.nodeId === null) {
-        this.#refuse(task, pick);
+        this.#refuse(service, task, pick);
         continue;
       }
       const next = this.#assign(service, task, pick.nodeId);
@@ -84,7 +99,10 @@ class Pass {
 
   other(service: ServiceObject, own: readonly TaskObject[], task: TaskObject): string | null {
     const neighbours = neighboursOf(this.#view, service);
-    const home = neighbours.length === 0 ? null : homeOf(this.#view, [service, ...neighbours], []);
+    const home =
+      neighbours.length === 0
+        ? null
+        : homeOf(this.#view, [service, ...neighbours], { placed: [], dataNodeOf: this.#dataNodeOf });
     const demand = this.#demandOf(service, task.slot);
     const ports = fixedPorts(service, isReachable(this.#view, service));
     const candidates = [...this.#loads(own)]
@@ -117,8 +135,12 @@ class Pass {
     });
   }
 
-  #refuse(task: TaskObject, { summary, reasons }: Refusal): void {
-    const hint = reasons.length === 0 ? 'no node has joined yet' : reasons.join('; ');
+  #refuse(service: ServiceObject, task: TaskObject, { summary, reasons }: Refusal): void {
+    const isTied = this.#data.tiesOf(service)(task.slot).required.length > 0;
+    const command = isTied ? this.#data.forgetCommandOf(service) : null;
+    const wayOut =
+      command === null ? [] : [`to start it without that data, scale it to 0, then: ${command}`];
+    const hint = reasons.length === 0 ? 'no node has joined yet' : [...reasons, ...wayOut].join('; ');
     const error = { code: 'CLUSTER_NO_NODE', message: `${task.containerName}: ${summary}`, hint };
     if (task.status.error?.message !== error.message || task.status.error.hint !== hint)
       this.changes.push(patch<'task'>(task, { status: { ...task.status, state: 'pending', error } }));
@@ -133,6 +155,7 @@ class Pass {
       status: { ...task.status, state: 'assigned', error: null },
     };
     this.changes.push(patch<'task'>(task, next));
+    this.#data.add(service, next);
     const others = this.#placed.get(nodeId);
     if (others === undefined) this.#placed.set(nodeId, [next]);
     else others.push(next);
@@ -166,7 +189,7 @@ class Pass {
           : networksOfService(this.#view, service).filter((one) => one.blocks !== undefined),
       ties: [
         ...this.#placeTies(service, slot),
-        ...this.#fileTies(service),
+        ...this.#data.tiesOf(service)(slot ?? 1).required,
         ...this.#volumeTies(service),
       ],
       oldVolumes: oldVolumesOf(this.#view, service),
@@ -181,23 +204,17 @@ class Pass {
       ? []
       : [
           {
-            nodeId: place.nodeId,
+            nodeIds: [place.nodeId],
             reason: `it is the service's container for ${this.#hostname(place.nodeId)}`,
           },
         ];
   }
 
-  #fileTies(service: ServiceObject): Tie[] {
-    const files = this.#nodes.length < 2 ? null : projectFilesOf(this.#view, service);
-    return files === null
-      ? []
-      : [
-          {
-            nodeId: files.nodeId,
-            reason: `its files in ${files.path} are on ${this.#hostname(files.nodeId)}`,
-          },
-        ];
-  }
+  /** A node with data of the service; null if it has none. */
+  readonly #dataNodeOf = (service: ServiceObject): string | null => {
+    const [tie] = [...this.#data.tiesOf(service)(1).required, ...this.#volumeTies(service)];
+    return tie?.nodeIds[0] ?? null;
+  };
 
   #hostname(nodeId: string): string {
     return get(this.#view, 'node', nodeId)?.hostname ?? nodeId;
@@ -212,7 +229,10 @@ class Pass {
       const nodeId = this.#volumeNodes.get(id) ?? volume.nodeId;
       if (nodeId === null) return [];
       return [
-        { nodeId, reason: `the data of its volume ${volume.name} is on ${this.#hostname(nodeId)}` },
+        {
+          nodeIds: [nodeId],
+          reason: `the data of its volume ${volume.name} is on ${this.#hostname(nodeId)}`,
+        },
       ];
     });
   }

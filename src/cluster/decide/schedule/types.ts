@@ -23,8 +23,8 @@ export type Demand = {
   readonly companions: readonly { readonly name: string; readonly demand: Demand }[];
 };
 
-/** A node that a task is bound to, and why. */
-export type Tie = { readonly nodeId: string; readonly reason: string };
+/** A task is bound to one of these nodes, and why. */
+export type Tie = { readonly nodeIds: readonly string[]; readonly reason: string };
 
 /** A node and its free resources. */
 export type Candidate = {

@@ -1,0 +1,77 @@
+import { cleanPath } from '../../../base/clean-path.ts';
+import type { ServiceVersion, VolumeObject } from '../../../model/objects.ts';
+import type { Mount, Service } from '../../../model/project.ts';
+import type { TaskImage } from '../../../model/task-object.ts';
+import { isDeployedMount } from '../../lower/project-files.ts';
+
+/** Which mounts of a service can have data that only one node has. */
+
+/** A bind mount of a path on the node. */
+export type BoundPath = {
+  readonly source: string;
+  readonly target: string;
+  readonly isWritable: boolean;
+};
+
+/** Mounts of these types are remote: every node can reach the same files. */
+const sharedTypes: ReadonlySet<string> = new Set(['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'glusterfs']);
+
+/** Sockets, kernel file systems and the time zone exist on every node, and contain no data. */
+const pathsOfEveryNode: readonly string[] = [
+  '/run',
+  '/var/run',
+  '/dev',
+  '/proc',
+  '/sys',
+  '/etc/localtime',
+  '/etc/timezone',
+];
+
+/** Whether the volume's data is on a single node. */
+export function isLocalVolume({ options }: Pick<VolumeObject, 'options'>): boolean {
+  return !sharedTypes.has(options['type'] ?? '');
+}
+
+/** Without files that travel with the deployment, and paths that every node has. */
+export function boundPaths({ spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>): BoundPath[] {
+  return hostPaths((spec.volumes ?? []).filter((one) => !isDeployedMount(refs, one)));
+}
+
+/** Writable mounts never travel with the deployment. */
+export function writtenPaths(spec: Service): BoundPath[] {
+  return hostPaths(spec.volumes ?? []).filter((one) => one.isWritable);
+}
+
+function hostPaths(mounts: readonly Mount[]): BoundPath[] {
+  return mounts
+    .filter((one) => one.type === 'bind')
+    .map((one) => ({
+      source: cleanPath(one.source ?? ''),
+      target: cleanPath(one.target ?? ''),
+      isWritable: one.read_only !== true,
+    }))
+    .filter(({ source }) => !pathsOfEveryNode.some((root) => isWithin(root, source)));
+}
+
+/** A volume that the image declares is an anonymous one, unless the service mounts something else there. */
+export function hasAnonymousVolumes(spec: Service, image: TaskImage | undefined): boolean {
+  const mounts = spec.volumes ?? [];
+  const writable = mounts.filter((one) => one.read_only !== true);
+  if (writable.some((one) => one.type === 'volume' && (one.source ?? '') === '')) return true;
+  if (image?.hasVolumes !== true) return false;
+  const inMemory = (spec.tmpfs ?? []).map((one) => one.split(':')[0] ?? '');
+  // Older nodes don't report the targets.
+  if (image.volumes === undefined) return writable.length + inMemory.length === 0;
+  const covered = new Set([...mounts.map((one) => one.target ?? ''), ...inMemory].map(cleanPath));
+  return image.volumes.some((target) => !covered.has(cleanPath(`/${target}`)));
+}
+
+/** Whether the path is this directory, or in it. */
+export function isWithin(directory: string, path: string): boolean {
+  return path === directory || path.startsWith(`${directory}/`);
+}
+
+/** Whether a container that mounts one of these paths sees files of the other. */
+export function isOverlapping(a: string, b: string): boolean {
+  return isWithin(a, b) || isWithin(b, a);
+}

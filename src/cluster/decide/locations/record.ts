@@ -1,0 +1,152 @@
+import type { DataRecord } from '../../../model/data-record.ts';
+import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
+import { isStandalone } from '../../../model/standalone.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
+import type { Change } from '../../../model/transaction.ts';
+import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { patch } from '../draft.ts';
+import { isLeaving } from '../facts.ts';
+import { asVersionOf, knownVersions } from '../versions.ts';
+import { hasAnonymousVolumes, isLocalVolume, writtenPaths } from './mounts.ts';
+
+export type Location = DataRecord & { readonly nodeId: string };
+
+/** Records of paths that no service mounts any more, for each node; the oldest ones are dropped. */
+export const unusedRecordsMax = 500;
+/** All records of a node are part of one object of the store. */
+const recordsLengthMax = 1_000_000;
+
+/**
+ * Where the containers of an application have data: what the nodes' records say, and what follows from its present
+ * containers. Bound: O(nodes + tasks of the project × their mounts).
+ */
+export function locationsOf(view: View, projectName: string): Location[] {
+  // Such a container never moves, and has no successor.
+  if (isStandalone(projectName)) return [];
+  const services = servicesOfProject(view, projectName);
+  const outgrown = new Set(services.filter((one) => hasOutgrownVolumes(view, one)).map((one) => one.id));
+  const recorded = allOf(view, 'node').flatMap((node) =>
+    recordsOf(node, projectName)
+      .filter((one) => !isObsolete(view, one, outgrown))
+      .map((one) => ({ ...one, nodeId: node.id })),
+  );
+  const implied = services.flatMap((service) =>
+    tasksOfService(view, service.id).flatMap((task) =>
+      !isLeaving(task) && mayHaveRun(task) ? writtenBy(view, service, task) : [],
+    ),
+  );
+  const seen = new Set<string>();
+  return [...recorded, ...implied].filter((one) => !seen.has(keyOf(one)) && seen.add(keyOf(one)));
+}
+
+/**
+ * Writes the locations of an application's data into the records of the nodes. This happens in the entry that lets a
+ * container start, because a node can write data and be lost before it reports the start.
+ */
+export function recordData(view: View, projectName: string): Change[] {
+  const byNode = Map.groupBy(locationsOf(view, projectName), (one) => one.nodeId);
+  return allOf(view, 'node').flatMap((node) => {
+    const keyHere = (one: DataRecord): string => keyOf({ ...one, nodeId: node.id });
+    const locations = byNode.get(node.id) ?? [];
+    const wanted = new Set(locations.map(keyOf));
+    const before = new Set(recordsOf(node, projectName).map(keyHere));
+    const added = locations
+      .filter((one) => !before.has(keyOf(one)))
+      .map(({ nodeId: _, ...record }) => record);
+    const isAnyGone = [...before].some((key) => !wanted.has(key));
+    if (added.length === 0 && !isAnyGone) return [];
+    const rest = (node.data ?? []).filter(
+      (one) => one.projectName !== projectName || wanted.has(keyHere(one)),
+    );
+    const data = withoutOldest(view, [...rest, ...added]);
+    if (JSON.stringify(data).length <= recordsLengthMax) return [patch<'node'>(node, { data })];
+    // The data of existing containers is known without records.
+    return isAnyGone ? [patch<'node'>(node, { data: rest })] : [];
+  });
+}
+
+/** What the container of a task writes to on its node, once it runs. */
+export function writtenBy(view: View, service: ServiceObject, task: TaskObject): Location[] {
+  const { nodeId, projectName, id: taskId, createdMs: sinceMs } = task;
+  if (nodeId === null) return [];
+  const { spec, refs } = asVersionOf(service, task);
+  const isOneOff = service.run !== undefined;
+  const copies = service.places === undefined ? [] : Object.values(refs.volumes);
+  const written: Pick<DataRecord, 'kind' | 'source' | 'target'>[] = [
+    ...writtenPaths(spec).map(({ source, target }) => ({ kind: 'path' as const, source, target })),
+    ...copies
+      .filter((id) => isLocalVolume(get(view, 'volume', id) ?? { options: {} }))
+      .map((source) => ({ kind: 'volume' as const, source, target: '' })),
+  ];
+  if (!isOneOff && hasAnonymousVolumes(spec, task.status.image))
+    written.push({ kind: 'anonymous', source: service.id, target: '' });
+  const owner = { projectName, serviceName: ownerName(service), slot: isOneOff ? 0 : task.slot };
+  return written.map((one) => ({ ...one, ...owner, taskId, sinceMs, nodeId }));
+}
+
+/** A container of `compose run` has the data of the service that it was copied from. */
+export function ownerName({ name, run }: ServiceObject): string {
+  return run?.of ?? name;
+}
+
+/** It has been started, or has been told to start. */
+export function mayHaveRun(task: TaskObject): boolean {
+  return task.status.startedMs !== null || (task.desired === 'running' && !neverRan(task));
+}
+
+function neverRan({ status }: TaskObject): boolean {
+  return status.state === 'rejected' && status.startedMs === null;
+}
+
+/** Lists in the store never change, so each is only divided once. */
+const recordsByProject = new WeakMap<readonly DataRecord[], Map<string, DataRecord[]>>();
+
+/** Oldest first. Some may be obsolete until the next decision about the application. */
+export function recordsOf({ data }: NodeObject, projectName: string): readonly DataRecord[] {
+  if (data === undefined) return [];
+  const groups = recordsByProject.get(data) ?? Map.groupBy(data, (one) => one.projectName);
+  recordsByProject.set(data, groups);
+  return groups.get(projectName) ?? [];
+}
+
+function keyOf({ nodeId, kind, serviceName, slot, source }: Location): string {
+  return `${nodeId} ${kind} ${serviceName} ${slot} ${source}`;
+}
+
+/** The data was never written, has been deleted, or can't be mounted again. */
+function isObsolete(
+  view: View,
+  { kind, source, taskId }: DataRecord,
+  outgrown: ReadonlySet<string>,
+): boolean {
+  const first = get(view, 'task', taskId);
+  if (first !== undefined && neverRan(first)) return true;
+  if (kind === 'path') return false;
+  if (kind === 'volume') return get(view, 'volume', source) === undefined;
+  return get(view, 'service', source) === undefined || outgrown.has(source);
+}
+
+/** All containers of the service have been updated to a version without anonymous volumes. */
+function hasOutgrownVolumes(view: View, service: ServiceObject): boolean {
+  const { update, specHash, spec } = service;
+  if (update?.to.specHash !== specHash || update.endedMs === null || update.message !== null)
+    return false;
+  const tasks = tasksOfService(view, service.id);
+  const isWithout = ({ status, ...task }: TaskObject): boolean =>
+    task.specHash === specHash && status.image !== undefined && !hasAnonymousVolumes(spec, status.image);
+  return tasks.length > 0 && tasks.every(isWithout);
+}
+
+function withoutOldest(view: View, records: readonly DataRecord[]): readonly DataRecord[] {
+  if (records.length <= unusedRecordsMax) return records;
+  const unused = [...Map.groupBy(records, (one) => one.projectName)].flatMap(([projectName, own]) => {
+    const mounted = new Set(
+      servicesOfProject(view, projectName)
+        .flatMap(knownVersions)
+        .flatMap(({ spec }) => writtenPaths(spec).map((one) => one.source)),
+    );
+    return own.filter((one) => one.kind === 'path' && !mounted.has(one.source));
+  });
+  const dropped = new Set(unused.sort((a, b) => b.sinceMs - a.sinceMs).slice(unusedRecordsMax));
+  return records.filter((one) => !dropped.has(one));
+}

@@ -1,0 +1,115 @@
+import type { ServiceObject } from '../../../model/objects.ts';
+import { get, type View } from '../../state/view.ts';
+import { isGlobal } from '../neighbours.ts';
+import type { Tie } from '../schedule/types.ts';
+import { type BoundPath, boundPaths, isOverlapping, isWithin } from './mounts.ts';
+import { type Location, ownerName } from './record.ts';
+
+/**
+ * `required`: the container doesn't start anywhere else. `preferred`: it only starts elsewhere if its own requirements
+ * rule these nodes out.
+ */
+export type DataTies = { readonly required: readonly Tie[]; readonly preferred: readonly Tie[] };
+
+/**
+ * The nodes on which a slot of a service finds its paths and anonymous volumes. In: the locations of the
+ * application's data. Returns a function, because a service can have thousands of slots.
+ */
+export function dataTiesOf(
+  view: View,
+  service: ServiceObject,
+  locations: readonly Location[],
+): (slot: number) => DataTies {
+  // Each container of a global service has the data of its own node.
+  if (isGlobal(service)) return () => ({ required: [], preferred: [] });
+  const name = ownerName(service);
+  const own = locations.filter((one) => one.serviceName === name);
+  const bySlot = Map.groupBy(service.run === undefined ? own : [], (one) => one.slot);
+  const paths = boundPaths(service).map((path) => ({
+    path,
+    otherwise: newcomerTies(view, service, path, locations),
+  }));
+  return (slot) => {
+    const had = bySlot.get(slot) ?? [];
+    const anonymous = had.filter((one) => one.kind === 'anonymous');
+    const ties = paths.map(({ path, otherwise }): DataTies => {
+      const found = seenThrough(path, had);
+      if (found.length > 0) return { required: [pathTie(view, path.source, found)], preferred: [] };
+      const isFree = otherwise.required.length + otherwise.preferred.length === 0;
+      // The file names another path: if the files were moved there, then on the node that had them.
+      const former = had.filter((one) => one.kind === 'path' && one.target === path.target).slice(-1);
+      return isFree
+        ? { required: [], preferred: former.map((one) => pathTie(view, one.source, [one])) }
+        : otherwise;
+    });
+    return {
+      required: [
+        ...(anonymous.length === 0 ? [] : [tieOf(view, 'its anonymous volumes are', anonymous)]),
+        ...ties.flatMap((one) => one.required),
+      ],
+      preferred: ties.flatMap((one) => one.preferred),
+    };
+  };
+}
+
+/** For a slot that has not had this path yet. */
+function newcomerTies(
+  view: View,
+  service: ServiceObject,
+  path: BoundPath,
+  locations: readonly Location[],
+): DataTies {
+  const name = ownerName(service);
+  const own = seenThrough(
+    path,
+    locations.filter((one) => one.serviceName === name),
+  );
+  const isSpread = service.run === undefined && asksToSpread(service);
+  // Replicas that have the path on several nodes don't share its files, so another one needs none of them.
+  const isShared = service.run !== undefined || new Set(own.map((one) => one.nodeId)).size === 1;
+  if (own.length > 0 && isShared && !isSpread)
+    return { required: [pathTie(view, path.source, own)], preferred: [] };
+  const others = seenThrough(
+    path,
+    locations.filter((one) => one.serviceName !== name),
+  );
+  const project = get(view, 'project', service.projectName);
+  if (project?.nodeId !== undefined && isProjectFile(view, service, path.source)) {
+    // Only the node that has deployed it has the files of the project.
+    const found = own.length > 0 ? own : others.length > 0 ? others : [{ nodeId: project.nodeId }];
+    return { required: [pathTie(view, path.source, found)], preferred: [] };
+  }
+  const isFree = others.length === 0 || own.length > 0 || isSpread;
+  return { required: [], preferred: isFree ? [] : [pathTie(view, path.source, others)] };
+}
+
+/** The file wants the replicas on different nodes. */
+function asksToSpread({ spec, replicas }: ServiceObject): boolean {
+  const { max_replicas_per_node: most = 0, preferences = [] } = spec.deploy?.placement ?? {};
+  const hasHostPort = (spec.ports ?? []).some(
+    (one) => one.mode === 'host' && one.published !== undefined,
+  );
+  return replicas > 1 && (most > 0 || preferences.length > 0 || hasHostPort);
+}
+
+/** The locations of this very path; if there are none, those of paths above and below it. */
+function seenThrough({ source }: BoundPath, locations: readonly Location[]): Location[] {
+  const related = locations.filter((one) => one.kind === 'path' && isOverlapping(one.source, source));
+  const same = related.filter((one) => one.source === source);
+  return same.length > 0 ? same : related;
+}
+
+export function isProjectFile(view: View, { projectName }: ServiceObject, path: string): boolean {
+  const workingDir = get(view, 'project', projectName)?.workingDir ?? '';
+  return workingDir !== '' && isWithin(workingDir, path);
+}
+
+function pathTie(view: View, path: string, found: readonly Pick<Location, 'nodeId'>[]): Tie {
+  return tieOf(view, `its files in ${path} are`, found);
+}
+
+function tieOf(view: View, what: string, found: readonly Pick<Location, 'nodeId'>[]): Tie {
+  const nodeIds = [...new Set(found.map((one) => one.nodeId))];
+  const names = nodeIds.map((id) => get(view, 'node', id)?.hostname ?? id);
+  return { nodeIds, reason: `${what} on ${names.join(' and ')}` };
+}
