@@ -86,7 +86,7 @@ export class Cluster {
     const process = new Process(this.world);
     machine.process = process;
     if (this.store.leader === machine) this.store.lead(this.store.members.size === 1 ? machine : null);
-    void startDaemon(this, machine).then((daemon) => daemon && this.daemons.set(process, daemon));
+    void startDaemon(this, machine).then((daemon) => this.daemons.set(process, daemon));
   }
 
   /** Kills the daemon, and starts another one. Containers keep running. */

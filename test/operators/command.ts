@@ -1,16 +1,14 @@
 import { setImmediate } from 'node:timers/promises';
-import { createClient, type Request, type Response } from '../../src/api/client.ts';
+import { createClient } from '../../src/api/client.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { type CliContext, ExitWith, type Output } from '../../src/cli/context.ts';
 import { commands } from '../../src/cli/run.ts';
 import { apiRoutes, leaderRoutes } from '../../src/daemon/api/routes.ts';
-import { failureOf, statusOf } from '../../src/wire/http-reply.ts';
-import type { Route } from '../../src/wire/http-server.ts';
-import { bySpecificity, type PathMatcher, pathMatcher } from '../../src/wire/path-pattern.ts';
 import type { Cluster } from './cluster.ts';
-import type { Daemon } from './daemon.ts';
 import type { Machine } from './machine.ts';
+import { hostPaths } from './memory-files.ts';
 import { epochMs } from './process.ts';
+import { respond } from './respond.ts';
 
 /** `lost`: the leader was lost meanwhile. `waiting`: the operator has given up waiting. */
 export type Outcome = 'ok' | 'failed' | 'lost' | 'waiting';
@@ -38,11 +36,27 @@ export async function runCommand(
     cluster.store.leader !== leader.machine || leaderProcess.state === 'dead';
   const ended = new AbortController();
   let openCalls = 0;
+  const { manager, queries, transportTo } = leader.daemon.parts;
+  const subject = { O: 'cluster', OU: 'manager', CN: machine.nodeId };
   const client = createClient(async (request) => {
     openCalls += 1;
     await leaderProcess.clock.sleep(1);
-    const signal = AbortSignal.any([ended.signal, request.signal ?? ended.signal]);
-    return respond({ ...request, signal }, { own, leader: leader.daemon }, () => void (openCalls -= 1));
+    return respond(
+      { ...request, signal: AbortSignal.any([ended.signal, request.signal ?? ended.signal]) },
+      {
+        // Other managers forward some operations to the leader. They handle the rest, and it writes for them.
+        tables: [
+          () => leaderRoutes(leader.daemon.parts),
+          () => apiRoutes({ ...own.parts, manager, queries, transportTo }),
+        ],
+        remote:
+          machine === leader.machine
+            ? null
+            : { address: machine.address, certificate: { subject, problem: null } },
+        log: leader.daemon.log,
+        onEnd: () => void (openCalls -= 1),
+      },
+    );
   });
   const out: Output = {
     write: (text) =>
@@ -73,9 +87,8 @@ export async function runCommand(
   world.note(`${machine.name}:${cwd}$ flotilla ${line}`);
   const [name = '', ...args] = line.split(' ');
   let outcome = null as Outcome | null;
-  void commands[name]
-    ?.load()
-    .then((run) => run(args, context))
+  void hostPaths
+    .run(leader.machine.binds, async () => (await commands[name]?.load())?.(args, context))
     .then(
       () => (outcome = 'ok'),
       (error: unknown) => {
@@ -96,76 +109,4 @@ export async function runCommand(
   world.note(`  → ${result}`);
   world.count(`commands ${result}`);
   return result;
-}
-
-type Daemons = { readonly own: Daemon; readonly leader: Daemon };
-
-/** As the HTTP server would. `onEnd`: called when the response has been read. */
-async function respond(
-  { method, target, body, signal }: Request & { readonly signal: AbortSignal },
-  daemons: Daemons,
-  onEnd: () => void,
-): Promise<Response<never>> {
-  const { own, leader } = daemons;
-  const failure = (error: unknown): unknown => ({ error: failureOf(error, leader.log) });
-  const response = (
-    status: number,
-    values: Iterable<unknown> | AsyncIterable<unknown>,
-  ): Response<never> => ({
-    status,
-    body: (async function* () {
-      try {
-        for await (const value of values) yield Buffer.from(`${JSON.stringify(value ?? null)}\n`);
-      } catch (error) {
-        if (!signal.aborted) yield Buffer.from(`${JSON.stringify(failure(error))}\n`);
-      } finally {
-        onEnd();
-      }
-    })(),
-    switched: () => {
-      throw new Error('no command upgrades its connection');
-    },
-  });
-  try {
-    const { pathname, searchParams: query } = new URL(target, 'http://daemon');
-    const { route, params } = findRoute(daemons, method, pathname);
-    const subject = { O: 'cluster', OU: 'manager', CN: own.parts.facts.nodeId };
-    const remote = own === leader ? null : { address: '', certificate: { subject, problem: null } };
-    const content = (async function* () {
-      if (body !== null) yield* body.content instanceof Uint8Array ? [body.content] : body.content;
-    })();
-    const reply = await route.handle({ params, query, body: content, signal, remote });
-    if (reply.kind !== 'json' && reply.kind !== 'lines')
-      throw new Error(`${target} replies with ${reply.kind}`);
-    return response(200, reply.kind === 'json' ? [reply.value] : reply.values);
-  } catch (error) {
-    return response(statusOf(error), [signal.aborted ? null : failure(error)]);
-  }
-}
-
-const matchers = new Map<string, PathMatcher>();
-
-/** Other managers forward some operations to the leader. They handle the rest, and the leader writes for them. */
-function findRoute(
-  { own, leader }: Daemons,
-  method: string,
-  path: string,
-): { readonly route: Route; readonly params: Readonly<Record<string, string>> } {
-  const { manager, queries } = leader.parts;
-  for (const routes of [
-    () => leaderRoutes(leader.parts),
-    () => apiRoutes({ ...own.parts, manager, queries }),
-  ]) {
-    const [found] = routes()
-      .filter((route) => route.method === method)
-      .flatMap((route) => {
-        const match = matchers.get(route.path) ?? pathMatcher(route.path);
-        matchers.set(route.path, match);
-        const params = match(path);
-        return params === null ? [] : [{ route, params }];
-      })
-      .sort((a, b) => bySpecificity(a.route.path, b.route.path));
-    if (found !== undefined) return found;
-  }
-  throw new Error(`there is no route for ${method} ${path}`);
 }

@@ -1,22 +1,26 @@
 import { Agent } from '../../src/agent/agent.ts';
+import { AppError } from '../../src/base/app-error.ts';
 import { type Log, silentLog } from '../../src/base/log.ts';
-import type { ApiParts } from '../../src/daemon/api/routes.ts';
+import { type ApiParts, routesForManagers } from '../../src/daemon/api/routes.ts';
 import type { Membership, OwnMembership } from '../../src/daemon/cluster/membership.ts';
 import { EventLog } from '../../src/daemon/event-log.ts';
 import { createManager, type Manager } from '../../src/manager/manager.ts';
+import { queriesOf } from '../../src/manager/queries.ts';
 import type { OpenedStore } from '../../src/manager/store/opened-store.ts';
 import type { ClusterStore } from '../../src/manager/store/store.ts';
+import type { HttpTransport } from '../../src/wire/http-client.ts';
 import { AgentLink, managerEnd } from '../../src/wire/session-link.ts';
 import { type AgentEnd, memorySession, type NodeFacts } from '../../src/wire/session.ts';
 import { node } from '../cluster/world.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
+import { hostPaths } from './memory-files.ts';
+import { respond } from './respond.ts';
 
-/** The daemon of a manager. */
-export type Daemon = { readonly manager: Manager; readonly parts: ApiParts; readonly log: Log };
+export type Daemon = { readonly manager: Manager | null; readonly parts: ApiParts; readonly log: Log };
 
-/** Connects the real parts as src/daemon/compose-root.ts does. Out: null on a worker. */
-export async function startDaemon(cluster: Cluster, machine: Machine): Promise<Daemon | null> {
+/** Connects the real parts as src/daemon/compose-root.ts does. */
+export async function startDaemon(cluster: Cluster, machine: Machine): Promise<Daemon> {
   const { name, nodeId, address, net } = machine;
   const { clock } = machine.process;
   const { random } = cluster.world;
@@ -44,8 +48,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     runDir: `/${name}/run`,
     requestImage: null,
   });
-  if (manager === null || store === null) return null;
-  const { queries } = manager;
+  const queries = manager?.queries ?? queriesOf(() => agent.objects);
   const identity = { clusterId: 'cluster', nodeId, role: 'manager', memberId: nodeId } as const;
   const membership = only<OwnMembership>({
     now: only<Membership>({ identity, managers: [], advertiseAddress: address }),
@@ -58,11 +61,11 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
   });
   const parts: ApiParts = {
     ...{ engine, net, queries, clock, random, facts },
-    manager: { ...manager, store: opened },
+    manager: manager && { ...manager, store: opened },
     eventLog: new EventLog({ queries, clock }),
     swarm: only({
       membership: cluster.isSwarm ? membership : null,
-      manager: { ...manager, store: opened },
+      manager: manager && { ...manager, store: opened },
       queries,
       facts,
       clock,
@@ -70,7 +73,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     }),
     builder: only({}),
     proxies: only({}),
-    transportTo: null,
+    transportTo: cluster.isSwarm ? (to) => nodeTransport(cluster, machine, to) : null,
     quorum: null,
     lateRemovals: null,
     refreshHost: async () => undefined,
@@ -107,7 +110,7 @@ function leaderSession(cluster: Cluster, machine: Machine, store: ClusterStore |
           ? { role: 'worker' as const, memberId: null }
           : { role: 'manager' as const, memberId: nodeId };
       const { clock } = leader.machine.process;
-      manager.connectAgent(
+      manager?.connectAgent(
         managerEnd({ connection: { socket: far, head }, peer: { nodeId, ...peer }, clock, log }),
       );
       connectedTo = leader.machine.nodeId;
@@ -124,6 +127,24 @@ function leaderSession(cluster: Cluster, machine: Machine, store: ClusterStore |
     if (leaderId !== null && leaderId !== connectedTo) link.reconnect();
   });
   return link;
+}
+
+/** Calls from a manager to another node. */
+function nodeTransport(cluster: Cluster, from: Machine, nodeId: string): HttpTransport {
+  return async (request) => {
+    await from.process.clock.sleep(2);
+    const machine = [...cluster.machines].find((one) => one.nodeId === nodeId && one.isRunning);
+    const daemon = machine && cluster.daemons.get(machine.process);
+    if (machine === undefined || daemon === undefined)
+      throw new AppError({
+        code: 'DAEMON_NODE_UNREACHABLE',
+        message: `node ${nodeId} can't be reached`,
+      });
+    const tables = [() => routesForManagers(daemon.parts)];
+    return hostPaths.run(machine.binds, () =>
+      respond(request, { tables, remote: null, log: daemon.log }),
+    );
+  };
 }
 
 /** Nothing that happens here is a reason for a daemon to log an error. */

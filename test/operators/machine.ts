@@ -2,7 +2,7 @@ import type { Engine } from '../../src/engine/engine.ts';
 import { type ContainerInfo, isUp } from '../../src/model/container.ts';
 import { type FakeEngine, fakeEngine } from '../fakes/fake-engine.ts';
 import { createFakeNet, type FakeNet } from '../fakes/fake-net.ts';
-import { removeTree } from './memory-files.ts';
+import { type Entry, removeTree } from './memory-files.ts';
 import { epochMs, Process } from './process.ts';
 import type { Registry } from './registry.ts';
 import { pick, type World } from './world.ts';
@@ -21,10 +21,10 @@ export type Container = {
 /** A writable mount, and the entries that containers have written into it. */
 export type Directory = {
   readonly kind: 'volume' | 'anonymous' | 'bind';
-  /** What the file says: a volume's name, or a path on the host; empty for an anonymous volume. */
+  /** What the file says: a volume's name, or a path; empty for an anonymous volume. */
   readonly source: string;
   readonly target: string;
-  readonly entries: Set<symbol>;
+  readonly entries: Set<Entry>;
 };
 
 export type Witness = {
@@ -39,6 +39,8 @@ export class Machine {
   readonly address: string;
   readonly engine: FakeEngine;
   readonly net: FakeNet;
+  /** The directories of bind mounts, by path. */
+  readonly binds: Map<string, Set<Entry>> = new Map();
   /** The daemon's process. */
   process: Process;
   bootCount = 1;
@@ -46,9 +48,8 @@ export class Machine {
   cutMs: number = -Infinity;
   readonly #world: World;
   readonly #witness: Witness;
-  readonly #binds = new Map<string, Set<symbol>>();
   /** A volume that is removed and created again is another object, and empty. */
-  readonly #volumes = new WeakMap<object, Set<symbol>>();
+  readonly #volumes = new WeakMap<object, Set<Entry>>();
 
   constructor(
     number: number,
@@ -146,9 +147,11 @@ export class Machine {
     const found: Directory[] = [];
     for (const mount of this.engine.containers.mounts(id)) {
       if (mount.kind === 'bind' && !mount.readOnly) {
-        const entries = this.#binds.get(mount.source) ?? new Set();
-        this.#binds.set(mount.source, entries);
-        found.push({ kind: 'bind', source: mount.source, target: mount.target, entries });
+        const entries = this.binds.get(mount.source) ?? new Set();
+        this.binds.set(mount.source, entries);
+        // A relative path means the same data, from whichever directory it is deployed.
+        const source = mount.source.replace(/^\/srv\/\w+/, '.');
+        found.push({ kind: 'bind', source, target: mount.target, entries });
       } else if (mount.kind === 'volume' && !mount.readOnly) {
         const volume = (await this.engine.volumes.get(mount.volumeName)) ?? {};
         const entries = this.#volumes.get(volume) ?? new Set();

@@ -1,9 +1,21 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { FoundFile } from '../../src/os/plain-file.ts';
 
-// What the agents and the reader of compose files get instead of src/os: see main.ts.
+// What agents, daemons and the reader of compose files get instead of src/os: see main.ts.
 
 /** The content of all files, by path. */
 export const files: Map<string, string> = new Map();
+
+/** What a container has written into a directory. */
+export type Entry = { readonly name: string; readonly modifiedMs: number };
+
+/** The directories for bind mounts on the machine that handles the current call. */
+export const hostPaths: AsyncLocalStorage<ReadonlyMap<string, ReadonlySet<Entry>>> =
+  new AsyncLocalStorage();
+
+export async function pathEntries(path: string, names?: readonly string[]): Promise<Entry[]> {
+  return [...(hostPaths.getStore()?.get(path) ?? [])].filter((one) => names?.includes(one.name) ?? true);
+}
 
 export function replaceFileSync(path: string, content: string | readonly string[]): void {
   files.set(path, typeof content === 'string' ? content : content.join(''));

@@ -55,11 +55,8 @@ export async function deploy(operator: Operator): Promise<Outcome> {
   ]);
   // Data at a path that the file no longer has is given up.
   oracle.forget(({ by, into }) => {
-    const { path = 0, storage = null } = app.services.find((one) => one.name === by.service) ?? {};
-    const name = `${by.service}${path}`;
-    return (
-      into.source !== '' && !into.source.endsWith(storage === 'relative' ? `${directory}/${name}` : name)
-    );
+    const path = app.services.find((one) => one.name === by.service)?.path;
+    return into.source !== '' && !into.source.endsWith(`${by.service}${path}`);
   });
   return change(operator, line, app.services);
 }

@@ -1,6 +1,8 @@
 import type { Service } from './application.ts';
 import type { Cluster } from './cluster.ts';
 import type { Container, Directory, Machine, Witness } from './machine.ts';
+import type { Entry } from './memory-files.ts';
+import { epochMs } from './process.ts';
 import type { World } from './world.ts';
 
 /** A node is Ready this long after it runs again. */
@@ -10,7 +12,7 @@ export const readyMs = 5_000;
 export type Write = {
   readonly by: Container;
   readonly into: Omit<Directory, 'entries'>;
-  readonly entry: symbol;
+  readonly entry: Entry;
 };
 
 type Finish = { readonly by: Container; readonly atMs: number; isKnown: boolean };
@@ -34,7 +36,12 @@ export class Oracle implements Witness {
     this.#checkImage(container);
     this.#checkJob(container);
     for (const { entries, ...into } of directories) {
-      const write = { by: container, into, entry: Symbol() };
+      const { nowMs } = this.#world;
+      const write = {
+        by: container,
+        into,
+        entry: { name: `${container.id}-${nowMs}`, modifiedMs: epochMs + nowMs },
+      };
       if (this.#isGivenUp(write)) continue;
       const key = `${container.service} ${container.slot} ${into.target} ${into.source}`;
       const last = this.#writes.get(key);
@@ -114,7 +121,7 @@ export class Oracle implements Witness {
     }
   }
 
-  #checkData(container: Container, { by, into, entry }: Write, entries: ReadonlySet<symbol>): void {
+  #checkData(container: Container, { by, into, entry }: Write, entries: ReadonlySet<Entry>): void {
     const what = `${into.kind} ${into.source || into.target}`;
     const { service, slot, machine, version } = container;
     this.#world.count('checks of data');

@@ -17,6 +17,8 @@ export const steps: readonly Step[] = (
     [2, updateService],
     [3, scale],
     [2, rollBack],
+    [1, stopAndStart],
+    [1, removeService],
     [2, removeStack],
     [1, removeVolume],
     [3, join],
@@ -40,8 +42,9 @@ async function deployNewVersion(operator: Operator): Promise<void> {
 }
 
 async function deployFromOtherDirectory(operator: Operator): Promise<void> {
-  operator.directory = operator.directory === '/srv/a' ? '/srv/b' : '/srv/a';
-  await deploy(operator);
+  const { directory } = operator;
+  operator.directory = directory === '/srv/a' ? '/srv/b' : '/srv/a';
+  if ((await deploy(operator)) === 'failed') operator.directory = directory;
 }
 
 async function deployOtherPath(operator: Operator): Promise<void> {
@@ -85,6 +88,29 @@ async function rollBack(operator: Operator): Promise<void> {
     operator,
     service === null ? 'compose -p app rollback' : `service rollback app_${service.name}`,
   );
+}
+
+/** Other things may happen before the next deployment starts the containers again. */
+async function stopAndStart(operator: Operator): Promise<void> {
+  const { cluster, app, oracle, random, deployed } = operator;
+  const services = app.servers.filter((one) => deployed.has(one));
+  deployed.clear();
+  if ((await flotilla(operator, 'compose -p app stop')) !== 'ok') return;
+  oracle.checkRunning(
+    cluster,
+    app.services.map((one) => ({ ...one, replicas: 0 })),
+    app.epoch,
+  );
+  if (random.float() < 0.7) await change(operator, 'compose -p app start', services);
+}
+
+async function removeService(operator: Operator): Promise<void> {
+  const { cluster, app, oracle, random, deployed } = operator;
+  const service = pick(random, app.servers);
+  if (service.storage === 'anonymous' || service.storage === 'image') return;
+  deployed.delete(service);
+  if ((await flotilla(operator, `service rm app_${service.name}`)) === 'ok')
+    oracle.checkRunning(cluster, [{ ...service, replicas: 0 }], app.epoch);
 }
 
 async function removeStack(operator: Operator): Promise<void> {
