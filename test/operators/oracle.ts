@@ -66,7 +66,7 @@ export class Oracle implements Witness {
     for (const [key, write] of this.#writes) if (isMeant(write)) this.#writes.delete(key);
   }
 
-  allowRollback({ name, version }: Service): void {
+  allowRollback({ name, version }: Pick<Service, 'name' | 'version'>): void {
     this.#rollbacks.set(name, version);
   }
 

@@ -4,7 +4,7 @@ import { Cluster } from './cluster.ts';
 import { files } from './memory-files.ts';
 import { deploy, flotilla, lacksWorker, type Operator } from './operator.ts';
 import { Oracle, readyMs } from './oracle.ts';
-import { join, type Step, steps } from './steps.ts';
+import { faultDelayMsMax, join, type Step, steps } from './steps.ts';
 import { pick, World } from './world.ts';
 
 export type Result = Pick<World, 'failure' | 'trace' | 'tally'>;
@@ -81,6 +81,7 @@ export async function shortened(seed: number, result: Result): Promise<Result> {
 /** Whatever has happened: once all machines are back, good versions can be deployed, and find their data. */
 async function recover(operator: Operator): Promise<void> {
   const { world, cluster, app } = operator;
+  await world.pass(faultDelayMsMax);
   await world.pass(60_000, () =>
     [...cluster.machines].every((one) => cluster.inTouchMs(one) > readyMs + 500),
   );

@@ -5,6 +5,7 @@ import { pick } from './world.ts';
 
 export type Step = (operator: Operator) => Promise<unknown>;
 
+export const faultDelayMsMax = 1_500;
 const machinesMax = 5;
 
 /** What operators do, and what happens to their machines, each as often as it is to be chosen. */
@@ -203,7 +204,7 @@ async function strike(
   fault: (machine: Machine) => void,
 ): Promise<void> {
   const machine = pick(random, [...cluster.machines]);
-  const delayMs = random.float() < 0.5 ? 0 : Math.floor(random.float() * 1_500);
+  const delayMs = random.float() < 0.5 ? 0 : Math.floor(random.float() * faultDelayMsMax);
   world.scheduler.after(delayMs, () => machine.isRunning && fault(machine));
   await world.pass(0);
 }

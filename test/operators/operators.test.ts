@@ -1,0 +1,73 @@
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { Cluster } from './cluster.ts';
+import { type Container, type Directory, Machine } from './machine.ts';
+import { Oracle } from './oracle.ts';
+import { World } from './world.ts';
+
+function output(count: number, first: number): string {
+  const args = [`${import.meta.dirname}/main.ts`, `${count}`, `${first}`];
+  return execFileSync(process.execPath, args, { encoding: 'utf8' }).replace(/\d+ ms of CPU time/, '');
+}
+
+test('the same seed gives the same run, line for line', { timeout: 120_000 }, () => {
+  const first = output(1, 1);
+  expect(first).toMatch(/n2 joins[^]+ starts app-db-1 [^]+1 passed, 0 failed\n$/);
+  expect(output(1, 1)).toBe(first);
+});
+
+function setUp() {
+  const world = new World(1);
+  const oracle = new Oracle(world);
+  const [one, two] = [1, 2].map(
+    (number) => new Machine(number, world, { registry: new Map(), witness: oracle }),
+  );
+  const container = (machine: Machine | undefined, version: number): Container => ({
+    ...{ id: `${version}`, service: 'db', slot: '1', epoch: 0, version, specHash: `${version}` },
+    machine: machine ?? expect.unreachable(),
+  });
+  const directory = (source = '/var/db'): Directory => ({
+    kind: 'bind',
+    source,
+    target: '/data',
+    entries: new Set(),
+  });
+  return { world, oracle, one, two, container, directory };
+}
+
+test('the oracle notices an empty directory, unless it has another path or its data was given up', () => {
+  const { world, oracle, one, two, container, directory } = setUp();
+  oracle.started(container(one, 1), [directory()]);
+  oracle.started(container(two, 2), [directory('/var/other')]);
+  const takeBack = oracle.giveUp(({ by }) => by.machine === one);
+  oracle.started(container(one, 2), [directory()]);
+  expect(world.failure).toBeNull();
+  takeBack();
+  oracle.started(container(two, 2), [directory()]);
+  expect(world.failure?.invariant).toBe('data');
+});
+
+test('the oracle notices an old version on newer data, unless a rollback was asked for since', () => {
+  const { world, oracle, one, container, directory } = setUp();
+  const data = [directory()];
+  oracle.started(container(one, 2), data);
+  oracle.allowRollback({ name: 'db', version: 2 });
+  oracle.started(container(one, 1), data);
+  oracle.started(container(one, 3), data);
+  expect(world.failure).toBeNull();
+  oracle.started(container(one, 1), data);
+  expect(world.failure?.invariant).toBe('downgrade');
+});
+
+test('the oracle notices two images in one revision', () => {
+  const { world, oracle, one, two, container } = setUp();
+  oracle.started(container(one, 1), []);
+  oracle.started({ ...container(two, 2), specHash: '1' }, []);
+  expect(world.failure?.invariant).toBe('digest');
+});
+
+test('the oracle notices that nothing runs after exit code 0', () => {
+  const { world, oracle } = setUp();
+  oracle.checkRunning(new Cluster(world, oracle), [{ name: 'db', version: 1, replicas: 1 }], 0);
+  expect(world.failure?.invariant).toBe('exit 0');
+});
