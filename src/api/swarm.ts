@@ -117,8 +117,9 @@ export const getCa = operation({
   path: '/v1/swarm/ca',
   permission: 'read',
   summary:
-    "Get the certificate of the cluster's CA. `isRotating`: some nodes still need a certificate of it",
-  response: message(object({ certificate: text, isRotating: flag })),
+    "Get the certificate of the cluster's CA. `isRotating`: some nodes still need a certificate of it; " +
+    '`nextNode`: the one whose turn it is',
+  response: message(object({ certificate: text, isRotating: flag, nextNode: optional(text) })),
 });
 
 export const rotateCa = operation({

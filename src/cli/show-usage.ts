@@ -32,10 +32,15 @@ export async function showUsage({ client, context, containers, options }: UsageO
   const isStreaming = options['stream'] !== false;
   const isTruncated = options['trunc'] !== false;
   let before = new Map<string, Sample>();
+  const reported = new Set<string>();
+  const onSilent = (name: string): void => {
+    if (!reported.has(name)) void context.err.write(`warning: the node of ${name} does not respond: its usage is missing\n`);
+    reported.add(name);
+  };
   try {
     for (let round = 0; !end.signal.aborted; round += 1) {
       const listed = await containers(end.signal);
-      const now = await samplesOf(client, { context, containers: listed, signal: end.signal });
+      const now = await samplesOf(client, { context, containers: listed, signal: end.signal, onSilent });
       if (end.signal.aborted) return;
       if (round > 0) {
         const rows = listed.map(({ id, name, given = name }) => {
@@ -72,21 +77,24 @@ async function samplesOf(
     context,
     containers,
     signal,
+    onSilent,
   }: {
     readonly context: CliContext;
     readonly containers: readonly ShownContainer[];
     readonly signal: AbortSignal;
+ readonly onSilent: (name: string) => void;
   },
 ): Promise<Map<string, Sample>> {
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), answerMsMax);
   const either = AbortSignal.any([signal, late.signal]);
   const samples = await Promise.all(
-    containers.filter(isUp).map(async ({ id }): Promise<[string, Sample][]> => {
+    containers.filter(isUp).map(async ({ id, name }): Promise<[string, Sample][]> => {
       try {
         const usage = await client.call(readContainerUsage, { name: id }, either);
         return [[id, { atMs: context.nowMs(), usage }]];
       } catch (error) {
+        if (late.signal.aborted || isAppError(error, 'DAEMON_NODE_UNREACHABLE')) onSilent(name);
         if (either.aborted || (isAppError(error) && missingCodes.includes(error.code))) return [];
         throw error;
       }

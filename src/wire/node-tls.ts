@@ -5,6 +5,8 @@ import type { Duplex } from 'node:stream';
 import { connect, type PeerCertificate, TLSSocket } from 'node:tls';
 import { AppError } from '../base/app-error.ts';
 import type { Secret } from '../base/secret.ts';
+import { realClock } from '../os/real-clock.ts';
+import { silentBeatsMax, watchedCalls } from './call-watch.ts';
 import { codeOf, type HttpTransport, transportOver } from './http-client.ts';
 import type { RemoteEnd } from './http-server.ts';
 import { limitUnproven, type UnprovenLimits } from './unproven-clients.ts';
@@ -99,7 +101,7 @@ export type NodeAddress = { readonly host: string; readonly port: number };
 /**
  * Connects to a node over TLS. Without `credentials.ca` the server is not authenticated, so nothing secret
  * may be sent.
- * Errors: WIRE_NO_MANAGER, WIRE_NOT_TRUSTED.
+ * Errors: WIRE_NO_MANAGER, WIRE_NOT_TRUSTED; WIRE_LOST, also if it is silent for too long.
  */
 export function nodeTransport(options: {
   readonly address: NodeAddress;
@@ -111,7 +113,7 @@ export function nodeTransport(options: {
 }): HttpTransport<Duplex> {
   const { address, credentials, refusal, abandon } = options;
   const { host, port } = address;
-  return transportOver({
+  const transport = transportOver({
     dial: () => {
       const socket = connect({
         host,
@@ -133,6 +135,18 @@ export function nodeTransport(options: {
     },
     openEvent: 'secureConnect',
     unreachable: (cause) => unreachable(address, cause),
+    lost: () => lost(address, 'closed the connection before its response was complete'),
+  });
+  const silent = (isSent: boolean): AppError =>
+    isSent ? lost(address, `has not responded for ${silentBeatsMax.open} s`) : unreachable(address, 'ETIMEDOUT');
+  return watchedCalls(transport, { clock: realClock, silent });
+}
+
+function lost(address: NodeAddress, what: string): AppError {
+  return new AppError({
+    code: 'WIRE_LOST',
+    message: `the manager at ${addressText(address)} ${what}`,
+    hint: 'flotilla node ls; a change may have been made: check it, and run the command again if it was not',
   });
 }
 

@@ -54,7 +54,9 @@ test('a node that never responds does not hide the containers of others', async 
   const { text, done } = start({ stream: false, format: '{{.Name}} {{.PIDs}}' });
   await vi.advanceTimersByTimeAsync(10_000);
   await done;
-  expect(text()).toBe('here 1\nlost --\n');
+  expect(text()).toBe(
+    'warning: the node of lost does not respond: its usage is missing\nhere 1\nlost --\n',
+  );
 });
 
 test('Ctrl-C ends it at once, also while a node does not respond', async () => {

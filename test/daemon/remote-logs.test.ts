@@ -129,6 +129,24 @@ test('a node that accepts the call but does not respond is reported, and nothing
   expect({ events: reading.events, isPresent }).toEqual({ events: [false], isPresent: true });
 });
 
+test('a node that only sends heartbeats instead of the existing lines counts as lost', async () => {
+  const timers = new Map<() => void, number>();
+  const beating: HttpTransport = async ({ signal }) => {
+    async function* body(): AsyncGenerator<Uint8Array, void, undefined> {
+      for (let count = 0; count < 3; count += 1) yield Buffer.from('{"kind":"beat"}\n');
+      for (const [fn, ms] of timers) if (ms > 10_000) fn();
+      signal?.throwIfAborted();
+    }
+    return { status: 200, warning: null, body: body(), switched: () => expect.unreachable() };
+  };
+  const reading = read({ follow: false }, beating, {
+    ...idle,
+    after: (ms, fn) => (timers.set(fn, ms), () => void timers.delete(fn)),
+  });
+  expect(await take(reading, 1)).toEqual([]);
+  expect(reading.events).toEqual([false]);
+});
+
 test.for([
   ['another format', '{"kind":"evil"}\n'],
   ['no JSON', 'evil\n'],

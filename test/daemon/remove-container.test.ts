@@ -57,7 +57,8 @@ async function setup(
     }) as unknown as TaskObject;
   const queries = {
     taskOfContainer: task,
-    get: (kind: string) => (kind === 'task' ? task() : kind === 'node' ? { status: 'down' } : null),
+    get: (kind: string) =>
+      kind === 'task' ? task() : kind === 'node' ? { status: 'down', hostname: 'node2' } : null,
     tasks: () => [task()],
     onCommit: (listener: () => void) => (listeners.add(listener), () => void listeners.delete(listener)),
   } as unknown as Queries;
@@ -128,7 +129,11 @@ test('the call does not wait for another node that is down', async () => {
   const one = await setup({ desired: 'running', error: null }, { isElsewhere: true });
   expect(one.listeners()).toBe(1);
   one.tell({ desired: 'removed', error: null });
-  expect(await one.answer).toEqual({ kind: 'json', value: { replacedBy: null } });
+  expect(await one.answer).toEqual({
+    kind: 'json',
+    value: { replacedBy: null },
+    warning: 'CLUSTER_NODE_DOWN: node node2 is down; when it is back, it removes web-1',
+  });
 });
 
 test('a container that belongs to a former node of this machine is removed here', async () => {

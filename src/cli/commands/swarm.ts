@@ -267,25 +267,34 @@ async function runCa(args: readonly string[], context: CliContext): Promise<void
   const client = await context.daemon();
   if (options['rotate'] === true) {
     await client.call(rotateCa, {});
-    if (options['detach'] !== true) await rotated(client);
+    if (options['detach'] !== true) await rotated(client, context);
   }
   context.out.write((await client.call(getCa, {})).certificate);
 }
 
 /** Waits until all nodes have new certificates. The daemon of this node restarts meanwhile. */
-async function rotated(client: ApiClient): Promise<void> {
+async function rotated(client: ApiClient, { nowMs }: CliContext): Promise<void> {
+  let turn = { node: '', sinceMs: 0 };
   for (;;) {
-    const { isRotating } = await client.call(getCa, {}).catch((error: unknown) => {
+    const { isRotating, nextNode: node = '' } = await client.call(getCa, {}).catch((error: unknown) => {
       if (isAppError(error, 'WIRE_LOST') || isAppError(error, 'MANAGER_NO_LEADER'))
-        return { isRotating: true };
+        return { isRotating: true, nextNode: turn.node };
       throw error;
     });
     if (!isRotating) return;
+    if (node !== turn.node) turn = { node, sinceMs: nowMs() };
+    if (node !== '' && nowMs() - turn.sinceMs > turnMsMax)
+      throw new AppError({
+        code: 'DAEMON_NODE_UNREACHABLE',
+        message: `node ${node} has not taken its new certificate for ${turnMsMax / 1000} s; the rotation continues when it does`,
+        hint: `start it again; if it is lost: flotilla node rm --force ${node}`,
+      });
     await realClock.sleep(rotationPollMs);
   }
 }
 
 const rotationPollMs = 300;
+const turnMsMax = 30_000;
 
 async function runUnlockKey(args: readonly string[], context: CliContext): Promise<void> {
   const { options } = await parseCommand('swarm unlock-key', args, context, (command) =>

@@ -1,4 +1,5 @@
 import { listContainerProcesses } from '../../api/containers.ts';
+import { isAppError } from '../../base/app-error.ts';
 import { isUp } from '../../model/container.ts';
 import type { CliContext } from '../context.ts';
 import { formatTable } from '../print/table.ts';
@@ -14,15 +15,28 @@ export async function top(
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
   const running = (await containersOf(client, project, services)).filter(isUp);
-  const tables = await Promise.all(
+  const lost: unknown[] = [];
+  const results = await Promise.all(
     running.map(async ({ name, serviceName, slot }) => {
-      const { titles, processes } = await client.call(listContainerProcesses, { name });
-      return {
-        titles,
-        rows: processes.map((cells) => [serviceName ?? '', String(slot ?? 1), ...cells]),
-      };
+      try {
+        const { titles, processes } = await client.call(listContainerProcesses, { name });
+        return [{ titles, rows: processes.map((cells) => [serviceName ?? '', String(slot ?? 1), ...cells]) }];
+      } catch (error) {
+        if (!isAppError(error, 'DAEMON_NODE_UNREACHABLE')) throw error;
+        lost.push(error);
+        return [];
+      }
     }),
   );
+  print(context, results.flat());
+  // After the processes on the other nodes.
+  if (lost.length > 0) throw lost[0];
+}
+
+function print(
+  context: CliContext,
+  tables: readonly { readonly titles: readonly string[]; readonly rows: readonly string[][] }[],
+): void {
   const [first] = tables;
   if (first === undefined) return;
   const head = ['SERVICE', '#', ...first.titles];

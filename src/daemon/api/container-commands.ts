@@ -15,7 +15,7 @@ import { watchEvents } from '../../api/events.ts';
 import { assert } from '../../base/assert.ts';
 import { AppError } from '../../base/app-error.ts';
 import { knownSignal } from '../../engine/container/known-signal.ts';
-import { type ContainerEvent, isUp } from '../../model/container.ts';
+import { isUp } from '../../model/container.ts';
 import type { Goal } from '../../model/progress.ts';
 import type { Route } from '../../wire/http-server.ts';
 import type { ControlResponse } from '../../manager/control.ts';
@@ -26,8 +26,10 @@ import type { HttpTransport, SwitchedConnection } from '../../wire/http-client.t
 import { splice } from '../cluster/forward.ts';
 import { endSession } from '../serve-session.ts';
 import { findAnywhere, type KnownContainer, type OtherNode } from '../summaries.ts';
+import { exitOf, mayRunOutOfReach, nodeIsDown } from './container-exit.ts';
 import { type Caller, implement } from './implement.ts';
 import { follow, type ProjectContext } from './follow-change.ts';
+import { startConfirmed } from './lost-nodes.ts';
 import { attach, attachAndStart } from './own-processes.ts';
 
 /**
@@ -49,20 +51,23 @@ export function containerCommandRoutes(
   };
   const find = (name: string): KnownContainer => findAnywhere(context, name);
   const scopeOf = (container: KnownContainer) => serviceOf(context, container);
-  const stop = (
+  const stop = async (
     container: KnownContainer,
     how: { readonly graceMs?: number | undefined; readonly signal?: string | undefined },
     caller: Caller,
   ): Promise<void> => {
     const scope = scopeOf(container);
-    return reach(context, caller, { ...scope, goal: 'stopped' }, () =>
+    await reach(context, caller, { ...scope, goal: 'stopped' }, () =>
       control.stop({ ...scope, ...stopOptionsOf(how) }),
     );
+    const { id, name, elsewhere } = container;
+    if (elsewhere !== null && mayRunOutOfReach(context.queries, context.queries.taskOfContainer(id)))
+      throw nodeIsDown(elsewhere, `${name} may still run there, and is stopped when the node is back`);
   };
   const start = (container: KnownContainer, caller: Caller): Promise<void> => {
     const scope = scopeOf(container);
     return reach(context, caller, { ...scope, goal: 'started' }, () =>
-      control.start({ ...scope, isAlone: true }),
+      startConfirmed(context, { ...scope, isAlone: true }, caller.signal),
     );
   };
   return [
@@ -128,7 +133,7 @@ export function containerCommandRoutes(
       );
       return async (socket: Duplex, head: Uint8Array) => {
         if (isLate) startIt().catch((error: unknown) => endSession(socket, { error }));
-        splice(socket, head, far);
+        splice(socket, head, { ...far, name: `node ${elsewhere.hostname}` });
       };
     }),
   ];
@@ -182,29 +187,4 @@ async function reach(
   change: () => Promise<ControlResponse>,
 ): Promise<void> {
   for await (const _ of follow(context, caller, projectName, goal, null, change));
-}
-
-/** Of its current or last run; 0 if it has never run, as with Docker. */
-async function* exitOf(
-  { engine, queries }: ProjectContext,
-  container: KnownContainer,
-  signal: AbortSignal,
-): AsyncGenerator<{ readonly exitCode: number }, void, undefined> {
-  if (!isUp(container)) return yield { exitCode: container.exitCode ?? 0 };
-  const { promise, resolve } = Promise.withResolvers<number | null>();
-  const onEvent = (event: ContainerEvent): void => {
-    if (event.kind === 'exited' && event.containerId === container.id) resolve(event.exitCode);
-  };
-  const onCommit = (): void => {
-    const task = queries.taskOfContainer(container.id);
-    if (task === null || task.status.state === 'exited') resolve(task?.status.exitCode ?? 0);
-  };
-  const unsubscribe =
-    container.elsewhere === null ? engine.containers.onEvent(onEvent) : queries.onCommit(onCommit);
-  const leave = (): void => resolve(null);
-  signal.addEventListener('abort', leave, { once: true });
-  const exitCode = await promise;
-  unsubscribe();
-  signal.removeEventListener('abort', leave);
-  if (exitCode !== null) yield { exitCode };
 }

@@ -17,7 +17,10 @@ import {
   findContainer,
   type PublishedPortOf,
   sizesOf,
+  isHere,
+  isNodeDown,
   summarize,
+  taskNamed,
   withSizes,
 } from '../summaries.ts';
 import { implement } from './implement.ts';
@@ -57,14 +60,17 @@ export function containerRoutes(options: ContainerRoutesOptions): readonly Route
       };
       return engine.containers.logs(id, { ...range, signal });
     }),
-    implement(removeContainer, ({ name, force, volumes }, { signal }) =>
-      remove({
-        ...options,
-        reference: name,
-        isForced: force === true,
-        volumes: volumes === true,
-        signal,
-      }),
+    warnIfLeft(
+      options,
+      implement(removeContainer, ({ name, force, volumes }, { signal }) =>
+        remove({
+          ...options,
+          reference: name,
+          isForced: force === true,
+          volumes: volumes === true,
+          signal,
+        }),
+      ),
     ),
     implement(removeNamedServices, async ({ body }, { signal }) => {
       const { removeServices } = options;
@@ -74,6 +80,25 @@ export function containerRoutes(options: ContainerRoutesOptions): readonly Route
       return { removed: await removeWholeServices({ ...options, removeServices, ...how }) };
     }),
   ];
+}
+
+/** A container on a node that is down is only removed later. */
+function warnIfLeft({ engine, queries }: ContainerRoutesOptions, route: Route): Route {
+  return {
+    ...route,
+    handle: async (request) => {
+      const name = request.params['name'] ?? '';
+      const taskId = isHere(engine, name) ? null : taskNamed(queries, name)?.id;
+      const reply = await route.handle(request);
+      const task = taskId == null ? null : queries.get('task', taskId);
+      if (task === null || !isNodeDown(queries, task)) return reply;
+      const node = queries.get('node', task.nodeId ?? '')?.hostname;
+      return {
+        ...reply,
+        warning: `CLUSTER_NODE_DOWN: node ${node} is down; when it is back, it removes ${task.containerName}`,
+      };
+    },
+  };
 }
 
 type Removal = Pick<ContainerRoutesOptions, 'engine' | 'queries' | 'nodeId' | 'removeTask'> & {

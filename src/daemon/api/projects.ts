@@ -20,6 +20,7 @@ import { imagesToRemove } from '../project-images.ts';
 import { deployRoutes } from './deploy.ts';
 import { follow, type ProjectContext } from './follow-change.ts';
 import { type Caller, implement } from './implement.ts';
+import { startConfirmed, warningOfUnstopped } from './lost-nodes.ts';
 
 export function projectRoutes(
   context: ProjectContext & { readonly remoteLogs: RemoteLogs | null },
@@ -39,13 +40,17 @@ export function projectRoutes(
       explain(context, { projectName: project, names: service ?? [], signal }),
     ),
     implement(stopProject, ({ project: projectName, body }, caller) =>
-      follow(contextOf(body), caller, projectName, 'stopped', null, ({ control }) =>
-        control.stop({
-          projectName,
-          services: body.services ?? [],
-          fileServices: body.knownServices ?? null,
-          stopGraceMs: body.graceMs ?? null,
-        }),
+      warningOfUnstopped(
+        context.queries,
+        { projectName, services: body.services ?? [] },
+        follow(contextOf(body), caller, projectName, 'stopped', null, ({ control }) =>
+          control.stop({
+            projectName,
+            services: body.services ?? [],
+            fileServices: body.knownServices ?? null,
+            stopGraceMs: body.graceMs ?? null,
+          }),
+        ),
       ),
     ),
     implement(startProject, ({ project: projectName, body }, caller) =>
@@ -55,12 +60,16 @@ export function projectRoutes(
         projectName,
         body.wait === true ? 'healthy' : 'started',
         body.timeoutMs ?? null,
-        ({ control }) =>
-          control.start({
-            projectName,
-            services: body.services ?? [],
-            fileServices: body.knownServices ?? null,
-          }),
+        (parts) =>
+          startConfirmed(
+            parts,
+            {
+              projectName,
+              services: body.services ?? [],
+              fileServices: body.knownServices ?? null,
+            },
+            caller.signal,
+          ),
       ),
     ),
     implement(restartProject, ({ project: projectName, body }, caller) =>

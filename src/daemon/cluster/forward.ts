@@ -141,7 +141,7 @@ export async function forward(
       const value = await jsonOf(response);
       const parsed = parseTolerant(declared.shape, value, 'response');
       if (parsed.kind === 'refused') throw outdated(name, problemsText(parsed.problems));
-      return { kind: 'json', value };
+      return { kind: 'json', value, ...(response.warning === null ? {} : { warning: response.warning }) };
     }
     case 'events':
       return { kind: 'bytes', mediaType: 'application/x-ndjson', chunks: response.body };
@@ -192,8 +192,8 @@ export function splice(
   {
     socket: far,
     head: farHead,
-    name = 'the node of the container',
-  }: SwitchedConnection & { readonly name?: string },
+    name,
+  }: SwitchedConnection & { readonly name: string },
 ): void {
   let hasExited = false;
   let drained: Backpressure;
