@@ -1,4 +1,5 @@
 import type { Project, Service } from './project.ts';
+import type { ClusterRestore } from './cluster-restore.ts';
 import type { ClusterTrust } from './cluster-trust.ts';
 import type { DataRecord } from './data-record.ts';
 import type { ObjectBase, ObjectKind } from './object-base.ts';
@@ -20,13 +21,15 @@ export type ClusterObject = ObjectBase<'cluster'> & {
   readonly heartbeatMs?: number;
   /** The number that a node got last; see `NodeObject.number`. */
   readonly lastNodeNumber?: number;
+  /** Absent if it was never restored or recovered. */
+  readonly restore?: ClusterRestore;
 };
 
 export type NodeObject = ObjectBase<'node'> & {
   readonly hostname: string;
   /**
-   * unknown: it has joined, but never connected. down: no contact for a while; its containers may still be
-   * running.
+   * unknown: it has not connected since it joined, or since a restore. down: no contact for a while; its
+   * containers may still be running.
    */
   readonly status: 'unknown' | 'ready' | 'down';
   /** pause: it gets no new tasks. drain: its tasks also move to other nodes. */
@@ -49,6 +52,8 @@ export type NodeObject = ObjectBase<'node'> & {
   readonly bootId: string;
   /** It has not reported since the managers were rebooted, or since it was down: its tasks may have changed. */
   readonly isUnconfirmed?: boolean;
+  /** It has not connected since the cluster was restored: it may run containers that are newer than the store. */
+  readonly isAwaited?: boolean;
   /** Earlier boot IDs, oldest first; only the last ones are kept. */
   readonly formerBootIds?: readonly string[];
   /** Boot IDs of other machines that use a copy of its data directory: they are rejected. */

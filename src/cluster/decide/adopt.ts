@@ -3,34 +3,26 @@ import { cidrOverlaps, parseCidr } from '../../base/cidr.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { AssignedTask, HeldObjects } from '../../model/assignment.ts';
 import type { Change } from '../../model/transaction.ts';
-import type {
-  ConfigObject,
-  NetworkObject,
-  SecretObject,
-  ServiceObject,
-  ServiceRefs,
-  ServiceVersion,
-  VolumeObject,
-} from '../../model/objects.ts';
+import type { ConfigObject, NetworkObject, SecretObject, VolumeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { isStandalone } from '../../model/standalone.ts';
-import { allOf, get, servicesOfProject, tasksOfNode, tasksOfService, type View } from '../state/view.ts';
+import { allOf, get, tasksOfNode, tasksOfService, tasksOnNetwork, type View } from '../state/view.ts';
+import {
+  type Adoption,
+  adoptService,
+  bornMs,
+  type DefinedTask,
+  isDefined,
+  isRemovedSince,
+} from './adopt-service.ts';
 import { Draft, patch, put, remove, unstored } from './draft.ts';
 import { afterLoss } from './ended-tasks.ts';
 import { isLeaving } from './facts.ts';
-
-/** A task with the definition that it was created from: without one, it can't be adopted. */
-type DefinedTask = AssignedTask & { readonly spec: ServiceObject['spec']; readonly refs: ServiceRefs };
+import { restoreAwaiting } from './restore.ts';
 
 /** Tasks on a node that the store does not know and that can be adopted. */
 export function unknownTasks(view: View, held: HeldObjects): DefinedTask[] {
-  return held.tasks.filter(
-    (one): one is DefinedTask =>
-      one.spec !== null &&
-      one.refs !== null &&
-      !isLeaving(one.task) &&
-      get(view, 'task', one.task.id) === undefined,
-  );
+  return held.tasks.filter(isDefined).filter((one) => get(view, 'task', one.task.id) === undefined);
 }
 
 /**
@@ -40,7 +32,7 @@ export function unknownTasks(view: View, held: HeldObjects): DefinedTask[] {
  * A task is only forgotten after its node has confirmed that nothing of it is left, and IDs are never reused.
  * So a container without a known task is newer than the store, and if the two differ, the node is right: its
  * definitions replace those in the store. Tasks that the store has on this node but the node does not have
- * are recreated, with addresses and ports that are free now.
+ * are recreated, with addresses and ports that are free now. After a restore, commands since then come first.
  *
  * `isBehind`: the store is older than the last state that the node followed, or belongs to another cluster.
  * Removals in it may have been withdrawn since.
@@ -53,34 +45,76 @@ export function decideAdopt(
     isBehind,
   }: { readonly nodeId: string; readonly held: HeldObjects; readonly isBehind: boolean },
 ): Change[] {
+  const adoption = { nodeId, held, restore: restoreAwaiting(view, nodeId) };
   const unknown = unknownTasks(view, held);
   const draft = new Draft(view, 0);
-  if (isBehind) draft.apply(withdrawRemovals(view, held));
-  if (unknown.length === 0) return draft.changes();
+  if (isBehind) draft.apply(withdrawRemovals(view, adoption));
+  if (unknown.length === 0 && adoption.restore === null) return draft.changes();
   const there = new Set(held.tasks.map((one) => one.task.id));
   draft.apply(
     tasksOfNode(view, nodeId)
       .filter((task) => !there.has(task.id))
       .map((task) => afterLoss(view, task)),
   );
-  draft.apply(unknown.flatMap((one) => adoptProject(draft.view, one)));
-  adoptNetworks(draft, held.networks);
+  const wanted = unknown.filter((one) => !isRemovedSince(view, one.service.id, adoption.restore));
+  const attached = new Set(wanted.flatMap(({ task }) => task.attachments.map((one) => one.networkId)));
+  draft.apply(wanted.flatMap((one) => adoptProject(draft.view, one)));
+  adoptNetworks(
+    draft,
+    held.networks.filter((one) => adoption.restore === null || attached.has(one.id)),
+  );
   adoptVolumes(draft, nodeId, held.volumes);
   draft.apply(unknown.flatMap((one) => adoptData(draft.view, one)));
   for (const id of new Set(unknown.map((one) => one.service.id)))
-    draft.apply(adoptService(draft.view, id, held));
-  draft.apply(unknown.map(({ task }) => put({ ...task, ...unstored, nodeId })));
+    draft.apply(adoptService(draft.view, id, adoption));
+  for (const { task } of unknown) draft.apply(adoptTask(draft.view, { ...task, nodeId }));
   return draft.changes();
 }
 
-/** A task that is being removed never comes back, so its removal stays; volumes and services can be kept. */
-function withdrawRemovals(view: View, held: HeldObjects): Change[] {
+/**
+ * A task that is being removed never comes back, so its removal stays; volumes and services can be kept. What a
+ * command has removed since a restore stays removed.
+ */
+function withdrawRemovals(view: View, adoption: Adoption): Change[] {
+  const { nodeId, held, restore } = adoption;
   const used = new Set(held.tasks.filter((one) => !isLeaving(one.task)).map((one) => one.service.id));
-  const volumes = allOf(view, 'volume').filter((one) => one.desired === 'removed');
+  const volumes = allOf(view, 'volume').filter(
+    (one) =>
+      one.desired === 'removed' &&
+      (restore === null || (one.version <= restore.revision && (one.nodeId ?? nodeId) === nodeId)),
+  );
   const services = allOf(view, 'service').filter((one) => one.desired === 'removed' && used.has(one.id));
   return [
     ...volumes.map((one) => patch<'volume'>(one, { desired: 'present' })),
-    ...services.flatMap((one) => adoptService(view, one.id, held)),
+    ...services.flatMap((one) => adoptService(view, one.id, adoption)),
+  ];
+}
+
+/**
+ * A task on another node may have the slot or an address of this one. It is removed if its node has not confirmed it
+ * since a restore; otherwise, the younger of the two is.
+ */
+function adoptTask(view: View, task: TaskObject): Change[] {
+  const isDoubted = (one: TaskObject): boolean =>
+    get(view, 'node', one.nodeId ?? '')?.isAwaited === true;
+  const inSlot = tasksOfService(view, task.serviceId).filter(
+    (one) =>
+      one.slot === task.slot &&
+      (isDoubted(one) || (one.specHash === task.specHash && one.forceCount === task.forceCount)),
+  );
+  const atAddress = task.attachments.flatMap(({ networkId, ip }) =>
+    tasksOnNetwork(view, networkId).filter((one) =>
+      one.attachments.some((other) => other.networkId === networkId && other.ip === ip),
+    ),
+  );
+  const rivals = [...new Set([...inSlot, ...atAddress])].filter(
+    (one) => one.nodeId !== task.nodeId && !isLeaving(one),
+  );
+  if (rivals.some((one) => !isDoubted(one) && bornMs(one) < bornMs(task)))
+    return [put({ ...task, ...unstored, desired: 'removed' })];
+  return [
+    ...rivals.map((one) => patch<'task'>(one, { desired: 'removed' })),
+    put({ ...task, ...unstored }),
   ];
 }
 
@@ -114,10 +148,11 @@ function adoptNetworks(draft: Draft, networks: readonly NetworkObject[]): void {
   );
   for (const network of networks.filter((one) => get(draft.view, 'network', one.id) === undefined)) {
     for (const other of allOf(draft.view, 'network')) {
-      if (attached.has(other.id)) continue;
       if (other.name === network.name) {
+        const tasks = tasksOnNetwork(draft.view, other.id);
+        draft.apply(tasks.map((task) => patch<'task'>(task, { desired: 'removed' })));
         draft.apply([remove(other), ...renamed(draft.view, 'networks', other.id, network.id)]);
-      } else if (isOverlapping(other, network)) {
+      } else if (!attached.has(other.id) && isOverlapping(other, network)) {
         draft.apply([
           patch<'network'>(other, {
             subnet: null,
@@ -157,8 +192,9 @@ function adoptVolumes(draft: Draft, nodeId: string, volumes: readonly VolumeObje
       if (other.name === volume.name)
         draft.apply([remove(other), ...renamed(draft.view, 'volumes', other.id, volume.id)]);
     }
+    const isElsewhere = volume.nodeId === null || get(draft.view, 'node', volume.nodeId) !== undefined;
     // The data is on this node, even if the node had another ID before.
-    draft.apply([put({ ...volume, ...unstored, nodeId: volume.nodeId === null ? null : nodeId })]);
+    draft.apply([put({ ...volume, ...unstored, nodeId: isElsewhere ? volume.nodeId : nodeId })]);
   }
 }
 
@@ -187,64 +223,4 @@ function adoptData(view: View, { secrets, configs }: AssignedTask): Change[] {
         sha256Hex(bytesFromBase64(one.dataBase64)) === one.digest,
     )
     .map((one) => put({ ...one, ...unstored }));
-}
-
-/**
- * The service as its newest container was created. Services without containers are as they were before their
- * first start.
- */
-function adoptService(view: View, id: string, held: HeldObjects): Change[] {
-  const own = held.tasks.filter(
-    (one): one is DefinedTask =>
-      one.service.id === id && one.spec !== null && one.refs !== null && !isLeaving(one.task),
-  );
-  const [newest, ...others] = own.sort(
-    (a, b) =>
-      b.task.forceCount - a.task.forceCount ||
-      b.task.createdMs - a.task.createdMs ||
-      (a.task.id < b.task.id ? -1 : 1),
-  );
-  if (newest === undefined) return [];
-  const { task, service, spec, refs, image = null } = newest;
-  const hashes = new Set([task.specHash]);
-  const [former = null, ...versions] = others
-    .filter((one) => !hashes.has(one.task.specHash) && hashes.add(one.task.specHash))
-    .map(versionOfTask);
-  const known = get(view, 'service', id);
-  // A service with another ID was removed before this one was created: it has no containers.
-  const replaced = servicesOfProject(view, service.projectName).filter(
-    (one) => one.name === service.name && one.id !== id,
-  );
-  const adopted: ServiceObject = {
-    kind: 'service',
-    id,
-    ...unstored,
-    projectName: service.projectName,
-    name: service.name,
-    spec,
-    refs,
-    image,
-    specHash: task.specHash,
-    previous: former,
-    versions,
-    replicas: Math.max(known?.replicas ?? 0, ...own.map((one) => one.task.slot)),
-    desired: own.every((one) => isStopped(one.task)) ? 'stopped' : 'running',
-    restartCount: Math.max(...own.map((one) => one.task.restartCount)),
-    stopGraceMs: null,
-    removeVolumes: false,
-    forceCount: task.forceCount,
-    ...(service.run === undefined ? {} : { run: service.run }),
-  };
-  return [
-    ...replaced.flatMap((one) => [...tasksOfService(view, one.id), one].map(remove)),
-    put(adopted),
-  ];
-}
-
-function versionOfTask({ spec, refs, image = null, task }: DefinedTask): ServiceVersion {
-  return { spec, refs, image, specHash: task.specHash };
-}
-
-function isStopped(task: TaskObject): boolean {
-  return task.desired === 'stopped' && !task.isDone;
 }

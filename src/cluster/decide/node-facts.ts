@@ -51,7 +51,7 @@ export function introduced(
   node: NodeObject,
   { nodeId: _, ...given }: NodeIntroduction,
 ): NodeObject {
-  const { lastContactMs: _contact, isUnconfirmed, ...known } = node;
+  const { lastContactMs: _contact, isAwaited: _awaited, isUnconfirmed, ...known } = node;
   const [hostname, bootId] = [plainFact(given.hostname), plainFact(given.bootId)];
   const wasAway = isUnconfirmed === true || node.status === 'down';
   const fields = {

@@ -11,6 +11,7 @@ import { failuresAfter } from './failures.ts';
 import { isAlive } from '../state/node-use.ts';
 import { introduced, newNode, type NodeIntroduction, reportedNode } from './node-facts.ts';
 import { boundedStatus } from './reported-status.ts';
+import { noteReturn } from './restore.ts';
 import { asVersionOf } from './versions.ts';
 
 /**
@@ -92,7 +93,11 @@ export function decideHello(
 ): Change[] {
   const { nodeId } = facts;
   const known = get(view, 'node', nodeId);
-  const node = introduced(view, known ?? newNode(nodeId, 'manager'), facts);
+  const node = introduced(
+    view,
+    known ?? { ...newNode(nodeId, 'manager'), hostname: facts.hostname },
+    facts,
+  );
   const draft = new Draft(view, 0);
   if (known === undefined || JSON.stringify(known) !== JSON.stringify(node)) draft.apply([put(node)]);
   const stored = get(draft.view, 'node', nodeId);
@@ -100,6 +105,7 @@ export function decideHello(
   if (stored !== undefined && stored.overlay === undefined && overlay !== undefined)
     draft.apply(reportedNode(draft.view, stored, { nodeId, tasks: [], removedVolumes: [], overlay }));
   if (held !== null) draft.apply(decideAdopt(view, { nodeId, held, isBehind }));
+  draft.apply(noteReturn(draft.view, nodeId));
   const running = new Set(
     held?.bootId === facts.bootId
       ? held.tasks.filter((one) => isAlive(one.task)).map((one) => one.task.id)
