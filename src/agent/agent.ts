@@ -156,6 +156,11 @@ export class Agent {
     return this.#objects;
   }
 
+  /** That of its last assignment, also from before a reboot. */
+  get authority(): Authority | null {
+    return this.#authority;
+  }
+
   get hasHeard(): boolean {
     return this.#hasHeard;
   }

@@ -45,6 +45,25 @@ const storeInvitation = named(
   }),
 );
 
+const joining = {
+  tokenId: text,
+  secret: text,
+  hostname: textLike('a host name', /^[\w.-]{1,253}$/),
+  publicKey,
+  /** For a manager: its address for the others, and the newest feature level that it supports. */
+  address: text,
+  featureLevel: integer,
+};
+
+const admitted = {
+  nodeId: text,
+  clusterId: text,
+  role,
+  certificate: text,
+  managers: listOf(text),
+  store: nullable(storeInvitation),
+};
+
 export const admitNode = operation({
   method: 'POST',
   path: '/v1/cluster/nodes',
@@ -53,27 +72,42 @@ export const admitNode = operation({
   newKeys: 'dropped',
   body: message(
     object({
-      tokenId: text,
-      secret: text,
-      hostname: textLike('a host name', /^[\w.-]{1,253}$/),
-      publicKey,
-      /** For a manager: its address for the others, and the newest feature level that it supports. */
-      address: text,
-      featureLevel: integer,
+      ...joining,
       /** The subnets that it reaches by other routes: networks of the cluster must not overlap with them. */
       hostSubnets: optional(listOf(text)),
     }),
   ),
-  response: message(
+  response: message(object(admitted)),
+});
+
+export const readmitNode = operation({
+  method: 'POST',
+  path: '/v1/cluster/returning-nodes',
+  permission: 'admin',
+  summary:
+    'After a restore, admit a node of this cluster that has a join token. It keeps its ID and its containers',
+  newKeys: 'dropped',
+  body: message(
     object({
-      nodeId: text,
-      clusterId: text,
-      role,
-      certificate: text,
-      managers: listOf(text),
-      store: nullable(storeInvitation),
+      ...joining,
+      nodeId: textLike('the ID of a node', /^[0-9a-z]{25}$/),
+      /** The last state that it followed. */
+      follows: object({ incarnation: integer, revision: integer }),
     }),
   ),
+  response: message(object({ ...admitted, ca: text, incarnation: integer })),
+});
+
+export const announceRestore = operation({
+  method: 'POST',
+  path: '/v1/cluster/restore',
+  permission: 'admin',
+  summary: 'Tell a manager that its cluster was restored at another address. It only warns its users',
+  newKeys: 'dropped',
+  body: message(
+    object({ incarnation: integer, address: textLike('an address', /^[\w.:[\]-]{1,255}$/) }),
+  ),
+  response: message(object({ incarnation: integer })),
 });
 
 export const renewCertificate = operation({
@@ -101,6 +135,7 @@ export const takeRole = operation({
       certificate: text,
       /** The CAs to trust from now on. */
       ca: text,
+      incarnation: optional(integer),
       managers: listOf(text),
       store: nullable(storeInvitation),
     }),

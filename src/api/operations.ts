@@ -46,11 +46,13 @@ import {
 } from './image-transfers.ts';
 import {
   admitNode,
+  announceRestore,
   answerCall,
   callLeader,
   clusterCa,
   openSession,
   provideImage,
+  readmitNode,
   sendHeartbeat,
   renewCertificate,
   takeRole,
@@ -218,6 +220,8 @@ export const operations: Readonly<Record<string, Readonly<Record<string, Operati
   'Between nodes': {
     clusterCa,
     admitNode,
+    readmitNode,
+    announceRestore,
     renewCertificate,
     takeRole,
     callLeader,

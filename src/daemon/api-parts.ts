@@ -66,6 +66,7 @@ export function apiPartsOf(options: {
       clock,
       hostSubnets: net.hostSubnets,
       isIntroduced: () => agent.hasHeard,
+      follows: () => agent.authority,
       checkListen,
       expectRemoval: member.expectRemoval,
       removeTasks: () => agent.leave(),

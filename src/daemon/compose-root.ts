@@ -27,6 +27,7 @@ import { NodeCalls } from './cluster/node-calls.ts';
 import { forManagers, nodeRoutes } from './cluster/node-routes.ts';
 import { sessionOf } from './cluster/own-session.ts';
 import { keepCertificate, renewalBy } from './cluster/renewal.ts';
+import { SplitWatch } from './cluster/split-watch.ts';
 import type { DaemonConfig } from './config.ts';
 import { engineOptions, keepRunFilesInMemory } from './engine-options.ts';
 import { instanceOf, nodeIdOf } from './identity.ts';
@@ -100,11 +101,16 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
           machine: { nodeId, bootId: facts.bootId },
         });
   const calls = new NodeCalls(clock, random);
+  const splits =
+    store === null || manager === null || membership === null
+      ? null
+      : new SplitWatch({ store, membership, queries: manager.queries, clock, log });
   const forNodes =
     manager === null || store === null
       ? []
       : nodeRoutes({
           ...{ manager, store, clock, log, calls, nodeId },
+          onRestore: (restore) => splits?.noteRestore(restore),
           provide: (wanted) =>
             provideImage(
               {
@@ -148,12 +154,14 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       }),
     ]);
   const stopKeys = followKeys(options, { member, manager, queries });
-  await localListener.open(config.socketPath, apiRoutes(parts));
+  const routes = apiRoutes(parts);
+  await localListener.open(config.socketPath, splits?.warnIn(routes) ?? routes);
   await writeFileDurable(`${config.runDir}/daemon.pid`, `${process.pid}\n`, 0o644);
   log.info('daemon.ready', { socket: config.socketPath, node: nodeId, runtime: engine.info().runtime });
   return {
     close: async ({ withContainers }) => {
       stopKeys();
+      splits?.close();
       callServer.replaceRoutes(null);
       listener?.pause();
       await agent.close();

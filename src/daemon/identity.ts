@@ -13,10 +13,13 @@ export function instanceOf(rootDir: string): string {
 
 /** The node's ID, created at the first start. */
 export async function nodeIdOf(rootDir: string, random: Random): Promise<string> {
-  const file = `${rootDir}/node-id`;
-  const known = (await readTextIfThere(file))?.trim();
+  const known = (await readTextIfThere(`${rootDir}/node-id`))?.trim();
   if (known !== undefined && /^[0-9a-z]{25}$/.test(known)) return known;
   const made = randomId(random);
-  await writeFileDurable(file, `${made}\n`);
+  await writeNodeId(rootDir, made);
   return made;
+}
+
+export function writeNodeId(rootDir: string, nodeId: string): Promise<void> {
+  return writeFileDurable(`${rootDir}/node-id`, `${nodeId}\n`);
 }

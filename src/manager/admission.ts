@@ -2,14 +2,17 @@ import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import { Secret } from '../base/secret.ts';
-import { patch, put } from '../cluster/decide/draft.ts';
+import { Draft, patch, put } from '../cluster/decide/draft.ts';
 import { formerManagers } from '../cluster/decide/nodes.ts';
 import { newNode } from '../cluster/decide/node-facts.ts';
+import { decideReturn, type ReturningNode } from '../cluster/decide/restore.ts';
 import { allOf, get, type View } from '../cluster/state/view.ts';
 import type { ClusterTrust } from '../model/cluster-trust.ts';
 import type { ClusterObject } from '../model/objects.ts';
+import type { Change } from '../model/transaction.ts';
 import {
   checkPublicKey,
+  clusterIdOf,
   createCa,
   crossSign,
   issueCertificate,
@@ -82,9 +85,12 @@ export class Admission {
     await planner.submit((view) => {
       const cluster = clusterOf(view);
       const node = get(view, 'node', nodeId);
+      // NOTE: a store that an earlier release has restored has the CA of another cluster.
+      const hasCa =
+        cluster.trust !== undefined && clusterIdOf(cluster.trust.caCertificate) === clusterId;
       return {
         changes: [
-          ...(cluster.trust === undefined ? [patch<'cluster'>(cluster, { trust })] : []),
+          ...(hasCa ? [] : [patch<'cluster'>(cluster, { trust })]),
           ...(node === undefined ? [] : [patch<'node'>(node, { memberId, role: 'manager' })]),
         ],
         result: null,
@@ -100,8 +106,7 @@ export class Admission {
 
   /** The CAs that nodes have to trust, PEM. */
   trustedCas(): string {
-    const { caCertificate, formerCas = [] } = this.#trust();
-    return [caCertificate, ...formerCas.map((one) => one.certificate)].join('');
+    return trustedCasOf(this.#trust());
   }
 
   trustDigest(): string {
@@ -240,25 +245,32 @@ export class Admission {
     request.check?.();
     const { result: nodeId } = await planner.submit((view, idGenerator) => {
       const id = idGenerator.id();
-      const cluster = clusterOf(view);
-      const trust = trustOf(cluster);
-      const token = trust.tokens.find((one) => one.id === request.tokenId);
-      // NOTE: checked again, because it may have been used up or rotated meanwhile.
-      if (token === undefined || token.usesLeft === 0) throw joinRefused();
-      const used = { ...token, usesLeft: (token.usesLeft ?? usesMax) - 1 };
-      const tokens = trust.tokens.map((one) => (one === token ? used : one));
       const node = {
         ...newNode(id, role),
         hostname: request.hostname,
         ...(role === 'manager' ? { memberId: id } : {}),
       };
-      return {
-        changes: [put(node), patch<'cluster'>(cluster, { trust: { ...trust, tokens } })],
-        result: id,
-      };
+      return { changes: [put(node), useToken(view, request.tokenId)], result: id };
     });
     const { clusterId } = store.cluster();
     const identity = { clusterId, role, nodeId, memberId: role === 'manager' ? nodeId : null };
+    return { identity, certificate: this.certify(identity, request.publicKey) };
+  }
+
+  /** Like `admit`, for a node that keeps its ID. Errors: also those of `decideReturn`. */
+  async readmit(request: AdmissionRequest & ReturningNode): ReturnType<Admission['admit']> {
+    const { planner, store } = this.#options;
+    const role = this.#roleFor(request);
+    checkPublicKey(request.publicKey);
+    const { clusterId, incarnation } = store.cluster();
+    const { result: memberId } = await planner.submit((view, idGenerator) => {
+      const id = role === 'manager' ? idGenerator.id() : null;
+      const draft = new Draft(view, 0);
+      draft.apply(decideReturn(view, request, { memberId: id, incarnation }));
+      draft.apply([useToken(draft.view, request.tokenId)]);
+      return { changes: draft.changes(), result: id };
+    });
+    const identity = { clusterId, role, nodeId: request.nodeId, memberId };
     return { identity, certificate: this.certify(identity, request.publicKey) };
   }
 
@@ -302,16 +314,7 @@ export class Admission {
   /** Errors: TRUST_BAD_KEY. */
   certify(identity: NodeIdentity, publicKey: string): string {
     const { clock, random } = this.#options;
-    const { caCertificate, caKey, certificateMs = certificateMsUsual, formerCas = [] } = this.#trust();
-    const certificate = issueCertificate({
-      ca: { certificate: caCertificate, privateKey: new Secret(caKey) },
-      identity,
-      publicKey,
-      nowMs: clock.nowMs(),
-      lifetimeMs: certificateMs,
-      random,
-    });
-    return [certificate, ...formerCas.map((one) => one.crossCertificate)].join('');
+    return certifiedBy(this.#trust(), { identity, publicKey, nowMs: clock.nowMs(), random });
   }
 
   #trust(): ClusterTrust {
@@ -353,6 +356,31 @@ export class Admission {
       hint: 'wait a minute, then use a new token: flotilla swarm join-token worker on a manager',
     });
   }
+}
+
+export function trustedCasOf({ caCertificate, formerCas = [] }: ClusterTrust): string {
+  return [caCertificate, ...formerCas.map((one) => one.certificate)].join('');
+}
+
+/** The certificate of a node, with those that nodes need to check it while the CA is being replaced. */
+export function certifiedBy(
+  { caCertificate, caKey, certificateMs = certificateMsUsual, formerCas = [] }: ClusterTrust,
+  node: Omit<Parameters<typeof issueCertificate>[0], 'ca' | 'lifetimeMs'>,
+): string {
+  const ca = { certificate: caCertificate, privateKey: new Secret(caKey) };
+  const certificate = issueCertificate({ ...node, ca, lifetimeMs: certificateMs });
+  return [certificate, ...formerCas.map((one) => one.crossCertificate)].join('');
+}
+
+function useToken(view: View, tokenId: string): Change {
+  const cluster = clusterOf(view);
+  const trust = trustOf(cluster);
+  const token = trust.tokens.find((one) => one.id === tokenId);
+  // NOTE: checked again, because it may have been used up or rotated meanwhile.
+  if (token === undefined || token.usesLeft === 0) throw joinRefused();
+  const used = { ...token, usesLeft: (token.usesLeft ?? usesMax) - 1 };
+  const tokens = trust.tokens.map((one) => (one === token ? used : one));
+  return patch<'cluster'>(cluster, { trust: { ...trust, tokens } });
 }
 
 function clusterOf(view: View): ClusterObject {

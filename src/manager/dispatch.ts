@@ -145,12 +145,13 @@ export class Dispatch {
 
   /**
    * After the loss of a store, the containers on a manager's node may be adopted. A worker could use that to add
-   * its own services. NOTE: the certificate of a demoted manager is still valid for a while.
+   * its own services, so it only may at its first connection after a restore.
+   * NOTE: the certificate of a demoted manager is still valid for a while.
    */
   #mayAdd({ peer }: ManagerEnd): boolean {
     if (peer === null) return true;
     const node = get(this.#options.store.view(), 'node', peer.nodeId);
-    return peer.role === 'manager' && node?.role === 'manager';
+    return node?.isAwaited === true || (peer.role === 'manager' && node?.role === 'manager');
   }
 
   /** Why a node's session is rejected; null if it isn't. */

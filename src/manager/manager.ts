@@ -8,6 +8,7 @@ import type { ClusterObject } from '../model/objects.ts';
 import type { TaskImage } from '../model/task-object.ts';
 import type { ManagerEnd } from '../wire/session.ts';
 import { Admission } from './admission.ts';
+import { watchAwaitedNodes } from './awaited-nodes.ts';
 import { createControl, type Control } from './control.ts';
 import { Dispatch } from './dispatch.ts';
 import { Planner } from './planner.ts';
@@ -44,6 +45,7 @@ export function createManager(options: ManagerOptions): Manager {
   const { store, log, clock } = options;
   const planner = new Planner(options);
   const dispatch = new Dispatch({ store, planner, clock, log });
+  const stopWaiting = watchAwaitedNodes({ store, planner, clock, log });
   const begin = (): void => {
     planner
       .submit((view) => ({
@@ -72,6 +74,7 @@ export function createManager(options: ManagerOptions): Manager {
     noteHeartbeat: dispatch.noteHeartbeat,
     close: async () => {
       unsubscribe();
+      stopWaiting();
       dispatch.close();
       await planner.close();
     },

@@ -205,12 +205,17 @@ export function caOf(
     const first = new X509Certificate(given);
     const certificate = first.toString();
     if (keyDigestOf(certificate) !== keyDigest) return null;
-    const clusterId = /^O=(\w+)$/m.exec(first.subject)?.[1];
-    return clusterId === undefined ? null : { clusterId, certificate };
+    const clusterId = clusterIdOf(certificate);
+    return clusterId === null ? null : { clusterId, certificate };
   } catch {
     // It is not a certificate.
     return null;
   }
+}
+
+/** The cluster that a certificate is for; null if it names none. */
+export function clusterIdOf(certificate: string): string | null {
+  return /^O=(\w+)$/m.exec(new X509Certificate(certificate).subject)?.[1] ?? null;
 }
 
 function publicKeyOf(certificate: string): string {

@@ -22,14 +22,20 @@ function followed(): {
   } as unknown as Queries;
   const key: HeldKey = { current: null };
   const calls: string[] = [];
+  let isLocked = false;
   const store = {
     lockKeys: async (given: Secret | null = null) => {
       calls.push(`lock ${given?.reveal() ?? ''}`);
       if (given?.reveal() === 'disabled meanwhile') unlockKey = null;
       if (given?.reveal() === 'fails') throw new Error('the disk is full');
+      isLocked = true;
       return given as Secret;
     },
-    unlockKeys: () => void calls.push('unlock'),
+    unlockKeys: () => {
+      isLocked = false;
+      calls.push('unlock');
+    },
+    isAutolocked: () => isLocked,
   };
   const clock = { after: (_ms: number, run: () => void) => (setImmediate(run), () => undefined) };
   const membership = {

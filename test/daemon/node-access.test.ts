@@ -78,6 +78,9 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   // The answer is public, and the token is checked.
   clusterCa: all,
   admitNode: all,
+  readmitNode: all,
+  // It comes from another incarnation of the cluster, and only causes a warning.
+  announceRestore: ['a demoted manager', 'a removed manager', 'a manager'],
   // They look up the node, so a removed one gets nothing (admission.test.ts).
   renewCertificate: ['an expired certificate', ...nodes],
   takeRole: ['an expired certificate', ...nodes],
@@ -94,6 +97,7 @@ const { publicKey } = createKeyPair();
 const requests: Readonly<Record<string, unknown>> = {
   renewCertificate: { publicKey },
   takeRole: { publicKey, address: '10.0.0.9:2377', featureLevel: 1 },
+  announceRestore: { incarnation: 2, address: '10.0.0.9:2377' },
   callLeader: { part: 'control', name: 'stop', given: [] },
 };
 

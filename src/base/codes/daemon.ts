@@ -17,6 +17,7 @@ export const daemonCodes = {
   DAEMON_LOCKED: 'The store of this manager is locked: `flotilla swarm unlock`.',
   DAEMON_NOT_LOCKED: 'There is nothing to unlock, or no unlock key.',
   DAEMON_IN_CLUSTER: 'This node is already part of a cluster.',
+  DAEMON_CLUSTER_SPLIT: 'A restored cluster and one of its former managers are both running.',
   DAEMON_NOT_IN_CLUSTER: 'This node is not part of a cluster.',
   DAEMON_NOT_ADMITTED: 'Only nodes of the cluster may call this operation.',
   DAEMON_NOT_PERMITTED: 'The access token of the user is not valid, or does not permit this.',

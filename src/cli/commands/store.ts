@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import {
   backupStore,
   changeStoreMembers,
@@ -8,11 +9,13 @@ import {
   unlockStoreKeys,
 } from '../../api/store.ts';
 import { AppError } from '../../base/app-error.ts';
-import { rootDirOf } from '../../base/daemon-dirs.ts';
+import { rootDirOf, runDirOf } from '../../base/daemon-dirs.ts';
+import { nanosToMs, parseDuration } from '../../base/duration.ts';
 import { isErrorCode } from '../../base/error-codes.ts';
 import { run } from '../../os/spawn.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { parseCommand } from '../parse-command.ts';
+import { restoredText } from '../print/restored.ts';
 import { storeMembersText, storeStatusText } from '../print/store-status.ts';
 
 /** NOTE: commander wraps lines of more than 80 columns and loses their indentation. */
@@ -24,8 +27,8 @@ const verbs: Readonly<Record<string, string>> = {
   'members remove ID': 'Remove a member',
   'members replace ID NEW-ID': 'Replace a voter by a learner',
   'backup FILE': 'Write a backup',
-  'restore FILE': 'Create a new cluster from a backup in an empty --dir',
-  recover: 'Start a new cluster of one after quorum loss',
+  'restore FILE': 'Continue from a backup, as the only manager',
+  recover: 'Continue as the only manager after quorum loss',
   'keys rotate': 'Replace the key that encrypts the log',
   'keys lock': 'Require an unlock key, shown once, at each start',
   'keys unlock': 'No longer require the unlock key',
@@ -46,7 +49,11 @@ export async function runStore(args: readonly string[], context: CliContext): Pr
       )
       .argument('<verb>')
       .argument('[args...]')
-      .option('--dir <dir>', 'Data directory of a stopped manager', `${rootDirOf(context.env)}/store`)
+      .option('--dir <dir>', "Directory of a stopped manager's store (default: this machine's)")
+      .option(
+        '--wait <duration>',
+        'restore: how long workers have to connect before they are down (default: 15s)',
+      )
       .option('--stopped', 'backup: read the stopped manager in --dir')
       .option('--rejoin', 'recover: set the store aside and start empty, or rejoin under a new ID')
       .option('--yes', 'recover: confirm that the other managers are permanently lost')
@@ -54,7 +61,9 @@ export async function runStore(args: readonly string[], context: CliContext): Pr
   );
   const [verb = '', ...rest] = parsed.args;
   const { options } = parsed;
-  const dir = String(options['dir']);
+  const dir = otherDir(options['dir'], context);
+  if (options['wait'] !== undefined && verb !== 'restore')
+    throw usage('--wait only applies to restore', 'flotilla store --help');
   if (options['format'] !== 'pretty' && options['format'] !== 'json')
     throw new AppError({
       code: 'CLI_USAGE',
@@ -81,8 +90,11 @@ export async function runStore(args: readonly string[], context: CliContext): Pr
       return show(
         await (await running(context)).call(backupStore, { body: { path: absolute(rest[0], context) } }),
       );
-    case 'restore':
-      return show(await offline(['restore', dir, absolute(rest[0], context)], context));
+    case 'restore': {
+      const given = ['restore', dir, absolute(rest[0], context), ...waitOf(options['wait'])];
+      const restored = await offline(given, context);
+      return isJson ? show(restored) : context.out.write(restoredText(restored, dir));
+    }
     case 'verify':
       return show(await offline(['verify', dir], context));
     case 'recover':
@@ -91,8 +103,8 @@ export async function runStore(args: readonly string[], context: CliContext): Pr
         throw new AppError({
           code: 'CLI_USAGE',
           message:
-            'recover turns this manager into a new cluster of one; the other managers can never rejoin ' +
-            'with their data',
+            'recover makes this the only manager of the cluster; the others can only come back as workers, ' +
+            'without their copies of the store',
           hint: 'if the majority is permanently lost: flotilla store recover --yes',
         });
       }
@@ -105,6 +117,26 @@ export async function runStore(args: readonly string[], context: CliContext): Pr
       });
   }
 }
+
+/** '' for the store of this machine's daemon, which is in one of two places. */
+function otherDir(given: unknown, { cwd, env }: CliContext): string {
+  if (typeof given !== 'string') return '';
+  const dir = resolve(cwd, given);
+  return ['store', 'cluster/store'].some((one) => resolve(cwd, rootDirOf(env), one) === dir) ? '' : dir;
+}
+
+function waitOf(given: unknown): readonly string[] {
+  if (typeof given !== 'string') return [];
+  const parsed = parseDuration(given);
+  const ms = parsed.ok ? nanosToMs(parsed.value) : -1;
+  if (ms >= 0 && ms <= waitMsMax) return [String(ms)];
+  throw usage(
+    `--wait takes a duration of up to a day, such as 10m, not "${given}"`,
+    'flotilla store --help',
+  );
+}
+
+const waitMsMax = 24 * 60 * 60 * 1000;
 
 async function readStatus(context: CliContext): Promise<StoreStatus> {
   return (await running(context)).call(storeStatus, {});
@@ -166,6 +198,14 @@ async function changeKeys(kind: string | undefined, context: CliContext): Promis
 
 /** Runs the script next to our own, in the bundle or in the sources. */
 async function offline(args: readonly string[], context: CliContext): Promise<unknown> {
+  if (args[1] === '' && (await context.daemonIfRunning()) !== null)
+    throw new AppError({
+      code: 'OS_DATA_DIR_LOCKED',
+      message: `the daemon is running, and its store in ${rootDirOf(context.env)} is in use`,
+      hint:
+        'stop it first, which leaves containers running: systemctl stop flotilla; ' +
+        `without systemd: kill $(cat ${runDirOf(context.env)}/daemon.pid)`,
+    });
   const own = process.argv[1] ?? '';
   const here = own.slice(0, own.lastIndexOf('/'));
   const script = own.endsWith('.ts') ? `${here}/../daemon/store-ops.ts` : `${here}/store-ops.js`;
@@ -173,6 +213,7 @@ async function offline(args: readonly string[], context: CliContext): Promise<un
   const result = await run([process.execPath, script, ...args], {
     environment: {
       PATH: context.env['PATH'] ?? '/usr/bin:/bin',
+      FLOTILLA_ROOT: resolve(context.cwd, rootDirOf(context.env)),
       ...(key === undefined ? {} : { FLOTILLA_UNLOCK_KEY: key }),
     },
   });

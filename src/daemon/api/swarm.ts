@@ -17,6 +17,7 @@ import type { Manager } from '../../manager/manager.ts';
 import type { OpenedStore } from '../../manager/store/opened-store.ts';
 import { clusterLimits } from '../../manager/store/store-limits.ts';
 import type { Queries } from '../../manager/queries.ts';
+import type { Authority } from '../../model/assignment.ts';
 import { hostAddresses } from '../../os/host-addresses.ts';
 import { createKeyPair } from '../../trust/certificate.ts';
 import { removeNodeKeys } from '../../net/overlay/node-keys.ts';
@@ -33,6 +34,7 @@ import {
   writeMembership,
 } from '../cluster/membership.ts';
 import { containersToLose, refuseToJoin, refuseToLose } from '../cluster/own-containers.ts';
+import { askToReturn, inCluster } from '../cluster/rejoin.ts';
 import { type Caller, implement } from './implement.ts';
 
 export type SwarmParts = {
@@ -48,6 +50,8 @@ export type SwarmParts = {
   readonly hostSubnets: () => Promise<readonly string[]>;
   /** Whether the leader has recorded this node as ready since the daemon started. */
   readonly isIntroduced: () => boolean;
+  /** The state that this node's containers are from. */
+  readonly follows: () => Authority | null;
   /** Errors: if this address can't be listened on. */
   readonly checkListen: (address: string) => Promise<void>;
   /** From now on, the removal of this node's store from the cluster is expected, and not a failure. */
@@ -74,7 +78,11 @@ export function swarmRoutes(parts: SwarmParts): readonly Route[] {
         : { heartbeatMs: parts.queries.heartbeatMs() }),
     })),
     implement(initSwarm, async ({ body }, caller) => {
-      refuseMember(membership);
+      if (membership !== null) {
+        if (await confirmRestored(parts, membership, keptAddresses(body, membership.now)))
+          restartAfter(caller, parts);
+        return { nodeId: facts.nodeId, address: membership.now.advertiseAddress };
+      }
       const addresses = addressesOf(body, null);
       const made = await begin(parts, addresses);
       await parts.checkListen(addresses.listenAddress);
@@ -83,10 +91,21 @@ export function swarmRoutes(parts: SwarmParts): readonly Route[] {
       return { nodeId: facts.nodeId, address: made.advertiseAddress };
     }),
     implement(joinSwarm, async ({ body }, caller) => {
-      refuseMember(membership);
-      refuseToJoin(parts.queries);
       const { hostname } = facts;
       const { token, managers } = body;
+      if (membership !== null) {
+        const asking = {
+          token,
+          managers,
+          hostname,
+          clock: parts.clock,
+          ...keptAddresses(body, membership.now),
+        };
+        await membership.update(await askToReturn(membership.now, parts.follows(), asking));
+        restartAfter(caller, parts);
+        return { nodeId: facts.nodeId, role: membership.now.identity.role };
+      }
+      refuseToJoin(parts.queries);
       const usual = await addressTowards(managerAddress(managers[0] ?? ''));
       const addresses = addressesOf(body, usual);
       const made = await askToJoin({
@@ -236,12 +255,42 @@ async function begin(
     credentials: {
       certificate: admission.certify(identity, publicKey),
       privateKey,
-      ca: admission.caCertificate(),
+      ca: admission.trustedCas(),
     },
     ...addresses,
     managers: [addresses.advertiseAddress],
     store: null,
   };
+}
+
+/**
+ * `store restore` has already made this node the first manager, so only its addresses are left to choose. Returns
+ * whether they have changed. Errors: DAEMON_IN_CLUSTER on any other node.
+ */
+async function confirmRestored(
+  { manager, checkListen }: SwarmParts,
+  membership: OwnMembership,
+  next: Addresses,
+): Promise<boolean> {
+  const { now } = membership;
+  if (now.isRestored !== true || manager?.store.addresses().length !== 1) throw inCluster();
+  const port = (address: string): number => managerAddress(address).port;
+  // NOTE: this daemon has the present port.
+  if (port(next.listenAddress) !== port(now.listenAddress)) await checkListen(next.listenAddress);
+  await membership.update({ ...next, managers: [next.advertiseAddress], isRestored: undefined });
+  return next.listenAddress !== now.listenAddress || next.advertiseAddress !== now.advertiseAddress;
+}
+
+type Addresses = Pick<Membership, 'listenAddress' | 'advertiseAddress'>;
+
+/** A node that has addresses keeps them, unless others are given. */
+function keptAddresses(
+  body: Parameters<typeof addressesOf>[0],
+  { listenAddress, advertiseAddress }: Addresses,
+): Addresses {
+  if (body.advertiseAddress === undefined && body.listenAddress === undefined)
+    return { listenAddress, advertiseAddress };
+  return addressesOf({ listenAddress, ...body }, managerAddress(advertiseAddress).host);
 }
 
 /** The response is sent first, because the restart closes all connections. */
@@ -262,15 +311,6 @@ function addressesOf(
     usual,
   );
   return { listenAddress: addressText(listen), advertiseAddress: addressText(advertise) };
-}
-
-function refuseMember(membership: OwnMembership | null): void {
-  if (membership === null) return;
-  throw new AppError({
-    code: 'DAEMON_IN_CLUSTER',
-    message: 'this node is already part of a swarm',
-    hint: 'to leave it and join another one: flotilla swarm leave',
-  });
 }
 
 function required(membership: OwnMembership | null): OwnMembership {

@@ -16,7 +16,7 @@ export type HeldKey = { current: Secret | null };
  * private key, a copy of the disk can't ask other managers for the unlock key. Returns a function that stops this.
  */
 export function followAutolock(options: {
-  readonly store: Pick<OpenedStore, 'lockKeys' | 'unlockKeys'>;
+  readonly store: Pick<OpenedStore, 'lockKeys' | 'unlockKeys' | 'isAutolocked'>;
   readonly membership: Pick<OwnMembership, 'lockKey'>;
   readonly queries: Pick<Queries, 'all' | 'onCommit'>;
   readonly key: HeldKey;
@@ -30,7 +30,9 @@ export function followAutolock(options: {
   const follow = async (): Promise<void> => {
     // NOTE: undefined means that nobody has decided, so a lock from before the cluster stays.
     const wanted = queries.all('cluster')[0]?.trust?.unlockKey;
-    const isSame = wanted === (key.current?.reveal() ?? null);
+    // NOTE: a restored store is not locked, even if this process was given the key.
+    const isSame =
+      wanted === (key.current?.reveal() ?? null) && store.isAutolocked() === (wanted !== null);
     if (isBusy || wanted === undefined || (isSame && (isKeyLocked || wanted === null))) return;
     isBusy = true;
     const next = wanted === null ? null : new Secret(wanted);
@@ -38,7 +40,7 @@ export function followAutolock(options: {
       if (!isSame) {
         isKeyLocked = false;
         // After a crash between these steps, the key that opens the store also opens the private key.
-        await membership.lockKey([key.current, next]);
+        await membership.lockKey([store.isAutolocked() ? key.current : null, next]);
         if (next === null) store.unlockKeys();
         else await store.lockKeys(next);
         key.current = next;

@@ -13,7 +13,7 @@ import type { Membership } from './membership.ts';
 /** Certificates are valid from an hour before now: this leaves some of it for the transfer. */
 const clockMsMax = 50 * 60_000;
 
-type JoinOptions = {
+export type JoinOptions = {
   readonly token: string;
   /** Tried in order until one responds. */
   readonly managers: readonly string[];
@@ -72,7 +72,11 @@ type CertificateAuthority = { readonly certificate: string; readonly clusterId: 
  * NOTE: the server is not authenticated yet; nothing in its response is used before the token has confirmed
  * it.
  */
-async function caAt(address: string, token: JoinToken, clock: Clock): Promise<CertificateAuthority> {
+export async function caAt(
+  address: string,
+  token: JoinToken,
+  clock: Clock,
+): Promise<CertificateAuthority> {
   const unverified = nodeTransport({
     address: managerAddress(address),
     credentials: {},

@@ -4,7 +4,7 @@ import type { MemberCall } from '../../manager/store/member-messages.ts';
 import type { OpenedStore } from '../../manager/store/opened-store.ts';
 
 /** The addresses of the managers, the leader's first. */
-export function managersOf(store: OpenedStore): string[] {
+export function managersOf(store: Pick<OpenedStore, 'leadership' | 'addresses'>): string[] {
   const { leaderId } = store.leadership();
   const members = store.addresses().filter((one) => one.address !== '');
   return members

@@ -1,6 +1,8 @@
 import { AppError } from '../../base/app-error.ts';
 import { Secret } from '../../base/secret.ts';
 import {
+  flag,
+  integer,
   listOf,
   literal,
   nullable,
@@ -21,6 +23,7 @@ import {
   ensureDir,
   pathExists,
   readTextIfThere,
+  removeFile,
   removeTree,
   renameDurable,
   writeFileDurable,
@@ -47,6 +50,10 @@ export type Membership = {
    * existed before.
    */
   readonly store: StoreIdentity | null;
+  /** That of the cluster when this node last changed its role, or came back after a restore. */
+  readonly incarnation?: number | undefined;
+  /** `store restore` has made it the first manager, and `swarm init` has not been run since. */
+  readonly isRestored?: boolean | undefined;
 };
 
 /** One file, so that its content is always consistent. */
@@ -67,6 +74,8 @@ const shape = object({
   managers: listOf(text),
   formerManagers: optional(listOf(text)),
   store: nullable(identityShape),
+  incarnation: optional(integer),
+  isRestored: optional(flag),
 });
 
 /**
@@ -112,6 +121,11 @@ export class OwnMembership {
     return readSaved(rootDir);
   }
 
+  /** For a stopped daemon: it is no longer part of a cluster. Stores are kept. */
+  static forget(rootDir: string): Promise<void> {
+    return removeFile(fileIn(rootDir));
+  }
+
   get now(): Membership {
     return this.#now;
   }
@@ -155,18 +169,22 @@ export class OwnMembership {
 
 /**
  * Removes the stores that this node had as a manager of this cluster before its role changed. Called at the
- * start, before a store is opened.
+ * start, before a store is opened. A store from before a restore is set aside: it may be newer than the backup.
  */
 export async function removeFormerStores(
   rootDir: string,
-  { identity, store }: Membership,
+  { identity, store, incarnation }: Membership,
 ): Promise<void> {
   // It is the first manager, whose store is older than the cluster.
   if (identity.role === 'manager' && store === null) return;
-  const joined = readIdentity(realDisk, `${dirIn(rootDir)}/store`);
-  if (joined !== null && joined.memberId !== store?.memberId) await removeStore(rootDir, dirIn(rootDir));
-  if (readIdentity(realDisk, `${rootDir}/store`)?.clusterId === identity.clusterId)
-    await removeStore(rootDir, rootDir);
+  for (const parentDir of [dirIn(rootDir), rootDir]) {
+    const found = readIdentity(realDisk, `${parentDir}/store`);
+    if (found === null || found.memberId === store?.memberId) continue;
+    if (parentDir === rootDir && found.clusterId !== identity.clusterId) continue;
+    if (incarnation === undefined || found.incarnation === incarnation)
+      await removeStore(rootDir, parentDir);
+    else await renameDurable(`${parentDir}/store`, `${rootDir}/set-aside-store-${found.memberId}`);
+  }
 }
 
 /** Renamed into the directory that goes with the membership, so that a crash can't leave a partial store. */

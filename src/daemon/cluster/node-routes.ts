@@ -1,11 +1,13 @@
 import type { Duplex } from 'node:stream';
 import {
   admitNode,
+  announceRestore,
   answerCall,
   callLeader,
   clusterCa,
   openSession,
   provideImage,
+  readmitNode,
   renewCertificate,
   sendHeartbeat,
   takeRole,
@@ -31,6 +33,7 @@ import { caRotation } from './ca-rotation.ts';
 import { operationAt } from './forward.ts';
 import { callHere } from './leader-calls.ts';
 import { changeMembers, managersOf, requireLeadership, waitForLeader } from './leader.ts';
+import type { SplitWatch } from './split-watch.ts';
 
 export type NodeRoutesParts = {
   readonly manager: Pick<
@@ -49,6 +52,7 @@ export type NodeRoutesParts = {
     readonly node: string;
     readonly signal: AbortSignal;
   }) => Promise<void>;
+  readonly onRestore: SplitWatch['noteRestore'];
 };
 
 /** The operations that managers provide for other nodes. */
@@ -60,6 +64,7 @@ export function nodeRoutes({
   calls,
   nodeId,
   provide,
+  onRestore,
 }: NodeRoutesParts): readonly Route[] {
   const { admission, queries } = manager;
   const sessions = new Set<RemoteAgent>();
@@ -89,6 +94,18 @@ export function nodeRoutes({
     known = JSON.stringify(next);
     for (const one of sessions) one.tellManagers(next);
   });
+  const welcome = async (
+    { identity, certificate }: { readonly identity: NodeIdentity; readonly certificate: string },
+    node: { readonly hostname: string; readonly address: string; readonly featureLevel: number },
+  ) => {
+    const { memberId, role, nodeId, clusterId } = identity;
+    const { hostname, address, featureLevel } = node;
+    log.info('cluster.node-admitted', { node: nodeId, role, hostname });
+    if (memberId !== null)
+      await changeMembers(store, { kind: 'join', memberId, address, featureLevel }, clock);
+    const invitation = memberId === null ? null : store.invite(memberId);
+    return { nodeId, clusterId, role, certificate, managers: managersOf(store), store: invitation };
+  };
   return [
     implement(clusterCa, async () => ({
       certificate: admission.caCertificate(),
@@ -104,20 +121,26 @@ export function nodeRoutes({
         origin: remote?.address ?? '',
         check: () => refuseOverlaps(queries.all('network'), { hostname, hostSubnets }),
       });
-      const { identity, certificate } = admitted;
-      const { memberId, role, nodeId, clusterId } = identity;
-      log.info('cluster.node-admitted', { node: nodeId, role, hostname: body.hostname });
-      const { address, featureLevel } = body;
-      if (memberId !== null)
-        await changeMembers(store, { kind: 'join', memberId, address, featureLevel }, clock);
-      return {
-        nodeId,
-        clusterId,
-        role,
-        certificate,
-        managers: managersOf(store),
-        store: memberId === null ? null : store.invite(memberId),
-      };
+      return welcome(admitted, body);
+    }),
+    implement(readmitNode, async ({ body }, { remote }) => {
+      requireLeadership(store);
+      const certificate = remote?.certificate ?? null;
+      const admitted = await admission.readmit({
+        ...body,
+        secret: new Secret(body.secret),
+        origin: remote?.address ?? '',
+        isProven:
+          certificate?.problem === null && identityOf(certificate.subject)?.nodeId === body.nodeId,
+      });
+      const ca = admission.trustedCas();
+      return { ...(await welcome(admitted, body)), ca, incarnation: store.cluster().incarnation };
+    }),
+    implement(announceRestore, async ({ body }, { remote }) => {
+      // NOTE: the store of this manager doesn't know the other one.
+      if (proven(remote, []).role !== 'manager') throw notAdmitted('only managers may ask for this');
+      onRestore(body);
+      return { incarnation: store.cluster().incarnation };
     }),
     implement(renewCertificate, async ({ body }, { remote }) => {
       const identity = provenBefore(remote, clock.nowMs());
@@ -142,6 +165,7 @@ export function nodeRoutes({
         // NOTE: both at once: the CA may be replaced while the members change.
         certificate: admission.certify(identity, body.publicKey),
         ca: admission.trustedCas(),
+        incarnation: store.cluster().incarnation,
         managers: managersOf(store),
         store: memberId === null || !isNew ? null : store.invite(memberId),
       };

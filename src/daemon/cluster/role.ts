@@ -76,6 +76,7 @@ async function askForRole(now: Membership): Promise<Membership> {
     identity: { ...identity, role: taken.role, memberId: taken.memberId },
     credentials: { certificate: taken.certificate, privateKey, ca: taken.ca },
     managers: taken.managers,
+    incarnation: taken.incarnation,
     // The same member keeps its store.
     store: taken.memberId === identity.memberId ? now.store : taken.store,
   };

@@ -50,6 +50,14 @@ export function firstIdentity(random: Random): Identity {
   };
 }
 
+/**
+ * The time in seconds: another machine may have continued from the same state, and the later one has to be recognizable
+ * as such.
+ */
+export function incarnationAfter(former: number, nowMs: number): number {
+  return Math.max(former + 1, Math.floor(nowMs / 1000));
+}
+
 /** Cluster and incarnation, to compare logs, snapshots and peers. */
 export function clusterKey(identity: Identity): string {
   return `${identity.clusterId}.${identity.incarnation}`;

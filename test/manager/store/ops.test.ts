@@ -1,12 +1,12 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../src/base/random.ts';
 import type { Secret } from '../../../src/base/secret.ts';
 import { get } from '../../../src/cluster/state/view.ts';
 import type { OpenedStore } from '../../../src/manager/store/opened-store.ts';
-import { backupStopped, readBackup, restoreBackup } from '../../../src/manager/store/ops/backup.ts';
+import { backupStopped, readBackup } from '../../../src/manager/store/ops/backup.ts';
 import { recoverFromLostQuorum, setAsideForRejoin } from '../../../src/manager/store/ops/recover.ts';
+import { restoreBackup } from '../../../src/manager/store/ops/restore.ts';
 import { verifyStopped } from '../../../src/manager/store/ops/verify.ts';
 import { putConfig } from '../../fakes/config-object.ts';
 import type { Change } from '../../../src/model/transaction.ts';
@@ -23,6 +23,17 @@ async function open(name: string, unlockKey: Secret | null = null): Promise<Open
   return stores.openLeader({ dir: join(root, name), unlockKey, onFatal: () => undefined });
 }
 
+function restore(dir: string, file: string): ReturnType<typeof restoreBackup> {
+  const backup = readBackup(join(root, file));
+  return restoreBackup({
+    dir: join(root, dir),
+    backup,
+    own: null,
+    nowMs: Date.now(),
+    random: realRandom,
+  });
+}
+
 function put(id: string, text: string): Change[] {
   return [putConfig(id, text)];
 }
@@ -33,13 +44,9 @@ describe('backup and restore', () => {
     for (let at = 0; at < 30; at += 1) await store.propose(put(`k${at}`, `v${at}`));
     const report = await store.backup(join(root, 'backup'));
     await store.propose(put('later', 'x'));
-    const restored = restoreBackup({
-      dir: join(root, 'b'),
-      path: join(root, 'backup'),
-      random: realRandom,
-    });
-    expect(restored.report.revision).toBe(report.revision);
-    expect(restored.identity.clusterId).not.toBe(store.identity().clusterId);
+    const restored = restore('b', 'backup');
+    expect(readBackup(join(root, 'backup')).report.revision).toBe(report.revision);
+    expect(restored.clusterId).not.toBe(store.identity().clusterId);
     const other = await open('b');
     expect(other.view().tables.config.size).toBe(30);
     expect(get(other.view(), 'config', 'k7')).toEqual(get(store.view(), 'config', 'k7'));
@@ -56,9 +63,7 @@ describe('backup and restore', () => {
     backupStopped(join(root, 'a'), join(root, 'backup'), null);
     expect(get(readBackup(join(root, 'backup')).state.view, 'config', 'k')?.dataBase64).toBe('v');
     expect(() => backupStopped(join(root, 'a'), join(root, 'backup'), null)).toThrow(/already exists/);
-    expect(() =>
-      restoreBackup({ dir: join(root, 'a'), path: join(root, 'backup'), random: realRandom }),
-    ).toThrow(/not empty/);
+    expect(() => restore('a', 'backup')).toThrow(/not empty/);
     const bytes = readFileSync(join(root, 'backup'));
     for (let at = 0; at < bytes.length; at += 7) {
       const bad = Buffer.from(bytes);
@@ -143,8 +148,9 @@ describe('recovery from a lost quorum', () => {
     await store.propose(put('k2', 'v2'));
     await store.close();
     expect(() => recoverFromLostQuorum(join(root, 'a'), null)).toThrow(/is locked/);
+    const beforeMs = Date.now();
     const report = recoverFromLostQuorum(join(root, 'a'), unlockKey);
-    expect(report.identity.incarnation).toBe(2);
+    expect(report.identity.incarnation).toBeGreaterThanOrEqual(Math.floor(beforeMs / 1000));
     expect(report.droppedMembers).toEqual(['gone1']);
     await expect(open('a')).rejects.toMatchObject({ code: 'MANAGER_STORE_AUTOLOCKED' });
     const again = await open('a', unlockKey);
@@ -198,7 +204,7 @@ describe('recovery from a lost quorum', () => {
     const path = join(root, 'backup');
     backupStopped(join(root, 'a'), path, null);
     setAsideForRejoin(join(root, 'a'));
-    restoreBackup({ dir: join(root, 'a'), path, random: seededRandom(1) });
+    restore('a', 'backup');
     expect((await open('a')).view().tables.config.size).toBe(1);
   });
 });
@@ -266,12 +272,10 @@ describe('a directory without a store', () => {
 
   test("restore writes nothing if the backup can't be read", () => {
     writeFileSync(join(root, 'damaged'), 'no backup');
-    expect(() =>
-      restoreBackup({ dir: join(root, 'new'), path: join(root, 'none'), random: realRandom }),
-    ).toThrow(expect.objectContaining({ code: 'OS_DISK_MISSING' }));
-    expect(() =>
-      restoreBackup({ dir: join(root, 'new'), path: join(root, 'damaged'), random: realRandom }),
-    ).toThrow(expect.objectContaining({ code: 'MANAGER_SNAPSHOT_DAMAGED' }));
+    expect(() => restore('new', 'none')).toThrow(expect.objectContaining({ code: 'OS_DISK_MISSING' }));
+    expect(() => restore('new', 'damaged')).toThrow(
+      expect.objectContaining({ code: 'MANAGER_SNAPSHOT_DAMAGED' }),
+    );
     expect(readdirSync(root)).toEqual(['damaged']);
   });
 

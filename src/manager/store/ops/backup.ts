@@ -1,15 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { AppError } from '../../../base/app-error.ts';
+import type { AppError } from '../../../base/app-error.ts';
 import { assert } from '../../../base/assert.ts';
-import { randomId } from '../../../base/ids.ts';
-import type { Random } from '../../../base/random.ts';
 import type { Secret } from '../../../base/secret.ts';
-import { lockDataDir } from '../../../os/data-dir-lock.ts';
 import { realDisk } from '../../../os/disk.ts';
-import { emptyConf } from '../../../raft/log-storage.ts';
-import { clusterKey, readIdentity, writeIdentity } from '../identity.ts';
-import type { Identity } from '../identity.ts';
-import { openKeys } from '../key-file.ts';
+import { clusterKey } from '../identity.ts';
 import { plainKeys } from '../seal.ts';
 import type { SnapshotHead } from '../snapshot-format.ts';
 import { SnapshotReader } from '../snapshot-reader.ts';
@@ -19,9 +13,8 @@ import { backupSlot } from '../storage.ts';
 import type { JobRunner, StorageResult, StorageJob } from '../storage.ts';
 import { appliedIndex, featureLevelOwn } from '../store-state.ts';
 import type { StoreState } from '../store-state.ts';
-import { setAsidePrefix } from './recover.ts';
-import { beginFrom, writeState } from './begin-from.ts';
-import { lockStore, readStoppedStore, storageOptionsOf } from './stopped-store.ts';
+import { writeState } from './begin-from.ts';
+import { lockStore, readStoppedStore } from './stopped-store.ts';
 
 export type BackupReport = {
   readonly path: string;
@@ -30,6 +23,8 @@ export type BackupReport = {
   readonly sizeBytes: number;
   readonly sha256: string;
 };
+
+export type Backup = { readonly state: StoreState; readonly report: BackupReport };
 
 const sliceBytes = 128 * 1024;
 
@@ -114,7 +109,7 @@ export function backupStopped(dir: string, path: string, unlockKey: Secret | nul
 }
 
 /** Reads a complete backup. Errors: MANAGER_SNAPSHOT_DAMAGED, OS_DISK_MISSING, MANAGER_WAL_FOREIGN. */
-export function readBackup(path: string): { readonly state: StoreState; readonly report: BackupReport } {
+export function readBackup(path: string): Backup {
   const reader = new SnapshotReader(realDisk, path, plainKeys);
   try {
     const { head } = reader;
@@ -137,56 +132,5 @@ export function readBackup(path: string): { readonly state: StoreState; readonly
     };
   } finally {
     reader.close();
-  }
-}
-
-/**
- * Creates a new cluster with one manager from a backup, in an empty directory. The cluster has a new ID, so
- * members of the old cluster can't communicate with it. Errors: MANAGER_BACKUP_REFUSED if the directory is in
- * use, and as `readBackup`.
- */
-export function restoreBackup(options: {
-  readonly dir: string;
-  readonly path: string;
-  readonly random: Random;
-}): { readonly identity: Identity; readonly report: BackupReport } {
-  const { dir, path, random } = options;
-  const { state, report } = readBackup(path);
-  const unlock = lockDataDir(dir);
-  try {
-    // Data that recover.ts has set aside is no obstacle.
-    const there = realDisk
-      .list(dir)
-      .filter((name) => name !== 'lock' && !name.startsWith(setAsidePrefix));
-    if (readIdentity(realDisk, dir) !== null || there.length > 0) {
-      throw new AppError({
-        code: 'MANAGER_BACKUP_REFUSED',
-        message: `${dir} is not empty: ${there.join(', ')}`,
-        hint: 'restore into an empty directory',
-      });
-    }
-    const memberId = randomId(random);
-    const identity: Identity = {
-      format: 1,
-      clusterId: randomId(random),
-      incarnation: 1,
-      memberId,
-      firstVoters: [memberId],
-      knownPeers: [],
-    };
-    const keys = openKeys({ disk: realDisk, dir, unlockKey: null, randomBytes });
-    beginFrom(storageOptionsOf(dir, identity, keys), {
-      ...state,
-      term: 1,
-      conf: { ...emptyConf, voters: [memberId] },
-      members: new Map(),
-      removed: [],
-    });
-    // NOTE: written last. Without it, the directory contains no store, and restoring can start again after
-    // emptying it.
-    writeIdentity(realDisk, dir, identity);
-    return { identity, report };
-  } finally {
-    unlock();
   }
 }

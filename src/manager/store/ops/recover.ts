@@ -1,16 +1,25 @@
 import { AppError } from '../../../base/app-error.ts';
 import { isRecord } from '../../../base/record.ts';
 import type { Secret } from '../../../base/secret.ts';
+import { allOf } from '../../../cluster/state/view.ts';
 import { realDisk } from '../../../os/disk.ts';
 import { emptyConf } from '../../../raft/log-storage.ts';
 import type { MemberId } from '../../../raft/types.ts';
 import { readJson, writeJson } from '../durable-json.ts';
-import { readIdentity, writeIdentity } from '../identity.ts';
+import { incarnationAfter, readIdentity, writeIdentity } from '../identity.ts';
 import type { Identity } from '../identity.ts';
 import { memberIds, appliedIndex } from '../store-state.ts';
 import type { StoreState } from '../store-state.ts';
 import { beginFrom } from './begin-from.ts';
-import { lockStore, readStoppedStore, storageOptionsOf, storeNames } from './stopped-store.ts';
+import { restoredView } from './restore.ts';
+import {
+  lockStore,
+  readStoppedStore,
+  recoveredPrefix,
+  setAsidePrefix,
+  storageOptionsOf,
+  storeNames,
+} from './stopped-store.ts';
 
 export type RecoverReport = {
   readonly identity: Identity;
@@ -26,13 +35,14 @@ export type RecoverReport = {
 
 const intentName = 'recover.json';
 const formerMax = 1000;
-export const setAsidePrefix = 'set-aside-';
+/** The nodes know this manager's address, so they connect as fast as after any change of leader. */
+const waitMs = 6_000;
 
 /**
  * Turns a manager whose quorum is permanently lost into a cluster with one member. Everything in its log is
  * kept, because the lost members may have committed it. The cluster gets a new incarnation, so old members
- * can't come back with old votes; they join again with new IDs, as learners. The old log is kept under
- * another name. Safe to repeat after a crash.
+ * can't come back with old votes; their nodes are workers from now on. The old log is kept
+ * under another name. Safe to repeat after a crash.
  */
 export function recoverFromLostQuorum(dir: string, unlockKey: Secret | null): RecoverReport {
   const unlock = lockStore(dir);
@@ -45,13 +55,14 @@ export function recoverFromLostQuorum(dir: string, unlockKey: Secret | null): Re
     const term = Math.max(stopped.recovered.hardState?.term ?? 0, state.term) + 1;
     const next: Identity = {
       ...identity,
-      incarnation: identity.incarnation + 1,
+      incarnation: incarnationAfter(identity.incarnation, Date.now()),
       firstVoters: [identity.memberId],
       knownPeers: [],
     };
     const own = state.members.get(identity.memberId);
     const alone: StoreState = {
       ...state,
+      view: viewAlone(state, identity),
       term,
       conf: { ...emptyConf, voters: [identity.memberId] },
       members: new Map(own === undefined ? [] : [[identity.memberId, own]]),
@@ -66,7 +77,7 @@ export function recoverFromLostQuorum(dir: string, unlockKey: Secret | null): Re
     realDisk.makeDir(building);
     // NOTE: the same keys: an autolocked store stays autolocked (moby#36852).
     beginFrom({ ...storageOptionsOf(dir, next, stopped.keys), dir: building }, alone);
-    const savedAs = `lost-quorum-${identity.incarnation}`;
+    const savedAs = `${recoveredPrefix}${identity.incarnation}`;
     writeJson(realDisk, dir, intentName, { identity: next, savedAs });
     finishSwap(dir);
     return {
@@ -79,6 +90,14 @@ export function recoverFromLostQuorum(dir: string, unlockKey: Secret | null): Re
   } finally {
     unlock();
   }
+}
+
+function viewAlone(state: StoreState, { memberId, incarnation }: Identity): StoreState['view'] {
+  const node = allOf(state.view, 'node').find((one) => one.memberId === memberId);
+  // It is not part of a swarm.
+  if (node === undefined) return state.view;
+  const own = { nodeId: node.id, hostname: node.hostname };
+  return restoredView(state, { own, memberId, incarnation, waitMs, nowMs: Date.now() });
 }
 
 /**

@@ -36,6 +36,10 @@ export type StoppedStore = {
   readonly segmentCount: number;
 };
 
+/** Directories with earlier stores, and with logs from before a recovery. */
+export const setAsidePrefix = 'set-aside-';
+export const recoveredPrefix = 'lost-quorum-';
+
 /** The files of a store, even of a damaged one. */
 export const storeNames: readonly string[] = [
   'identity.json',
