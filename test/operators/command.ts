@@ -18,6 +18,7 @@ type Command = {
   readonly cwd: string;
   readonly line: string;
   readonly msMax: number;
+  readonly onLine: (line: string) => void;
 };
 
 /**
@@ -26,7 +27,7 @@ type Command = {
  */
 export async function runCommand(
   cluster: Cluster,
-  { machine, cwd, line, msMax }: Command,
+  { machine, cwd, line, msMax, onLine }: Command,
 ): Promise<Outcome> {
   const { world, leader } = cluster;
   const own = cluster.daemons.get(machine.process);
@@ -59,15 +60,9 @@ export async function runCommand(
     );
   });
   const out: Output = {
-    write: (text) =>
-      String(text)
-        .trim()
-        .split('\n')
-        .forEach(
-          (one) =>
-            ended.signal.aborted ||
-            (/error|^warn/i.test(one) ? world.note(`  ${one}`) : world.detail(`| ${one}`)),
-        ),
+    write: (text) => {
+      if (!ended.signal.aborted) String(text).trim().split('\n').forEach(onLine);
+    },
     isTty: false,
     columns: () => 120,
     rows: () => 24,

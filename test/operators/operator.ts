@@ -31,11 +31,29 @@ export async function flotilla(operator: Operator, line: string): Promise<Outcom
   // As in Swarm, a command waits while no node is allowed to run a container.
   const mayWait = lacksWorker(operator) || [...cluster.machines].some((one) => cluster.isDrained(one));
   const msMax = mayWait ? 8_000 : commandMsMax;
-  const outcome = await runCommand(cluster, { machine: pick(random, managers), cwd, line, msMax });
+  const onLine = (text: string): void => read(operator, text);
+  const outcome = await runCommand(cluster, {
+    machine: pick(random, managers),
+    cwd,
+    line,
+    msMax,
+    onLine,
+  });
   const isLed = cluster.leader !== null && cluster.inTouchMs(cluster.leader.machine) > msMax / 2;
   if (outcome === 'waiting' && isLed && !mayWait)
     world.fail('stuck', `flotilla ${line} still waits after a minute`);
   return outcome;
+}
+
+function read({ world, cluster, oracle }: Operator, line: string): void {
+  if (/error|^warn/i.test(line)) world.note(`  ${line}`);
+  else world.detail(`| ${line}`);
+  // As in Compose, `down` in one directory and `up` in another one is allowed on a single machine, but not silently.
+  const [, service] =
+    /^WARN CLUSTER_DATA_LEFT_BEHIND: service (\w+) had its data in \/srv\//.exec(line) ?? [];
+  const [machine, ...others] = cluster.machines;
+  if (others.length === 0 && !machine?.runningContainers.some((one) => one.service === service))
+    oracle.forget(({ by, into }) => by.service === service && into.source.startsWith('./'));
 }
 
 export function lacksWorker({ app, cluster }: Operator): boolean {
