@@ -60,6 +60,16 @@ describe('after a reboot', () => {
     expect(world.task('shop-web-1')?.status.state).toBe(state);
   });
 
+  test('a stop that the node had not carried out before is not undone by restart: always', () => {
+    const world = deployed({ web: service({ restart: 'always' }) } as never);
+    world.decide((view) =>
+      decideStop(view, { projectName: 'shop', services: ['web'], stopGraceMs: null }),
+    );
+    world.reboot();
+    world.settle();
+    expect(world.task('shop-web-1')).toMatchObject({ desired: 'stopped', status: { state: 'exited' } });
+  });
+
   test('a container that was only created is not started', () => {
     const world = deployed({ web: service({ restart: 'always' }) } as never, {
       options: { noStart: true },

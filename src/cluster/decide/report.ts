@@ -131,7 +131,8 @@ export function decideHello(
 
 /**
  * Services that were stopped by a command but are started by `restart: always` after a reboot, as with
- * Docker. Containers that never ran stay as they are.
+ * Docker. Containers that never ran stay as they are. So do services that have not stopped yet: the command may
+ * have come after the reboot, and waits for them.
  */
 function startedByReboot(view: View, tasks: readonly TaskObject[]): ServiceObject[] {
   const ids = [...new Set(tasks.map((task) => task.serviceId))];
@@ -140,6 +141,7 @@ function startedByReboot(view: View, tasks: readonly TaskObject[]): ServiceObjec
     if (
       service === undefined ||
       service.desired !== 'stopped' ||
+      tasksOfService(view, id).some((task) => isAlive(task) && !isLeaving(task)) ||
       !comesBackAfterReboot(restartPolicyOf(service.spec), false)
     )
       return [];
