@@ -9,10 +9,11 @@ import type { AssignedTask } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
 import type { TaskImage, TaskState, TaskStatus } from '../model/task-object.ts';
 import { hasOtherLogins, hasOtherPolicy } from './changed-assignment.ts';
+import { EmptyVolumes } from './empty-volumes.ts';
 import { EvidenceReader } from './failure-evidence.ts';
 import type { AgentMemory } from './memory.ts';
 import type { Reporter } from './report.ts';
-import { Retry } from './retry.ts';
+import { isRetried, Retry } from './retry.ts';
 import { nextStep, type Step, type TaskMemory } from './step.ts';
 import { stepError } from './step-error.ts';
 import type { TaskResources } from './task-resources.ts';
@@ -57,6 +58,7 @@ export class TaskDriver {
   readonly #retry: Retry;
   #isAdjusted = false;
   readonly #evidence: EvidenceReader;
+  readonly #volumes: EmptyVolumes;
   #preparing: AbortController | null = null;
   /**
    * Counts changes of the desired state: a failure under an earlier one is not a failure of the current one.
@@ -70,6 +72,7 @@ export class TaskDriver {
     this.#assigned = assigned;
     this.#retry = new Retry(parts, () => this.kick());
     this.#evidence = new EvidenceReader(parts.engine.containers, () => this.#report());
+    this.#volumes = new EmptyVolumes(parts.engine, () => this.kick());
   }
 
   get assigned(): AssignedTask {
@@ -400,7 +403,7 @@ export class TaskDriver {
     // The desired state changed in the meantime: take its first step immediately.
     if (failed.isOverruled) return;
     this.#failure = failure;
-    if (this.#isRetried(step)) this.#retry.later({ isDenied: failure.code === deniedCode });
+    if (isRetried(this.#assigned, step)) this.#retry.later({ isDenied: failure.code === deniedCode });
     else this.#retry.reset();
     const container = this.#container();
     // A failed start counts as a run that was too short: the policy retries with a doubled delay while
@@ -425,18 +428,6 @@ export class TaskDriver {
     }
   }
 
-  /**
-   * Whether a container that could not be created is tried again: the registry, another node or free disk space may
-   * return. Not for commands that run a container, which report the failure. An update that has failed removes the
-   * container, which ends the attempts.
-   */
-  #isRetried(step: string): boolean {
-    const { task, service } = this.#assigned;
-    if (service.run !== undefined || task.desired === 'removed' || task.desired === 'stopped')
-      return false;
-    return step === 'fetch' || step === 'prepare';
-  }
-
   async #remove(): Promise<void> {
     await this.#parts.engine.containers.remove(this.#id(), {
       force: true,
@@ -451,7 +442,7 @@ export class TaskDriver {
 
   #report(): void {
     const { task } = this.#assigned;
-    const status = this.#evidence.addTo(task, this.#status());
+    const status = this.#evidence.addTo(task, this.#volumes.addTo(this.#id(), this.#status()));
     if (status !== null) this.#parts.reporter.report(task.id, status);
   }
 

@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
+import type { AssignedTask } from '../model/assignment.ts';
 
 const firstMs = 5_000;
 const mostMs = 60_000;
@@ -53,4 +54,15 @@ export class Retry {
     this.#count = 0;
     this.#isUnderWay = false;
   }
+}
+
+/**
+ * Whether a container that could not be created is tried again: the registry, another node or free disk space may
+ * return. Not for commands that run a container, which report the failure. An update that has failed removes the
+ * container, which ends the attempts.
+ */
+export function isRetried({ task, service }: AssignedTask, step: string): boolean {
+  if (service.run !== undefined || task.desired === 'removed' || task.desired === 'stopped')
+    return false;
+  return step === 'fetch' || step === 'prepare';
 }

@@ -320,6 +320,8 @@ export type Volumes = {
   }) => Promise<VolumeInfo>;
   readonly list: () => Promise<readonly VolumeInfo[]>;
   readonly get: (name: string) => Promise<VolumeInfo | null>;
+  /** Whether its directory on this node has no entries. */
+  readonly isEmpty: (name: string) => Promise<boolean>;
   /** The names of the containers that mount it, running or not. */
   readonly usersOf: (name: string) => readonly string[];
   /** ENGINE_VOLUME_IN_USE if a container mounts it, running or not. */

@@ -180,6 +180,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
   ),
   evidence: optional(struct<TaskEvidence>({ log: texts, health: nullable(text) })),
   isWarmingUp: optional(flag),
+  areVolumesEmpty: optional(flag),
 });
 
 const port: Shape<TaskPort> = struct<TaskPort>({

@@ -64,6 +64,8 @@ export type TaskStatus = {
   readonly evidence?: TaskEvidence;
   /** It replaces another container, and does not listen yet: new connections have to wait. */
   readonly isWarmingUp?: boolean;
+  /** It has exited with 0, and has anonymous volumes, which are all empty. */
+  readonly areVolumesEmpty?: boolean;
 };
 
 export type TaskImage = {

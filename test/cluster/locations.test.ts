@@ -7,6 +7,7 @@ import { dataOnNode } from '../../src/cluster/decide/locations/node-data.ts';
 import { unusedRecordsMax } from '../../src/cluster/decide/locations/record.ts';
 import { decideRemoveNode, decideUpdateNode, type NodeUpdate } from '../../src/cluster/decide/nodes.ts';
 import { planOf } from '../../src/cluster/decide/plan.ts';
+import { decideReport } from '../../src/cluster/decide/report.ts';
 import { simulate } from '../../src/cluster/decide/simulate.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
@@ -403,6 +404,19 @@ describe('anonymous volumes', () => {
     const updated = withDb(anonymous);
     deploy(updated, { db: {} });
     expect([dataOn(removed, 'node2'), dataOn(updated, 'node2')]).toEqual([[], []]);
+  });
+
+  test('of a job count until it has completed and left them empty', () => {
+    const world = cluster(2);
+    world.behaviours['postgres'] = { hasVolumes: true, exits: 0 };
+    deploy(world, { db: { image: 'postgres' } });
+    expect(dataOn(world, 'node1')).toEqual(['anonymous volumes of shop_db']);
+    const tasks = allOf(world.view, 'task').map(({ id, status }) => ({
+      taskId: id,
+      status: { ...status, areVolumesEmpty: true },
+    }));
+    world.decide((view) => decideReport(view, { nodeId: 'node1', tasks, removedVolumes: [] }));
+    expect(get(world.view, 'node', 'node1')?.data).toEqual([]);
   });
 
   test('are kept when a service is scaled down after `up --renew-anon-volumes`', () => {

@@ -364,6 +364,8 @@ export function fakeEngine(options: {
     },
     list: async () => [...volumes.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
     get: async (name) => volumes.get(name) ?? null,
+    // Containers are assumed to write to all their volumes.
+    isEmpty: async () => false,
     usersOf,
     remove: async (name) => {
       if (usersOf(name).length > 0)

@@ -3,7 +3,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { allOf, get, tasksOfService, type View } from '../state/view.ts';
 import { isLeaving } from './facts.ts';
 import { boundPaths, hasAnonymousVolumes, isLocalVolume, isOverlapping } from './locations/mounts.ts';
-import { mayHaveRun, recordsOf } from './locations/record.ts';
+import { hasLeftNothing, mayHaveRun, recordsOf } from './locations/record.ts';
 import { isProjectFile } from './locations/ties.ts';
 import { neighboursOf } from './neighbours.ts';
 import { asVersionOf } from './versions.ts';
@@ -87,7 +87,7 @@ export function ownNodeBindingOf(view: View, service: ServiceObject, task: TaskO
   );
   if (bind !== undefined) return `its files in ${bind.source} are there`;
   const hasVolumes =
-    (mayHaveRun(task) && hasAnonymousVolumes(spec, task.status.image)) ||
+    (mayHaveRun(task) && !hasLeftNothing(task) && hasAnonymousVolumes(spec, task.status.image)) ||
     records.some(
       (one) => one.kind === 'anonymous' && one.source === service.id && one.slot === task.slot,
     );

@@ -93,6 +93,7 @@ export function localVolumes(options: {
       const stored = await read(name);
       return stored === null ? null : toInfo(name, stored);
     },
+    isEmpty: async (name) => (await listDir(dataOf(name))).length === 0,
     list: async () => {
       const found: VolumeInfo[] = [];
       for (const name of await listDir(options.root)) {

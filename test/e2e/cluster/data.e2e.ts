@@ -122,6 +122,18 @@ test('a deployment from another directory is rejected until that has the data', 
   await expectHistory('near', '123');
 });
 
+test('a job only has data if it has written to its anonymous volume', async () => {
+  const job = ['service', 'create', '--mode', 'replicated-job', '--mount', 'type=volume,target=/data'];
+  const onSecond = ['--constraint', 'node.hostname==node2', 'busybox'];
+  await first?.ok([...job, '--name', 'writer', ...onSecond, 'touch', '/data/file']);
+  await first?.ok([...job, '--name', 'idler', ...onSecond, 'true']);
+  const state = async (): Promise<string> =>
+    `${await first?.ok(['service', 'ps', 'writer', 'idler'])}${await first?.ok(['node', 'inspect', '--pretty', 'node2'])}`;
+  const isSettled = (text: string): boolean =>
+    !/Running|Starting|Preparing/.test(text) && !text.includes('of idler');
+  expect(await eventually(state, isSettled)).toContain('anonymous volumes of writer');
+});
+
 test('a node with data is only removed with --force, also after its applications', async () => {
   const drained = await first?.run(['node', 'update', '--availability', 'drain', 'node3']);
   expect(drained?.stderr).toContain('volume volume_data, anonymous volumes of anonymous_db');

@@ -24,10 +24,10 @@ export function locationsOf(view: View, projectName: string): Location[] {
   // Such a container never moves, and has no successor.
   if (isStandalone(projectName)) return [];
   const services = servicesOfProject(view, projectName);
-  const outgrown = new Set(services.filter((one) => hasOutgrownVolumes(view, one)).map((one) => one.id));
+  const isVoid = voidVolumes(view, services);
   const recorded = allOf(view, 'node').flatMap((node) =>
     recordsOf(node, projectName)
-      .filter((one) => !isObsolete(view, one, outgrown))
+      .filter((one) => !isObsolete(view, one) && !(one.kind === 'anonymous' && isVoid(one)))
       .map((one) => ({ ...one, nodeId: node.id })),
   );
   const implied = services.flatMap((service) =>
@@ -78,7 +78,7 @@ export function writtenBy(view: View, service: ServiceObject, task: TaskObject):
       .filter((id) => isLocalVolume(get(view, 'volume', id) ?? { options: {} }))
       .map((source) => ({ kind: 'volume' as const, source, target: '' })),
   ];
-  if (!isOneOff && hasAnonymousVolumes(spec, task.status.image))
+  if (!isOneOff && hasAnonymousVolumes(spec, task.status.image) && !hasLeftNothing(task))
     written.push({ kind: 'anonymous', source: service.id, target: '' });
   const owner = { projectName, serviceName: ownerName(service), slot: isOneOff ? 0 : task.slot };
   return written.map((one) => ({ ...one, ...owner, taskId, sinceMs, nodeId }));
@@ -92,6 +92,11 @@ export function ownerName({ name, run }: ServiceObject): string {
 /** It has been started, or has been told to start. */
 export function mayHaveRun(task: TaskObject): boolean {
   return task.status.startedMs !== null || (task.desired === 'running' && !neverRan(task));
+}
+
+/** It has completed without writing to its anonymous volumes. */
+export function hasLeftNothing({ isDone, status }: TaskObject): boolean {
+  return isDone && status.areVolumesEmpty === true;
 }
 
 function neverRan({ status }: TaskObject): boolean {
@@ -114,16 +119,23 @@ function keyOf({ nodeId, kind, serviceName, slot, source }: Location): string {
 }
 
 /** The data was never written, has been deleted, or can't be mounted again. */
-function isObsolete(
-  view: View,
-  { kind, source, taskId }: DataRecord,
-  outgrown: ReadonlySet<string>,
-): boolean {
+function isObsolete(view: View, { kind, source, taskId }: DataRecord): boolean {
   const first = get(view, 'task', taskId);
   if (first !== undefined && neverRan(first)) return true;
-  if (kind === 'path') return false;
-  if (kind === 'volume') return get(view, 'volume', source) === undefined;
-  return get(view, 'service', source) === undefined || outgrown.has(source);
+  return kind !== 'path' && get(view, kind === 'volume' ? 'volume' : 'service', source) === undefined;
+}
+
+/** Returns whether the anonymous volumes of a slot are known to be empty, or are of no use any more. */
+function voidVolumes(view: View, services: readonly ServiceObject[]): (record: DataRecord) => boolean {
+  const outgrown = new Set(services.filter((one) => hasOutgrownVolumes(view, one)).map((one) => one.id));
+  const empty = new Set(
+    services.flatMap(({ id }) =>
+      tasksOfService(view, id)
+        .filter(hasLeftNothing)
+        .map(({ slot }) => `${id} ${slot}`),
+    ),
+  );
+  return ({ source, slot }) => outgrown.has(source) || empty.has(`${source} ${slot}`);
 }
 
 /** All containers of the service have been updated to a version without anonymous volumes. */
