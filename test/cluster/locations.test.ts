@@ -372,6 +372,14 @@ describe('a deployment from another directory', () => {
     expect(deploy(world, next, given)).toEqual([]);
   });
 
+  test('on a cluster of one node is rejected after the application was removed, too', () => {
+    const world = cluster(1);
+    world.connectNetworks();
+    deploy(world, { db: bind('/srv/shop/data') }, { nodeId: 'node1' });
+    down(world);
+    expect(world.up(shop(next, { ...fromNext, nodeId: 'node1' })).isRefused).toBe(true);
+  });
+
   test('on another manager warns that the files there are not used', () => {
     const world = withDb(bind('/srv/shop/data'));
     expect(deploy(world, { db: bind('/srv/shop/data') }, { nodeId: 'node1' })).toEqual([

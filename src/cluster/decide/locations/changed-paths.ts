@@ -69,8 +69,14 @@ function isUnasked(
 ): boolean {
   if (versions !== undefined || workingDir === '') return false;
   if (isDeployed) return get(view, 'project', project.name)?.workingDir !== workingDir;
-  // On a single machine, `down` in one checkout and `up` in another is how people switch between them.
-  return allOf(view, 'node').length > 1;
+  // On a laptop, `down` in one checkout and `up` in another is how people switch between them.
+  return isCluster(view);
+}
+
+/** Also a cluster of one node, after `swarm init`. */
+function isCluster(view: View): boolean {
+  const nodes = allOf(view, 'node');
+  return nodes.length > 1 || nodes.some((one) => one.address !== null);
 }
 
 /** Whether `from` ends with what the file says about `to`: `data` for `./data` and for `../data`. */
@@ -100,10 +106,9 @@ export function checkPathChanges(view: View, deployment: PreparedDeployment): Di
       });
     const lacks = missing === undefined ? "can't be compared with it" : lackText(missing.names);
     const label = serviceLabel(view, { projectName: deployment.project.name, serviceName });
-    const giveUp =
-      allOf(view, 'node').length > 1
-        ? `remove ${label}, then: flotilla node update --forget-data ${from.path} ${hostname(from.nodeId)}`
-        : `first: flotilla compose down ${serviceName}`;
+    const giveUp = isCluster(view)
+      ? `remove ${label}, then: flotilla node update --forget-data ${from.path} ${hostname(from.nodeId)}`
+      : `first: flotilla compose down ${serviceName}`;
     return problem({
       code: 'CLUSTER_DATA_LEFT_BEHIND',
       message: `${had}, but would get ${to.path}${on(to.nodeId)}, which ${lacks}`,
