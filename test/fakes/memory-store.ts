@@ -60,7 +60,7 @@ export function memoryStore(options: {
       throw failing.error;
     }
     const applied = applyTransaction(view, view.revision + 1, {
-      requestId: requestId ?? `request-${proposals}`,
+      requestId: requestId ?? `request-${view.revision}-${proposals}`,
       timeMs: options.nowMs(),
       changes,
     });

@@ -54,7 +54,7 @@ export class Cluster {
   }
 
   begin(): Machine {
-    const machine = this.#newMachine();
+    const machine = this.newMachine();
     this.store.members.add(machine);
     this.store.leader = machine;
     this.start(machine);
@@ -72,7 +72,7 @@ export class Cluster {
 
   /** What `swarm join` stores. */
   async join(role: NodeObject['role']): Promise<Machine> {
-    const machine = this.#newMachine();
+    const machine = this.newMachine();
     const { nodeId, name } = machine;
     const member = role === 'manager' ? { memberId: nodeId } : {};
     await this.store.log.propose([put({ ...newNode(nodeId, role), hostname: name, ...member })]);
@@ -102,7 +102,7 @@ export class Cluster {
     this.store.members.delete(machine);
   }
 
-  #newMachine(): Machine {
+  newMachine(): Machine {
     this.#machineCount += 1;
     const machine = new Machine(this.#machineCount, this.world, {
       registry: this.registry,

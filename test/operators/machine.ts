@@ -48,6 +48,7 @@ export class Machine {
   cutMs: number = -Infinity;
   readonly #world: World;
   readonly #witness: Witness;
+  readonly #signalled = new Set<string>();
   /** A volume that is removed and created again is another object, and empty. */
   readonly #volumes = new WeakMap<object, Set<Entry>>();
 
@@ -97,7 +98,10 @@ export class Machine {
         ...containers,
         create: slow(containers.create, [10, 60]),
         start: slow((id: string) => this.#start(id), [5, 30]),
-        stop: slow(containers.stop, [5, 50, 1_000]),
+        stop: (id, options) => {
+          this.#signalled.add(id);
+          return slow(containers.stop, [5, 50, 1_000])(id, options);
+        },
         remove: slow(containers.remove, [5, 30]),
         onEvent: (listener) => containers.onEvent((event) => process.handle(() => listener(event))),
       },
@@ -116,6 +120,7 @@ export class Machine {
   async #start(id: string): Promise<ContainerInfo> {
     const before = this.engine.containers.get(id);
     if (before !== null && isUp(before)) return before;
+    this.#signalled.delete(id);
     const directories = await this.#directories(id);
     const info = await this.engine.containers.start(id);
     const container = this.#containerOf(info);
@@ -135,7 +140,8 @@ export class Machine {
     if (behaviour === 'crashes') return later(150, () => engine.exit(id, 1));
     if (behaviour === 'finishes')
       return later(300, () => {
-        this.#witness.finished(container);
+        // Exit code 0 after SIGTERM doesn't mean that the work is done.
+        if (!this.#signalled.has(id)) this.#witness.finished(container);
         engine.exit(id, 0);
       });
     if (health === 'none') return;

@@ -1,5 +1,6 @@
 import type { Random } from '../../src/base/random.ts';
 import { type Application, imageOf, type Service } from './application.ts';
+import type { Backup } from './backups.ts';
 import type { Cluster } from './cluster.ts';
 import { type Outcome, runCommand } from './command.ts';
 import { files } from './memory-files.ts';
@@ -16,6 +17,7 @@ export type Operator = {
   random: Random;
   /** Where the compose file is, on every manager. */
   directory: string;
+  backup: Backup | null;
   /** The services that run as the file says, as far as the operator was told. */
   readonly deployed: Set<Service>;
 };
@@ -45,9 +47,13 @@ export async function flotilla(operator: Operator, line: string): Promise<Outcom
   return outcome;
 }
 
-function read({ world, cluster, oracle }: Operator, line: string): void {
+function read(operator: Operator, line: string): void {
+  const { world, cluster, oracle } = operator;
   if (/error|^warn/i.test(line)) world.note(`  ${line}`);
   else world.detail(`| ${line}`);
+  operator.directory =
+    /error CLUSTER_DATA_LEFT_BEHIND: .* has its data in (\/srv\/\w+)/.exec(line)?.[1] ??
+    operator.directory;
   // As in Compose, `down` in one directory and `up` in another one is allowed on a single machine, but not silently.
   const [, service] =
     /^WARN CLUSTER_DATA_LEFT_BEHIND: service (\w+) had its data in \/srv\//.exec(line) ?? [];
@@ -62,7 +68,7 @@ export function lacksWorker({ app, cluster }: Operator): boolean {
   );
 }
 
-/** Deploys the file as it is. */
+/** Deploys the file as it is. If that is refused because the data is in another directory, deploys it from there. */
 export async function deploy(operator: Operator): Promise<Outcome> {
   const { app, oracle, random, directory } = operator;
   files.set(`${directory}/stack.yaml`, app.text());
@@ -76,6 +82,9 @@ export async function deploy(operator: Operator): Promise<Outcome> {
     const path = app.services.find((one) => one.name === by.service)?.path;
     return into.source !== '' && !into.source.endsWith(`${by.service}${path}`);
   });
+  const outcome = await change(operator, line, app.services);
+  if (operator.directory === directory) return outcome;
+  files.set(`${operator.directory}/stack.yaml`, app.text());
   return change(operator, line, app.services);
 }
 

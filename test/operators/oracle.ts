@@ -17,6 +17,12 @@ export type Write = {
 
 type Finish = { readonly by: Container; readonly atMs: number; isKnown: boolean };
 
+/** What a backup can know. */
+export type Knowledge = {
+  readonly writes: ReadonlyMap<string, Write>;
+  readonly finishes: readonly Finish[];
+};
+
 /** Judges by what happens on the machines and by what the operator asked for. It only reads node states from the store. */
 export class Oracle implements Witness {
   readonly #world: World;
@@ -67,11 +73,30 @@ export class Oracle implements Witness {
   }
 
   allowRollback({ name, version }: Pick<Service, 'name' | 'version'>): void {
-    this.#rollbacks.set(name, version);
+    this.#rollbacks.set(name, Math.max(version, this.#rollbacks.get(name) ?? 0));
   }
 
   allowRerun({ name }: Service): void {
     for (const [key, { by }] of this.#finishes) if (by.service === name) this.#finishes.delete(key);
+  }
+
+  knowledge(): Knowledge {
+    return {
+      writes: new Map(this.#writes),
+      finishes: [...this.#finishes.values()].filter((one) => one.isKnown),
+    };
+  }
+
+  /** A restore asks for the state of the backup, except for what the surviving containers have. */
+  restored(known: Knowledge, surviving: readonly Container[]): void {
+    for (const [key, { by }] of this.#writes) {
+      if (surviving.some((one) => one.id === by.id)) continue;
+      const then = known.writes.get(key)?.by;
+      if (then?.machine !== by.machine || then.epoch !== by.epoch) this.#writes.delete(key);
+      else if (then.id !== by.id) this.allowRollback({ name: by.service, version: by.version });
+    }
+    for (const [key, finish] of this.#finishes)
+      if (!known.finishes.includes(finish)) this.#finishes.delete(key);
   }
 
   /** Call this regularly. */
@@ -106,10 +131,12 @@ export class Oracle implements Witness {
         .filter((one) => one.service === name);
       const isWanted = (one: Container): boolean => one.version === version && one.epoch === epoch;
       const certain = running.filter((one) => isInTouch(one.machine));
+      // A drain starts the replacement of a container first.
+      const staying = certain.filter((one) => replicas === 0 || !cluster.isDrained(one.machine));
       this.#world.count('checks of exit 0');
       if (
         running.filter(isWanted).length >= replicas &&
-        certain.length <= replicas &&
+        staying.length <= replicas &&
         certain.every(isWanted)
       )
         continue;

@@ -1,10 +1,12 @@
 import { seededRandom } from '../../src/base/random.ts';
 import { Application, describe } from './application.ts';
+import { backUp } from './backups.ts';
 import { Cluster } from './cluster.ts';
+import { untilBack } from './faults.ts';
 import { files } from './memory-files.ts';
 import { deploy, flotilla, lacksWorker, type Operator } from './operator.ts';
 import { Oracle, readyMs } from './oracle.ts';
-import { faultDelayMsMax, join, type Step, steps } from './steps.ts';
+import { join, type Step, steps } from './steps.ts';
 import { pick, World } from './world.ts';
 
 export type Result = Pick<World, 'failure' | 'trace' | 'tally'>;
@@ -42,6 +44,7 @@ export async function runSeed(seed: number, skipped: ReadonlySet<number> = new S
     oracle,
     random,
     directory: '/srv/a',
+    backup: null,
     deployed: new Set(),
   };
   const watch = (): void => {
@@ -56,6 +59,7 @@ export async function runSeed(seed: number, skipped: ReadonlySet<number> = new S
     await world.pass(100);
     for (const role of roles) await join(operator, role);
     await deploy(operator);
+    await backUp(operator);
   };
   const chosen = Array.from({ length: stepCount }, () => pick(random, steps));
   for (const [number, step] of [setUp, ...chosen, recover].entries()) {
@@ -81,10 +85,7 @@ export async function shortened(seed: number, result: Result): Promise<Result> {
 /** Whatever has happened: once all machines are back, good versions can be deployed, and find their data. */
 async function recover(operator: Operator): Promise<void> {
   const { world, cluster, app } = operator;
-  await world.pass(faultDelayMsMax);
-  await world.pass(60_000, () =>
-    [...cluster.machines].every((one) => cluster.inTouchMs(one) > readyMs + 500),
-  );
+  await untilBack(operator, readyMs + 500);
   for (const machine of cluster.machines)
     if (cluster.isDrained(machine))
       await flotilla(operator, `node update --availability active ${machine.name}`);

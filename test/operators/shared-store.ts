@@ -16,19 +16,20 @@ const commitMs = 2;
  */
 export class SharedStore {
   readonly log: MemoryStore;
+  readonly incarnation: number;
   readonly members: Set<Machine> = new Set();
   leader: Machine | null = null;
   /** Since when it has had this leader, and a majority. */
-  ledSinceMs = 0;
+  ledSinceMs: number;
   readonly #world: World;
-  readonly #incarnation: number;
   readonly #listeners = new Set<() => void>();
   #term = 0;
   #ledMs = -Infinity;
 
   constructor(world: World, restored?: { readonly view: View; readonly incarnation: number }) {
     this.#world = world;
-    this.#incarnation = restored?.incarnation ?? 1;
+    this.ledSinceMs = world.nowMs;
+    this.incarnation = restored?.incarnation ?? 1;
     this.log = memoryStore({ nowMs: () => epochMs + Math.floor(world.nowMs), ...restored });
   }
 
@@ -89,7 +90,7 @@ export class SharedStore {
         return () => void listeners.delete(listener);
       };
     return {
-      cluster: () => ({ clusterId: 'cluster', incarnation: this.#incarnation }),
+      cluster: () => ({ clusterId: 'cluster', incarnation: this.incarnation }),
       propose: async (changes, { fence = this.#term, ...options } = {}) => {
         do await process.clock.sleep(this.hasQuorum ? commitMs : 100);
         while (this.leader === machine && !this.hasQuorum);

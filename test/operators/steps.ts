@@ -1,11 +1,11 @@
 import { imageOf, type Service } from './application.ts';
-import type { Machine } from './machine.ts';
+import { backUp, restore } from './backups.ts';
+import { reboot, rebootAll, restartDaemon, stall, turnOn } from './faults.ts';
 import { change, deploy, flotilla, type Operator } from './operator.ts';
 import { pick } from './world.ts';
 
 export type Step = (operator: Operator) => Promise<unknown>;
 
-export const faultDelayMsMax = 1_500;
 const machinesMax = 5;
 
 /** What operators do, and what happens to their machines, each as often as it is to be chosen. */
@@ -25,6 +25,8 @@ export const steps: readonly Step[] = (
     [3, join],
     [2, setAvailability],
     [3, removeNode],
+    [1, backUp],
+    [1, restore],
     [3, stall],
     [2, reboot],
     [1, rebootAll],
@@ -43,9 +45,8 @@ async function deployNewVersion(operator: Operator): Promise<void> {
 }
 
 async function deployFromOtherDirectory(operator: Operator): Promise<void> {
-  const { directory } = operator;
-  operator.directory = directory === '/srv/a' ? '/srv/b' : '/srv/a';
-  if ((await deploy(operator)) === 'failed') operator.directory = directory;
+  operator.directory = operator.directory === '/srv/a' ? '/srv/b' : '/srv/a';
+  await deploy(operator);
 }
 
 async function deployOtherPath(operator: Operator): Promise<void> {
@@ -187,59 +188,4 @@ async function removeNode(operator: Operator): Promise<void> {
   if (outcome === 'ok') world.fail('exit 0', `${machine.name} is still a node`);
   takeBack();
   turnOn(operator, machine, pick(random, [0, 15_000]));
-}
-
-function turnOn({ world, cluster }: Operator, machine: Machine, afterMs: number): void {
-  const { process } = machine;
-  world.scheduler.after(afterMs, () => {
-    if (machine.process !== process || !cluster.machines.has(machine)) return;
-    world.note(`${machine.name} is turned on`);
-    cluster.start(machine);
-  });
-}
-
-/** Lets something happen to a running machine: now, or in the middle of the next steps. */
-async function strike(
-  { world, cluster, random }: Operator,
-  fault: (machine: Machine) => void,
-): Promise<void> {
-  const machine = pick(random, [...cluster.machines]);
-  const delayMs = random.float() < 0.5 ? 0 : Math.floor(random.float() * faultDelayMsMax);
-  world.scheduler.after(delayMs, () => machine.isRunning && fault(machine));
-  await world.pass(0);
-}
-
-function stall(operator: Operator): Promise<void> {
-  const { world, random } = operator;
-  const ms =
-    pick(random, [1_000, 3_000, 4_000, 5_000, 8_000, 15_000]) + Math.floor(random.float() * 1_000);
-  const isSuspended = random.float() < 0.3;
-  return strike(operator, (machine) => {
-    world.note(`${machine.name} ${isSuspended ? 'is suspended' : 'stalls'} for ${ms} ms`);
-    machine.process.stall(ms, isSuspended);
-  });
-}
-
-function reboot(operator: Operator): Promise<void> {
-  const offMs = pick(operator.random, [1_000, 5_000, 15_000]);
-  return strike(operator, (machine) => {
-    operator.world.note(`${machine.name} loses its power`);
-    machine.cutPower();
-    turnOn(operator, machine, offMs);
-  });
-}
-
-async function rebootAll(operator: Operator): Promise<void> {
-  operator.world.note('all machines lose their power');
-  for (const machine of operator.cluster.machines) {
-    machine.cutPower();
-    turnOn(operator, machine, pick(operator.random, [500, 1_000, 8_000]));
-  }
-}
-
-function restartDaemon(operator: Operator): Promise<void> {
-  return strike(operator, (machine) => {
-    operator.world.note(`the daemon of ${machine.name} is killed, and starts again`);
-    operator.cluster.restart(machine);
-  });
 }

@@ -1,0 +1,71 @@
+import { decideRestore, decideReturn, restoreWaitMsUsual } from '../../src/cluster/decide/restore.ts';
+import { applyChanges } from '../../src/cluster/state/apply.ts';
+import { allOf, type View } from '../../src/cluster/state/view.ts';
+import { untilBack } from './faults.ts';
+import type { Machine } from './machine.ts';
+import { flotilla, type Operator } from './operator.ts';
+import type { Knowledge } from './oracle.ts';
+import { epochMs } from './process.ts';
+import { SharedStore } from './shared-store.ts';
+import { pick } from './world.ts';
+
+export type Backup = { readonly view: View; readonly incarnation: number; readonly known: Knowledge };
+
+export async function backUp(operator: Operator): Promise<void> {
+  const { world, cluster, oracle } = operator;
+  if (cluster.leader === null || !cluster.isSwarm) return;
+  world.note(`${cluster.leader.machine.name}$ flotilla store backup`);
+  const { log, incarnation } = cluster.store;
+  operator.backup = { view: log.view(), incarnation, known: oracle.knowledge() };
+}
+
+/** As docs/backup.md says: on the same machine, or on a new one after the loss of the managers or of all machines. */
+export async function restore(operator: Operator): Promise<void> {
+  const { world, cluster, oracle, random, backup } = operator;
+  if (backup === null) return;
+  await untilBack(operator, 0);
+  const former = cluster.store;
+  const lost = [...pick(random, [new Set<Machine>(), former.members, cluster.machines])];
+  const manager = lost.length === 0 ? pick(random, [...former.members]) : cluster.newMachine();
+  world.note(
+    `${lost.map((one) => one.name).join(', ') || 'no machine'} lost; ${manager.name}$ flotilla store restore`,
+  );
+  for (const machine of lost) cluster.discard(machine);
+  oracle.restored(
+    backup.known,
+    [...cluster.machines].flatMap((one) => one.runningContainers),
+  );
+  for (const service of operator.app.services) if (service.kind === 'step') oracle.allowRerun(service);
+  operator.deployed.clear();
+  const incarnation = former.incarnation + 1;
+  const view = restoredView(operator, backup, manager);
+  cluster.store = new SharedStore(world, { view, incarnation });
+  cluster.store.members.add(manager);
+  cluster.store.leader = manager;
+  for (const machine of cluster.machines) {
+    if (machine === manager || former.members.has(machine)) cluster.restart(machine);
+    if (cluster.nodeOf(machine) !== undefined) continue;
+    // It joined after the backup, so it needs the join command.
+    const follows = { incarnation: former.incarnation, revision: former.log.view().revision };
+    const returning = { nodeId: machine.nodeId, hostname: machine.name, follows, isProven: true };
+    const { log } = cluster.store;
+    await log.propose(decideReturn(log.view(), returning, { memberId: null, incarnation }));
+  }
+  await world.pass(restoreWaitMsUsual + 500);
+  oracle.giveUp(({ by }) => lost.includes(by.machine));
+  for (const { id, hostname } of allOf(cluster.store.log.view(), 'node'))
+    if (![...cluster.machines].some((one) => one.nodeId === id))
+      await flotilla(operator, `node rm --force ${hostname}`);
+}
+
+function restoredView({ world }: Operator, { view, incarnation }: Backup, manager: Machine): View {
+  const nowMs = epochMs + Math.floor(world.nowMs);
+  const changes = decideRestore(view, {
+    own: { nodeId: manager.nodeId, hostname: manager.name },
+    memberId: manager.nodeId,
+    addresses: new Map(allOf(view, 'node').map((one) => [one.memberId ?? one.id, one.address ?? ''])),
+    waitMs: restoreWaitMsUsual,
+    ...{ incarnation, nowMs },
+  });
+  return applyChanges(view, { revision: view.revision, timeMs: nowMs, changes }).view;
+}

@@ -1,0 +1,66 @@
+import type { Machine } from './machine.ts';
+import type { Operator } from './operator.ts';
+import { pick } from './world.ts';
+
+const faultDelayMsMax = 1_500;
+
+/** Waits until the faults so far are over, and all machines have been back for this long. */
+export async function untilBack({ world, cluster }: Operator, ms: number): Promise<void> {
+  await world.pass(faultDelayMsMax);
+  await world.pass(60_000, () => [...cluster.machines].every((one) => cluster.inTouchMs(one) > ms));
+}
+
+export function turnOn({ world, cluster }: Operator, machine: Machine, afterMs: number): void {
+  const { process } = machine;
+  world.scheduler.after(afterMs, () => {
+    if (machine.process !== process || !cluster.machines.has(machine)) return;
+    world.note(`${machine.name} is turned on`);
+    cluster.start(machine);
+  });
+}
+
+/** Lets something happen to a running machine: now, or in the middle of the next steps. */
+async function strike(
+  { world, cluster, random }: Operator,
+  fault: (machine: Machine) => void,
+): Promise<void> {
+  const machine = pick(random, [...cluster.machines]);
+  const delayMs = random.float() < 0.5 ? 0 : Math.floor(random.float() * faultDelayMsMax);
+  world.scheduler.after(delayMs, () => machine.isRunning && fault(machine));
+  await world.pass(0);
+}
+
+export function stall(operator: Operator): Promise<void> {
+  const { world, random } = operator;
+  const ms =
+    pick(random, [1_000, 3_000, 4_000, 5_000, 8_000, 15_000]) + Math.floor(random.float() * 1_000);
+  const isSuspended = random.float() < 0.3;
+  return strike(operator, (machine) => {
+    world.note(`${machine.name} ${isSuspended ? 'is suspended' : 'stalls'} for ${ms} ms`);
+    machine.process.stall(ms, isSuspended);
+  });
+}
+
+export function reboot(operator: Operator): Promise<void> {
+  const offMs = pick(operator.random, [1_000, 5_000, 15_000]);
+  return strike(operator, (machine) => {
+    operator.world.note(`${machine.name} loses its power`);
+    machine.cutPower();
+    turnOn(operator, machine, offMs);
+  });
+}
+
+export async function rebootAll(operator: Operator): Promise<void> {
+  operator.world.note('all machines lose their power');
+  for (const machine of operator.cluster.machines) {
+    machine.cutPower();
+    turnOn(operator, machine, pick(operator.random, [500, 1_000, 8_000]));
+  }
+}
+
+export function restartDaemon(operator: Operator): Promise<void> {
+  return strike(operator, (machine) => {
+    operator.world.note(`the daemon of ${machine.name} is killed, and starts again`);
+    operator.cluster.restart(machine);
+  });
+}
