@@ -97,7 +97,7 @@ async function pass(seconds: number): Promise<void> {
     for (let turn = 0; turn < 20; turn += 1) await nextTurn();
     if (second === seconds) return;
     nowMs += 1000;
-    for (const timer of [...timers]) if (timer.atMs <= nowMs && timers.delete(timer)) timer.fn();
+    for (const timer of timers) if (timer.atMs <= nowMs && timers.delete(timer)) timer.fn();
   }
 }
 

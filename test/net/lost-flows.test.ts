@@ -8,7 +8,11 @@ function stateOf(
   lostIps: readonly string[] = [],
 ): Pick<NodeNetworkState, 'overlay' | 'endpoints'> {
   const peers = Object.entries(subnets).map(([nodeId, all], index) => ({
-    ...{ nodeId, hostname: nodeId, nodeNumber: index + 2, ip: '192.0.2.2', publicKey: null },
+    nodeId,
+    hostname: nodeId,
+    nodeNumber: index + 2,
+    ip: '192.0.2.2',
+    publicKey: null,
     subnets: all.map((subnet) => ({ networkId: 'a', subnet, isEncrypted: true })),
   }));
   const overlay = {

@@ -1,8 +1,9 @@
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { type AddressInfo, connect as connectTcp, type Socket } from 'node:net';
+import { type AddressInfo, connect as connectTcp, createServer, type Socket } from 'node:net';
 import { request } from 'node:https';
 import { connect } from 'node:tls';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { realRandom as random } from '../../src/os/real-random.ts';
 import {
   type CertificateAuthority,
@@ -10,7 +11,12 @@ import {
   createKeyPair,
   issueCertificate,
 } from '../../src/trust/certificate.ts';
-import { createNodeServer, type NodeCredentials, tlsOptionsOf } from '../../src/wire/node-tls.ts';
+import {
+  createNodeServer,
+  type NodeCredentials,
+  nodeTransport,
+  tlsOptionsOf,
+} from '../../src/wire/node-tls.ts';
 
 // What a manager believes about the certificate of a client.
 
@@ -144,4 +150,24 @@ test('clients without a certificate can use up neither the connections of others
     for (const socket of opened) socket.destroy();
     small.close();
   }
+});
+
+test('a manager whose kernel accepts the connection while it is frozen counts as not reached', async () => {
+  const frozen = createServer((socket) => socket.resume().on('error', () => undefined));
+  await once(frozen.listen(0, '127.0.0.1'), 'listening');
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void (vi.useRealTimers(), frozen.close()));
+  const { port } = frozen.address() as AddressInfo;
+  const transport = nodeTransport({
+    address: { host: '127.0.0.1', port },
+    credentials: {},
+    refusal: () => null,
+  });
+  const call = transport({ method: 'GET', target: '/', body: null, protocol: null, signal: undefined });
+  await once(frozen, 'connection');
+  vi.advanceTimersByTime(5000);
+  await expect(call).rejects.toMatchObject({
+    code: 'WIRE_NO_MANAGER',
+    message: expect.stringContaining(`127.0.0.1:${port}`),
+  });
 });

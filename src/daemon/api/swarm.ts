@@ -25,6 +25,7 @@ import type { Route } from '../../wire/http-server.ts';
 import { addressText } from '../../wire/node-tls.ts';
 import type { NodeFacts } from '../../wire/session.ts';
 import { addressTowards, clusterAddresses, managerAddress } from '../cluster/addresses.ts';
+import { nextNode } from '../cluster/ca-rotation.ts';
 import { askToJoin } from '../cluster/join.ts';
 import { changeMembers } from '../cluster/leader.ts';
 import {
@@ -151,17 +152,29 @@ function waitsForVote({ manager }: SwarmParts): boolean {
 }
 
 /** The leader creates join tokens, and changes the settings. */
-export function swarmSettingsRoutes({ membership, manager }: SwarmParts): readonly Route[] {
+export function swarmSettingsRoutes({
+  membership,
+  manager,
+  queries,
+  facts,
+}: SwarmParts): readonly Route[] {
   const admission = (): Manager['admission'] => {
     required(membership);
     if (manager === null) throw notManager();
     return manager.admission;
   };
   return [
-    implement(getCa, async () => ({
-      certificate: admission().caCertificate(),
-      isRotating: admission().isRotating(),
-    })),
+    implement(getCa, async () => {
+      const isRotating = admission().isRotating();
+      const next = isRotating
+        ? nextNode(queries.all('node'), admission().trustDigest(), facts.nodeId)
+        : null;
+      return {
+        certificate: admission().caCertificate(),
+        isRotating,
+        ...(next === null ? {} : { nextNode: next.hostname }),
+      };
+    }),
     implement(rotateCa, async () => {
       await admission().rotateCa();
       return null;
