@@ -68,6 +68,15 @@ export const joinSwarm = operation({
   response: message(object({ nodeId: text, role })),
 });
 
+export const setSwarmAddress = operation({
+  method: 'POST',
+  path: '/v1/swarm/address',
+  permission: 'admin',
+  summary: 'Change the address that other nodes use for this one, or tell it where the managers are',
+  body: message(object({ advertiseAddress: optional(text), managers: listOf(text) })),
+  response: message(object({ address: text })),
+});
+
 export const leaveSwarm = operation({
   method: 'POST',
   path: '/v1/swarm/leave',

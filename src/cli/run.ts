@@ -199,7 +199,7 @@ export const commands: Readonly<Record<string, Command>> = {
   },
   swarm: {
     summary:
-      'Manage the cluster: init, join, join-token, access-token, leave, update, ca, unlock, unlock-key',
+      'Manage the cluster: init, join, join-token, access-token, leave, update, set-address, ca, unlock, unlock-key',
     load: async () => (await import('./commands/swarm.ts')).runSwarm,
   },
   service: {

@@ -35,6 +35,7 @@ export const daemonCodes = {
   DAEMON_NOT_READY: 'A node has joined a cluster, but the leader has not recorded it as ready in time.',
   DAEMON_CLOCKS_DIFFER: 'The clocks of two nodes are too far apart for certificates.',
   DAEMON_MEMBERSHIP_DAMAGED: "The file with this node's cluster membership can't be read.",
-  DAEMON_IS_MANAGER: 'A manager leaves its cluster only after it was demoted, or with `--force`.',
+  DAEMON_IS_MANAGER:
+    'A manager has to be demoted before it changes its address, or leaves its cluster without `--force`.',
   DAEMON_LAST_MANAGER: "The last manager can't leave its cluster.",
 } as const;

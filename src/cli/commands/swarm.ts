@@ -8,6 +8,7 @@ import {
   joinSwarm,
   leaveSwarm,
   rotateCa,
+  setSwarmAddress,
   type SwarmStatus,
   swarmStatus,
   unlockSwarm,
@@ -38,6 +39,10 @@ const group: Group = {
     join: { summary: 'Join a swarm as a node and/or manager', load: async () => runJoin },
     'join-token': { summary: 'Manage join tokens', load: async () => runJoinToken },
     leave: { summary: 'Leave the swarm', load: async () => runLeave },
+    'set-address': {
+      summary: "Change this node's address, or those of its managers",
+      load: async () => runSetAddress,
+    },
     unlock: { summary: 'Unlock swarm', load: async () => runUnlock },
     'unlock-key': { summary: 'Manage the unlock key', load: async () => runUnlockKey },
     update: { summary: 'Update the swarm', load: async () => runUpdate },
@@ -105,6 +110,25 @@ async function runJoin(args: readonly string[], context: CliContext): Promise<vo
   const { role } = await client.call(joinSwarm, { body });
   await untilReady(client);
   context.out.write(`This node joined a swarm as a ${role}.\n`);
+}
+
+async function runSetAddress(args: readonly string[], context: CliContext): Promise<void> {
+  const { args: managers, options } = await parseCommand('swarm set-address', args, context, (command) =>
+    command
+      .description(
+        'Change the address that other nodes use for this one, or tell it the new addresses of managers.\n' +
+          'Its containers keep running',
+      )
+      .argument('[manager:port...]')
+      .option(...addressFlags.advertise),
+  );
+  if (managers.length === 0 && text(options['advertiseAddr']) === null)
+    throw usage('specify what has changed: --advertise-addr, or the address of a manager');
+  const client = await context.daemon();
+  const body = { managers: [...managers], ...addressesOf(options) };
+  const { address } = await client.call(setSwarmAddress, { body });
+  await untilReady(client);
+  context.out.write(`This node is connected to the swarm, and has the address ${address}.\n`);
 }
 
 const readyMsMax = 60_000;

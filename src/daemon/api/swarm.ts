@@ -7,6 +7,7 @@ import {
   joinSwarm,
   leaveSwarm,
   rotateCa,
+  setSwarmAddress,
   swarmStatus,
   unlockSwarm,
   updateSwarm,
@@ -26,6 +27,7 @@ import { addressText } from '../../wire/node-tls.ts';
 import type { NodeFacts } from '../../wire/session.ts';
 import { addressTowards, clusterAddresses, managerAddress } from '../cluster/addresses.ts';
 import { nextNode } from '../cluster/ca-rotation.ts';
+import { changedAddresses, oneOfSeveralManagers } from '../cluster/changed-addresses.ts';
 import { askToJoin } from '../cluster/join.ts';
 import { changeMembers } from '../cluster/leader.ts';
 import {
@@ -138,6 +140,13 @@ export function swarmRoutes(parts: SwarmParts): readonly Route[] {
       await removeNodeKeys(nodeKeyFile(rootDir));
       restartAfter(caller, parts);
       return null;
+    }),
+    implement(setSwarmAddress, async ({ body }, caller) => {
+      const own = required(membership);
+      if ((parts.manager?.store.addresses().length ?? 0) > 1) throw oneOfSeveralManagers(facts.hostname);
+      await own.update(changedAddresses(own.now, body, hostAddresses()));
+      restartAfter(caller, parts);
+      return { address: own.now.advertiseAddress };
     }),
     implement(unlockSwarm, () => Promise.reject(notLocked('this node is not locked'))),
   ];

@@ -78,7 +78,8 @@ export function managerAddress(text: string): NodeAddress {
   });
 }
 
-function resolved(text: string, port: number, known: readonly HostAddress[]): NodeAddress {
+/** In: an address or an interface, and the port if it has none. Errors: DAEMON_ADDRESS_UNCLEAR. */
+export function resolved(text: string, port: number, known: readonly HostAddress[]): NodeAddress {
   const parsed = parseNodeAddress(text, port);
   const ofLink = known.filter((one) => one.link === parsed?.host);
   const host = ofLink.length === 0 ? parsed?.host : ofLink[0]?.address;

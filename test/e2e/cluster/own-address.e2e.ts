@@ -3,11 +3,11 @@ import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import { eventually } from '../product/world.ts';
 
-// Managers whose advertised address does not lead back to them.
+// Managers whose advertised address does not lead back to them. The second test builds on the first.
 let lab: Lab;
 
 beforeAll(async () => {
-  lab = await openLab({ nodes: 4, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
+  lab = await openLab({ nodes: 5, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
 });
 afterAll(() => lab.close());
 
@@ -45,6 +45,56 @@ test('a manager that listens on one address works without it, and listens when i
   );
   expect(await manager.ok(['node', 'ls', '--format', '{{.Status}}'])).toBe('Ready\nReady\n');
 }, 120_000);
+
+test('a manager and its worker are told their new addresses, and so is one of three managers', async () => {
+  const [manager, worker, third] = [node(1), node(2), node(5)];
+  const common = { image: 'busybox', stop_grace_period: '0s' };
+  const on = (one: Machine): object => ({ placement: { constraints: [`node.hostname==${one.name}`] } });
+  const input = JSON.stringify({
+    services: {
+      web: { ...common, command: 'httpd -f -p 80 -h /etc', hostname: 'far', deploy: on(worker) },
+      client: { ...common, command: 'sleep 3600', deploy: on(manager) },
+    },
+  });
+  const isConnected = (): Promise<unknown> =>
+    eventually(
+      () => manager.run(['exec', 'app-client-1', 'timeout', '1', 'wget', '-qO-', 'http://web/hostname']),
+      ({ stdout }) => stdout.trim() === 'far',
+    );
+  const move = (one: Machine, address: string): void =>
+    void one.shell(`ip -4 address flush dev eth0; ip address add ${address}/24 dev eth0`);
+  await manager.ok(['compose', '-p', 'app', '-f', '-', 'up', '-d', '--wait'], { input });
+  move(manager, '198.18.0.111');
+  move(worker, '198.18.0.112');
+  await manager.ok(['swarm', 'set-address', '--advertise-addr', 'eth0']);
+  await worker.ok(['swarm', 'set-address', '--advertise-addr', 'eth0', '198.18.0.111']);
+  await isConnected();
+
+  const token = (await manager.ok(['swarm', 'join-token', '-q', 'manager'])).trim();
+  await third.ok(['swarm', 'join', '--token', token, '198.18.0.111']);
+  const managersAre = (wanted: string): Promise<unknown> =>
+    eventually(
+      () => third.run(['node', 'ls', '--format', '{{.Status}} {{.ManagerStatus}}']),
+      ({ stdout }) => stdout.replace('Leader', 'Reachable') === wanted,
+    );
+  await manager.ok(['node', 'promote', worker.name]);
+  await managersAre('Ready Reachable\n'.repeat(3));
+  await eventually(
+    () => manager.ok(['store', 'status']),
+    (status) => status.match(/voter/g)?.length === 3,
+  );
+  move(worker, '198.18.0.122');
+  const setAddress = ['swarm', 'set-address', '--advertise-addr', 'eth0'];
+  expect((await worker.run(setAddress)).stderr).toContain('flotilla node demote node2');
+  await manager.ok(['node', 'demote', worker.name]);
+  await eventually(
+    () => worker.run(setAddress),
+    ({ code }) => code === 0,
+  );
+  await manager.ok(['node', 'promote', worker.name]);
+  await managersAre('Ready Reachable\n'.repeat(3));
+  await isConnected();
+}, 180_000);
 
 test('managers that only others can reach at their addresses work as leader and as follower', async () => {
   const [first, second] = [node(3), node(4)];
