@@ -69,6 +69,11 @@ test('a manager and its worker are told their new addresses, and so is one of th
   await manager.ok(['swarm', 'set-address', '--advertise-addr', 'eth0']);
   await worker.ok(['swarm', 'set-address', '--advertise-addr', 'eth0', '198.18.0.111']);
   await isConnected();
+  for (const one of [manager, worker])
+    await eventually(
+      () => one.ok(['info', '--format', '{{json .Swarm.RemoteManagers}}']),
+      (known) => known === '[{"Addr":"198.18.0.111:2377"}]\n',
+    );
 
   const token = (await manager.ok(['swarm', 'join-token', '-q', 'manager'])).trim();
   await third.ok(['swarm', 'join', '--token', token, '198.18.0.111']);
