@@ -2,7 +2,6 @@ import {
   isCurrent,
   isLeaving,
   isQuiet,
-  isSettled,
   isWantedSlot,
   projectGraph,
   sortTasks,
@@ -11,7 +10,8 @@ import {
 import { counted } from '../base/units.ts';
 import { hasEnded, isAlive } from '../cluster/state/node-use.ts';
 import { isOutOfReach } from '../cluster/decide/relocate.ts';
-import { presentUpdate } from '../cluster/decide/update.ts';
+import { updateError } from '../cluster/decide/update-text.ts';
+import { isHalted, isSteady, presentUpdate } from '../cluster/decide/update.ts';
 import { dependencyError, healthHint, verdictOf } from '../cluster/decide/verdict.ts';
 import {
   allOf,
@@ -24,7 +24,7 @@ import {
 } from '../cluster/state/view.ts';
 import type { ServiceObject } from '../model/objects.ts';
 import type { ObjectError, TaskObject } from '../model/task-object.ts';
-import type { ServiceUpdate, TaskEvidence } from '../model/service-update.ts';
+import type { ServiceUpdate } from '../model/service-update.ts';
 import type { Goal } from '../model/progress.ts';
 
 export type GoalScope = {
@@ -77,13 +77,13 @@ function judgeService(
   const { goal } = scope;
   const failures: Failure[] = [];
   const tasks = sortTasks(tasksInReach(view, service.id));
-  let isReached = goal === 'stopped' || (isSettled(service, tasks) && !tasks.some(isLeaving));
+  let isReached = goal === 'stopped' || (isSteady(service, tasks) && !tasks.some(isLeaving));
   const update = goal === 'stopped' ? null : presentUpdate(service);
   const isUpdating = update !== null && update.endedMs === null;
   if (isUpdating) isReached = false;
   const [first] = tasks;
   if (update !== null && first !== undefined && isFailureOf(scope, update))
-    failures.push({ task: first, error: updateError(view, service, update) });
+    return { isReached: false, failures: [{ task: first, error: updateError(view, service, update) }] };
   const blocked = isUpdating ? blockedUpdate(view, service, tasks) : null;
   if (blocked !== null) failures.push(blocked);
   for (const task of tasks) {
@@ -92,7 +92,7 @@ function judgeService(
     // A global service continues on the other nodes.
     if (service.places !== undefined && isOutOfReach(view, task)) continue;
     // It is about to be replaced by a version that may correct its failure.
-    if (goal !== 'stopped' && !isCurrent(task, service)) continue;
+    if (goal !== 'stopped' && !isCurrent(task, service) && !isHalted(service)) continue;
     // Another node gets its replacement.
     if (task.misplacedBecause !== undefined) {
       isReached = false;
@@ -137,48 +137,6 @@ function blockedUpdate(
 
 function isFailureOf(scope: GoalScope, { revision, endedMs, message }: ServiceUpdate): boolean {
   return endedMs !== null && message !== null && revision >= (scope.fromRevision ?? Infinity);
-}
-
-function updateError(
-  view: View,
-  { name, spec, projectName }: ServiceObject,
-  { state, message, evidence = {} }: ServiceUpdate,
-): ObjectError {
-  // `service create` makes an application without a directory. Without `--build`, `up` would start the image
-  // that has just failed.
-  const command =
-    get(view, 'project', projectName)?.workingDir === ''
-      ? 'flotilla service update'
-      : `flotilla compose up${spec.build === undefined ? '' : ' --build'}`;
-  return {
-    code: 'CLUSTER_UPDATE_FAILED',
-    message: [
-      `service ${name} was not updated: ${message ?? ''}; ${outcomeOf(state)}`,
-      ...Object.entries(evidence).flatMap(evidenceLines),
-    ].join('\n'),
-    hint: `correct the service and run \`${command}\` again`,
-  };
-}
-
-function outcomeOf(state: ServiceUpdate['state']): string {
-  switch (state) {
-    case 'rollback_completed':
-      return 'the previous version is running again';
-    case 'rollback_paused':
-      return 'the rollback failed, too';
-    case 'completed':
-      return 'these containers run the previous version again';
-    default:
-      return 'containers that have not been replaced keep running';
-  }
-}
-
-function evidenceLines([containerName, { log, health }]: [string, TaskEvidence]): string[] {
-  return [
-    ...(health === null ? [] : [`  the health check of ${containerName} said: ${health}`]),
-    ...(log.length === 0 ? [] : [`  the last output of ${containerName}:`]),
-    ...log.map((line) => `    ${line}`),
-  ];
 }
 
 /**

@@ -190,7 +190,11 @@ export type ServiceVersion = {
  * An earlier version, with the number of containers that the service had then. The number is absent if an older
  * release deployed it.
  */
-export type FormerVersion = ServiceVersion & Partial<Pick<ServiceObject, 'replicas' | 'isScaledByHand'>>;
+export type FormerVersion = ServiceVersion &
+  Partial<Pick<ServiceObject, 'replicas' | 'isScaledByHand'>> & {
+    /** A later version has opened its data, so it only returns if the user asks for it. */
+    readonly isSuperseded?: boolean;
+  };
 
 /** For a service without a compose file: a container of `flotilla run` or `compose run`. */
 export type ServiceRun = {

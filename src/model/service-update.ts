@@ -25,8 +25,14 @@ export type ServiceUpdate = {
   readonly endedMs: number | null;
   /** The number of containers to replace. */
   readonly total: number;
-  /** Slots whose new container failed: they use the old version again. */
+  /** Slots whose new container failed while the old one was still there: they keep the old one. */
   readonly failures: readonly UpdateFailure[];
+  /** Slots that keep their new container although it failed. */
+  readonly kept?: readonly KeptFailure[];
+  /** Why it was paused instead of rolled back: a new version has opened the data. */
+  readonly heldBecause?: string;
+  /** Why the containers are replaced. */
+  readonly reasons?: readonly string[];
   /** Why it was paused or rolled back. */
   readonly message: string | null;
   /** The output of the containers whose failure paused the update or rolled it back, by container name. */
@@ -40,9 +46,11 @@ export type UpdateFailure = {
   readonly containerName: string;
   /** `exited (1)`, `is unhealthy` … */
   readonly reason: string;
-  /** The version that the slot had before and has again. */
+  /** The version that the slot keeps. */
   readonly from: UpdateVersion;
 };
+
+export type KeptFailure = Omit<UpdateFailure, 'from'> & { readonly failedMs: number };
 
 /** The output of a container before it failed. */
 export type TaskEvidence = {

@@ -145,6 +145,13 @@ test('a job that has failed does not run again if its node is removed, but with 
   expect(world.runs()).toEqual([1, 1]);
 });
 
+test('a job that is started again while its node is drained only runs on another one', () => {
+  const world = new Cluster('replicated');
+  world.setAvailability('worker1', 'drain');
+  world.deploy('web:1');
+  expect(world.runs()).toEqual([1, 1]);
+});
+
 test('starting a whole application leaves its completed jobs alone', () => {
   const world = new Cluster('replicated-job');
   const all = { projectName: 'shop', services: [], stopGraceMs: null };

@@ -49,6 +49,7 @@ describe('the history of a slot', () => {
     const world = deployed(1);
     world.behaviours['web:2'] = { exits: 3 };
     update(world, 'web:2');
+    update(world, 'web:3');
     expect(history(world)).toEqual([['web:2 failed 3', 'web:1 shutdown']]);
   });
 

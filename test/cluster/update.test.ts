@@ -233,17 +233,17 @@ describe('if a new container fails', () => {
     );
   });
 
-  test('with stop-first, the old version is started again', () => {
+  test('with stop-first and `pause`, it stays, and so do the other containers', () => {
     const config: UpdateConfig = { order: 'stop-first', failure_action: 'pause' };
     const { world } = course(
       web('web:1', { scale: 2 }, config),
       web('web:2', { scale: 2 }, config),
       bad,
     );
-    expect(images(world)).toEqual(['web-1 web:1 running', 'web-2 web:1 running']);
+    expect(images(world)).toEqual(['web-1 web:2 running', 'web-2 web:1 running']);
     expect(updated(world).update).toMatchObject({
       state: 'paused',
-      failures: [{ slot: 1, reason: 'is unhealthy' }],
+      kept: [{ slot: 1, reason: 'is unhealthy' }],
     });
     expect(updated(world).spec.image).toBe('web:2');
     // The next `up` of the same file tries again.
@@ -314,6 +314,13 @@ describe('for any settings and failures', () => {
     { rejects: true },
   );
 
+  /** With stop-first: those that are being replaced, and the failed ones that the settings accept. */
+  function downMax(config: UpdateConfig, scale: number): number {
+    if (config.order !== 'stop-first') return 0;
+    if (config.parallelism === 0 || config.failure_action === 'continue') return scale;
+    return (config.parallelism ?? 1) + Math.floor((config.max_failure_ratio ?? 0) * scale);
+  }
+
   test('the number of healthy containers never drops below the configured minimum, and the update terminates', () => {
     fc.assert(
       fc.property(
@@ -333,15 +340,7 @@ describe('for any settings and failures', () => {
               (one) => one.status.state === 'running' && one.status.health === 'healthy',
             ).length;
           const checkCopies = (): void => {
-            const atOnce = Math.max(
-              ...settings.map((one) =>
-                one.order === 'start-first' || one.order === undefined
-                  ? 0
-                  : one.parallelism === 0
-                    ? scale
-                    : (one.parallelism ?? 1),
-              ),
-            );
+            const atOnce = Math.max(...settings.map((one) => downMax(one, scale)));
             expect(healthy(), world.show()).toBeGreaterThanOrEqual(scale - settings.length * atOnce);
           };
           versions.forEach(([deploy, how, ticks], index) => {
@@ -357,7 +356,11 @@ describe('for any settings and failures', () => {
           for (let tick = 0; tick < 3000 && world.tick(); tick += 1) checkCopies();
           expect(world.tick(), `still at work: ${world.show()}`).toBe(false);
           expect(['updating', 'rollback_started']).not.toContain(presentUpdate(updated(world))?.state);
-          expect(world.sim.bodies.size, world.show()).toBe(scale);
+          // Only a rollback replaces a container that could not be created after the old one was removed.
+          const missing = (updated(world).update?.kept ?? []).filter(
+            (one) => world.task(one.containerName)?.status.state === 'rejected',
+          );
+          expect(world.sim.bodies.size, world.show()).toBe(scale - missing.length);
           expect(
             allOf(world.view, 'task')
               .map((one) => one.containerName)

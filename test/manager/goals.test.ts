@@ -105,7 +105,7 @@ test.for([
     if (verdict.kind === 'failed')
       expect(verdict.failures.map((one) => one.error.message)).toEqual([
         'service web was not updated: container shop-web-1-next is unhealthy; container shop-web-2-next ' +
-          'is unhealthy; these containers run the previous version again',
+          'is unhealthy; the update has continued; containers that have not been replaced keep running',
       ]);
   },
 );

@@ -8,7 +8,7 @@ import { isOutOfReach } from './relocate.ts';
 import { type ServiceContext, type FilledSlot, formerVersion, isServing, nameOf } from './slots.ts';
 import { removal } from './stops.ts';
 import { type UpdateOrder, updateOrderOf } from './update-config.ts';
-import { isPaused, isReady } from './update.ts';
+import { isPaused, isReady, presentUpdate } from './update.ts';
 
 /**
  * Creates the container of a slot, or replaces it step by step. `dependentsToPause`: gets the containers that have to
@@ -23,7 +23,12 @@ export function fillSlot(
   const { successor, tasks } = slot;
   const changes = slot.surplus.map((task) => removal(task, service));
   // A paused update does not change the remaining slots.
-  if (slot.isOutdated && isPaused(service) && successor?.rollout?.isSideBySide !== true)
+  if (
+    slot.isOutdated &&
+    !slot.isMoving &&
+    isPaused(service) &&
+    successor?.rollout?.isSideBySide !== true
+  )
     return successor !== undefined && isUnmade(successor)
       ? [...changes, removal(successor, service)]
       : changes;
@@ -101,6 +106,10 @@ function advanceSuccessor(
   }
   if (rollout.readyMs === null && isReady(successor, service))
     return { ...successor, rollout: { ...rollout, readyMs: nowMs } };
+  // A container that failed while it was monitored has to prove itself again.
+  const hasFailed = presentUpdate(service)?.kept?.some((one) => one.slot === slot.slot) === true;
+  if (hasFailed && rollout.readyMs !== null && !isReady(successor, service))
+    return { ...successor, rollout: { ...rollout, readyMs: null } };
   if (rollout.isSideBySide || !isItsTurn || !slot.isOutdated || !slot.canBegin) return successor;
   if (orderFor(context, successor) === 'stop-first') return successor;
   // A container that an earlier update left running beside the one it replaces may still have the first name.

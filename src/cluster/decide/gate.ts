@@ -8,6 +8,7 @@ import { crowdedSlots, isCurrent, isLeaving, isLost, projectGraph, type ProjectG
 import { namespaceServices } from './namespaces.ts';
 import { asVersionOf } from './versions.ts';
 import { PortBook } from './port-book.ts';
+import { isToMove } from './relocate.ts';
 import { dependencyError, verdictOf, type Verdict } from './verdict.ts';
 
 /**
@@ -71,6 +72,7 @@ function passOne(context: Context): Change[] {
     next.desired === 'prepared' &&
     verdict.kind === 'holds' &&
     mayStart(next) &&
+    !isReplacedElsewhere(context) &&
     !hasLostPort(ports, next)
   )
     next = { ...next, desired: 'running' };
@@ -133,6 +135,21 @@ function mayStart(task: TaskObject): boolean {
   return task.status.startedMs === null
     ? task.status.state !== 'stopping'
     : task.status.desired === 'prepared' && task.status.state === 'prepared';
+}
+
+/** It is about to move: a job would run on both nodes. */
+function isReplacedElsewhere({ view, project, service, task }: Context): boolean {
+  return (
+    isToMove(view, service, task) &&
+    (project.tasks.get(service.name) ?? []).some(
+      ({ slot, desired, nodeId, status }) =>
+        slot === task.slot &&
+        desired === 'fetched' &&
+        nodeId !== null &&
+        nodeId !== task.nodeId &&
+        status.state !== 'rejected',
+    )
+  );
 }
 
 function errorOf(task: TaskObject, verdict: Verdict): ObjectError | null {

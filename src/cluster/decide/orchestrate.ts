@@ -7,7 +7,7 @@ import { type IdGenerator, patch } from './draft.ts';
 import { isAtRest, isLeaving, isWantedSlot, projectGraph } from './facts.ts';
 import { fillSlot } from './fill-slot.ts';
 import { isToMove } from './relocate.ts';
-import { noteFailure } from './revisions.ts';
+import { noteFailure, noteRecovery } from './revisions.ts';
 import { type ServiceContext, type FilledSlot, isServing, slotsOf } from './slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { isPaused, presentUpdate, stepUpdate } from './update.ts';
@@ -73,18 +73,13 @@ function keep(context: ServiceContext): Orchestration {
   const updated = slots.filter((one) => !one.isMoving);
   const step =
     service.desired === 'running'
-      ? stepUpdate(service, tasks, updated, { nowMs, revision: context.view.revision })
+      ? stepUpdate(context.project, service, updated, { nowMs, revision: context.view.revision })
       : null;
   // If the update changes the service, the content of its slots may change: that is decided in the next
   // round.
   if (step !== null && step.service !== null)
     return {
-      changes: [
-        patch<'service'>(service, step.service),
-        ...(hasFailure(step.service) && !hasFailure(service)
-          ? noteFailure(context.view, service.projectName)
-          : []),
-      ],
+      changes: [patch<'service'>(service, step.service), ...noteResult(context, step.service)],
       wakeAtMs: step.wakeAtMs,
     };
   const changes: Change[] = [];
@@ -106,6 +101,13 @@ function keep(context: ServiceContext): Orchestration {
   return { changes, wakeAtMs: step?.wakeAtMs ?? null };
 }
 
+/** Keeps the last revision informed about an update that fails, or recovers. */
+function noteResult({ view, project, service }: ServiceContext, next: Partial<ServiceObject>): Change[] {
+  if (hasFailure(next)) return hasFailure(service) ? [] : noteFailure(view, service.projectName);
+  const isLast = [...project.services.values()].every((one) => one === service || !hasFailure(one));
+  return isPaused(service) && isLast ? noteRecovery(view, service) : [];
+}
+
 /** Whether its last update failed. */
 function hasFailure({ update }: Pick<Partial<ServiceObject>, 'update'>): boolean {
   return (update?.message ?? null) !== null;
@@ -113,17 +115,18 @@ function hasFailure({ update }: Pick<Partial<ServiceObject>, 'update'>): boolean
 
 /**
  * A paused update doesn't reach the remaining slots. If a container there has to move to another node, its slot
- * stays with its version, like one where the update failed; null if there is none.
+ * stays with its version, like one where the update failed; null if there is none. It stays where it is if the new
+ * version has opened its data.
  */
 function heldBack(
   { view, service }: ServiceContext,
   slots: readonly FilledSlot[],
 ): ServiceUpdate | null {
   const update = presentUpdate(service);
-  if (update === null || !isPaused(service)) return null;
-  const held = slots.flatMap(({ slot, isOutdated, outdated }) => {
+  if (update === null || !isPaused(service) || service.previous?.isSuperseded === true) return null;
+  const held = slots.flatMap(({ slot, isOutdated, isMoving, outdated }) => {
     const moving = outdated.find((task) => isServing(task) && isToMove(view, service, task));
-    if (!isOutdated || moving === undefined) return [];
+    if (!isOutdated || isMoving || moving === undefined) return [];
     const { containerName, specHash, forceCount } = moving;
     return [{ slot, containerName, reason: 'was not replaced', from: { specHash, forceCount } }];
   });

@@ -93,6 +93,14 @@ export function noteFailure(view: View, projectName: string): Change[] {
     : [patch<'revision'>(last, { failedDeployMs: last.updatedMs })];
 }
 
+/** The update of this service has succeeded after all, so a rollback must not skip its revision. */
+export function noteRecovery(view: View, { projectName, name, specHash }: ServiceObject): Change[] {
+  return revisionsOfProject(view, projectName)
+    .filter((one) => hasFailed(one) && versionsOf(view, one)[name]?.specHash === specHash)
+    .slice(0, 1)
+    .map(({ failedDeployMs: _, ...revision }) => put(revision));
+}
+
 export function hasFailed(revision: RevisionObject): boolean {
   return revision.failedDeployMs !== undefined;
 }

@@ -57,6 +57,7 @@ export function slotsOf(context: ServiceContext): FilledSlot[] {
       outdated,
       surplus,
       successor,
+      former: outdated.find(isServing) ?? outdated.find((task) => task.desired !== 'fetched'),
       hasFailed,
       isMoving:
         outdated.some((task) => isToMove(context.view, service, task)) &&
@@ -94,7 +95,7 @@ function rank(task: TaskObject): number {
 }
 
 /**
- * The version that last served in the slot, and serves again if the new container fails; missing if there was
+ * The version that last served in the slot, and that a rollback restores; missing if there was
  * none.
  */
 export function formerVersion(slot: FilledSlot): UpdateVersion | undefined {

@@ -17,7 +17,8 @@ export type UpdatePolicy = {
   readonly delayMs: number;
   /** How long a new container is monitored after it has become ready. */
   readonly monitorMs: number;
-  readonly failureAction: 'pause' | 'continue' | 'rollback';
+  /** `safe-rollback`: a rollback, unless a new version has opened the data; then a pause. */
+  readonly failureAction: 'pause' | 'continue' | 'rollback' | 'safe-rollback';
   readonly maxFailureRatio: number;
   /** The number of restarts after which a new container counts as failed. */
   readonly restartsMax: number;
@@ -29,7 +30,7 @@ const defaultRestartsMax = 3;
 
 export function updatePolicyOf(spec: Service, isRollback: boolean): UpdatePolicy {
   const config = isRollback ? spec.deploy?.rollback_config : spec.deploy?.update_config;
-  const fallback = isRollback ? 'pause' : config === undefined ? 'rollback' : 'pause';
+  const fallback = isRollback ? 'pause' : config === undefined ? 'safe-rollback' : 'pause';
   return {
     parallelism: config?.parallelism === 0 ? Infinity : (config?.parallelism ?? 1),
     delayMs: durationMs(config?.delay, 0),

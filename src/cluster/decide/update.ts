@@ -1,21 +1,20 @@
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import type {
-  ServiceUpdate,
-  TaskEvidence,
-  UpdateFailure,
-  UpdateVersion,
-} from '../../model/service-update.ts';
-import { isCurrent } from './facts.ts';
-import { hasEnded, isAlive } from '../state/node-use.ts';
+import type { ServiceUpdate, UpdateVersion } from '../../model/service-update.ts';
+import { versionChanges } from './changed-fields.ts';
+import { isCurrent, isLeaving, isSettled, type ProjectGraph, wantedSlots } from './facts.ts';
+import { isAlive } from '../state/node-use.ts';
 import { hasHealthcheck, updatePolicyOf, type UpdatePolicy } from './update-config.ts';
-import { onPresentNetworks, versionOf, withFormerVersion } from './versions.ts';
+import { fail, failuresOf, reasonOfFailure } from './update-failure.ts';
+import { presentVersion, versionOf } from './versions.ts';
 
 /** The containers of one slot, from the perspective of an update. */
 export type Slot = {
   readonly slot: number;
   /** The container with the new version. */
   readonly successor: TaskObject | undefined;
+  /** The container with another version, unless it is being removed. */
+  readonly former: TaskObject | undefined;
   /** Whether a container with another version is serving. */
   readonly isOutdated: boolean;
   /** Whether a container is stopping or waiting to be replaced. */
@@ -39,18 +38,18 @@ const idle: UpdateStep = { service: null, turns: new Set(), wakeAtMs: null };
 
 /**
  * Decides which containers an update replaces next: `parallelism` slots at a time, the next ones `delay`
- * after a new container has become ready. If a new container fails, its slot goes back to the previous
- * version; above `max_failure_ratio`, the update is paused or rolled back.
+ * after a new container has become ready. If a new container fails, update-failure.ts decides.
  * Units: milliseconds of the leader's clock. Source: swarmkit, manager/orchestrator/update (idea); Compose
  * spec, `update_config`.
  */
 export function stepUpdate(
+  project: ProjectGraph,
   service: ServiceObject,
-  tasks: readonly TaskObject[],
   slots: readonly Slot[],
   now: Moment,
 ): UpdateStep {
   const { nowMs } = now;
+  const tasks = project.tasks.get(service.name) ?? [];
   const outdated = slots.filter((one) => one.isOutdated);
   const update = presentUpdate(service);
   if (update === null) {
@@ -60,15 +59,23 @@ export function stepUpdate(
     );
     return due.length === 0 ? idle : { ...idle, service: { update: begin(service, tasks, due, now) } };
   }
-  if (update.endedMs !== null && outdated.length === 0) return idle;
+  const recoveredMs = recoveryOf(service, update, slots);
+  if (recoveredMs !== null && recoveredMs <= nowMs)
+    return { ...idle, service: { update: resumed(update) } };
+  if (update.endedMs !== null && outdated.length === 0) return { ...idle, wakeAtMs: recoveredMs };
   const isRollback = update.state.startsWith('rollback');
   const policy = updatePolicyOf(service.spec, isRollback);
   const begun = slots.filter(hasBegun);
-  const failures = slots.flatMap((one) => failureIn(one, policy, nowMs));
+  const failed = new Set(failuresOf(update).map((one) => one.slot));
+  const failures = slots.flatMap(({ slot, successor: task, former }) => {
+    const reason = task === undefined || failed.has(slot) ? null : reasonOfFailure(task, policy, nowMs);
+    return task === undefined || reason === null ? [] : [{ task, former, reason }];
+  });
   if (failures.length > 0)
-    return { ...idle, service: fail(service, tasks, { update, failures, policy, nowMs }) };
+    return { ...idle, service: fail(project, service, { update, failures, policy, nowMs }) };
   // A paused update starts no further replacements, but finishes those in progress.
-  if (update.endedMs !== null) return { ...idle, turns: new Set(begun.map((one) => one.slot)) };
+  if (update.endedMs !== null)
+    return { ...idle, turns: new Set(begun.map((one) => one.slot)), wakeAtMs: recoveredMs };
   return advance({ update, policy, slots, begun, outdated, nowMs });
 }
 
@@ -84,8 +91,60 @@ export function isPaused(service: ServiceObject): boolean {
 }
 
 /** Whether the next deployment of the same version tries the update again. */
-export function isToRetry({ state, failures }: ServiceUpdate): boolean {
-  return state === 'paused' || state === 'rollback_paused' || failures.length > 0;
+export function isToRetry(update: ServiceUpdate): boolean {
+  return (
+    update.state === 'paused' || update.state === 'rollback_paused' || failuresOf(update).length > 0
+  );
+}
+
+/** A failed update has ended: containers of other versions stay until the next deployment. */
+export function isHalted(service: ServiceObject): boolean {
+  const update = presentUpdate(service);
+  return update !== null && update.endedMs !== null && isToRetry(update);
+}
+
+/** Nothing is replaced any more: the service is settled, or its update has halted with a container in each slot. */
+export function isSteady(service: ServiceObject, tasks: readonly TaskObject[]): boolean {
+  if (isSettled(service, tasks)) return true;
+  const filled = new Set(tasks.filter((task) => !isLeaving(task)).map((task) => task.slot));
+  return isHalted(service) && wantedSlots(service).every((slot) => filled.has(slot));
+}
+
+/** An update that was paused although the file does not ask for it continues if its containers were only slow. */
+export function canResume(
+  { spec }: ServiceObject,
+  { state, failures, kept = [] }: ServiceUpdate,
+): boolean {
+  return (
+    state === 'paused' &&
+    failures.length === 0 &&
+    kept.length > 0 &&
+    updatePolicyOf(spec, false).failureAction === 'safe-rollback'
+  );
+}
+
+/** The moment after the last failed container has become ready; null if the update can't resume. */
+function recoveryOf(
+  service: ServiceObject,
+  update: ServiceUpdate,
+  slots: readonly Slot[],
+): number | null {
+  if (!canResume(service, update)) return null;
+  const times = failuresOf(update).map(({ slot }) => {
+    const task = slots.find((one) => one.slot === slot)?.successor;
+    return task !== undefined && isReady(task, service) ? (task.rollout?.readyMs ?? Infinity) : Infinity;
+  });
+  // NOTE: at the very moment, it is still monitored, and its earlier restarts would fail it again.
+  return times.includes(Infinity) ? null : Math.max(...times) + 1;
+}
+
+function resumed({
+  kept: _kept,
+  heldBecause: _held,
+  evidence: _evidence,
+  ...update
+}: ServiceUpdate): ServiceUpdate {
+  return { ...update, state: 'updating', endedMs: null, message: null };
 }
 
 function isSameVersion(a: UpdateVersion, b: UpdateVersion): boolean {
@@ -99,7 +158,11 @@ function begin(
   { nowMs, revision }: Moment,
 ): ServiceUpdate {
   const former = tasks
-    .filter((task) => isAlive(task) && !isCurrent(task, service))
+    // A container that was never ready stands for the version that served before it.
+    .flatMap((task) =>
+      task.rollout?.readyMs === null ? [task.rollout.from] : isAlive(task) ? [task] : [],
+    )
+    .filter((one) => !isSameVersion(one, service))
     .sort((a, b) => rankOf(a, service) - rankOf(b, service))[0];
   return {
     state: 'updating',
@@ -111,14 +174,33 @@ function begin(
     total: outdated.length,
     failures: [],
     message: null,
+    ...reasonsOf(service, tasks),
+  };
+}
+
+const reasonsMax = 20;
+
+function reasonsOf(
+  service: ServiceObject,
+  tasks: readonly TaskObject[],
+): Pick<ServiceUpdate, 'reasons'> {
+  const old = tasks.find((task) => !isCurrent(task, service));
+  const version = old === undefined ? null : versionOf(service, old);
+  if (version === null) return {};
+  if (version.specHash === service.specHash) return { reasons: ['requested by a command'] };
+  const changes = versionChanges(version, presentVersion(service));
+  const more = changes.length > reasonsMax ? [`and ${changes.length - reasonsMax} more`] : [];
+  return {
+    reasons:
+      changes.length === 0 ? ['its definition has changed'] : [...changes.slice(0, reasonsMax), ...more],
   };
 }
 
 /**
  * A rollback goes to the last version that was rolled out completely, even if some container has another one.
  */
-function rankOf(task: TaskObject, { previous }: ServiceObject): number {
-  return task.specHash === previous?.specHash ? 0 : 1;
+function rankOf({ specHash }: UpdateVersion, { previous }: ServiceObject): number {
+  return specHash === previous?.specHash ? 0 : 1;
 }
 
 type UpdateState = {
@@ -132,17 +214,21 @@ type UpdateState = {
 
 function advance(state: UpdateState): UpdateStep {
   const { update, policy, begun, nowMs } = state;
-  const nextMs = ({ successor }: Slot): number =>
-    (successor?.rollout?.readyMs ?? Infinity) + policy.delayMs;
+  // Nothing waits for a slot in which the update has failed.
+  const failedMs = new Map([
+    ...update.failures.map((one) => [one.slot, -Infinity] as const),
+    ...(update.kept ?? []).map((one) => [one.slot, one.failedMs] as const),
+  ]);
+  const nextMs = ({ slot, successor }: Slot): number =>
+    (failedMs.get(slot) ?? successor?.rollout?.readyMs ?? Infinity) + policy.delayMs;
   const busy = begun.filter((one) => nextMs(one) > nowMs);
   const free = Math.max(0, policy.parallelism - busy.length);
   const waiting = state.outdated.filter((one) => !hasBegun(one));
   const next = waiting.filter((one) => one.canBegin).slice(0, free);
   const turns = new Set([...begun, ...next].map((one) => one.slot));
   if (waiting.length > 0) return { service: null, turns, wakeAtMs: earliest(busy.map(nextMs), nowMs) };
-  const isReplaced = state.slots.every(
-    (one) =>
-      !one.hasOthers && (one.successor?.rollout === undefined || one.successor.rollout.readyMs !== null),
+  const isReplaced = state.slots.every(({ slot, successor, hasOthers, isOutdated }) =>
+    failedMs.has(slot) ? !hasOthers || isOutdated : !hasOthers && successor?.rollout?.readyMs !== null,
   );
   if (!isReplaced) return { service: null, turns, wakeAtMs: null };
   const provenMs = Math.max(
@@ -178,95 +264,5 @@ export function isReady(task: TaskObject, service: ServiceObject): boolean {
   return (
     status.health === 'healthy' ||
     (status.health === 'none' && !hasHealthcheck(service.spec, status.image))
-  );
-}
-
-function failureIn({ slot, successor }: Slot, policy: UpdatePolicy, nowMs: number): UpdateFailure[] {
-  if (successor?.rollout === undefined) return [];
-  const { readyMs, from } = successor.rollout;
-  if (readyMs !== null && readyMs + policy.monitorMs < nowMs) return [];
-  const reason = reasonOfFailure(successor, policy);
-  return reason === null ? [] : [{ slot, containerName: successor.containerName, reason, from }];
-}
-
-function reasonOfFailure(task: TaskObject, policy: UpdatePolicy): string | null {
-  const { status } = task;
-  const code = status.exitCode ?? '?';
-  if (status.state === 'rejected')
-    return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
-  if (status.desired !== 'running' || task.desired !== 'running') return null;
-  if (hasEnded(task) && !task.isDone) return `exited (${code})`;
-  if (status.restarts >= policy.restartsMax) return `keeps exiting (${code})`;
-  return status.state === 'running' && status.health === 'unhealthy' ? 'is unhealthy' : null;
-}
-
-function fail(
-  service: ServiceObject,
-  tasks: readonly TaskObject[],
-  state: {
-    readonly update: ServiceUpdate;
-    readonly failures: readonly UpdateFailure[];
-    readonly policy: UpdatePolicy;
-    readonly nowMs: number;
-  },
-): Partial<ServiceObject> {
-  const { update, policy, nowMs } = state;
-  const failures = [...update.failures, ...state.failures];
-  const isTolerated =
-    update.endedMs !== null || failures.length / update.total <= policy.maxFailureRatio;
-  if (isTolerated) return { update: { ...update, failures } };
-  const isRollback = update.state === 'rollback_started';
-  if (policy.failureAction === 'continue') {
-    // The message of a rollback says why it was necessary.
-    if (isRollback) return { update: { ...update, failures } };
-    const evidence = { ...update.evidence, ...evidenceOf(tasks, failures.slice(0, namedMax)) };
-    return { update: { ...update, failures, message: messageOf(failures), evidence } };
-  }
-  const message = messageOf(state.failures);
-  const evidence = evidenceOf(tasks, state.failures);
-  const former = isRollback ? null : versionOf(service, update.from);
-  const canGoBack = former !== null && former.specHash !== service.specHash;
-  if (policy.failureAction === 'rollback' && canGoBack) {
-    const version = onPresentNetworks(service, former);
-    const back: ServiceUpdate = {
-      ...update,
-      state: 'rollback_started',
-      to: { specHash: version.specHash, forceCount: update.from.forceCount },
-      from: update.to,
-      failures: [],
-      message,
-      evidence,
-    };
-    return {
-      ...withFormerVersion(service, tasks, version),
-      forceCount: update.from.forceCount,
-      update: back,
-    };
-  }
-  const paused = isRollback ? 'rollback_paused' : 'paused';
-  return { update: { ...update, state: paused, endedMs: nowMs, failures, message, evidence } };
-}
-
-/** Of several failures, the first ones are named. */
-const namedMax = 3;
-
-function messageOf(failures: readonly UpdateFailure[]): string {
-  const named = failures
-    .slice(0, namedMax)
-    .map((one) => `container ${one.containerName} ${one.reason}`)
-    .join('; ');
-  return failures.length > namedMax ? `${named}; and ${failures.length - namedMax} more` : named;
-}
-
-function evidenceOf(
-  tasks: readonly TaskObject[],
-  failures: readonly UpdateFailure[],
-): Readonly<Record<string, TaskEvidence>> {
-  return Object.fromEntries(
-    tasks.flatMap(({ containerName, status }) =>
-      status.evidence !== undefined && failures.some((one) => one.containerName === containerName)
-        ? [[containerName, status.evidence]]
-        : [],
-    ),
   );
 }

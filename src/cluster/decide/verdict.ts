@@ -2,9 +2,10 @@ import type { Edge } from '../../graph/graph.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
-import { isSettled, standingTasks, type ProjectGraph } from './facts.ts';
+import { isLeaving, standingTasks, type ProjectGraph } from './facts.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
+import { isHalted, isSteady } from './update.ts';
 
 /** Whether a dependency meets its condition. `failed` remains until the dependency changes. */
 export type Verdict =
@@ -84,12 +85,15 @@ function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
   if (dependency === undefined || dependency.desired !== 'running' || dependency.replicas === 0)
     return holds;
   const tasks = project.tasks.get(edge.to) ?? [];
-  const verdicts = standingTasks(dependency, tasks).map(
+  const staying = isHalted(dependency)
+    ? tasks.filter((task) => !isLeaving(task))
+    : standingTasks(dependency, tasks);
+  const verdicts = staying.map(
     (task) => unconfirmed(project, task) ?? verdictOfTask(dependency, task, edge),
   );
   const failed = verdicts.find((one) => one.kind === 'failed');
   if (failed !== undefined) return edge.isRequired ? failed : holds;
-  if (!isSettled(dependency, tasks)) return { kind: 'waits', reason: `${edge.to} is being replaced` };
+  if (!isSteady(dependency, tasks)) return { kind: 'waits', reason: `${edge.to} is being replaced` };
   return verdicts.find((one) => one.kind === 'waits') ?? holds;
 }
 

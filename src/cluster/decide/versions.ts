@@ -5,6 +5,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { patch } from './draft.ts';
 import { isSettled } from './facts.ts';
 import { isGlobal } from './neighbours.ts';
+import { withSuperseded } from './opened-data.ts';
 import { stableText } from './stable-text.ts';
 
 /** The version of the service that a task was created from; null if it is no longer stored. */
@@ -47,10 +48,12 @@ type Versions = Pick<ServiceObject, 'spec' | 'refs' | 'image' | 'specHash' | 'pr
  * the restart policy and the mounts. A version that never reached all containers can't be rolled back to.
  */
 export function withVersion(
-  service: ServiceObject,
+  before: ServiceObject,
   tasks: readonly TaskObject[],
   next: ServiceVersion,
 ): Versions {
+  const isRepeated = next.specHash === before.specHash && before.update?.endedMs !== null;
+  const service = isRepeated ? before : withSuperseded(before, tasks);
   if (next.specHash === service.specHash)
     return {
       ...definitionOf(next),

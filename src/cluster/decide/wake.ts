@@ -7,6 +7,7 @@ import { isJob } from '../restart.ts';
 import { patch, put } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { hasEnded } from '../state/node-use.ts';
+import { mayBeConverting } from './opened-data.ts';
 import { endOf } from './task-history.ts';
 
 /**
@@ -32,7 +33,21 @@ export function wakeByDeployment(
 ): Change[] {
   // NOTE: `create` starts nothing, but recreates containers that could not be created.
   const due = noStart ? tasks.filter((task) => task.status.state === 'rejected') : tasks;
-  return wake(service, noRerun || isJob(service.spec) ? due.filter((task) => !task.isDone) : due);
+  const failed = due.filter((task) => isToTryAgain(service, task));
+  const isKept = (task: TaskObject): boolean => task.isDone && (noRerun || isJob(service.spec));
+  const others = due.filter((task) => !isKept(task) && !failed.includes(task));
+  return [
+    ...failed.map((task) => patch<'task'>(task, { desired: 'removed', ...endOf(task) })),
+    ...wake(service, others),
+  ];
+}
+
+/** A container that has failed in an update is recreated, unless it may still be converting data. */
+function isToTryAgain(service: ServiceObject, task: TaskObject): boolean {
+  if (isLeaving(task) || !isCurrent(task, service) || task.rollout?.readyMs !== null) return false;
+  const { state, health } = task.status;
+  const hasFailed = state === 'restarting' || health === 'unhealthy' || (hasEnded(task) && !task.isDone);
+  return hasFailed && !mayBeConverting(service.spec, task);
 }
 
 /** For a command that only starts the `named` services: the service does not wait for any other. */

@@ -1,17 +1,15 @@
-import { counted, humanDuration } from '../../base/units.ts';
+import { humanDuration } from '../../base/units.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
 import { isJob } from '../restart.ts';
 import { allOf, get, type View } from '../state/view.ts';
-import { versionChanges } from './changed-fields.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { dataPlaces } from './locations/explain.ts';
 import { excludedFrom, networksOfService, spansNodes } from './spans.ts';
-import { presentUpdate } from './update.ts';
+import { failureOutlook, updateLines } from './update-text.ts';
 import { updateOrderOf } from './update-config.ts';
 import { verdictOf } from './verdict.ts';
-import { presentVersion } from './versions.ts';
 
 /**
  * Explains the state of a service's containers in sentences: what they wait for, why they were restarted or
@@ -42,11 +40,14 @@ export function explainService(
     ...tasks.map((task) => `${task.containerName} ${situationOf({ project, service, task, since })}`),
     ...dataPlaces(view, service).map((place) => `it has data that other nodes don't: ${place}`),
     ...misplacedLines(view, tasks),
-    ...updateLines(service, since),
+    ...updateLines(view, service, since),
     ...networkLines(view, service),
     ...portLines(view, tasks),
     ...(service.desired === 'running'
-      ? [`the next update of ${serviceName} is ${order}: ${reason}`]
+      ? [
+          `the next update of ${serviceName} is ${order}: ${reason}`,
+          `if that update fails, ${failureOutlook(project, service, { image, former: null })}`,
+        ]
       : []),
   ];
 }
@@ -198,31 +199,4 @@ function portLines(view: View, tasks: readonly TaskObject[]): string[] {
       .filter(({ hostPort, protocol }) => ports.has(`${hostPort}/${protocol}`))
       .map((one) => `it does not answer on node ${hostname}: ${one.message}`),
   );
-}
-
-function updateLines(service: ServiceObject, since: Context['since']): string[] {
-  const update = presentUpdate(service);
-  if (update === null) return [];
-  const { state, message, total, startedMs, endedMs } = update;
-  const changes =
-    service.previous === null ? [] : versionChanges(service.previous, presentVersion(service));
-  const what = changes.length === 0 ? '' : `: ${changes.join('; ')}`;
-  const ago = `${since(endedMs ?? startedMs)} ago`;
-  switch (state) {
-    case 'updating':
-      return [
-        `an update of ${counted(total, 'container')} has been running for ${since(startedMs)}${what}`,
-      ];
-    case 'completed':
-      return message === null
-        ? [`its containers were replaced ${ago}${what}`]
-        : [`its update failed ${ago}: ${message}; the next \`up\` tries again`];
-    case 'paused':
-    case 'rollback_paused':
-      return [`its update stopped ${ago}: ${message ?? ''}; the next \`up\` tries again`];
-    case 'rollback_started':
-      return [`it is being rolled back to the previous version: ${message ?? ''}`];
-    case 'rollback_completed':
-      return [`it was rolled back to the previous version ${ago}: ${message ?? ''}`];
-  }
 }

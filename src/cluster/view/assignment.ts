@@ -141,6 +141,8 @@ function isSameDesired(a: TaskObject, b: TaskObject): boolean {
       a.stopGraceMs === b.stopGraceMs &&
       a.stopSignal === b.stopSignal &&
       a.specHash === b.specHash &&
+      // The restart policy only ends an unhealthy container that no update is waiting for.
+      (a.rollout?.readyMs === null) === (b.rollout?.readyMs === null) &&
       a.containerName === b.containerName &&
       a.removeVolumes === b.removeVolumes &&
       a.attachments === b.attachments &&
