@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { patch } from '../../src/cluster/decide/draft.ts';
+import { decideStop } from '../../src/cluster/decide/commands.ts';
+import { patch, remove } from '../../src/cluster/decide/draft.ts';
+import { applyChanges } from '../../src/cluster/state/apply.ts';
+import { tasksOfService } from '../../src/cluster/state/view.ts';
 import { judgeGoal } from '../../src/manager/goals.ts';
 import type { TaskStatus } from '../../src/model/task-object.ts';
 import { deployment, service, World } from '../cluster/world.ts';
@@ -135,3 +138,24 @@ test.for([
     expect(judge()).toBe('reached');
   },
 );
+
+test('`stop` waits for a container that is being removed', () => {
+  const world = new World();
+  world.up(deployment({ web: service() }));
+  world.settle();
+  const task = world.task('shop-web-1') ?? expect.unreachable();
+  world.decide((view) => [
+    ...decideStop(view, { projectName: 'shop', services: [], stopGraceMs: null }),
+    patch<'task'>(task, { desired: 'removed' }),
+  ]);
+  const scope = { projectName: 'shop', services: ['web'], goal: 'stopped' } as const;
+  const replacements = tasksOfService(world.view, task.serviceId).filter((one) => one.id !== task.id);
+  const quiet = applyChanges(world.view, {
+    revision: 1_000,
+    timeMs: 0,
+    changes: replacements.map(remove),
+  });
+  expect(judgeGoal(quiet.view, scope).kind).toBe('open');
+  world.settle();
+  expect(judgeGoal(world.view, scope).kind).toBe('reached');
+});
