@@ -1,9 +1,10 @@
-import { mappedList } from '../base/kept-lists.ts';
+import { listChanges, mappedList } from '../base/kept-lists.ts';
+import { slicesOf, type Steps } from '../base/pacer.ts';
 import type { NftElement, NftVerdict } from '../os/netlink-nft.ts';
 import { assignSlots, slotCountOf } from './balance.ts';
 import type { Balanced } from './balance.ts';
 import { encodeParts } from './element-parts.ts';
-import { derived } from './kept.ts';
+import { derived } from '../base/derived.ts';
 import { balanceChain, balancedSets, closedChain, noSlots } from './filter-rules.ts';
 
 /** The set and the key, which identify an element in the table. */
@@ -25,14 +26,22 @@ export type ElementGroup = readonly (readonly [string, NftElement])[];
 export function createBalancer(): (
   desired: readonly Balanced[],
   there: ReadonlyMap<string, NftElement>,
-) => readonly ElementGroup[] {
-  let now: ReadonlyMap<string, NftElement> = new Map();
-  const groupsOf = mappedList((one: Balanced): ElementGroup =>
-    elementsOf(one, now).map((element) => [elementKey(element), element]),
-  );
-  return (desired, there) => {
-    now = there;
-    return groupsOf(desired);
+) => Steps<readonly ElementGroup[]> {
+  let before: readonly Balanced[] = [];
+  let made = new Map<Balanced, ElementGroup>();
+  const groupsOf = mappedList((one: Balanced): ElementGroup => made.get(one) ?? []);
+  return function* (desired, there) {
+    for (const slice of slicesOf(listChanges(before, desired).added, 100)) {
+      for (const one of slice)
+        made.set(
+          one,
+          elementsOf(one, there).map((element) => [elementKey(element), element]),
+        );
+      yield;
+    }
+    const groups = groupsOf(desired);
+    [before, made] = [desired, new Map()];
+    return groups;
   };
 }
 

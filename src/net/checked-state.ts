@@ -1,6 +1,7 @@
 import { compareText } from '../base/compare-text.ts';
 import { cidrHasIp, formatIp, parseCidr } from '../base/cidr.ts';
-import { derivedFromLists, listChanges, mappedList } from '../base/kept-lists.ts';
+import { derivedFromLists, keepEqual, listChanges, mappedList } from '../base/kept-lists.ts';
+import { slicesOf, type Steps } from '../base/pacer.ts';
 import type { Cidr, Ip } from '../base/cidr.ts';
 import { isInterfaceName, isUnicastMac, macOf } from '../model/node-network.ts';
 import type {
@@ -12,7 +13,7 @@ import type {
   VirtualService,
   WhenEmpty,
 } from '../model/node-network.ts';
-import { derived } from './kept.ts';
+import { derived } from '../base/derived.ts';
 import { checkOverlay } from './overlay/checked-overlay.ts';
 import type { CheckedOverlay } from './overlay/checked-overlay.ts';
 import { badState, checkIp } from './state-errors.ts';
@@ -111,6 +112,36 @@ export function createStateChecker(): (state: NodeNetworkState) => CheckedState 
   };
 }
 
+/**
+ * Returns a function that prepares the ports of one state after the other for the checker, in steps. Equal ports keep
+ * their objects, so that a range of thousands is not derived again when another port changes.
+ */
+export function createPortKeeper(): (
+  ports: readonly PublishedPort[],
+) => Steps<readonly PublishedPort[]> {
+  let last: {
+    readonly given: readonly PublishedPort[];
+    readonly kept: ReadonlyMap<string, PublishedPort>;
+    readonly list: readonly PublishedPort[];
+  } = { given: [], kept: new Map(), list: [] };
+  return function* (given) {
+    if (given === last.given) return last.list;
+    const kept = new Map<string, PublishedPort>();
+    const list: PublishedPort[] = [];
+    for (const slice of slicesOf(given)) {
+      const former = slice.flatMap((one) => last.kept.get(portText(one)) ?? []);
+      for (const port of keepEqual(former, slice, portText)) {
+        knownPortName(knownPort(port));
+        kept.set(portText(port), port);
+        list.push(port);
+      }
+      yield;
+    }
+    last = { given, kept, list };
+    return list;
+  };
+}
+
 function checkContainers(
   networkList: readonly NodeNetwork[],
   endpointList: readonly Endpoint[],
@@ -143,11 +174,8 @@ function checkContainers(
 }
 
 function checkAllPorts(list: readonly PublishedPort[]): readonly CheckedPort[] {
-  const ports = sorted(list, portText).map(checkPort);
-  unique(
-    ports.map((one) => portName(one)),
-    'published port',
-  );
+  const ports = sorted(list, portText).map(knownPort);
+  unique(ports.map(knownPortName), 'published port');
   return ports;
 }
 
@@ -194,6 +222,8 @@ const virtualAddresses = derived(({ ip, ip6 }: CheckedService) =>
   (ip6 === null ? [ip] : [ip, ip6]).map(formatIp),
 );
 const knownNetwork = derived(checkNetwork);
+const knownPort = derived(checkPort);
+export const knownPortName: (port: CheckedPort) => string = derived(portName);
 
 function checkNetwork(network: NodeNetwork): CheckedNetwork {
   const what = `network ${network.name}`;

@@ -4,6 +4,7 @@ import { AppError } from '../base/app-error.ts';
 import { cidrContains, formatIp, parseCidr, parseIp } from '../base/cidr.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
+import { createPacer, runPaced } from '../base/pacer.ts';
 import type { NodeNetworkState, PortProblem } from '../model/node-network.ts';
 import { netlinkFamily, openNetlink } from '../os/netlink-socket.ts';
 import {
@@ -14,14 +15,14 @@ import {
   mountNamespace,
   removeNetworkNamespace,
 } from '../os/netns.ts';
-import { createStateChecker } from './checked-state.ts';
+import { createPortKeeper, createStateChecker } from './checked-state.ts';
 import type { CheckedPort } from './checked-state.ts';
 import { NameClient } from './dns/name-client.ts';
 import { createBalancedList } from './element-rules.ts';
 import { createFilter } from './filter.ts';
 import { createForwarding } from './forwarding.ts';
 import { hostResolvers } from './host-resolvers.ts';
-import { derived } from './kept.ts';
+import { derived } from '../base/derived.ts';
 import { kernelNames } from './link-names.ts';
 import { endpointOfAlias } from './link-rules.ts';
 import { createLinks } from './links.ts';
@@ -63,6 +64,8 @@ const auditMs = 2000;
 const auditsPerFull = 15;
 /** How long a connection takes the path with rules at first. */
 const admissionMs = 500;
+/** A whole range of ports may fail, and errors are stored by the managers. */
+const errorsShownMax = 100;
 
 /**
  * The network in the kernel, in the namespace of this process. Errors: NET_NOT_PERMITTED without the
@@ -85,7 +88,8 @@ export function createNet(options: NetOptions): Net {
   const encryption = createEncryption(names, { keyFile: options.keyFile, clock });
   const paths = createPathMtus(clock);
   const greetings = createGreetings();
-  const filter = createFilter(names);
+  const pace = createPacer(clock);
+  const filter = createFilter(names, pace);
   const fastPath = createFastPath(names, { log, links: links.list });
   const resets = createConnectionResets(names, { clock, log, onMarked: fastPath.reset });
   const flows = openNetlink(netlinkFamily.netfilter);
@@ -103,6 +107,7 @@ export function createNet(options: NetOptions): Net {
   let inherited: Promise<void> | null = null;
   const inheritPorts = (): Promise<void> => (inherited ??= dns.findPorts().then(ports.adopt));
   const queue = createQueue();
+  const keepPorts = createPortKeeper();
   const checkState = createStateChecker();
   let force: DesiredState | null = null;
   /** The state that was last applied to the kernel; null after a failure. */
@@ -129,6 +134,7 @@ export function createNet(options: NetOptions): Net {
     ports,
     dns,
     pathOf,
+    pace,
   };
 
   const isUntouched = (): boolean => filter.isUntouched() && overlay.isUntouched();
@@ -204,10 +210,12 @@ export function createNet(options: NetOptions): Net {
     listNamespaces: () => promised(() => listNetworkNamespaces(folder)),
     apply: (desired) =>
       queue(async () => {
-        const desiredState: DesiredState = { desired, checked: checkState(desired) };
+        const publishedPorts = await runPaced(keepPorts(desired.publishedPorts), pace);
+        const checked = await pace(() => checkState({ ...desired, publishedPorts }));
+        const desiredState: DesiredState = { desired, checked };
         await inheritPorts();
         const alive = aliveEndpoints(parts, desired);
-        const kernel = kernelPart(desired, alive);
+        const kernel = await pace(() => kernelPart(desired, alive));
         // Usually, when a container starts or stops, only names change, and the kernel's state can stay.
         if (isSameKernelPart(kernelInForce, kernel) && filter.isUntouched()) {
           await serveNames(parts, desiredState);
@@ -234,8 +242,12 @@ export function createNet(options: NetOptions): Net {
       }),
     checkPortsFree: async (list) => {
       await inheritPorts();
-      for (const one of list)
-        ports.check({ hostIp: checkedIp(one.hostIp), hostPort: one.port, protocol: one.protocol });
+      const wanted = list.map((one) => ({
+        hostIp: checkedIp(one.hostIp),
+        hostPort: one.port,
+        protocol: one.protocol,
+      }));
+      await runPaced(ports.check(wanted), pace);
     },
     linkErrorOf: (endpointId) => linkErrors.get(endpointId) ?? null,
     overlaySupport: async () =>
@@ -275,7 +287,7 @@ function problemsOf(errors: Reconciled['portErrors']): PortProblem[] {
     message,
   }));
   const byPort = Map.groupBy(problems, ({ hostPort, protocol }) => `${hostPort}/${protocol}`);
-  return [...byPort.values()].flatMap(([first]) => first ?? []);
+  return [...byPort.values()].flatMap(([first]) => first ?? []).slice(0, errorsShownMax);
 }
 
 function addChanges(a: Changes, b: Changes): Changes {
@@ -390,7 +402,10 @@ function severalErrors(errors: readonly AppError[]): AppError {
     return first ?? new AppError({ code: 'BASE_INTERNAL', message: 'no error' });
   return new AppError({
     code: first.code,
-    message: errors.map((one) => one.message).join('; '),
+    message: [
+      ...errors.slice(0, errorsShownMax).map((one) => one.message),
+      ...(errors.length > errorsShownMax ? [`and ${errors.length - errorsShownMax} more`] : []),
+    ].join('; '),
     hint: first.hint,
   });
 }

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { isAppError } from '../base/app-error.ts';
 import type { IpFamily } from '../base/cidr.ts';
 import { listChanges } from '../base/kept-lists.ts';
+import { type Pacer, runPaced } from '../base/pacer.ts';
 import type { OverlayPorts } from '../model/node-network.ts';
 import type { NftElement } from '../os/netlink-nft.ts';
 import {
@@ -20,6 +21,7 @@ import type { Balanced } from './balance.ts';
 import { balancedId, createBalancer, elementKey } from './balanced-elements.ts';
 import type { ElementGroup } from './balanced-elements.ts';
 import { settleDatagrams, vipVerdict } from './datagram-sets.ts';
+import { replaceElements } from './element-changes.ts';
 import { encodeElement, formatElement } from './element-rules.ts';
 import type { Element } from './element-rules.ts';
 import { balancedSets, buildFilterTable, datagramIdsMax, factsMap, setNames } from './filter-rules.ts';
@@ -29,8 +31,8 @@ import { overlaySets } from './overlay/overlay-chains.ts';
 
 /**
  * The nftables table of this instance. The nft command creates it in one transaction, with the elements that
- * established connections need; after that, only elements change, by netlink, in one transaction each. The
- * kernel's state is only read again if another program has changed nftables.
+ * established connections need; after that, only elements change, by netlink, in one transaction unless there are
+ * thousands. The kernel's state is only read again if another program has changed nftables.
  */
 export type Filter = {
   /**
@@ -82,7 +84,7 @@ const families = [0, 1] as const;
 const vipVerdicts: readonly string[] = balancedSets.vip.verdicts;
 const fact = { text: 1, rules: 2 } as const;
 
-export function createFilter(names: KernelNames): Filter {
+export function createFilter(names: KernelNames, pace: Pacer): Filter {
   const socket = openNetlink(netlinkFamily.netfilter);
   const { table } = names;
   let rules = rulesOf(names, null);
@@ -156,29 +158,33 @@ export function createFilter(names: KernelNames): Filter {
           await remake(elements);
           current = generation(socket);
         }
-        now = read();
+        now = await pace(read);
         haveVipsLeft = true;
       }
       const desired = [
         elements.map(encodeElement).map((one) => [elementKey(one), one] as const),
-        ...balance(balanced, now),
+        ...(await runPaced(balance(balanced, now), pace)),
       ];
       // Only compares groups that are not the same as before.
       const changedGroups = listChanges(known === null ? [] : groups, desired);
-      const former = known === null ? now : new Map(changedGroups.removed.flat());
-      const next = new Map(changedGroups.added.flat());
-      const removed = [...former].filter(([key, one]) => !isEqual(next.get(key), one));
-      const added = [...next].filter(([key, one]) => !isEqual(former.get(key), one));
-      const changes = { removed: removed.map(([, one]) => one), added: added.map(([, one]) => one) };
+      const steps = replaceElements(now, {
+        former: known === null ? [[...now]] : changedGroups.removed,
+        next: changedGroups.added,
+        isBalanced: ({ set }) => balancedSetNames.includes(set),
+        commit: ({ removed, added }) => {
+          changeElements(socket, { table, remove: removed, add: added });
+          // NOTE: not the kernel's number, which also counts what others have changed in the meantime.
+          current = nextGeneration(current);
+        },
+      });
       known = null;
-      changeElements(socket, { table, remove: changes.removed, add: changes.added });
-      for (const [key] of removed) now.delete(key);
-      for (const [key, one] of added) now.set(key, one);
-      haveVipsLeft ||= removed.some(([key, { set }]) => vipVerdicts.includes(set) && !next.has(key));
+      const changes = await runPaced(steps, pace);
+      haveVipsLeft ||= changes.removed.some(
+        (one) => vipVerdicts.includes(one.set) && !now.has(elementKey(one)),
+      );
       known = now;
       groups = desired;
-      // NOTE: not the kernel's number, which also counts what others have changed in the meantime.
-      seenGeneration = removed.length + added.length === 0 ? current : nextGeneration(current);
+      seenGeneration = current;
       return { ...changes, wasMade };
     },
     isUntouched: () => known !== null && generation(socket) === seenGeneration,
@@ -252,19 +258,6 @@ function rulesOf(
 function factElement(key: number, value: number): NftElement {
   const number = (one: number): Buffer => Buffer.from(Uint32Array.of(one).buffer);
   return { set: factsMap, key: number(key), keyEnd: null, data: number(value) };
-}
-
-function isEqual(a: NftElement | undefined, b: NftElement): boolean {
-  if (a === b) return true;
-  return (
-    a !== undefined &&
-    (a.data === null ? b.data === null : b.data !== null && a.data.equals(b.data)) &&
-    chainOf(a) === chainOf(b)
-  );
-}
-
-function chainOf({ verdict }: NftElement): string | undefined {
-  return verdict?.kind === 'goto' ? verdict.chain : verdict?.kind;
 }
 
 function digestOf(parts: readonly Buffer[]): number {

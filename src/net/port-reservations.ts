@@ -1,8 +1,10 @@
 import { AppError } from '../base/app-error.ts';
 import { formatIp } from '../base/cidr.ts';
+import { derived } from '../base/derived.ts';
+import { slicesOf, type Steps } from '../base/pacer.ts';
 import { closePort, descriptorsMax, findPortHolder, openPort, portErrno } from '../os/port-socket.ts';
 import { copyDescriptor, ownProcessId } from '../os/process-handle.ts';
-import { portName } from './checked-state.ts';
+import { knownPortName, portName } from './checked-state.ts';
 import type { CheckedPort } from './checked-state.ts';
 import type { ForwardedPort, PortSocket } from './port-forwarder.ts';
 
@@ -10,23 +12,24 @@ import type { ForwardedPort, PortSocket } from './port-forwarder.ts';
  * Keeps a socket open on each published port while the daemon is running, so that no other program can take
  * the port, and conflicts are found immediately. These sockets never receive packets, because nftables
  * redirects them first, except for some over IPv6. The DNS server receives those (port-forwarder.ts), on
- * copies of the sockets, which stay open when the daemon exits.
+ * copies of the sockets, which stay open when the daemon exits. If the ports would take more than half of the
+ * daemon's descriptors, those of IPv4 are only tested: the kernel forwards them without a socket.
  */
 export type PortReservations = {
   /**
    * Releases all ports but these. Out: whether the DNS server has copies of their sockets, so that they are only
    * free when it knows.
    */
-  readonly release: (except: readonly CheckedPort[]) => boolean;
+  readonly release: (except: readonly CheckedPort[]) => Steps<boolean>;
   /** Reserves these ports. Out: those that failed, each with its error; all others are reserved. */
   readonly hold: (
     ports: readonly CheckedPort[],
-  ) => readonly { readonly port: CheckedPort; readonly error: AppError }[];
+  ) => Steps<readonly { readonly port: CheckedPort; readonly error: AppError }[]>;
   /**
-   * Tries a port again that `hold` could not reserve, or checks whether another one is free.
+   * Tries ports again that `hold` could not reserve, and checks whether others are free.
    * Errors: NET_PORT_IN_USE, NET_NO_DESCRIPTOR, NET_HOST_IP_MISSING.
    */
-  readonly check: (port: Pick<CheckedPort, 'hostIp' | 'hostPort' | 'protocol'>) => void;
+  readonly check: (ports: readonly Pick<CheckedPort, 'hostIp' | 'hostPort' | 'protocol'>[]) => Steps;
   /** Reserves the ports of an earlier daemon by copies of its sockets, which the DNS server has. */
   readonly adopt: (sockets: readonly PortSocket[]) => void;
   /** The reserved ports on which the DNS server has to accept connections. */
@@ -34,49 +37,71 @@ export type PortReservations = {
   readonly close: () => void;
 };
 
-/** Ports never use the last descriptors: stopping containers and handling commands needs some. */
-const descriptorsKept = 64;
+/** Ports never use the last descriptors: other containers and commands need some. */
+function descriptorsForPorts(): number {
+  const most = descriptorsMax();
+  return most - Math.max(64, Math.min(most / 16, 4096));
+}
+
+/** Finding the program that uses a port takes long, so it is only named for this many ports at once. */
+const holdersNamedMax = 4;
 
 export function createPortReservations(): PortReservations {
-  /** The descriptors of the sockets. */
-  const held = new Map<string, number>();
+  /** The descriptors of the sockets; null: the port was free, but no socket is kept. */
+  const held = new Map<string, number | null>();
   /** Ports that `hold` could not reserve. */
   let missing: ReadonlySet<string> = new Set();
   let forwarded: readonly CheckedPort[] = [];
   const owner = ownProcessId();
   return {
-    release: (except) => {
-      const kept = new Set(except.map(portName));
-      const released = [...held].filter(([name]) => !kept.has(name));
-      for (const [name, fd] of released) {
-        held.delete(name);
-        closePort(fd);
+    *release(except) {
+      const kept = new Set(except.map(knownPortName));
+      const shared = new Set(forwarded.map(knownPortName));
+      let isShared = false;
+      for (const slice of slicesOf([...held].filter(([name]) => !kept.has(name)))) {
+        for (const [name, fd] of slice) {
+          held.delete(name);
+          if (fd !== null) closePort(fd);
+          isShared ||= shared.has(name);
+        }
+        yield;
       }
-      const shared = new Set(forwarded.map(portName));
-      return released.some(([name]) => shared.has(name));
+      return isShared;
     },
-    hold: (ports) => {
+    *hold(ports) {
       const refused: { port: CheckedPort; error: AppError }[] = [];
-      for (const port of ports) {
-        const name = portName(port);
-        if (held.has(name)) continue;
-        const fd = take(port);
-        if (fd instanceof AppError) refused.push({ port, error: fd });
-        else if (fd !== null) held.set(name, fd);
+      for (const slice of slicesOf(ports.filter((one) => !held.has(knownPortName(one))))) {
+        const fdMax = descriptorsForPorts();
+        for (const port of slice.filter((one) => !held.has(knownPortName(one)))) {
+          const fd = take(port, { fdMax, isHolderNamed: refused.length < holdersNamedMax });
+          if (fd instanceof AppError) refused.push({ port, error: fd });
+          else if (fd !== null) {
+            const isKept = isForwarded(port) || ports.length < fdMax / 2;
+            if (!isKept) closePort(fd);
+            held.set(knownPortName(port), isKept ? fd : null);
+          }
+        }
+        yield;
       }
-      missing = new Set(refused.map((one) => portName(one.port)));
+      missing = new Set(refused.map((one) => knownPortName(one.port)));
       forwarded = ports.filter(isForwarded);
       return refused;
     },
-    check: (port) => {
-      const name = portName(port);
-      if (held.has(name)) return;
-      const fd = take(port);
-      if (fd instanceof AppError) throw fd;
-      if (fd === null) return;
-      // NOTE: if it were closed, a hundred ports could be free one by one, but not together.
-      if (missing.has(name)) held.set(name, fd);
-      else closePort(fd);
+    *check(ports) {
+      for (const slice of slicesOf(ports)) {
+        const fdMax = descriptorsForPorts();
+        for (const port of slice) {
+          const name = portName(port);
+          if (held.has(name)) continue;
+          const fd = take(port, { fdMax, isHolderNamed: true });
+          if (fd instanceof AppError) throw fd;
+          if (fd === null) continue;
+          // NOTE: if it were closed, a hundred ports could be free one by one, but not together.
+          if (missing.has(name)) held.set(name, fd);
+          else closePort(fd);
+        }
+        yield;
+      }
     },
     adopt: (sockets) => {
       for (const { name, owner: from, fd } of sockets) {
@@ -86,21 +111,23 @@ export function createPortReservations(): PortReservations {
     },
     forwarded: () =>
       forwarded.flatMap((port) => {
-        const name = portName(port);
-        const fd = held.get(name);
-        if (fd === undefined) return [];
-        const targets = port.targets
-          .filter((one) => one.ip.family === 4)
-          .map((one) => ({ ip: formatIp(one.ip), port: one.port }));
+        const name = knownPortName(port);
+        const fd = held.get(name) ?? null;
+        if (fd === null) return [];
+        const targets = ipv4TargetsOf(port);
         const { protocol, whenEmpty } = port;
         return [{ name, fd, owner, protocol, targets, whenEmpty }];
       }),
     close: () => {
-      for (const fd of held.values()) closePort(fd);
+      for (const fd of held.values()) if (fd !== null) closePort(fd);
       held.clear();
     },
   };
 }
+
+const ipv4TargetsOf = derived(({ targets }: CheckedPort) =>
+  targets.filter((one) => one.ip.family === 4).map((one) => ({ ip: formatIp(one.ip), port: one.port })),
+);
 
 /** The kernel only forwards IPv6 to IPv6, and never from ::1. */
 function isForwarded(port: CheckedPort): boolean {
@@ -108,19 +135,22 @@ function isForwarded(port: CheckedPort): boolean {
 }
 
 /** null: this host has no IPv6, so there is nothing to reserve. */
-function take(port: Pick<CheckedPort, 'hostIp' | 'hostPort' | 'protocol'>): number | null | AppError {
+function take(
+  port: Pick<CheckedPort, 'hostIp' | 'hostPort' | 'protocol'>,
+  { fdMax, isHolderNamed }: { readonly fdMax: number; readonly isHolderNamed: boolean },
+): number | null | AppError {
   const opened = openPort({
     ip: port.hostIp,
     port: port.hostPort,
     protocol: port.protocol,
     backlog: 512,
   });
-  if ('fd' in opened && opened.fd < descriptorsMax() - descriptorsKept) return opened.fd;
+  if ('fd' in opened && opened.fd < fdMax) return opened.fd;
   if ('fd' in opened) {
     closePort(opened.fd);
     return noDescriptor(port, 'daemon');
   }
-  if (opened.errno === portErrno.inUse) return inUse(port);
+  if (opened.errno === portErrno.inUse) return inUse(port, isHolderNamed);
   if (opened.errno === portErrno.processFull) return noDescriptor(port, 'daemon');
   if (opened.errno === portErrno.machineFull) return noDescriptor(port, 'machine');
   const isNoIpv6 =
@@ -150,9 +180,12 @@ function noDescriptor(
   });
 }
 
-function inUse(port: Pick<CheckedPort, 'hostIp' | 'hostPort' | 'protocol'>): AppError {
+function inUse(
+  port: Pick<CheckedPort, 'hostIp' | 'hostPort' | 'protocol'>,
+  isHolderNamed: boolean,
+): AppError {
   const { hostIp, hostPort, protocol } = port;
-  const holder = findPortHolder({ ip: hostIp, port: hostPort, protocol });
+  const holder = isHolderNamed ? findPortHolder({ ip: hostIp, port: hostPort, protocol }) : null;
   const user = holder === null ? '' : ` by ${holder}`;
   const search = `ss -lpn${protocol === 'tcp' ? 't' : 'u'} 'sport = :${hostPort}'`;
   return new AppError({

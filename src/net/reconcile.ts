@@ -1,6 +1,7 @@
 import type { AppError } from '../base/app-error.ts';
 import type { IpFamily } from '../base/cidr.ts';
 import { listChanges } from '../base/kept-lists.ts';
+import { type Pacer, runPaced } from '../base/pacer.ts';
 import type { NodeNetworkState, VirtualService } from '../model/node-network.ts';
 import { deleteFlows, deleteMarkedFlows, listFlowsExceptTcp } from '../os/netlink-conntrack.ts';
 import type { Flow } from '../os/netlink-conntrack.ts';
@@ -47,6 +48,7 @@ export type NetParts = {
   readonly ports: PortReservations;
   readonly dns: NameClient;
   readonly pathOf: (endpointId: string) => string;
+  readonly pace: Pacer;
 };
 
 /** A state as given by the caller, and in its checked form. */
@@ -84,14 +86,15 @@ export async function reconcile(parts: NetParts, desiredState: DesiredState): Pr
 }
 
 async function change(parts: NetParts, desiredState: DesiredState): Promise<Reconciled> {
-  const { names, filter, forwarding } = parts;
+  const { names, filter, forwarding, pace } = parts;
   const state = {
     ...desiredState.checked,
     endpoints: desiredState.checked.endpoints.filter((one) => isNetworkNamespace(parts.pathOf(one.id))),
   };
   // If it fails, `serveNames` reports it.
-  if (parts.ports.release(state.ports)) await parts.dns.refresh().catch(() => undefined);
-  const refused = parts.ports.hold(state.ports);
+  if (await runPaced(parts.ports.release(state.ports), pace))
+    await parts.dns.refresh().catch(() => undefined);
+  const refused = await runPaced(parts.ports.hold(state.ports), pace);
   const usable = withoutRefused(
     parts,
     state,
@@ -99,7 +102,7 @@ async function change(parts: NetParts, desiredState: DesiredState): Promise<Reco
   );
   const needed = neededFamilies(state);
   const guarded = await forwarding.plan(needed, filter.guardedByOthers);
-  const balanced = parts.balancedOf(usable);
+  const balanced = await pace(() => parts.balancedOf(usable));
   const { overlay, networks } = state;
   const elements = [
     ...buildElements(usable, names, guarded),
@@ -112,10 +115,13 @@ async function change(parts: NetParts, desiredState: DesiredState): Promise<Reco
   const links = await reconcileLinks(parts, state, encryption.error === null);
   for (const mark of marksOfLostNodes(rules.removed)) deleteMarkedFlows(parts.flows, mark);
   parts.resets.follow(desiredState.desired);
-  const isStale = staleFlows(rules, parts.membersOf(balanced), {
-    hostAddresses: parts.links.hostAddresses,
-    datagramIds: filter.datagramIds,
-  });
+  const members = await pace(() => parts.membersOf(balanced));
+  const isStale = await pace(() =>
+    staleFlows(rules, members, {
+      hostAddresses: parts.links.hostAddresses,
+      datagramIds: filter.datagramIds,
+    }),
+  );
   const ends = await Promise.allSettled([
     serveNames(parts, desiredState),
     isStale === null ? null : removeFlows(parts, isStale, rules),
@@ -320,5 +326,6 @@ function withoutRefused(
   const now = parts.filter.keysNow();
   const isLed = (port: CheckedPort): boolean =>
     buildBalanced({ services: [], ports: [port] }).every((one) => now.has(verdictKey(one)));
-  return { ...state, ports: state.ports.filter((port) => !refused.includes(port) || isLed(port)) };
+  const failed = new Set(refused);
+  return { ...state, ports: state.ports.filter((port) => !failed.has(port) || isLed(port)) };
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { runAtOnce } from '../../src/base/pacer.ts';
 import { limits } from '../../src/base/limits.ts';
 import { decideScale } from '../../src/cluster/decide/commands.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
@@ -93,7 +94,7 @@ describe('more containers than a published port can have targets', () => {
         isWaiting: false,
       })),
     );
-    const led = createBalancer()(buildBalanced(state), new Map())
+    const led = runAtOnce(createBalancer()(buildBalanced(state), new Map()))
       .flat()
       .filter(([, one]) => one.set === 'port4')
       .map(([, one]) => one.data?.toString('hex'));

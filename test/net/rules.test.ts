@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { runAtOnce } from '../../src/base/pacer.ts';
 import type { NodeNetworkState } from '../../src/model/node-network.ts';
 import { checkState } from '../../src/net/checked-state.ts';
 import { buildBalanced, buildElements, formatElement } from '../../src/net/element-rules.ts';
@@ -30,7 +31,7 @@ describe('the rules', () => {
   });
 
   test('connections are distributed by these elements', async () => {
-    const lines = createBalancer()(buildBalanced(checkState(state)), new Map())
+    const lines = runAtOnce(createBalancer()(buildBalanced(checkState(state)), new Map()))
       .flat()
       .map(([, { set, key, data, verdict }]) => {
         const target = verdict?.kind === 'goto' ? verdict.chain : (verdict?.kind ?? '');

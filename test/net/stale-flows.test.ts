@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { runAtOnce } from '../../src/base/pacer.ts';
 import type { NodeNetworkState } from '../../src/model/node-network.ts';
 import { checkState } from '../../src/net/checked-state.ts';
 import { buildBalanced, buildElements, encodeElement } from '../../src/net/element-rules.ts';
@@ -37,7 +38,7 @@ describe('tracked connections that a change makes invalid', () => {
   ): readonly Balanced[] => buildBalanced(checkState({ ...state, publishedPorts: ports, services }));
   const membersOf = (balanced: readonly Balanced[]) => createMemberIndex()(balanced);
   const elementsOf = (balanced: readonly Balanced[]) =>
-    createBalancer()(balanced, new Map())
+    runAtOnce(createBalancer()(balanced, new Map()))
       .flat()
       .map(([, one]) => one);
   const flow = (

@@ -82,23 +82,24 @@ function portsOf(
   holders: readonly PortHolder[],
   isHere: (port: TaskPort) => boolean,
 ): Map<string, PublishedPort> {
-  const ports = new Map<string, PublishedPort>();
+  const ports = new Map<string, PublishedPort & { readonly targets: { ip: string; port: number }[] }>();
   for (const { ports: own, isInRotation, isAwaited, ...addresses } of holders) {
-    const published = own
-      .filter(isHere)
-      .flatMap((port) => publishedIps(port).map((hostIp) => ({ ...port, hostIp })));
-    for (const { hostIp, hostPort, protocol, containerPort } of published) {
-      const key = `${protocol} ${hostIp} ${String(hostPort).padStart(5, '0')}`;
-      const known = ports.get(key);
-      const ips = isInRotation ? addressesFor(hostIp, addresses) : [];
-      const targets = ips.map((ip) => ({ ip, port: containerPort }));
-      ports.set(key, {
-        hostIp,
-        hostPort,
-        protocol,
-        targets: [...(known?.targets ?? []), ...targets],
-        whenEmpty: known?.whenEmpty ?? (isAwaited ? 'hold' : 'refuse'),
-      });
+    for (const port of own.filter(isHere)) {
+      const { hostPort, protocol, containerPort } = port;
+      for (const hostIp of publishedIps(port)) {
+        const key = `${protocol} ${hostIp} ${String(hostPort).padStart(5, '0')}`;
+        const known = ports.get(key) ?? {
+          hostIp,
+          hostPort,
+          protocol,
+          targets: [],
+          whenEmpty: isAwaited ? 'hold' : 'refuse',
+        };
+        ports.set(key, known);
+        if (isInRotation)
+          for (const ip of addressesFor(hostIp, addresses))
+            known.targets.push({ ip, port: containerPort });
+      }
     }
   }
   return ports;

@@ -1,5 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { createPacer } from '../../../src/base/pacer.ts';
+import { realClock } from '../../../src/os/real-clock.ts';
 import { parseIp } from '../../../src/base/cidr.ts';
 import type { NodeNetworkState, VirtualService } from '../../../src/model/node-network.ts';
 import { datagramIdsMax, setNames } from '../../../src/net/filter-rules.ts';
@@ -271,12 +273,12 @@ describe('addresses that have had datagrams', () => {
       );
       lab.run(`nft -f ${lab.runRoot}/noted.nft`);
     };
-    const first = createFilter(names);
+    const first = createFilter(names, createPacer(realClock));
     await first.make([], balanced, null);
     first.forgetDatagrams();
     first.close();
     note(3);
-    const filter = createFilter(names);
+    const filter = createFilter(names, createPacer(realClock));
     try {
       await filter.make([], balanced, null);
       filter.forgetDatagrams();
@@ -296,7 +298,7 @@ describe('addresses that have had datagrams', () => {
 });
 
 test('a change of rules by others is noticed, even while elements change', async () => {
-  const filter = createFilter(kernelNames('another'));
+  const filter = createFilter(kernelNames('another'), createPacer(realClock));
   const key = [{ kind: 'family', family: 4 }] as const;
   const element = { set: setNames.guarded, key, data: null };
   const slowElement = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { derived } from '../../src/net/kept.ts';
+import { derived } from '../../src/base/derived.ts';
 
 test('a value is derived once from an object', () => {
   let count = 0;
