@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { derived } from '../base/derived.ts';
 import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import { taskLabel } from '../cluster/lower/labels.ts';
@@ -427,9 +428,7 @@ export class Agent {
    */
   #isNeeded(volume: VolumeObject): boolean {
     return [...this.#drivers.values()].some(({ assigned: { refs, service } }) =>
-      refs === null
-        ? service.projectName === volume.projectName
-        : Object.values(refs.volumes).includes(volume.id),
+      refs === null ? service.projectName === volume.projectName : volumeIdsOf(refs).has(volume.id),
     );
   }
 
@@ -455,3 +454,7 @@ export class Agent {
     this.#removeVolumes();
   }
 }
+
+const volumeIdsOf = derived(
+  (refs: NonNullable<AssignedTask['refs']>) => new Set(Object.values(refs.volumes)),
+);

@@ -1,5 +1,7 @@
 import { changedChunks } from '../base/chunked-list.ts';
+import { compareText } from '../base/compare-text.ts';
 import { changedList } from '../base/kept-lists.ts';
+import { partitionPoint } from '../base/partition-point.ts';
 import { AssignmentHash } from '../model/assignment-hash.ts';
 import type {
   AssignedTask,
@@ -96,6 +98,10 @@ function changedLists(before: Lists, { gone, ...sent }: Assignment): Lists {
   };
 }
 
+/** In: a list that is sorted by ID. */
 function pick<T extends Named>(list: readonly T[], ids: readonly string[]): T[] {
-  return ids.flatMap((id) => list.find((one) => one.id === id) ?? []);
+  return ids.flatMap((id) => {
+    const found = list[partitionPoint(list, (one) => compareText(one.id, id) < 0)];
+    return found?.id === id ? found : [];
+  });
 }

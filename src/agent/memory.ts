@@ -19,6 +19,7 @@ import { authorityShape, nodeObjectsFields, taskDesiredShape } from '../model/as
 import { ensureDir, readTextIfThere, writeFileWhole } from '../os/files.ts';
 import { replaceVolatileSync } from '../os/sync-files.ts';
 import { ClusterFile, type ClusterObjects } from './cluster-file.ts';
+import { ConfigFiles, withoutContent } from './config-files.ts';
 import { type FollowedObjects, nobody } from './held.ts';
 import { type MemoryFiles, SecretFile } from './secret-file.ts';
 import { freshMemory, type TaskMemory } from './step.ts';
@@ -40,6 +41,7 @@ type AgentMemoryOptions = {
   runDir: string;
   log: Log;
   secrets: SecretFile;
+  configs: ConfigFiles;
   cluster: ClusterFile;
   tasks: Map<string, TaskMemory>;
   removals: readonly string[];
@@ -59,13 +61,15 @@ type AgentMemoryOptions = {
  * directory. Two parts have their own files: the content of its secrets, which is only kept in memory
  * (secret-file.ts), and what it says about other nodes (cluster-file.ts). A second copy without these parts
  * survives a reboot. The agent does not act on it, but a manager that has lost its store learns from it what
- * the node has. It also records requested removals, because a power cut may bring a removed container back.
+ * the node has. Large configs are beside it (config-files.ts).
+ * It also records requested removals, because a power cut may bring a removed container back.
  */
 export class AgentMemory {
   readonly #dir: string;
   readonly #runDir: string;
   readonly #log: Log;
   readonly #secrets: SecretFile;
+  readonly #configs: ConfigFiles;
   readonly #cluster: ClusterFile;
   readonly #tasks: Map<string, TaskMemory>;
   readonly savedAssignment: FollowedObjects | null;
@@ -86,6 +90,7 @@ export class AgentMemory {
     this.#runDir = fields.runDir;
     this.#log = fields.log;
     this.#secrets = fields.secrets;
+    this.#configs = fields.configs;
     this.#cluster = fields.cluster;
     this.#tasks = fields.tasks;
     this.#bootId = fields.bootId;
@@ -100,8 +105,10 @@ export class AgentMemory {
     await ensureDir(options.dir);
     await ensureDir(options.runDir);
     const secrets = await SecretFile.open(options);
+    const configs = new ConfigFiles(`${options.dir}/configs`);
+    const revive = await configs.load();
     const read = async <T>(shape: Shape<T>, path: string): Promise<T | null> =>
-      readSaved(shape, path, options.log);
+      readSaved(shape, path, { log: options.log, revive });
     const followed = await read(followedShape, `${options.runDir}/assignment.json`);
     const clusterPath = `${options.runDir}/cluster.json`;
     const others = await read(clusterShape, clusterPath);
@@ -118,6 +125,7 @@ export class AgentMemory {
       runDir: options.runDir,
       log: options.log,
       secrets,
+      configs,
       cluster: new ClusterFile({ path: clusterPath, clock: options.clock, log: options.log }),
       tasks,
       removals: saved?.removals ?? [],
@@ -193,6 +201,7 @@ export class AgentMemory {
       assignment.tasks.flatMap((one) => one.secrets).map((secret) => [secret.id, secret.dataBase64]),
     );
     await this.#secrets.save(contents);
+    await this.#configs.save(assignment.tasks);
     this.#keepLatest();
   }
 
@@ -238,11 +247,15 @@ export class AgentMemory {
             removals: [...this.#removals],
           }),
         );
-      if (isCopyDue && this.#latestAssignment !== null)
+      const latest = this.#latestAssignment;
+      if (isCopyDue && latest !== null) {
+        await this.#configs.save(latest.tasks);
         await writeFileWhole(
           `${this.#dir}/objects.json`,
-          JSON.stringify({ ...ownObjects(this.#latestAssignment), bootId: this.#bootId }),
+          JSON.stringify({ ...ownObjects(latest), bootId: this.#bootId }),
         );
+        await this.#configs.removeUnused(latest.tasks);
+      }
     } catch (error) {
       // A full disk must not prevent containers from being started and stopped; the files on disk are
       // then outdated.
@@ -261,13 +274,15 @@ function ownObjects({
   nodes: __,
   remoteTasks: ___,
   ...assignment
-}: FollowedObjects): FollowedObjects {
+}: FollowedObjects): object {
   return {
     ...assignment,
-    tasks: assignment.tasks.map((one) =>
-      one.secrets.length === 0
-        ? one
-        : { ...one, secrets: one.secrets.map((secret) => ({ ...secret, dataBase64: apart })) },
+    tasks: withoutContent(
+      assignment.tasks.map((one) =>
+        one.secrets.length === 0
+          ? one
+          : { ...one, secrets: one.secrets.map((secret) => ({ ...secret, dataBase64: apart })) },
+      ),
     ),
   };
 }
@@ -309,11 +324,20 @@ function withSecrets(
 }
 
 /** A file that can't be read or parsed counts as missing. */
-async function readSaved<T>(shape: Shape<T>, path: string, log: Log): Promise<T | null> {
+async function readSaved<T>(
+  shape: Shape<T>,
+  path: string,
+  { log, revive }: { readonly log: Log; readonly revive: (key: string, value: unknown) => unknown },
+): Promise<T | null> {
   // The daemon may have been killed in `replaceVolatileSync`.
   const text = (await readTextIfThere(path)) ?? (await readTextIfThere(`${path}.new`));
   if (text === null) return null;
-  const saved = parseJsonText(shape, text, path);
+  const saved = parseJsonText(
+    shape,
+    text,
+    path,
+    text.includes('"dataBase64":null') ? revive : undefined,
+  );
   if (saved.kind === 'parsed') return saved.value;
   log.warn('agent.memory-unreadable', { error: problemsText(saved.problems) });
   return null;

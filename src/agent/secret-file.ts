@@ -32,7 +32,7 @@ export class SecretFile {
   readonly #dir: string;
   readonly #log: Log;
   readonly #files: MemoryFiles;
-  /** null: unknown. If the daemon was killed at the wrong moment, the mount may exist without the file. */
+  /** As in `idsOf`; null: unknown. If the daemon was killed at the wrong moment, the mount may exist without the file. */
   #saved: string | null = null;
 
   private constructor(dir: string, log: Log, files: MemoryFiles) {
@@ -70,12 +70,13 @@ export class SecretFile {
     if (text === null) return new Map();
     try {
       const value: unknown = JSON.parse(text);
-      this.#saved = text;
-      return new Map(
+      const secrets = new Map(
         Object.entries(Object(value)).flatMap(([id, data]) =>
           typeof data === 'string' ? [[id, data] as const] : [],
         ),
       );
+      if (secrets.size > 0) this.#saved = idsOf(secrets);
+      return secrets;
     } catch (error) {
       this.#log.warn('agent.memory-unreadable', { error: String(error) });
       return new Map();
@@ -83,15 +84,13 @@ export class SecretFile {
   }
 
   async save(secrets: ReadonlyMap<string, string>): Promise<void> {
-    const text =
-      secrets.size === 0
-        ? ''
-        : JSON.stringify(Object.fromEntries([...secrets].sort((a, b) => (a[0] < b[0] ? -1 : 1))));
-    if (text === this.#saved) return;
-    if (text === '') await this.#clear();
-    else if (this.#isInMemory()) await writeFileDurable(this.#path(), text, 0o600);
+    const ids = idsOf(secrets);
+    if (ids === this.#saved) return;
+    if (secrets.size === 0) await this.#clear();
+    else if (this.#isInMemory())
+      await writeFileDurable(this.#path(), JSON.stringify(Object.fromEntries(secrets)), 0o600);
     else return;
-    this.#saved = text;
+    this.#saved = ids;
   }
 
   async #clear(): Promise<void> {
@@ -119,4 +118,9 @@ export class SecretFile {
   #path(): string {
     return `${this.#dir}/content.json`;
   }
+}
+
+/** The content of a secret never changes, so its ID stands for it. */
+function idsOf(secrets: ReadonlyMap<string, string>): string {
+  return [...secrets.keys()].sort().join(' ');
 }

@@ -110,10 +110,15 @@ export function parseTolerant<T>(shape: Shape<T>, value: unknown, root: string):
  * Like `parseTolerant`, for the text of a file that this program wrote. Invalid or truncated JSON is also
  * reported as a problem.
  */
-export function parseJsonText<T>(shape: Shape<T>, json: string, root: string): Parse<T> {
+export function parseJsonText<T>(
+  shape: Shape<T>,
+  json: string,
+  root: string,
+  revive?: (key: string, value: unknown) => unknown,
+): Parse<T> {
   let value: unknown;
   try {
-    value = JSON.parse(json);
+    value = JSON.parse(json, revive);
   } catch (error) {
     return { kind: 'refused', problems: [{ path: root, message: `is not JSON: ${String(error)}` }] };
   }

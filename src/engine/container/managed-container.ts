@@ -1,3 +1,4 @@
+import { derived } from '../../base/derived.ts';
 import type { ContainerInfo, HealthState } from '../../model/container.ts';
 import type { ContainerMount, ContainerSpec } from '../../model/container-spec.ts';
 import { commandLine } from './process.ts';
@@ -67,7 +68,7 @@ export function infoOf(container: ManagedContainer): ContainerInfo {
     name: spec.name,
     image: spec.image,
     imageId: state.image.id,
-    labels: { ...state.image.config.labels, ...spec.labels },
+    labels: labelsOf(spec)(state.image.config),
     state: stateOf(container),
     pid: isRunning(container) ? (run?.pid ?? null) : null,
     createdMs: state.createdMs,
@@ -81,6 +82,13 @@ export function infoOf(container: ManagedContainer): ContainerInfo {
     exposedPorts: state.image.config.exposedPorts,
   };
 }
+
+type Labelled = Pick<ContainerInfo, 'labels'>;
+
+/** A container is asked about several times for each step, and may have thousands of labels. */
+const labelsOf = derived((spec: Labelled) =>
+  derived((image: Labelled) => ({ ...image.labels, ...spec.labels })),
+);
 
 function stateOf(container: ManagedContainer): ContainerInfo['state'] {
   if (isRunning(container)) return container.isPaused ? 'paused' : 'running';

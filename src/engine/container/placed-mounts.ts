@@ -23,10 +23,10 @@ export function unpinMounts({ layout }: EngineContext, container: ManagedContain
  * Errors: ENGINE_MOUNT_TARGET.
  */
 export function checkPlaces(container: ManagedContainer, config: OciConfig, pid: number): void {
-  const binds = config.mounts.filter((one) => one.type === 'bind').map((one) => one.destination);
+  const binds = config.mounts.filter((one) => one.type === 'bind').map((one) => `${one.destination}/`);
   const inner = config.mounts
     .map((one) => one.destination)
-    .filter((target) => binds.some((outer) => target.startsWith(`${outer}/`)));
+    .filter((target) => binds.some((outer) => target.startsWith(outer)));
   if (inner.length === 0) return;
   const found = new Set(mountPointsOf(pid));
   const astray = inner.find((target) => !found.has(target));

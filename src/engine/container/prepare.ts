@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { createPacer, runPaced, type Steps } from '../../base/pacer.ts';
 import type { ContainerMount } from '../../model/container-spec.ts';
 import { allDevices, devicesAt, findProgram, isStaticProgram } from '../../os/machine.ts';
 import type { DeviceFacts } from '../../os/machine.ts';
@@ -48,7 +49,7 @@ export async function prepareLaunch(
       group: readTextInside(root, 'etc/group'),
     });
     const wanted = await sources(context, container, root);
-    const mounts = placeMounts(root, wanted);
+    const mounts = await runPaced(placeMounts(root, wanted), createPacer(context.clock));
     const cwd = workingDir(spec.workingDir, image);
     if (coveredBy(cwd, mounts) === null) placed(cwd, () => ensureTarget(root, cwd, 'dir'));
     return buildOciConfig(spec, image, {
@@ -198,7 +199,7 @@ function hasRun(container: ManagedContainer): boolean {
  * Creates the mount point of each mount, outer ones first; a mount point inside an outer mount is created in
  * the source of that one.
  */
-function placeMounts(root: Rootfs, wanted: readonly Wanted[]): ResolvedMount[] {
+function* placeMounts(root: Rootfs, wanted: readonly Wanted[]): Steps<ResolvedMount[]> {
   const seen = new Set<string>();
   const done: ResolvedMount[] = [];
   const byDepth = wanted
@@ -215,6 +216,7 @@ function placeMounts(root: Rootfs, wanted: readonly Wanted[]): ResolvedMount[] {
     // NOTE: checked again after resolving the image's symlinks: one of them may lead to /proc, which the
     // runtime trusts.
     done.push({ ...mount, target: mountable(placeOne(root, one, done)) });
+    yield;
   }
   return done;
 }
@@ -247,7 +249,9 @@ function placeOne(root: Rootfs, wanted: Wanted, outer: readonly ResolvedMount[])
 
 /** The innermost mount that contains the path. */
 function coveredBy(path: string, mounts: readonly ResolvedMount[]): ResolvedMount | null {
-  const covers = mounts.filter((one) => path === one.target || path.startsWith(`${one.target}/`));
+  const covers = mounts.filter(
+    (one) => path.startsWith(one.target) && (path[one.target.length] ?? '/') === '/',
+  );
   return covers.reduce<ResolvedMount | null>(
     (best, one) => (best === null || one.target.length > best.target.length ? one : best),
     null,
