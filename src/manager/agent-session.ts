@@ -9,7 +9,7 @@ import { AssignmentHash } from '../model/assignment-hash.ts';
 import type { AgentReport, Assignment, Authority, HeldObjects, NodeNews } from '../model/assignment.ts';
 import type { TaskStatus } from '../model/task-object.ts';
 import type { StoreEvent } from '../model/transaction.ts';
-import type { ManagerEnd, NodeFacts } from '../wire/session.ts';
+import type { ManagerEnd, ManagerMessage, NodeFacts } from '../wire/session.ts';
 import type { NodeProgress } from './confirmations.ts';
 import type { Planner } from './planner.ts';
 import type { ClusterStore } from './store/store.ts';
@@ -26,6 +26,8 @@ type AgentSessionOptions = {
   readonly held: HeldObjects | null;
   readonly follows: Authority | null;
   readonly onIntroduced: () => void;
+  /** See `createOutbox`. */
+  readonly outbox: (send: () => void) => void;
 };
 
 /**
@@ -79,7 +81,7 @@ export class AgentSession {
   }
 
   answerApplied(revision: number): void {
-    if (!this.#isClosed) this.#options.end.send({ kind: 'applied-everywhere', revision });
+    this.#post({ kind: 'applied-everywhere', revision });
   }
 
   /** Sends the complete assignment. */
@@ -98,7 +100,7 @@ export class AgentSession {
   }
 
   #send(hash: AssignmentHash, changes: ObjectChanges, isWhole: boolean): void {
-    const { store, follows, end } = this.#options;
+    const { store, follows } = this.#options;
     const { revision } = store.view();
     this.#sentRevision = revision;
     const assignment: Assignment = {
@@ -109,7 +111,13 @@ export class AgentSession {
       hash: hash.after(changes, changes.gone, revision),
       succeeds: isWhole ? follows : null,
     };
-    end.send({ kind: 'assignment', assignment });
+    this.#post({ kind: 'assignment', assignment });
+  }
+
+  #post(message: ManagerMessage): void {
+    this.#options.outbox(() => {
+      if (!this.#isClosed) this.#options.end.send(message);
+    });
   }
 
   /** Writes everything from the agent that has not been written yet. */

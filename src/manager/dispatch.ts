@@ -6,6 +6,7 @@ import type { AgentMessage, ManagerEnd, NodeFacts } from '../wire/session.ts';
 import { AgentSession } from './agent-session.ts';
 import { Confirmations } from './confirmations.ts';
 import { NodeWatch } from './node-watch.ts';
+import { createOutbox } from './outbox.ts';
 import type { Planner } from './planner.ts';
 import { type AskNodes, Responses } from './responses.ts';
 import type { ClusterStore } from './store/store.ts';
@@ -23,6 +24,7 @@ export class Dispatch {
   readonly #sessions = new Map<string, AgentSession>();
   /** The last contact with nodes outside of their current sessions, monotonic. */
   readonly #contactMs = new Map<string, number>();
+  readonly #outbox: (send: () => void) => void;
   readonly #watch: NodeWatch;
   readonly #confirmations: Confirmations;
   readonly #responses: Responses;
@@ -30,6 +32,7 @@ export class Dispatch {
 
   constructor(options: DispatchOptions) {
     this.#options = options;
+    this.#outbox = createOutbox(options.clock);
     this.#watch = new NodeWatch({ ...options, heardMs: () => this.#heardMs() });
     this.#confirmations = new Confirmations({
       view: options.store.view,
@@ -133,6 +136,7 @@ export class Dispatch {
       facts,
       held: this.#mayAdd(end) ? held : null,
       follows: held?.authority ?? null,
+      outbox: this.#outbox,
       onIntroduced: () => this.#watch.check(),
     });
     this.#sessions.set(nodeId, session);

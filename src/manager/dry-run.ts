@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { createPacer, runPaced } from '../base/pacer.ts';
 import type { IdGenerator } from '../cluster/decide/draft.ts';
 import { planOf } from '../cluster/decide/plan.ts';
 import { simulate, type SimulatedCommit } from '../cluster/decide/simulate.ts';
@@ -23,8 +24,11 @@ export function createDryRun(options: {
   readonly store: ClusterStore;
   readonly clock: Clock;
   readonly images: ReadonlyMap<string, TaskImage>;
+  /** Ends the simulation, which may take long, when nobody waits for it. */
+  readonly signal?: AbortSignal | undefined;
 }): DryRun {
-  const { clock, images } = options;
+  const { clock, images, signal } = options;
+  const pace = createPacer(clock);
   const base = options.store.view();
   const idGenerator = plannedIds();
   const commits: SimulatedCommit[] = [];
@@ -32,10 +36,13 @@ export function createDryRun(options: {
     idGenerator,
     submit: async (decide) => {
       const view = commits.at(-1)?.view ?? base;
-      const decision = decide(view, idGenerator);
-      commits.push(
-        ...simulate(view, () => decision.changes, { idGenerator, nowMs: clock.nowMs(), images }),
-      );
+      const decision = await pace(() => decide(view, idGenerator));
+      const steps = simulate(view, () => decision.changes, {
+        idGenerator,
+        nowMs: clock.nowMs(),
+        images,
+      });
+      commits.push(...(await runPaced(steps, pace, signal)));
       return { result: decision.result, revision: view.revision };
     },
   };

@@ -23,7 +23,7 @@ export type Manager = {
   readonly admission: Admission;
   readonly resources: Resources;
   /** For `--dry-run` and `--plan`. */
-  readonly dryRun: (images: ReadonlyMap<string, TaskImage>) => DryRun;
+  readonly dryRun: (images: ReadonlyMap<string, TaskImage>, signal?: AbortSignal) => DryRun;
   readonly connectAgent: (end: ManagerEnd) => void;
   readonly noteHeartbeat: Dispatch['noteHeartbeat'];
   /** Stops the manager; containers and the store are not affected. */
@@ -69,7 +69,7 @@ export function createManager(options: ManagerOptions): Manager {
     queries: createQueries(store),
     admission: new Admission({ store, planner, clock, random: options.random }),
     resources: createResources(planner, store.view),
-    dryRun: (images) => createDryRun({ store, clock, images }),
+    dryRun: (images, signal) => createDryRun({ store, clock, images, signal }),
     connectAgent: (end) => dispatch.connect(end),
     noteHeartbeat: dispatch.noteHeartbeat,
     close: async () => {

@@ -3,9 +3,10 @@ import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import { randomHexId, randomId } from '../base/ids.ts';
 import type { Log } from '../base/log.ts';
+import { createPacer, type Pacer, runPaced } from '../base/pacer.ts';
 import type { Random } from '../base/random.ts';
 import { Draft, isOf, type IdGenerator } from '../cluster/decide/draft.ts';
-import { concernedProjects, projectNames, converge } from '../cluster/decide/converge.ts';
+import { concernedProjects, projectNames, convergeInSteps } from '../cluster/decide/converge.ts';
 import type { View } from '../cluster/state/view.ts';
 import type { Change } from '../model/transaction.ts';
 import { partsOf } from './parts.ts';
@@ -214,11 +215,12 @@ export class Planner {
       }
       const base = this.#store.view();
       const draft = new Draft(base, this.#clock.nowMs());
-      const decided = this.#decide(draft, open, dirty);
+      const pace = createPacer(this.#clock);
+      const decided = await this.#decide(draft, { jobs: open, dirty, pace });
       open = decided.jobs;
       if (decided.failure !== null) return { jobs: open, error: decided.failure.error };
       try {
-        const changes = draft.changes();
+        const changes = await pace(() => draft.changes());
         const { requested } = decided;
         if (
           changes.length === 0 ||
@@ -322,27 +324,23 @@ export class Planner {
    * Returns the accepted jobs, the changes that they made themselves, and whether the deciders failed on the
    * consequences.
    */
-  #decide(
+  async #decide(
     draft: Draft,
-    jobs: readonly Job[],
-    dirty: ReadonlySet<string>,
-  ): {
+    {
+      jobs,
+      dirty,
+      pace,
+    }: { readonly jobs: readonly Job[]; readonly dirty: ReadonlySet<string>; readonly pace: Pacer },
+  ): Promise<{
     readonly jobs: readonly Job[];
     readonly requested: ReadonlySet<string>;
     readonly failure: { readonly error: unknown } | null;
-  } {
-    const open = jobs.filter((job) => {
-      try {
-        job.run(draft);
-        return true;
-      } catch (error) {
-        job.reject(error);
-        return false;
-      }
-    });
+  }> {
+    const open: Job[] = [];
+    for (const job of jobs) await pace(() => job.run(draft)).then(() => open.push(job), job.reject);
     const requested = draft.touched();
     try {
-      converge(draft, dirty, this.idGenerator);
+      await runPaced(convergeInSteps(draft, dirty, this.idGenerator), pace);
       return { jobs: open, requested, failure: null };
     } catch (error) {
       return { jobs: open, requested, failure: { error } };

@@ -2,6 +2,7 @@ import { AppError, isAppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { isErrorCode } from '../base/error-codes.ts';
+import { createPacer } from '../base/pacer.ts';
 import { isCurrent, isLeaving } from '../cluster/decide/facts.ts';
 import { isOutOfReach } from '../cluster/decide/relocate.ts';
 import { hasEnded, isAlive } from '../cluster/state/node-use.ts';
@@ -55,6 +56,7 @@ export async function* followProgress(
 async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ProgressEvent, void, undefined> {
   const { store } = parts;
   const reporter = new ProgressReporter(scope);
+  const pace = createPacer(parts.clock);
   const end = new AbortController();
   const abort = (): void => end.abort();
   const proof = new Proof(parts, scope, abort);
@@ -80,9 +82,9 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ProgressE
     yield* reporter.unchanged(store.view());
     if (store.view().revision <= scope.fromRevision && isOver(store.view())) return;
     for await (const commit of commitsFrom(store, scope.fromRevision, end.signal)) {
-      yield* reporter.linesOf(commit);
+      yield* await pace(() => [...reporter.linesOf(commit)]);
       refuseIfOverruled(commit.view, scope, desired);
-      if (isOver(commit.view)) return;
+      if (await pace(() => isOver(commit.view))) return;
     }
   } finally {
     proof.withdraw();

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { runAtOnce } from '../../src/base/pacer.ts';
 import { decideDown, decideScale } from '../../src/cluster/decide/commands.ts';
 import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { hasAnonymousVolumes } from '../../src/cluster/decide/locations/mounts.ts';
@@ -172,7 +173,7 @@ describe.for(kinds)('a service with %s', ([, mount, name]) => {
       (view) => decideStack(view, moved, world.idGenerator).changes,
       options,
     );
-    expect(planOf(world.view, commits, 'shop').services).toMatchObject([
+    expect(planOf(world.view, runAtOnce(commits), 'shop').services).toMatchObject([
       { name: 'db', data: [`${name} on node2`], obstacle: expect.stringMatching(/node3: .* on node2/) },
     ]);
     world.up(moved);

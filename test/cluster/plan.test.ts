@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { runAtOnce } from '../../src/base/pacer.ts';
 import { changedFields } from '../../src/cluster/decide/changed-fields.ts';
 import { planOf } from '../../src/cluster/decide/plan.ts';
 import { simulate } from '../../src/cluster/decide/simulate.ts';
@@ -16,11 +17,13 @@ function planned(world: World, wanted: Deployment, ids = 'planned-'): Omit<Plan,
   const next = (): string => `${ids}${(count += 1)}`;
   const idGenerator = { id: next, containerId: next };
   const images = new Map([['web:2', { id: 'sha256:2', hasVolumes: false, hasHealthcheck: false }]]);
-  const commits = simulate(world.view, (view) => decideStack(view, wanted, idGenerator).changes, {
-    idGenerator,
-    nowMs: world.nowMs,
-    images,
-  });
+  const commits = runAtOnce(
+    simulate(world.view, (view) => decideStack(view, wanted, idGenerator).changes, {
+      idGenerator,
+      nowMs: world.nowMs,
+      images,
+    }),
+  );
   return planOf(world.view, commits, 'shop');
 }
 

@@ -33,15 +33,18 @@ export function allocatePorts(
   const requestedPorts = service.spec.ports ?? [];
   const { nodeId } = task;
   if (requestedPorts.length === 0 || networkKindOf(service.spec) !== 'own' || nodeId === null) return [];
-  const given: TaskPort[] = [];
+  const ports: TaskPort[] = [];
+  const given = new Map<number, TaskPort[]>();
+  const takenOfRange = new Map<string, number>();
   for (const requested of requestedPorts) {
-    const holders = (port: TaskPort): TaskObject[] =>
-      book.holders(nodeId, port).filter((one) => one.id !== task.id);
-    const port = choosePort({ requested, service, task, holders, given, isSpanning });
+    const port = choosePort({ requested, service, task, nodeId, book, given, takenOfRange, isSpanning });
     if (port === null || 'code' in port) return port;
-    given.push(port);
+    ports.push(port);
+    const same = given.get(port.hostPort);
+    if (same === undefined) given.set(port.hostPort, [port]);
+    else same.push(port);
   }
-  return given;
+  return ports;
 }
 
 /**
@@ -51,7 +54,7 @@ export function allocatePorts(
 export function hasLostPort(book: PortBook, { nodeId, ports, serviceId }: TaskObject): boolean {
   return (
     nodeId !== null &&
-    ports.some((port) => book.holders(nodeId, port).some((one) => one.serviceId !== serviceId))
+    ports.some((port) => book.holder(nodeId, port, { exceptServiceId: serviceId }) !== undefined)
   );
 }
 
@@ -63,17 +66,17 @@ export function spreadPorts(book: PortBook, service: ServiceObject, task: TaskOb
   const { nodeId } = task;
   if (nodeId === null || task.desired === 'removed' || task.ports.every((one) => one.isOnEveryNode))
     return [];
-  const local = (asVersionOf(service, task).spec.ports ?? []).filter((one) => !isOnEveryNode(one));
+  const local = new Set(
+    (asVersionOf(service, task).spec.ports ?? [])
+      .filter((one) => !isOnEveryNode(one))
+      .map((one) => `${one.target}/${one.protocol ?? 'tcp'}`),
+  );
   const ports = task.ports.map((port): TaskPort => {
-    const isLocal = local.some(
-      (one) => one.target === port.containerPort && (one.protocol ?? 'tcp') === port.protocol,
-    );
+    if (port.isOnEveryNode === true || local.has(`${port.containerPort}/${port.protocol}`)) return port;
     const spread = { ...port, isOnEveryNode: true };
-    return port.isOnEveryNode === true ||
-      isLocal ||
-      book.holders(nodeId, spread).some((one) => one.serviceId !== task.serviceId)
-      ? port
-      : spread;
+    return book.holder(nodeId, spread, { exceptServiceId: task.serviceId }) === undefined
+      ? spread
+      : port;
   });
   return ports.some((one, index) => one !== task.ports[index]) ? [patch<'task'>(task, { ports })] : [];
 }
@@ -82,13 +85,17 @@ type PortContext = {
   readonly requested: Port;
   readonly service: ServiceObject;
   readonly task: TaskObject;
-  readonly holders: (port: TaskPort) => readonly TaskObject[];
-  readonly given: readonly TaskPort[];
+  readonly nodeId: string;
+  readonly book: PortBook;
+  /** The ports that this task has got so far, by their number on the host. */
+  readonly given: ReadonlyMap<number, readonly TaskPort[]>;
+  /** As in the book, but including those. */
+  readonly takenOfRange: Map<string, number>;
   readonly isSpanning: boolean;
 };
 
 function choosePort(context: PortContext): TaskPort | ObjectError | null {
-  const { requested, service, task, holders, given } = context;
+  const { requested, service, task, nodeId, book, given, takenOfRange } = context;
   const protocol = requested.protocol === 'udp' ? 'udp' : 'tcp';
   const hostIp = hostIpOf(requested);
   const range = portRange(requested.published);
@@ -97,7 +104,17 @@ function choosePort(context: PortContext): TaskPort | ObjectError | null {
   const size = (range?.last ?? ephemeralLast) - first + 1;
   const offset = range === null ? hashOf(`${task.id}/${requested.target}/${protocol}`) % size : 0;
   let holder = '';
-  for (let step = 0; step < size; step += 1) {
+  const filter = {
+    exceptServiceId: isShared ? service.id : undefined,
+    isMeant: (one: TaskObject) => one.id !== task.id,
+  };
+  // A task that renews its ports may get its own again, which others found in use.
+  const key =
+    isShared || range === null || task.isAllocated
+      ? null
+      : `${nodeId} ${service.id} ${requested.mode} ${protocol} ${hostIp} ${requested.published}`;
+  const start = key === null ? 0 : (takenOfRange.get(key) ?? book.takenOfRange.get(key) ?? 0);
+  for (let step = start; step < size; step += 1) {
     const hostPort = first + ((offset + step) % size);
     const port: TaskPort = {
       hostIp,
@@ -106,8 +123,17 @@ function choosePort(context: PortContext): TaskPort | ObjectError | null {
       protocol,
       ...(context.isSpanning && isOnEveryNode(requested) ? { isOnEveryNode: true } : {}),
     };
-    const rival = holders(port).find((one) => !(isShared && one.serviceId === service.id));
-    if (rival === undefined && (isShared || !given.some((one) => clashes(one, port)))) return port;
+    const rival = book.holder(nodeId, port, filter);
+    if (key !== null) {
+      takenOfRange.set(key, step + 1);
+      if (rival !== undefined && step === (book.takenOfRange.get(key) ?? 0))
+        book.takenOfRange.set(key, step + 1);
+    }
+    if (
+      rival === undefined &&
+      (isShared || given.get(hostPort)?.some((one) => clashes(one, port)) !== true)
+    )
+      return port;
     if (isShared && rival?.desired === 'removed') return null;
     holder = rival?.containerName ?? task.containerName;
   }
@@ -150,8 +176,9 @@ export function fixedPort(port: Port, isSpanning: boolean): TaskPort | null {
 
 /** Normalizes the address of a port; '' if it has none. */
 function hostIpOf(port: Pick<Port, 'host_ip'>): string {
-  const ip = parseIp(port.host_ip ?? '');
-  return ip === null ? (port.host_ip ?? '') : formatIp(ip);
+  if (port.host_ip === undefined) return '';
+  const ip = parseIp(port.host_ip);
+  return ip === null ? port.host_ip : formatIp(ip);
 }
 
 /** null: any port. */
@@ -159,8 +186,11 @@ export function portRange(
   published: string | undefined,
 ): { readonly first: number; readonly last: number } | null {
   if (published === undefined || published === '' || published === '0') return null;
-  const [first = '', last = first] = published.split('-');
-  return { first: Number(first), last: Number(last) };
+  const dash = published.indexOf('-');
+  return {
+    first: Number(dash < 0 ? published : published.slice(0, dash)),
+    last: Number(published.slice(dash + 1)),
+  };
 }
 
 function hashOf(text: string): number {

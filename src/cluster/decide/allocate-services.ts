@@ -1,4 +1,5 @@
 import { cidrHasIp, formatIp, parseCidr, parseIp } from '../../base/cidr.ts';
+import { derived } from '../../base/derived.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { Change } from '../../model/transaction.ts';
 import type { ServiceAddress, ServiceObject } from '../../model/objects.ts';
@@ -30,7 +31,10 @@ const rangeMin = 30n;
  * addresses in use).
  */
 export function allocateServices(view: View, projectName: string): Change[] {
-  const books = new Map<string, AddressBook>();
+  const books: Books = {
+    books: new Map(),
+    fixedOf: derived(({ network }: AddressBook) => fixedAddresses(view, network.id)),
+  };
   return servicesOfProject(view, projectName).flatMap((service) => {
     if (service.desired === 'removed') return [];
     const now = service.addresses ?? [];
@@ -41,11 +45,12 @@ export function allocateServices(view: View, projectName: string): Change[] {
   });
 }
 
-function addressesOf(
-  view: View,
-  service: ServiceObject,
-  books: Map<string, AddressBook>,
-): ServiceAddress[] {
+type Books = {
+  readonly books: Map<string, AddressBook>;
+  readonly fixedOf: (book: AddressBook) => ReadonlySet<string>;
+};
+
+function addressesOf(view: View, service: ServiceObject, { books, fixedOf }: Books): ServiceAddress[] {
   if (service.spec.deploy?.endpoint_mode === 'dnsrr') return [];
   return networkKeysOf(service.spec).flatMap((key) => {
     const network = get(view, 'network', service.refs.networks[key] ?? '');
@@ -55,7 +60,7 @@ function addressesOf(
     const own = ownAddress(service, network.id);
     if (own !== null)
       return isOwn(view, service, book, own.ip) ? [{ networkId: network.id, ...own }] : [];
-    const fixed = fixedAddresses(view, network.id);
+    const fixed = fixedOf(book);
     const kept = (service.addresses ?? []).find((one) => one.networkId === network.id);
     if (kept !== undefined && isStillGood(kept, book, fixed)) return [kept];
     const given = freeAddress(book, `${service.id} ${network.id}`, fixed);

@@ -13,6 +13,7 @@ import type { Change } from '../../model/transaction.ts';
 import type { NetworkObject, NodeObject, ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskAttachment, TaskObject } from '../../model/task-object.ts';
 import type { ServiceNetwork } from '../../model/project.ts';
+import { applyChanges } from '../state/apply.ts';
 import {
   allOf,
   get,
@@ -53,15 +54,23 @@ const defaultPools: readonly { readonly cidr: string; readonly prefixLength: num
  * changes. Bound: O(networks² + addresses in use).
  */
 export function allocate(view: View, projectName: string): Change[] {
-  // One subnet per round, because the next allocation has to see it.
-  for (const network of networksOfProject(view, projectName)) {
-    const changes = allocateSubnet(view, network);
-    if (changes.length > 0) return changes;
-  }
+  const subnets = allocateSubnets(view, projectName);
+  if (subnets.length > 0) return subnets;
   const divided = divideNetworks(view, projectName);
   if (divided.length > 0) return divided;
   const changes = allocateServices(view, projectName);
   return changes.length > 0 ? changes : allocateTasks(view, projectName);
+}
+
+/** Each allocation sees those before it. */
+function allocateSubnets(base: View, projectName: string): Change[] {
+  let view = base;
+  return networksOfProject(base, projectName).flatMap((network) => {
+    const changes = allocateSubnet(view, network);
+    if (changes.length > 0)
+      view = applyChanges(view, { revision: view.revision, timeMs: view.timeMs, changes }).view;
+    return changes;
+  });
 }
 
 /** Networks begin to span nodes as soon as all nodes can take part. */

@@ -76,9 +76,10 @@ export function versionChanges(former: ServiceVersion, after: ServiceVersion): s
 
 /** Files are mounted from their directory on a single node, and copied in a cluster, unless they are too large. */
 function deliveryChanges(before: ServiceVersion, after: ServiceVersion): string[] {
+  const mounted = new Set(before.spec.volumes?.map(stableText));
   return (after.spec.volumes ?? []).flatMap((mount) => {
     const isDeployed = isDeployedMount(after.refs, mount);
-    const wasMounted = before.spec.volumes?.some((one) => isSame(one, mount)) === true;
+    const wasMounted = mounted.has(stableText(mount));
     if (!wasMounted || isDeployed === isDeployedMount(before.refs, mount)) return [];
     const how = isDeployed ? 'copied to the nodes instead of mounted' : 'mounted instead of copied';
     return [`files in ${mount.source ?? ''}: ${how}`];
@@ -116,8 +117,9 @@ function itemsOf(list: unknown): string[] {
 }
 
 function listChange(path: string, before: readonly string[], after: readonly string[]): string {
-  const gone = before.filter((one) => !after.includes(one)).join(', ');
-  const added = after.filter((one) => !before.includes(one)).join(', ');
+  const [former, next] = [new Set(before), new Set(after)];
+  const gone = before.filter((one) => !next.has(one)).join(', ');
+  const added = after.filter((one) => !former.has(one)).join(', ');
   if (gone === '' && added === '') return `${path}: other options or order`;
   return `${path}: ${shortened(gone || 'none')} → ${shortened(added || 'none')}`;
 }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { runAtOnce, type Steps } from '../../base/pacer.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
 import { allocate } from './allocate.ts';
@@ -24,7 +25,11 @@ const roundsMax = 100;
  * Runs the deciders over the projects until nothing changes. Each decider sees the decisions of the previous
  * ones. A second run changes nothing. Bound: rounds × size of a project.
  */
-function convergeProjects(draft: Draft, projectNames: Iterable<string>, idGenerator: IdGenerator): void {
+function* convergeProjects(
+  draft: Draft,
+  projectNames: Iterable<string>,
+  idGenerator: IdGenerator,
+): Steps {
   for (const projectName of [...projectNames].sort()) {
     let rounds = 0;
     for (let isChanged = true; isChanged; rounds += 1) {
@@ -34,12 +39,17 @@ function convergeProjects(draft: Draft, projectNames: Iterable<string>, idGenera
       isChanged = draft.apply(noteWaiting(draft.view, projectName)) || isChanged;
       isChanged = draft.apply(leaveFailingNodes(draft.view, projectName)) || isChanged;
       isChanged = draft.apply(placeGlobals(draft.view, projectName)) || isChanged;
+      yield;
       const { changes, wakeAtMs } = orchestrate(draft.view, projectName, idGenerator, draft.nowMs);
       isChanged = draft.apply(changes) || isChanged;
       draft.wake(projectName, wakeAtMs);
+      yield;
       isChanged = draft.apply(schedule(draft.view, projectName)) || isChanged;
+      yield;
       isChanged = draft.apply(allocate(draft.view, projectName)) || isChanged;
+      yield;
       isChanged = draft.apply(gate(draft.view, projectName)) || isChanged;
+      yield;
     }
   }
 }
@@ -68,11 +78,15 @@ export function isDecided(view: View, projectName: string): boolean {
  * waits for, so this repeats until nothing changes.
  */
 export function converge(draft: Draft, more: Iterable<string>, idGenerator: IdGenerator): void {
+  runAtOnce(convergeInSteps(draft, more, idGenerator));
+}
+
+export function* convergeInSteps(draft: Draft, more: Iterable<string>, idGenerator: IdGenerator): Steps {
   let names = new Set([...more, ...concernedProjects(draft.view, draft.events())]);
   for (let waves = 0; names.size > 0; waves += 1) {
     assert(waves < roundsMax, "the decisions about several projects don't converge");
     const before = draft.events().length;
-    convergeProjects(draft, names, idGenerator);
+    yield* convergeProjects(draft, names, idGenerator);
     names = concernedProjects(draft.view, draft.events().slice(before));
   }
 }
@@ -80,18 +94,20 @@ export function converge(draft: Draft, more: Iterable<string>, idGenerator: IdGe
 /** The projects affected by an entry. Objects without a project (a node, a pool) affect all of them. */
 export function concernedProjects(view: View, events: readonly StoreEvent[]): Set<string> {
   const names = new Set<string>();
+  let isForAll = false;
   for (const event of events) {
     const { object } = event;
     if (isOnlyDataRecorded(event)) continue;
     if (object.kind === 'project') names.add(object.name);
     else if (object.kind === 'node' || object.kind === 'cluster' || object.projectName === null)
-      for (const name of projectNames(view)) names.add(name);
+      isForAll = true;
     else names.add(object.projectName);
     // A network that is being removed waits for its last container, whatever project that belongs to.
     if (object.kind === 'task' && object.desired === 'removed')
       for (const one of object.attachments)
         names.add(get(view, 'network', one.networkId)?.projectName ?? object.projectName);
   }
+  if (isForAll) for (const name of projectNames(view)) names.add(name);
   // A removal releases an address, a port or a name that others may be waiting for.
   if (events.some(makesRoom)) for (const name of view.indexes.waitingTasks.keys()) names.add(name);
   return names;

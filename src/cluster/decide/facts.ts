@@ -5,6 +5,7 @@ import type { TaskObject, TaskStatus } from '../../model/task-object.ts';
 import type { UpdateVersion } from '../../model/service-update.ts';
 import type { Service } from '../../model/project.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
+import { perProject } from '../state/per-project.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 
 /** Questions about tasks and services that several deciders ask. */
@@ -105,7 +106,10 @@ export type ProjectGraph = {
   readonly tasks: ReadonlyMap<string, readonly TaskObject[]>;
 };
 
-export function projectGraph(view: View, projectName: string): ProjectGraph {
+export const projectGraph: (view: View, projectName: string) => ProjectGraph =
+  perProject(graphOfProject);
+
+function graphOfProject(view: View, projectName: string): ProjectGraph {
   const list = servicesOfProject(view, projectName);
   const services = new Map(list.map((one) => [one.name, one]));
   const specs: Record<string, Service> = {};

@@ -29,6 +29,7 @@ export function planOf(
   const after = projectGraph(end, projectName);
   const names = [...new Set([...after.order, ...before.order])];
   const services = names.map((name) => planService({ before, after, name }));
+  const places = new Map(names.map((name, index) => [name, index]));
   return {
     objects: commits.flatMap(({ events }) =>
       events.flatMap((event) => objectChange(event, projectName)),
@@ -37,7 +38,7 @@ export function planOf(
     unchanged: services.filter((one) => one.containers.length === 0).map((one) => one.name),
     steps: commits.flatMap(({ events }) =>
       events
-        .toSorted((a, b) => placeOf(names, a) - placeOf(names, b))
+        .toSorted((a, b) => placeOf(places, a) - placeOf(places, b))
         .flatMap((event) => stepsOf(event, projectName))
         // A container gets the name of another one once that is removed.
         .toSorted((a, b) => Number(a.action === 'rename') - Number(b.action === 'rename')),
@@ -55,8 +56,8 @@ function objectChange(event: StoreEvent, projectName: string): PlannedObject[] {
 }
 
 /** Events of one commit are listed in dependency order. */
-function placeOf(names: readonly string[], { object }: StoreEvent): number {
-  return object.kind === 'task' ? names.indexOf(object.serviceName) + object.slot / 1e6 : -1;
+function placeOf(places: ReadonlyMap<string, number>, { object }: StoreEvent): number {
+  return object.kind === 'task' ? (places.get(object.serviceName) ?? -1) + object.slot / 1e6 : -1;
 }
 
 function stepsOf(event: StoreEvent, projectName: string): PlannedStep[] {

@@ -30,11 +30,11 @@ export function reap(view: View, projectName: string): Change[] {
   const tasks = services.flatMap((service) => tasksOfService(view, service.id));
   const goneTasks = tasks.filter(isGone);
   const leftTasks = tasks.filter((task) => !isGone(task));
-  const goneServices = services.filter(
-    (service) =>
-      service.desired === 'removed' && !leftTasks.some((task) => task.serviceId === service.id),
-  );
-  const leftServices = services.filter((service) => !goneServices.includes(service));
+  const leftByService = Map.groupBy(leftTasks, (task) => task.serviceId);
+  const isServiceGone = ({ id, desired }: ServiceObject): boolean =>
+    desired === 'removed' && !leftByService.has(id);
+  const goneServices = services.filter(isServiceGone);
+  const leftServices = services.filter((service) => !isServiceGone(service));
   const used = usedIds(
     leftServices,
     leftTasks.filter((task) => !isLost(view, task)),
@@ -76,12 +76,7 @@ export function reap(view: View, projectName: string): Change[] {
     .concat(
       keepHistory(view, goneTasks, leftTasks),
       forgetRevisions(view, projectName),
-      leftServices.flatMap((service) =>
-        forgetVersions(
-          service,
-          leftTasks.filter((task) => task.serviceId === service.id),
-        ),
-      ),
+      leftServices.flatMap((service) => forgetVersions(service, leftByService.get(service.id) ?? [])),
     );
 }
 
@@ -107,8 +102,9 @@ export function isAttached(view: View, networkId: string): boolean {
  */
 function usedIds(services: readonly ServiceObject[], tasks: readonly TaskObject[]): Set<string> {
   const used = new Set<string>();
+  const byService = Map.groupBy(tasks, (task) => task.serviceId);
   for (const service of services) {
-    const own = tasks.filter((task) => task.serviceId === service.id);
+    const own = byService.get(service.id) ?? [];
     if (service.desired === 'removed' && own.length === 0) continue;
     for (const { refs, specHash } of knownVersions(service)) {
       const isInUse = specHash === service.specHash || own.some((task) => task.specHash === specHash);

@@ -1,9 +1,11 @@
+import { derived } from '../../base/derived.ts';
+import type { Steps } from '../../base/pacer.ts';
 import type { Change, StoreEvent } from '../../model/transaction.ts';
 import type { TaskImage, TaskObject, TaskStatus } from '../../model/task-object.ts';
 import { applyChanges } from '../state/apply.ts';
 import { isAlive } from '../state/node-use.ts';
-import { allOf, get, servicesOfProject, tasksOfNode, tasksOfService, type View } from '../state/view.ts';
-import { converge } from './converge.ts';
+import { allOf, get, servicesOfProject, tasksOfNode, type View } from '../state/view.ts';
+import { convergeInSteps } from './converge.ts';
 import { Draft, type IdGenerator } from './draft.ts';
 import { decideReport } from './report.ts';
 import { hasHealthcheck } from './update-config.ts';
@@ -25,7 +27,7 @@ const roundsMax = 20_000;
  * waits for (`delay`, `monitor`). In: the properties of images that no container uses yet, by reference. Out:
  * the commits in order; the first one contains the decision.
  */
-export function simulate(
+export function* simulate(
   base: View,
   decide: (view: View) => readonly Change[],
   options: {
@@ -33,28 +35,30 @@ export function simulate(
     readonly nowMs: number;
     readonly images: ReadonlyMap<string, TaskImage>;
   },
-): SimulatedCommit[] {
+): Steps<SimulatedCommit[]> {
   const commits: SimulatedCommit[] = [];
   const wakes = new Map<string, number | null>();
   let view = base;
   let nowMs = Math.max(options.nowMs, base.timeMs);
-  const commit = (decision: (view: View) => readonly Change[], due: readonly string[]): void => {
+  function* commit(decision: (view: View) => readonly Change[], due: readonly string[]): Steps {
     const draft = new Draft(view, nowMs);
     draft.apply(decision(draft.view));
-    converge(draft, due, options.idGenerator);
+    yield;
+    yield* convergeInSteps(draft, due, options.idGenerator);
     for (const [name, atMs] of draft.wakes()) wakes.set(name, atMs);
     const revision = view.revision + 1;
     const applied = applyChanges(view, { revision, timeMs: nowMs, changes: draft.changes() });
     view = applied.view;
     if (applied.events.length > 0) commits.push({ revision, view, events: applied.events });
-  };
-  commit(decide, []);
+    yield;
+  }
+  yield* commit(decide, []);
   for (let rounds = 0; rounds < roundsMax; rounds += 1) {
     const before = view;
     for (const { id: nodeId } of allOf(view, 'node').filter((one) => one.status === 'ready')) {
       const report = reportOf(view, nodeId, { nowMs, images: options.images });
       if (report.tasks.length + report.removedVolumes.length > 0)
-        commit((now) => decideReport(now, report), []);
+        yield* commit((now) => decideReport(now, report), []);
     }
     if (view !== before) continue;
     const next = Math.min(...[...wakes.values()].map((atMs) => atMs ?? Infinity));
@@ -62,7 +66,7 @@ export function simulate(
     nowMs = Math.max(nowMs, next);
     const due = [...wakes].flatMap(([name, atMs]) => (atMs !== null && atMs <= nowMs ? [name] : []));
     for (const name of due) wakes.delete(name);
-    commit(() => [], due);
+    yield* commit(() => [], due);
   }
   return commits;
 }
@@ -129,13 +133,19 @@ function statusAfter(view: View, task: TaskObject, known: Knowledge): TaskStatus
 function imageOf(view: View, task: TaskObject, images: ReadonlyMap<string, TaskImage>): TaskImage {
   const service = get(view, 'service', task.serviceId);
   const spec = service === undefined ? null : versionOf(service, task)?.spec;
-  const before = tasksOfService(view, task.serviceId).find((one) => one.status.image !== undefined);
   return (
     images.get(spec?.image ?? '') ??
     task.status.image ??
-    before?.status.image ?? { id: '', hasVolumes: false, hasHealthcheck: false }
+    imagesOfServices(view).get(task.serviceId) ?? { id: '', hasVolumes: false, hasHealthcheck: false }
   );
 }
+
+const imagesOfServices = derived((view: View) => {
+  const images = new Map<string, TaskImage>();
+  for (const { serviceId, status } of allOf(view, 'task').reverse())
+    if (status.image !== undefined) images.set(serviceId, status.image);
+  return images;
+});
 
 /** Whether other services wait for it to complete. */
 function isJob(view: View, { projectName, serviceName }: TaskObject): boolean {

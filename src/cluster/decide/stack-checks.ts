@@ -36,6 +36,7 @@ export function checkNetworks(
     const network = deployment.project.networks?.[key];
     if (network === undefined || network.external === true) continue;
     found.push(...checkMtu(key, network));
+    if (network.ipam?.config === undefined) continue;
     found.push(
       ...checkPools(network, {
         key,
@@ -277,14 +278,15 @@ export function checkPorts(
   deployment: Deployment,
   chosen: readonly (readonly [string, Service])[],
 ): Diagnostic[] {
-  const seen: { readonly name: string; readonly port: TaskPort }[] = [];
+  const seen = new Map<number, { readonly name: string; readonly port: TaskPort }[]>();
   const found: Diagnostic[] = [];
   for (const [name, spec] of chosen) {
     if (networkKindOf(spec) !== 'own' || replicasOf(name, spec, deployment.options) === 0) continue;
     for (const [index, requested] of (spec.ports ?? []).entries()) {
       const port = fixedPort(requested, false);
       if (port === null) continue;
-      const rival = seen.find((one) => one.name !== name && clashes(one.port, port));
+      const same = seen.get(port.hostPort) ?? [];
+      const rival = same.find((one) => one.name !== name && clashes(one.port, port));
       if (rival !== undefined)
         found.push(
           problem({
@@ -294,7 +296,8 @@ export function checkPorts(
             path: `services.${name}.ports[${index}]`,
           }),
         );
-      seen.push({ name, port });
+      same.push({ name, port });
+      seen.set(port.hostPort, same);
     }
   }
   return found;

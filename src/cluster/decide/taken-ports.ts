@@ -1,5 +1,6 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { Deployment } from '../../model/deployment.ts';
+import type { NodeObject } from '../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
 import { endCommand, ownerText } from '../../model/standalone.ts';
@@ -23,12 +24,13 @@ export function checkTakenPorts(
   networks: Resolved,
 ): Diagnostic[] {
   const book = new PortBook(view);
+  const nodes = allOf(view, 'node');
   return chosen.flatMap(([name, spec]) => {
     if (networkKindOf(spec) !== 'own' || replicasOf(name, spec, options) === 0) return [];
     const isSpanning = willSpan(view, spec, networks);
     return (spec.ports ?? []).flatMap((requested, index) => {
       const port = fixedPort(requested, isSpanning);
-      const holder = port === null ? null : holderOf(view, book, project.name, port);
+      const holder = port === null ? null : holderOf(nodes, book, project.name, port);
       if (port === null || holder === null) return [];
       return [
         problem({
@@ -43,13 +45,21 @@ export function checkTakenPorts(
 }
 
 /** A container of another application that has the port; null if there is a node where none has it. */
-function holderOf(view: View, book: PortBook, projectName: string, port: TaskPort): TaskObject | null {
+function holderOf(
+  nodes: readonly NodeObject[],
+  book: PortBook,
+  projectName: string,
+  port: TaskPort,
+): TaskObject | null {
+  const isOwn = (one: TaskObject): boolean =>
+    one.desired !== 'removed' && one.projectName === projectName && isAlive(one);
+  const isRival = (one: TaskObject): boolean =>
+    one.desired !== 'removed' && one.projectName !== projectName;
   let found: TaskObject | null = null;
-  for (const node of allOf(view, 'node')) {
-    const holders = book.holders(node.id, port).filter((one) => one.desired !== 'removed');
+  for (const node of nodes) {
+    const rival = book.holder(node.id, port, { isMeant: isRival });
     // NOTE: before networks spanned nodes, two applications may have got the same port on different nodes.
-    if (holders.some((one) => one.projectName === projectName && isAlive(one))) return null;
-    const rival = holders.find((one) => one.projectName !== projectName);
+    if (rival !== undefined && book.holder(node.id, port, { isMeant: isOwn }) !== undefined) return null;
     if (rival === undefined) return null;
     found ??= rival;
   }

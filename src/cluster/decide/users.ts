@@ -1,9 +1,12 @@
+import { derived } from '../../base/derived.ts';
 import type { ServiceObject, ServiceRefs } from '../../model/objects.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import { allOf, tasksOfService, type View } from '../state/view.ts';
 import { knownVersions } from './versions.ts';
 
 type Kind = keyof ServiceRefs;
+
+const idsOf = derived((byKey: ServiceRefs[Kind]) => new Set(Object.values(byKey)));
 
 /**
  * Services whose containers use a network, volume, secret or config, now or soon. Stopped services count, because their
@@ -25,7 +28,7 @@ function refersTo(view: View, service: ServiceObject, kind: Kind, id: string): b
   if (isConnected) return true;
   return knownVersions(service).some(
     ({ refs, specHash }) =>
-      Object.values(refs[kind]).includes(id) &&
+      idsOf(refs[kind]).has(id) &&
       (specHash === service.specHash ||
         tasksOfService(view, service.id).some((task) => task.specHash === specHash)),
   );

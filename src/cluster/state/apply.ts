@@ -5,7 +5,14 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { ObjectKind } from '../../model/object-base.ts';
 import { withChange } from './node-use.ts';
 import { Outcomes } from './outcomes.ts';
-import { emptyView, generationRequests, outcomeOf, portKey, type Requests, type View } from './view.ts';
+import {
+  emptyView,
+  generationRequests,
+  outcomeOf,
+  portsByBlock,
+  type Requests,
+  type View,
+} from './view.ts';
 
 export type Applied = {
   readonly view: View;
@@ -259,7 +266,7 @@ function keysOfTask(task: TaskObject): (readonly [IndexName, string])[] {
   const keys: (readonly [IndexName, string])[] = [['tasksByService', serviceId]];
   if (nodeId !== null) {
     keys.push(['tasksByNode', nodeId]);
-    for (const key of new Set(ports.map(portKey))) keys.push(['tasksByPort', key]);
+    if (ports.length > 0) for (const key of portsByBlock(ports).keys()) keys.push(['tasksByPort', key]);
   }
   for (const one of attachments) keys.push(['tasksByNetwork', one.networkId]);
   const isWaiting = isAllocated

@@ -1,4 +1,5 @@
 import { compareText } from '../../base/compare-text.ts';
+import { derived } from '../../base/derived.ts';
 import { PersistentMap } from '../../base/persistent-map.ts';
 import type { Outcome } from '../../model/transaction.ts';
 import type { ObjectOfKind, StoredObject } from '../../model/objects.ts';
@@ -25,7 +26,7 @@ export type View = {
     readonly tasksByNode: Index;
     /** By the networks that they have an address on. */
     readonly tasksByNetwork: Index;
-    /** By protocol and host port, on whatever node: see `portKey`. */
+    /** By protocol and block of host ports, on whatever node: see `portBlockOf`. */
     readonly tasksByPort: Index;
     /** Tasks that wait for a node, a name, an address or a port that another task may release, by project. */
     readonly waitingTasks: Index;
@@ -111,7 +112,8 @@ export function emptyView(): View {
 
 /** All objects of a kind, sorted by id. */
 export function allOf<Kind extends ObjectKind>(view: View, kind: Kind): ObjectOfKind<Kind>[] {
-  return sortById([...tableOf(view, kind).values()]);
+  const table = tableOf(view, kind);
+  return keptList(table, table, () => sortById([...table.values()]));
 }
 
 export function get<Kind extends ObjectKind>(
@@ -145,7 +147,7 @@ export function tasksOnNetwork(view: View, networkId: string): ObjectOfKind<'tas
   return lookUp(view, 'task', view.indexes.tasksByNetwork.get(networkId));
 }
 
-export function tasksWithPort(view: View, key: string): ObjectOfKind<'task'>[] {
+export function tasksInPortBlock(view: View, key: string): ObjectOfKind<'task'>[] {
   return lookUp(view, 'task', view.indexes.tasksByPort.get(key));
 }
 
@@ -155,10 +157,13 @@ export function publishingTasks(view: View): ObjectOfKind<'task'>[] {
   return [...ids].map((id) => get(view, 'task', id)).filter((one) => one !== undefined);
 }
 
-/** A host port, regardless of the node and the address. */
-export function portKey(port: Pick<TaskPort, 'protocol' | 'hostPort'>): string {
-  return `${port.protocol} ${port.hostPort}`;
+/** 256 host ports, regardless of the node and the address: a range of thousands needs few keys. */
+export function portBlockOf(port: Pick<TaskPort, 'protocol' | 'hostPort'>): string {
+  return `${port.protocol} ${port.hostPort >> 8}`;
 }
+
+export const portsByBlock: (ports: readonly TaskPort[]) => ReadonlyMap<string, readonly TaskPort[]> =
+  derived((ports) => Map.groupBy(ports, portBlockOf));
 
 export function servicesOnNetwork(view: View, networkId: string): ObjectOfKind<'service'>[] {
   return lookUp(view, 'service', view.indexes.servicesByNetwork.get(networkId));
@@ -200,12 +205,33 @@ function lookUp<Kind extends ObjectKind>(
   ids: PersistentMap<true> | undefined,
 ): ObjectOfKind<Kind>[] {
   if (ids === undefined) return [];
-  const found: ObjectOfKind<Kind>[] = [];
-  for (const id of ids.keys()) {
-    const object = get(view, kind, id);
-    if (object !== undefined) found.push(object);
-  }
-  return sortById(found);
+  return keptList(tableOf(view, kind), ids, () => {
+    const found: ObjectOfKind<Kind>[] = [];
+    for (const id of ids.keys()) {
+      const object = get(view, kind, id);
+      if (object !== undefined) found.push(object);
+    }
+    return sortById(found);
+  });
+}
+
+const listsOfTable = derived((_: object) => new Map<object, readonly StoredObject[]>());
+const keptLengthMin = 16;
+
+/**
+ * Deciders ask for the same long list once for each of its objects, so it is only sorted once while its table stays
+ * the same. Out: a copy.
+ */
+function keptList<T extends StoredObject>(
+  table: PersistentMap<T>,
+  ids: { readonly size: number },
+  list: () => T[],
+): T[] {
+  if (ids.size < keptLengthMin) return list();
+  const lists = listsOfTable(table);
+  if (!lists.has(ids)) lists.set(ids, list());
+  // NOTE: the lists of a table only contain its objects.
+  return (lists.get(ids) as readonly T[]).slice();
 }
 
 function sortById<T extends StoredObject>(objects: T[]): T[] {

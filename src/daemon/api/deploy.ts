@@ -1,6 +1,7 @@
 import { planProject, upProject } from '../../api/deploy.ts';
 import { rollbackProject } from '../../api/projects.ts';
 import { AppError } from '../../base/app-error.ts';
+import { createPacer } from '../../base/pacer.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Plan } from '../../model/plan.ts';
 import type { ChangeEvent, Goal } from '../../model/progress.ts';
@@ -54,10 +55,10 @@ export async function* up(
   if (hasOwnNetworks(deployment)) await context.refreshHost();
   const located = await locate(context, deployment, caller);
   const control = isDryRun
-    ? context.dryRun(await imageFacts(context.engine, deployment)).control
+    ? context.dryRun(await imageFacts(context.engine, deployment), caller.signal).control
     : context.control;
   const images = await pinnedImages(context, deployment);
-  const checked = await control.check({ ...located, images });
+  const checked = await createPacer(context.clock)(() => control.check({ ...located, images }));
   yield* preflight(context.preflight, deployment, { ...caller, isDryRun });
   if (isDryRun)
     for (const { name, action } of await missingImages(context.engine, deployment))
@@ -91,10 +92,10 @@ function hasOwnNetworks({ project }: Deployment): boolean {
 /** Rejects everything that `up` would reject. */
 async function plan(context: ProjectContext, deployment: Deployment, caller: Caller): Promise<Plan> {
   await context.refreshHost();
-  const dryRun = context.dryRun(await imageFacts(context.engine, deployment));
+  const dryRun = context.dryRun(await imageFacts(context.engine, deployment), caller.signal);
   const images = await pinnedImages(context, deployment);
   const located = await locate(context, deployment, caller);
-  await dryRun.control.check({ ...located, images });
+  await createPacer(context.clock)(() => dryRun.control.check({ ...located, images }));
   for await (const _ of preflight(context.preflight, deployment, { ...caller, isDryRun: true }));
   await dryRun.control.deploy({ ...located, images });
   return {
@@ -116,7 +117,7 @@ async function* rollback(
   projectName: string,
   { revision, wait: isWaiting = false, timeoutMs = null, dryRun: isDryRun = false }: RollbackRequest,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
-  const control = isDryRun ? context.dryRun(new Map()).control : context.control;
+  const control = isDryRun ? context.dryRun(new Map(), caller.signal).control : context.control;
   const result = await control.rollback({ projectName, number: revision ?? null });
   const id = `Revision ${result.restored}`;
   yield { kind: 'progress', id, status: 'working', text: 'Restoring' };

@@ -7,6 +7,7 @@ import {
   type ServiceSummary,
 } from '../../api/services.ts';
 import { AppError } from '../../base/app-error.ts';
+import { derived } from '../../base/derived.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -27,7 +28,10 @@ export function serviceRoutes(context: ProjectContext): readonly Route[] {
       const names = project === undefined ? queries.all('project').map((one) => one.name) : [project];
       // `compose run` makes a service of its own for its container, which is not one of the application.
       const services = names.flatMap((name) => queries.services(name));
-      return services.filter((one) => one.run === undefined).map((one) => summaryOf(queries, one));
+      const tasks = Map.groupBy(queries.tasks(project ?? null), (task) => task.serviceId);
+      return services
+        .filter((one) => one.run === undefined)
+        .map((one) => summaryOf(queries, one, tasks.get(one.id) ?? []));
     }),
     implement(inspectService, async ({ project, service }) => {
       const found = queries.services(project).find((one) => one.name === service);
@@ -39,7 +43,11 @@ export function serviceRoutes(context: ProjectContext): readonly Route[] {
         });
       const previous = queries.rollbackVersion(found);
       return {
-        summary: summaryOf(queries, found),
+        summary: summaryOf(
+          queries,
+          found,
+          queries.tasks(project).filter((task) => task.serviceId === found.id),
+        ),
         spec: queries.specOf(found),
         ...(previous === null ? {} : { previousSpec: queries.specOf(previous) }),
       };
@@ -87,6 +95,10 @@ function modeOf({ deploy }: ServiceObject['spec']): ServiceSummary['mode'] {
   }
 }
 
+const portsByTarget = derived((ports: TaskObject['ports']) =>
+  Map.groupBy(ports, (one) => `${one.containerPort}/${one.protocol}`),
+);
+
 /** Without a number in the definition, each container has a port of its own. */
 export function publishedPorts(
   { host_ip: hostIp = '', published, target, protocol = 'tcp' }: Port,
@@ -96,15 +108,17 @@ export function publishedPorts(
   if (published !== undefined) return [{ ...common, hostPort: published }];
   return tasks
     .filter((task) => task.desired === 'running')
-    .flatMap((task) => task.ports)
-    .filter((one) => one.containerPort === target && one.protocol === protocol)
+    .flatMap((task) => portsByTarget(task.ports).get(`${target}/${protocol}`) ?? [])
     .map((one) => ({ ...common, hostPort: `${one.hostPort}` }));
 }
 
-function summaryOf(queries: Queries, service: ServiceObject): ServiceSummary {
+function summaryOf(
+  queries: Queries,
+  service: ServiceObject,
+  tasks: readonly TaskObject[],
+): ServiceSummary {
   const { id, version, createdMs, updatedMs, projectName, name, spec, update } = service;
   const mode = modeOf(spec);
-  const tasks = queries.tasks(projectName).filter((task) => task.serviceId === id);
   const isRunning = (task: (typeof tasks)[number]): boolean =>
     task.desired === 'running' && task.status.state === 'running' && !isNodeDown(queries, task);
   return {

@@ -3,6 +3,7 @@ import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
+import { perProject } from '../../state/per-project.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { patch } from '../draft.ts';
 import { isLeaving } from '../facts.ts';
@@ -20,7 +21,10 @@ const recordsLengthMax = 1_000_000;
  * Where the containers of an application have data: what the nodes' records say, and what follows from its present
  * containers. Bound: O(nodes + tasks of the project × their mounts).
  */
-export function locationsOf(view: View, projectName: string): Location[] {
+export const locationsOf: (view: View, projectName: string) => readonly Location[] =
+  perProject(findLocations);
+
+function findLocations(view: View, projectName: string): Location[] {
   // Such a container never moves, and has no successor.
   if (isStandalone(projectName)) return [];
   const services = servicesOfProject(view, projectName);

@@ -21,8 +21,10 @@ export class NodeLoad {
   readonly #ports: PortBook;
   readonly #failures: number;
   #use: NodeUse;
+  #used: { readonly ports: readonly TaskPort[]; readonly holders: Candidate['usedPorts'] } | null = null;
   /** The service's own tasks: the one in the slot will be replaced, so it does not count. */
-  readonly #own: TaskObject[];
+  readonly #ownBySlot: Map<number, TaskObject[]>;
+  #ownCount: number;
 
   /**
    * `own`: tasks of the service; `placed`: other services' tasks that were placed on the node since `view`.
@@ -36,17 +38,20 @@ export class NodeLoad {
       (sum, task) => plus(sum, useOf(task), 1),
       view.nodeUse.get(node.id) ?? noUse,
     );
-    this.#own = options.own.filter((task) => task.nodeId === node.id && useOf(task) !== noUse);
+    const own = options.own.filter((task) => task.nodeId === node.id && useOf(task) !== noUse);
+    this.#ownBySlot = Map.groupBy(own, (task) => task.slot);
+    this.#ownCount = own.length;
   }
 
   add(task: TaskObject): void {
     this.#use = plus(this.#use, useOf(task), 1);
-    this.#own.push(task);
+    this.#ownBySlot.set(task.slot, [...(this.#ownBySlot.get(task.slot) ?? []), task]);
+    this.#ownCount += 1;
   }
 
   /** Chooses the node for a task in this slot that publishes these ports. */
   candidate(slot: number, serviceId: string, ports: readonly TaskPort[]): Candidate {
-    const predecessors = this.#own.filter((one) => one.slot === slot);
+    const predecessors = this.#ownBySlot.get(slot) ?? [];
     const free = predecessors.reduce((sum, task) => plus(sum, useOf(task), -1), this.#use);
     return {
       node: this.#node,
@@ -54,19 +59,28 @@ export class NodeLoad {
         nanoCpus: this.#node.cpuCount * 1e9 - free.nanoCpus,
         memoryBytes: this.#node.memoryBytes - free.memoryBytes,
       },
-      usedPorts: new Map(
-        ports.flatMap((port) => {
-          // All tasks of a service share its published port.
-          const holder = this.#ports
-            .holders(this.#node.id, port)
-            .find((one) => one.serviceId !== serviceId && one.desired !== 'removed');
-          return holder === undefined ? [] : [[portText(port), holder.containerName] as const];
-        }),
-      ),
+      usedPorts: this.#usedOf(serviceId, ports),
       tasks: free.tasks,
-      tasksOfService: this.#own.length - predecessors.length,
+      tasksOfService: this.#ownCount - predecessors.length,
       failures: this.#failures,
     };
+  }
+
+  /** The same for all tasks of the service, because placing them allocates no port. */
+  #usedOf(serviceId: string, ports: readonly TaskPort[]): Candidate['usedPorts'] {
+    if (this.#used?.ports === ports) return this.#used.holders;
+    // All tasks of a service share its published port.
+    const filter = {
+      exceptServiceId: serviceId,
+      isMeant: (one: TaskObject) => one.desired !== 'removed',
+    };
+    const holders = new Map<string, string>();
+    for (const port of ports) {
+      const holder = this.#ports.holder(this.#node.id, port, filter);
+      if (holder !== undefined) holders.set(portText(port), holder.containerName);
+    }
+    this.#used = { ports, holders };
+    return holders;
   }
 }
 
