@@ -21,6 +21,24 @@ export const limits = {
   replicasMax: 5_000,
   /** Containers behind a published port or a service's virtual address. */
   portTargetsMax: 8_192,
+  /**
+   * These apply in a cluster with several managers, where a leader that is busy for too long loses its leadership:
+   * one message to the API, and then one application (docs/limits.md).
+   */
+  clusterRequestBytesMax: 32 * 1024 * 1024,
+  clusterRequestValuesMax: 250_000,
+  clusterServicesMax: 1_000,
+  clusterContainersMax: 10_000,
+  clusterNetworksMax: 100,
+  clusterVolumesMax: 2_000,
+  /** Secrets and configs: their number, and their contents together. */
+  clusterDataFilesMax: 2_000,
+  clusterDataBytesMax: 8 * 1024 * 1024,
+  /** Published ports, counted for each container. */
+  clusterPortsMax: 40_000,
+  /** The definitions of the application's containers on one node: each is sent with its own copy. */
+  nodeDefinitionValuesMax: 200_000,
+  nodeDefinitionBytesMax: 8 * 1024 * 1024,
   /** One compose file. Larger ones are rejected before they are read. */
   composeFileBytesMax: 2 * 1024 * 1024,
   /** One secret or config, as in Docker Swarm; encoded in base64, it fits into one object of the store. */

@@ -1,7 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
 import { AppError } from '../base/app-error.ts';
 import { limits } from '../base/limits.ts';
+
+const largeBytes = 256 * 1024;
 
 /** Parses the whole body as JSON; undefined if it is empty. Errors: WIRE_BODY_TOO_LARGE, WIRE_BAD_JSON. */
 export async function readJsonBody(body: AsyncIterable<Uint8Array>): Promise<unknown> {
@@ -9,11 +12,15 @@ export async function readJsonBody(body: AsyncIterable<Uint8Array>): Promise<unk
   for await (const chunk of atMost(body, limits.requestBytesMax)) chunks.push(chunk);
   const content = Buffer.concat(chunks);
   if (content.length === 0) return undefined;
+  let value: unknown;
   try {
-    return JSON.parse(content.toString('utf8'));
+    value = JSON.parse(content.toString('utf8'));
   } catch (cause) {
     throw new AppError({ code: 'WIRE_BAD_JSON', message: 'the request is not JSON', cause });
   }
+  // Checking a large message takes as long again, so timers get a turn in between.
+  if (content.length > largeBytes) await setTimeout(1);
+  return value;
 }
 
 /** Errors: WIRE_BODY_TOO_LARGE. */

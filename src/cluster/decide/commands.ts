@@ -11,6 +11,7 @@ import {
   volumesOfProject,
   type View,
 } from '../state/view.ts';
+import { checkSize } from './application-size.ts';
 import { isJob } from '../restart.ts';
 import { patch } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
@@ -249,6 +250,11 @@ export function decideScale(
 ): Change[] {
   const services = servicesOfProject(view, options.projectName);
   refuseUnknown(services, { projectName: options.projectName, services: Object.keys(options.replicas) });
+  const tooLarge = checkSize(view, {
+    projectName: options.projectName,
+    services: services.map((one) => ({ ...one, replicas: options.replicas[one.name] ?? one.replicas })),
+  });
+  if (tooLarge.length > 0) throw refusalOf(tooLarge);
   return services.flatMap((service) => {
     const replicas = options.replicas[service.name];
     if (replicas === undefined || (replicas === service.replicas && service.isScaledByHand === true))

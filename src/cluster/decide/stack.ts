@@ -10,6 +10,7 @@ import type { Change } from '../../model/transaction.ts';
 import { refuse } from '../lower/refuse.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { type IdGenerator, patch, put, unstored } from './draft.ts';
+import { checkDataSize, checkSize } from './application-size.ts';
 import { withChosenPorts } from './chosen-ports.ts';
 import { versionFor } from './deployed-version.ts';
 import { checkPathChanges } from './locations/changed-paths.ts';
@@ -63,6 +64,19 @@ export function decideStack(
     .map((name) => [name, project.services[name]] as const)
     .filter((one): one is readonly [string, Service] => one[1] !== undefined)
     .map(([name, service]) => [name, withoutEmptyItems(service)] as const);
+  const tooLarge = [
+    ...checkDataSize(view, deployment),
+    ...checkSize(view, {
+      projectName: project.name,
+      services: chosen.map(([name, spec]) => ({
+        name,
+        spec,
+        replicas: replicasOf(name, spec, options),
+      })),
+      isComplete: options.removeOrphans && options.services.length === 0,
+    }),
+  ];
+  if (tooLarge.length > 0) return { isRefused: true, changes: [], diagnostics: tooLarge, services: [] };
   const networks = resolveNetworks(context, new Set(chosen.flatMap(([, spec]) => networkKeysOf(spec))));
   const volumes = resolveVolumes(context, new Set(chosen.flatMap(([, spec]) => volumeKeysOf(spec))));
   // A rollback restores services with the content that they had.

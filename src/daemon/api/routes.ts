@@ -46,6 +46,7 @@ import { imageRoutes } from './images.ts';
 import { nodeRoutes } from './nodes.ts';
 import type { ProjectContext } from './follow-change.ts';
 import { type Caller, routeOf } from './implement.ts';
+import { limitRequests } from './limit-requests.ts';
 import { networkChangeRoutes, networkRoutes } from './networks.ts';
 import { projectRoutes } from './projects.ts';
 import { explainRejected } from './rejected-containers.ts';
@@ -107,7 +108,7 @@ export function apiRoutes(parts: ApiParts): readonly Route[] {
           ...ownNodeRoutes(parts),
         ]),
   ];
-  return lateRemovals?.before(routes) ?? routes;
+  return limitRequests(lateRemovals?.before(routes) ?? routes, queries);
 }
 
 /** Only managers can copy images: a worker asks the leader to, for users with an access token. */

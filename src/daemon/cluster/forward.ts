@@ -4,6 +4,7 @@ import { operations } from '../../api/operations.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import { errorFromEnvelope } from '../../base/error-envelope.ts';
+import { limits } from '../../base/limits.ts';
 import type { Secret } from '../../base/secret.ts';
 import { parseTolerant, problemsText } from '../../base/shape.ts';
 import type { OpenedStore } from '../../manager/store/opened-store.ts';
@@ -17,7 +18,7 @@ import type {
 } from '../../wire/http-client.ts';
 import type { ApiReply } from '../../wire/http-reply.ts';
 import type { ApiRequest, Route } from '../../wire/http-server.ts';
-import { readJsonBody } from '../../wire/request-body.ts';
+import { atMost, readJsonBody } from '../../wire/request-body.ts';
 import { readInput } from '../api/implement.ts';
 import { endSession } from '../serve-session.ts';
 import { remoteLeaderOf, untilAccepted, waitForLeader } from './leader.ts';
@@ -95,8 +96,8 @@ export function isRepeatable({ body }: Operation): boolean {
 /** A message is read at once, so that it can be sent again. */
 export async function repeatable({ body }: Operation, request: ApiRequest): Promise<ApiRequest> {
   if (body.kind !== 'message') return request;
-  const value = await readJsonBody(request.body);
-  const content = value === undefined ? [] : [Buffer.from(JSON.stringify(value))];
+  const content: Uint8Array[] = [];
+  for await (const chunk of atMost(request.body, limits.requestBytesMax)) content.push(chunk);
   async function* again(): AsyncGenerator<Uint8Array, void, undefined> {
     yield* content;
   }
@@ -141,7 +142,11 @@ export async function forward(
       const value = await jsonOf(response);
       const parsed = parseTolerant(declared.shape, value, 'response');
       if (parsed.kind === 'refused') throw outdated(name, problemsText(parsed.problems));
-      return { kind: 'json', value, ...(response.warning === null ? {} : { warning: response.warning }) };
+      return {
+        kind: 'json',
+        value,
+        ...(response.warning === null ? {} : { warning: response.warning }),
+      };
     }
     case 'events':
       return { kind: 'bytes', mediaType: 'application/x-ndjson', chunks: response.body };
@@ -189,11 +194,7 @@ async function jsonOf({ body }: HttpResponse): Promise<unknown> {
 export function splice(
   near: Duplex,
   head: Uint8Array,
-  {
-    socket: far,
-    head: farHead,
-    name,
-  }: SwitchedConnection & { readonly name: string },
+  { socket: far, head: farHead, name }: SwitchedConnection & { readonly name: string },
 ): void {
   let hasExited = false;
   let drained: Backpressure;
