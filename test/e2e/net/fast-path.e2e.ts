@@ -31,7 +31,8 @@ const apply = (n: number, more: Partial<ClusterOptions> = {}): Promise<unknown> 
 
 /**
  * How the packets of port 81 came to container a2 or b2 since the last call. The rules forward packets on both nodes,
- * which takes 2 from their TTL of 64; those of the fast path keep it.
+ * which takes 2 from their TTL of 64; those of the fast path keep it. So do the node's own packets that reset a
+ * connection, but they have SYN or RST, which never take the fast path.
  */
 const arrived = (name = 'a2'): { fast: number; ruled: number; raw: number } => {
   const text = cluster.lab.run('nft reset counters table inet count', node(2).containerPath(name));
@@ -74,7 +75,7 @@ beforeAll(async () => {
          chain in {
            type filter hook input priority 0;
            tcp dport 81 ip dscp 42 counter name raw drop;
-           tcp dport 81 ip ttl 64 counter name fast;
+           tcp dport 81 ip ttl 64 tcp flags & (syn | rst) == 0 counter name fast;
            tcp dport 81 ip ttl 62 counter name ruled;
          }
        }'`,
