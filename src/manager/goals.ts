@@ -77,7 +77,9 @@ function judgeService(
   const { goal } = scope;
   const failures: Failure[] = [];
   const tasks = sortTasks(tasksInReach(view, service.id));
-  let isReached = goal === 'stopped' || (isSteady(service, tasks) && !tasks.some(isLeaving));
+  const leaving = tasks.filter(isLeaving);
+  let isReached =
+    goal === 'stopped' ? !leaving.some(isAlive) : isSteady(service, tasks) && leaving.length === 0;
   const update = goal === 'stopped' ? null : presentUpdate(service);
   const isUpdating = update !== null && update.endedMs === null;
   if (isUpdating) isReached = false;
