@@ -199,8 +199,9 @@ export function specOf(queries: Queries, task: TaskObject): Service | undefined 
   return (versions.find((one) => one?.specHash === task.specHash) ?? service).spec;
 }
 
+/** Also if it has not connected since a restore: the status of its tasks is that in the backup. */
 export function isNodeDown(queries: Queries, { nodeId }: TaskObject): boolean {
-  return nodeId !== null && queries.get('node', nodeId)?.status === 'down';
+  return nodeId !== null && (queries.get('node', nodeId)?.status ?? 'ready') !== 'ready';
 }
 
 function summaryOf(

@@ -131,12 +131,12 @@ function waitOf(given: unknown): readonly string[] {
   const ms = parsed.ok ? nanosToMs(parsed.value) : -1;
   if (ms >= 0 && ms <= waitMsMax) return [String(ms)];
   throw usage(
-    `--wait takes a duration of up to a day, such as 10m, not "${given}"`,
+    `--wait takes a duration of up to an hour, such as 10m, not "${given}"`,
     'flotilla store --help',
   );
 }
 
-const waitMsMax = 24 * 60 * 60 * 1000;
+const waitMsMax = 60 * 60 * 1000;
 
 async function readStatus(context: CliContext): Promise<StoreStatus> {
   return (await running(context)).call(storeStatus, {});

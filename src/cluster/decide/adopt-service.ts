@@ -133,7 +133,8 @@ function withVersionsOf(service: ServiceObject, versions: readonly ServiceVersio
 function withPlace(service: ServiceObject, nodeId: string, slot: number): ServiceObject {
   if (service.places === undefined) return service;
   const others = service.places.filter((one) => one.nodeId !== nodeId && one.slot !== slot);
-  return { ...service, places: [...others, { slot, nodeId }].sort((a, b) => a.slot - b.slot) };
+  const places = [...others, { slot, nodeId }].sort((a, b) => a.slot - b.slot);
+  return { ...service, places, replicas: places.length };
 }
 
 /** Another node may have a container for this task: it stays, in the new service, until that node has removed it. */

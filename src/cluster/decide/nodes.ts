@@ -215,6 +215,9 @@ export function removalCommand(view: View, node: NodeObject): string {
 /** How to continue without a node that is down. */
 export function removalHint(view: View, node: NodeObject): string {
   const command = removalCommand(view, node);
+  // NOTE: after a restore, a node with the same name is usually another machine.
+  if (node.isAwaited === true && returnedNode(view, node) !== null)
+    return `to use the volumes and paths of the new ${node.hostname}, which are empty unless they have a copy: ${command}`;
   return returnedNode(view, node) === null
     ? `to give it up, for good: ${command}`
     : `to let the new node take over its volumes: ${command}`;

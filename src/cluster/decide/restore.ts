@@ -62,7 +62,7 @@ function firstManager(view: View, own: NonNullable<RestoreOptions['own']>, membe
     hostname: own.hostname,
   };
   const member = isSwarm(view) ? { memberId } : {};
-  return put({ ...node, role: 'manager', status: 'unknown', isAwaited: true, ...member });
+  return put({ ...node, role: 'manager', isAwaited: true, ...member });
 }
 
 /** Whether this is the state of a swarm. A machine that has left its swarm still has the CA, but no address. */

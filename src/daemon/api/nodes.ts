@@ -176,10 +176,10 @@ export function outdatedStatus(
   { isDone, status }: Pick<TaskObject, 'isDone' | 'status'>,
   removalCommand: string,
 ): TaskSummary['error'] {
-  if (node.status !== 'down' || isDone || status.state === 'exited') return null;
+  if (node.status === 'ready' || isDone || status.state === 'exited') return null;
   return {
     code: 'CLUSTER_NODE_DOWN',
-    message: `node ${node.hostname} is down`,
+    message: `node ${node.hostname} ${node.status === 'down' ? 'is down' : 'has not connected yet'}`,
     hint: `start it again, or: ${removalCommand}`,
   };
 }

@@ -1,4 +1,5 @@
 import { announceRestore } from '../../api/membership.ts';
+import { joinSwarm } from '../../api/swarm.ts';
 import { isAppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
@@ -11,7 +12,7 @@ import type { OwnMembership } from './membership.ts';
 
 const everyMs = 5_000;
 const answerMsMax = 3_000;
-/** A warning ends this long after the other side was last heard from. */
+/** The warning ends this long after the restored cluster was last heard from. */
 const knownMs = 3 * everyMs;
 /** After that, the addresses of former managers probably belong to somebody else. */
 const watchedMs = 30 * 24 * 60 * 60 * 1000;
@@ -31,7 +32,9 @@ type SplitWatchOptions = {
 export class SplitWatch {
   readonly #options: SplitWatchOptions;
   readonly #closing = new AbortController();
-  #found: { readonly message: string; readonly atMs: number } | null = null;
+  /** The warnings about managers of a newer and of an older incarnation. */
+  #newer: { readonly message: string; readonly untilMs: number } | null = null;
+  #older: string | null = null;
   #cancel = (): void => undefined;
 
   constructor(options: SplitWatchOptions) {
@@ -47,20 +50,22 @@ export class SplitWatch {
     readonly incarnation: number;
     readonly address: string;
   }): void => {
-    if (incarnation <= this.#options.store.cluster().incarnation) return;
-    this.#note(
-      `this manager is outdated: the swarm was restored at ${address}, which gets none of the changes made here; ` +
-        'to bring this node back, run `flotilla swarm join-token worker` there, and the printed command here',
-    );
+    const { store, clock } = this.#options;
+    if (incarnation <= store.cluster().incarnation) return;
+    const message =
+      `this swarm was restored at ${address}, which gets none of the changes made here. Unless that is a rehearsal, ` +
+      'run `flotilla swarm join-token worker` there, and the printed command here';
+    this.#logIfNew(message);
+    this.#newer = { message, untilMs: clock.monotonicMs() + knownMs };
   };
 
-  /** The same routes, whose responses carry the warning. */
+  /** The same routes, whose responses carry the warning; except for the command that it asks for. */
   warnIn(routes: readonly Route[]): readonly Route[] {
     return routes.map((route) => ({
       ...route,
       handle: async (request) => {
         const reply = await route.handle(request);
-        const message = this.#current();
+        const message = route.path === joinSwarm.path ? null : this.#current();
         return message === null ? reply : { ...reply, warning: `DAEMON_CLUSTER_SPLIT: ${message}` };
       },
     }));
@@ -72,16 +77,15 @@ export class SplitWatch {
   }
 
   #current(): string | null {
-    const found = this.#found;
-    return found !== null && this.#options.clock.monotonicMs() - found.atMs < knownMs
-      ? found.message
-      : null;
+    const newer = this.#newer;
+    return newer !== null && this.#options.clock.monotonicMs() < newer.untilMs
+      ? newer.message
+      : this.#older;
   }
 
-  #note(message: string): void {
-    const { clock, log } = this.#options;
-    if (this.#current() === null) log.error('cluster.split', { code: 'DAEMON_CLUSTER_SPLIT', message });
-    this.#found = { message, atMs: clock.monotonicMs() };
+  #logIfNew(message: string): void {
+    if (this.#current() === null)
+      this.#options.log.error('cluster.split', { code: 'DAEMON_CLUSTER_SPLIT', message });
   }
 
   async #look(): Promise<void> {
@@ -93,11 +97,11 @@ export class SplitWatch {
     const answers = await Promise.all(asked.map((address) => this.#isRunning(address)));
     if (this.#closing.signal.aborted) return;
     const running = asked.filter((_, index) => answers[index]);
-    if (running.length > 0)
-      this.#note(
-        `a manager from before the restore is running at ${running.join(', ')}, and may start the same services; ` +
-          'turn it off, or run `flotilla swarm join-token worker` here, and the printed command there',
-      );
+    const message =
+      `a manager from before the restore is running at ${running.join(', ')}, and may start the same services. ` +
+      'Turn it off, or run `flotilla swarm join-token worker` here, and the printed command there';
+    if (running.length > 0) this.#logIfNew(message);
+    this.#older = running.length > 0 ? message : null;
     this.#cancel = clock.after(everyMs, () => void this.#look(), true);
   }
 
