@@ -6,8 +6,9 @@ import type { Secret } from '../base/secret.ts';
 import type { OpenedStore } from '../manager/store/opened-store.ts';
 import { lockDataDir } from '../os/data-dir-lock.ts';
 import { checkListen, ClusterListener } from './cluster/cluster-listener.ts';
-import { OwnMembership, removeFormerStores } from './cluster/membership.ts';
+import { hasLostStore, OwnMembership, removeFormerStores } from './cluster/membership.ts';
 import { roleChange } from './cluster/role.ts';
+import { writeNodeId } from './identity.ts';
 import { openNodeStore } from './node-store.ts';
 
 /** What this node is in its cluster, and its store if it is a manager. */
@@ -35,11 +36,37 @@ type MemberOptions = {
   readonly restart: () => void;
 };
 
+/**
+ * A manager whose store is gone must not create another one: it would vote without its log, or lead an empty cluster.
+ * It works like a worker until it is demoted; the only manager continues as a single machine.
+ */
+async function openMembership({
+  rootDir,
+  unlockKey,
+  log,
+}: MemberOptions): Promise<{ readonly membership: OwnMembership | null; readonly isWorker: boolean }> {
+  const membership = await OwnMembership.open(rootDir, unlockKey);
+  if (membership === null) return { membership, isWorker: false };
+  await removeFormerStores(rootDir, membership.now);
+  const { identity, managers, advertiseAddress } = membership.now;
+  if (identity.role === 'worker') return { membership, isWorker: true };
+  if (!(await hasLostStore(rootDir, membership.now))) return { membership, isWorker: false };
+  const isAlone = managers.every((one) => one === advertiseAddress);
+  log.error('cluster.store-missing', {
+    code: 'MANAGER_STORE_MISSING',
+    hint: isAlone
+      ? 'this machine has left its swarm; to continue that: flotilla store restore FILE'
+      : 'on another manager: flotilla node demote NODE, then flotilla node promote NODE',
+  });
+  if (!isAlone) return { membership, isWorker: true };
+  await writeNodeId(rootDir, identity.nodeId);
+  await OwnMembership.forget(rootDir);
+  return { membership: null, isWorker: false };
+}
+
 export async function openMember(options: MemberOptions): Promise<OwnMember> {
   const { rootDir, unlockKey, clock, random, log, restart } = options;
-  const membership = await OwnMembership.open(rootDir, unlockKey);
-  if (membership !== null) await removeFormerStores(rootDir, membership.now);
-  const isWorker = membership?.now.identity.role === 'worker';
+  const { membership, isWorker } = await openMembership(options);
   const listener =
     membership === null || isWorker ? null : await ClusterListener.open(membership, clock, log);
   const takeRole =

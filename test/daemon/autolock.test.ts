@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../src/base/log.ts';
-import type { Secret } from '../../src/base/secret.ts';
+import { Secret } from '../../src/base/secret.ts';
 import { followAutolock, type HeldKey } from '../../src/daemon/cluster/autolock.ts';
 import type { KeyLocks } from '../../src/daemon/cluster/membership.ts';
 import type { Queries } from '../../src/manager/queries.ts';
@@ -63,6 +63,13 @@ test('a manager locks its store with the key of the cluster, and unlocks it when
     ...['key b,-', 'unlock', 'key -'],
   ]);
   expect(key.current).toBe(null);
+});
+
+test('a restored store is locked although the daemon was started with the key', async () => {
+  const { commit, calls, key } = followed();
+  key.current = new Secret('a');
+  await commit('a');
+  expect(calls).toEqual(['key -,a', 'lock a', 'key a']);
 });
 
 test('a change during another one is not lost', async () => {

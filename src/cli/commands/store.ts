@@ -87,8 +87,10 @@ export async function runStore(args: readonly string[], context: CliContext): Pr
     case 'backup':
       if (options['stopped'] === true)
         return show(await offline(['backup', dir, absolute(rest[0], context)], context));
+      await running(context);
+      // NOTE: only this client prints the daemon's warnings.
       return show(
-        await (await running(context)).call(backupStore, { body: { path: absolute(rest[0], context) } }),
+        await (await context.daemon()).call(backupStore, { body: { path: absolute(rest[0], context) } }),
       );
     case 'restore': {
       const given = ['restore', dir, absolute(rest[0], context), ...waitOf(options['wait'])];

@@ -28,7 +28,7 @@ export function storeRoutes(
       isAutolocked: store.isAutolocked(),
       metrics: store.metrics(),
     })),
-    implement(backupStore, ({ body }) => store.backup(body.path)),
+    backupRoute(store),
     implement(snapshotStore, () => done(store.makeSnapshot())),
     implement(changeStoreMembers, ({ body }) => store.changeMembers(body)),
     implement(rotateStoreKeys, () => done(store.rotateKeys())),
@@ -43,6 +43,25 @@ export function storeRoutes(
       return null;
     }),
   ];
+}
+
+const confirmMsMax = 3_000;
+
+/** A manager without a quorum still makes a backup, since it may be the last one, but says that it may be outdated. */
+function backupRoute(store: OpenedStore): Route {
+  const route = implement(backupStore, ({ body }) => store.backup(body.path));
+  const warning =
+    "MANAGER_NO_QUORUM: the backup may be outdated: this manager can't reach a majority of the managers";
+  return {
+    ...route,
+    handle: async (request) => {
+      const [read] = await Promise.allSettled([
+        store.read({ signal: AbortSignal.timeout(confirmMsMax) }),
+      ]);
+      const reply = await route.handle(request);
+      return read.status === 'fulfilled' ? reply : { ...reply, warning };
+    },
+  };
 }
 
 function lockedTogether(): AppError {

@@ -18,9 +18,11 @@ import {
   identityShape,
   readIdentity,
 } from '../../manager/store/identity.ts';
+import { setAsidePrefix, storeNames } from '../../manager/store/ops/stopped-store.ts';
 import { realDisk } from '../../os/disk.ts';
 import {
   ensureDir,
+  listDir,
   pathExists,
   readTextIfThere,
   removeFile,
@@ -185,6 +187,21 @@ export async function removeFormerStores(
       await removeStore(rootDir, parentDir);
     else await renameDurable(`${parentDir}/store`, `${rootDir}/set-aside-store-${found.memberId}`);
   }
+}
+
+/** Whether this manager had a store, and nothing of it is in its place. One that has just joined has none yet. */
+export async function hasLostStore(rootDir: string, membership: Membership): Promise<boolean> {
+  const dir = storeDirOf(rootDir, membership);
+  const names = (await pathExists(dir)) ? await listDir(dir) : [];
+  if (names.some((name) => storeNames.includes(name))) return false;
+  if (membership.store === null) return true;
+  const { memberId } = membership.store;
+  const setAside = names.filter((name) => name.startsWith(setAsidePrefix));
+  // NOTE: the file may be damaged.
+  const identities = await Promise.all(
+    setAside.map((name) => readTextIfThere(`${dir}/${name}/identity.json`)),
+  );
+  return identities.some((one) => one?.includes(`"memberId": "${memberId}"`) === true);
 }
 
 /** Renamed into the directory that goes with the membership, so that a crash can't leave a partial store. */
