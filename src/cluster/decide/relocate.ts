@@ -52,13 +52,13 @@ function waitingError(view: View, service: ServiceObject, task: TaskObject): Obj
   if (binding === null) return null;
   const returned = returnedNode(view, node);
   const waits = `${task.containerName} waits for node ${node.hostname}`;
-  if (node.isAwaited === true)
+  if (node.isAwaited === true && node.address !== null)
     return {
       code: 'CLUSTER_NODE_DOWN',
       message: `${waits} (${node.id}), which has not connected since the restore: ${binding}`,
       hint: `if it still exists, run the command of \`flotilla swarm join-token worker\` on it; or, ${removalHint(view, node)}`,
     };
-  if (returned === null)
+  if (returned === null || node.isAwaited === true)
     return {
       code: 'CLUSTER_NODE_DOWN',
       message: `${waits}, which is down: ${binding}`,

@@ -107,6 +107,17 @@ function copy(name: string, source: Machine | undefined, target: Machine | undef
   copyFileSync(join(source?.dir ?? '', name), join(target?.dir ?? '', name));
 }
 
+async function lostNode(hostname: string): Promise<string> {
+  const rows = await first?.ok(['node', 'ls', '--format', '{{.ID}} {{.Hostname}} {{.Status}}']);
+  return new RegExp(`(\\w+) ${hostname} Down`).exec(rows ?? '')?.[1] ?? '';
+}
+
+const untilVoters = (manager: Machine | undefined, count: number): Promise<unknown> =>
+  eventually(
+    async () => (await manager?.run(['store', 'members']))?.stdout ?? '',
+    (text) => text.split('voter').length === count + 1,
+  );
+
 /** A new machine with the same address and hostname. */
 async function replace(machine: Machine | undefined): Promise<void> {
   await machine?.powerOff();
@@ -173,11 +184,10 @@ test('an old manager that comes back is reported on both sides, and joins as a w
 
 test('a manager that had joined continues alone when the other is lost', async () => {
   await fourth?.ok(['node', 'promote', 'node2']);
-  await eventually(
-    async () => (await second?.run(['store', 'members']))?.stdout ?? '',
-    (text) => text.split('voter').length === 3,
-  );
+  await untilVoters(second, 2);
   await fourth?.powerOff();
+  const backup = await second?.run(['store', 'backup', 'last.backup']);
+  expect(backup).toMatchObject({ code: 0, stderr: expect.stringContaining('may be outdated') });
   await follow('Most managers are lost', second);
   await untilNodes(second, ['node1 Ready', 'node2 Ready Leader', 'node3 Ready', 'node4 Down']);
 }, 120_000);
@@ -220,11 +230,33 @@ test('on new machines, services without data start, and the others wait', async 
 }, 120_000);
 
 test('a volume is filled from its copy before its service starts', async () => {
-  const rows = await first?.ok(['node', 'ls', '--format', '{{.ID}} {{.Hostname}} {{.Status}}']);
-  await follow('Data on a lost machine', first, { old: /(\w+) node1 Down/.exec(rows ?? '')?.[1] ?? '' });
+  await follow('Data on a lost machine', first, { old: await lostNode('node1') });
   expect(
     await first?.ok(['exec', 'app-db-1', 'sh', '-c', 'cat /data/file; stat -c %u /data/file']),
   ).toBe('rows\n70\n');
+}, 120_000);
+
+test('a new machine with the name and the data of a lost worker takes its place', async () => {
+  await replace(second);
+  copy('data.tar', first, second);
+  await follow('Replace a lost worker', second);
+  await admit(first, second, 'worker');
+  await first?.ok(['node', 'rm', '--force', await lostNode('node2')]);
+  await eventually(
+    async () => (await first?.run(['exec', 'app-files-1', 'cat', '/data/file']))?.stdout,
+    (text) => text === 'rows\n',
+  );
+}, 120_000);
+
+test('a manager whose store was set aside creates no other one, and becomes a manager again', async () => {
+  await first?.ok(['node', 'promote', 'node2', 'node4']);
+  await untilVoters(first, 3);
+  await shell(first, 'systemctl stop flotilla; flotilla store recover --rejoin');
+  expect((await first?.run(['node', 'ls']))?.stderr).toContain('DAEMON_NOT_MANAGER');
+  await second?.ok(['node', 'demote', 'node1']);
+  await untilVoters(second, 2);
+  await second?.ok(['node', 'promote', 'node1']);
+  await untilVoters(first, 3);
 }, 120_000);
 
 test('the page has no other commands', () => {
