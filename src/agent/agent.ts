@@ -336,7 +336,7 @@ export class Agent {
     this.#hasHeard = true;
     this.#follow({
       authority,
-      ...withUnnamed(objects, this.#objects, (taskId) => this.#drivers.has(taskId)),
+      ...withUnnamed(objects, this.#objects, (taskId) => this.#isHere(taskId)),
     });
     this.#resources.removeStrayNamespaces(this.#knownContainers());
     void this.#confirmApplied();
@@ -344,6 +344,13 @@ export class Agent {
       this.#reportOverlay().catch((error: unknown) =>
         this.#options.log.warn('agent.overlay-not-reported', { error: String(error) }),
       );
+  }
+
+  /** NOTE: a task that was removed gets a driver again if an assignment names it before the report is stored. */
+  #isHere(taskId: string): boolean {
+    const task = this.#drivers.get(taskId)?.assigned.task;
+    if (task?.desired !== 'removed') return task !== undefined;
+    return this.#options.engine.containers.get(task.containerId) !== null;
   }
 
   #follow(followed: FollowedObjects): void {

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { assignmentOf } from '../../src/cluster/view/assignment.ts';
 import type { AssignedTask, Authority, NodeObjects } from '../../src/model/assignment.ts';
 import type { Service } from '../../src/model/project.ts';
@@ -120,4 +120,19 @@ describe('an assignment never removes what it does not mention', () => {
     expect(one.engine.containers.list()).toEqual([]);
     await one.close();
   });
+});
+
+test('a task that it has removed does not keep its network, whose subnet the next one may get', async () => {
+  const one = await startNode();
+  await one.send(leaving(one.objects));
+  expect(one.engine.containers.list()).toEqual([]);
+  // The manager has not stored the report yet, so the agent checks once more that nothing is left.
+  const checked = Promise.withResolvers<void>();
+  vi.spyOn(one.engine.containers, 'remove').mockReturnValue(checked.promise);
+  await one.send(leaving(one.objects), { revision: 101 });
+  const networks = one.objects.networks.map((network) => ({ ...network, id: 'next', name: 'next' }));
+  await one.send({ tasks: [], volumes: [], networks }, { revision: 102 });
+  expect(one.net.state()?.networks.map((network) => network.name)).toEqual(['next']);
+  checked.resolve();
+  await one.close();
 });
