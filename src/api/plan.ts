@@ -16,6 +16,7 @@ const service = struct<PlannedService>({
       reason: text,
     }),
   ),
+  onFailure: optional(text),
   connections: nullable(text),
   data: optional(listOf(text)),
   obstacle: optional(text),

@@ -107,6 +107,7 @@ describe('the plan of a change', () => {
           order: 'start-first',
           reason: 'it has a health check, and two copies can run at once',
         },
+        onFailure: 'it is rolled back',
         connections: 'new ones are never refused; those in progress have 10s to finish',
       },
       {

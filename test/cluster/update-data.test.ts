@@ -1,8 +1,12 @@
 import { describe, expect, test } from 'vitest';
+import { runAtOnce } from '../../src/base/pacer.ts';
 import { decideRestart } from '../../src/cluster/decide/commands.ts';
 import { decideUpdateNode } from '../../src/cluster/decide/nodes.ts';
 import { decideRollback, summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
 import { serviceRollback, serviceUpdate } from '../../src/cluster/decide/service-change.ts';
+import { planOf } from '../../src/cluster/decide/plan.ts';
+import { simulate } from '../../src/cluster/decide/simulate.ts';
+import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { presentUpdate } from '../../src/cluster/decide/update.ts';
 import { versionOf } from '../../src/cluster/decide/versions.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
@@ -259,6 +263,23 @@ describe('a failed update is rolled back', () => {
     service({ image: `migrate:${version}`, volumes: [{ ...volume, source }] });
   const reader = (version: number): Service =>
     app(version, { ...readOnly, depends_on: dependsOn({ migrate: 'service_completed_successfully' }) });
+
+  test('unless a changed job writes to its volume, as the plan says', () => {
+    const shop = new Shop({ migrate: migrate(1), app: reader(1) });
+    const next = deployment(
+      { migrate: migrate(2), app: reader(2) },
+      { project: { volumes: { data: {} } } },
+    );
+    const { view, idGenerator, nowMs } = shop;
+    const commits = simulate(view, (now) => decideStack(now, next, idGenerator).changes, {
+      idGenerator,
+      nowMs,
+      images: new Map(),
+    });
+    expect(
+      planOf(view, runAtOnce(commits), 'shop').services.find((one) => one.name === 'app')?.onFailure,
+    ).toBe('it is not rolled back once migrate has started, which may change data that they share');
+  });
 
   test.for<[string, Service[], string]>([
     ['if the job that writes to its volume has not changed', [migrate(1)], 'app:1'],

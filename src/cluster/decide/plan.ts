@@ -10,6 +10,7 @@ import { dataPlaces } from './locations/explain.ts';
 import { networkKindOf } from './namespaces.ts';
 import type { SimulatedCommit } from './simulate.ts';
 import { updateOrderOf, updatePolicyOf } from './update-config.ts';
+import { failureOutlook } from './update-text.ts';
 import { presentVersion, versionOf } from './versions.ts';
 
 type Container = PlannedService['containers'][number];
@@ -132,6 +133,11 @@ function planService(context: Context): PlannedService {
         ? adjustments
         : reasonsOf({ old, service, from: replaced.from, to: replaced.to }),
     order,
+    ...(old === undefined || service === undefined || !isServing
+      ? {}
+      : {
+          onFailure: failureOutlook(after, service, { image: replaced.to?.status.image, former: old }),
+        }),
     connections: connectionsOf({ spec: (service ?? old)?.spec, order, pairs }),
     ...(data.length === 0 ? {} : { data }),
     ...(stuck === undefined ? {} : { obstacle: hint === null ? message : `${message}: ${hint}` }),

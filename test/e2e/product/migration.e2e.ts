@@ -33,6 +33,9 @@ test(
     const starts = (): string => readFileSync(join(cwd, 'data/starts'), 'utf8').replaceAll('\n', '');
     await world.ok(['compose', 'up', '-d', '--wait'], { cwd, env: { V: '1', PERIOD: '60s' } });
     const next = { cwd, env: { V: '2', PERIOD: '2s' } };
+    expect((await world.run(['compose', 'up', '--plan'], next)).stdout).toContain(
+      'if it fails: it is left as it is once it has started',
+    );
     const failed = await world.run(['compose', 'up', '-d'], next);
     expect(failed.code).toBe(1);
     expect(failed.stderr).toMatch(/not rolled back.*\n.*the last output of shop-app-1:\n.*converting/);
