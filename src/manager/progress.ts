@@ -86,6 +86,7 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ProgressE
       refuseIfOverruled(commit.view, scope, desired);
       if (await pace(() => isOver(commit.view))) return;
     }
+    proof.refuseIfGivenUp();
   } finally {
     proof.withdraw();
     scope.signal.removeEventListener('abort', abort);

@@ -1,3 +1,4 @@
+import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import { isDecided } from '../cluster/decide/converge.ts';
 import type { View } from '../cluster/state/view.ts';
@@ -19,11 +20,12 @@ export class Proof {
   readonly #parts: Parts;
   readonly #scope: GoalScope;
   readonly #onComplete: () => void;
+  #isGivenUp = false;
   #cancelTimer: () => void = () => undefined;
   /** The nodes that were asked since the goal was reached. */
   #question: { readonly nodes: string; readonly cancel: () => void; isAnswered: boolean } | null = null;
 
-  /** In: `onComplete`, called if the proof was incomplete, once it is complete. */
+  /** In: `onComplete`, called if the proof was incomplete, once it is complete or impossible. */
   constructor(parts: Parts, scope: GoalScope, onComplete: () => void) {
     this.#parts = parts;
     this.#scope = scope;
@@ -42,12 +44,27 @@ export class Proof {
     const nodes = nodeIds.join();
     if (this.#question?.nodes === nodes) return this.#question.isAnswered;
     this.#question?.cancel();
-    const cancel = askNodes(nodeIds, () => {
+    const cancel = askNodes(nodeIds, (hasResponded) => {
+      if (!hasResponded) {
+        this.#isGivenUp = true;
+        return this.#onComplete();
+      }
       if (this.#question !== null) this.#question.isAnswered = true;
       this.#check();
     });
     this.#question = { nodes, cancel: cancel ?? (() => undefined), isAnswered: cancel === null };
     return cancel === null;
+  }
+
+  /** Errors: MANAGER_OUTCOME_UNKNOWN if this manager lost the leadership while it waited for nodes. */
+  refuseIfGivenUp(): void {
+    if (!this.#isGivenUp) return;
+    throw new AppError({
+      code: 'MANAGER_OUTCOME_UNKNOWN',
+      message:
+        'the change was made, but the leader was lost before all nodes confirmed that its containers run',
+      hint: `flotilla compose -p ${this.#scope.projectName} ps`,
+    });
   }
 
   /** The goal is no longer reached, or nobody waits for it. */

@@ -1,7 +1,10 @@
-/** See `Dispatch.askNodes`. */
-export type AskNodes = (nodeIds: readonly string[], onAnswered: () => void) => (() => void) | null;
+/** `hasResponded`: false if the nodes can't respond to this manager any more. */
+type OnAnswered = (hasResponded: boolean) => void;
 
-type Question = { readonly missing: Set<string>; readonly onAnswered: () => void };
+/** See `Dispatch.askNodes`. */
+export type AskNodes = (nodeIds: readonly string[], onAnswered: OnAnswered) => (() => void) | null;
+
+type Question = { readonly missing: Set<string>; readonly onAnswered: OnAnswered };
 
 /**
  * Lets a command wait until nodes respond, because a container that was healthy in the last report may have lost
@@ -17,7 +20,7 @@ export class Responses {
   }
 
   /** Calls back once all these nodes have responded; returns how to cancel that. */
-  ask(nodeIds: readonly string[], onAnswered: () => void): () => void {
+  ask(nodeIds: readonly string[], onAnswered: OnAnswered): () => void {
     const question = { missing: new Set(nodeIds), onAnswered };
     this.#questions = [...this.#questions, question];
     for (const nodeId of nodeIds) this.#probe(nodeId);
@@ -40,6 +43,6 @@ export class Responses {
 
   #finish(answered: readonly Question[]): void {
     this.#questions = this.#questions.filter((one) => !answered.includes(one));
-    for (const { onAnswered } of answered) onAnswered();
+    for (const { onAnswered, missing } of answered) onAnswered(missing.size === 0);
   }
 }

@@ -26,7 +26,7 @@ type Followed = {
   readonly world: World;
   /** The nodes that were asked, for each question. */
   readonly asked: readonly string[];
-  readonly answer: () => void;
+  readonly answer: (hasResponded?: boolean) => void;
   readonly end: Promise<string>;
 };
 
@@ -41,7 +41,7 @@ function follow(goal: Goal): Followed {
   const watchLog = new WatchLog({ commitsMax: 100, revision: fromRevision });
   world.onCommit = (events) => watchLog.add({ revision: world.view.revision, view: world.view, events });
   const asked: string[] = [];
-  let answer = (): void => undefined;
+  let answer = (_hasResponded: boolean): void => undefined;
   const lines = followProgress(
     {
       store: {
@@ -76,7 +76,7 @@ function follow(goal: Goal): Followed {
       return String(error);
     }
   })();
-  return { world, asked, answer: () => answer(), end };
+  return { world, asked, answer: (hasResponded = true) => answer(hasResponded), end };
 }
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -88,6 +88,13 @@ describe.for(['started', 'healthy'] as const)('a command that waits until all is
     expect(asked).toEqual(['node1,node2']);
     answer();
     expect(await end).toBe('reached');
+  });
+
+  test('fails if the leader is lost before they respond', async () => {
+    const { answer, end } = follow(goal);
+    await turn();
+    answer(false);
+    expect(await end).toContain('the leader was lost before all nodes confirmed');
   });
 
   test('fails if one of them is down instead', async () => {
@@ -132,9 +139,9 @@ describe('a question to nodes', () => {
   test('is answered when this manager is no longer the leader, but not after it was cancelled', () => {
     const one = new Responses(() => undefined);
     const answers: string[] = [];
-    one.ask(['a'], () => answers.push('first'));
+    one.ask(['a'], (hasResponded) => answers.push(`first ${hasResponded}`));
     one.ask(['a'], () => answers.push('second'))();
     one.giveUp();
-    expect(answers).toEqual(['first']);
+    expect(answers).toEqual(['first false']);
   });
 });
