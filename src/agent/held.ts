@@ -90,7 +90,7 @@ function missing<T extends { readonly id: string }>(
 type HeldOptions = {
   readonly bootId: string;
   readonly isNewBoot: boolean;
-  readonly containers: Pick<Containers, 'get'>;
+  readonly containers: Pick<Containers, 'get' | 'spec' | 'mounts'>;
   readonly memory: (taskId: string) => TaskMemory;
 };
 
@@ -112,10 +112,14 @@ export function heldObjects(followed: FollowedObjects, options: HeldOptions): He
 function statusOf(
   { task }: AssignedTask,
   container: ContainerInfo,
-  { isNewBoot, memory }: HeldOptions,
+  { isNewBoot, memory, containers }: HeldOptions,
 ): TaskStatus {
   const { health, exitCode, startedMs, finishedMs, oomKilled } = container;
   const { restarts, restartCountDone, hasGivenUp } = memory(task.id);
+  // A manager that adopts it has to know that it has data before it decides about a rollback.
+  const hasVolumes =
+    containers.mounts(container.id).length > (containers.spec(container.id)?.mounts.length ?? 0);
+  const image = { id: container.imageId, hasVolumes, hasHealthcheck: health !== 'none' };
   const hadProcess = isNewBoot && task.desired === 'running' && !hasGivenUp;
   return {
     state: stateOf(container, hadProcess),
@@ -128,6 +132,7 @@ function statusOf(
     restarts,
     restartCountDone,
     error: null,
+    ...(hasVolumes ? { image } : {}),
   };
 }
 
