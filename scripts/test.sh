@@ -79,8 +79,9 @@ if [ "$(id -u)" = 0 ]; then
   fi
 fi
 suite unit vitest run
-# Short runs of the store's simulations; `make sim mutations raft-vectors wal-crash chaos` runs the long ones.
+# Short runs of the simulations; `make sim sim-operators mutations raft-vectors wal-crash chaos` runs the long ones.
 counted 'simulated clusters' make --no-print-directory -s sim SEEDS="${SEEDS:-1000}"
+counted 'simulated operators' make --no-print-directory -s sim-operators SEEDS=150
 counted 'known mistakes' make --no-print-directory -s mutations SEEDS=5
 counted 'log under kill -9' make --no-print-directory -s wal-crash KILLS=10
 if [ -d "${CASES:-../shared/conformance}" ]; then
