@@ -32,7 +32,12 @@ export class Application {
   constructor(random: Random, registry: Registry, { hasWorkers }: { readonly hasWorkers: boolean }) {
     this.#registry = registry;
     const service = (name: string, kind: Service['kind'], storage: Service['storage']): Service => ({
-      ...{ name, kind, storage, version: 0, behaviour: 'serves', path: 1 },
+      name,
+      kind,
+      storage,
+      version: 0,
+      behaviour: 'serves',
+      path: 1,
       hasHealthcheck: kind === 'server' && random.float() < 0.6,
       isOnWorkers: hasWorkers && storage !== 'relative' && random.float() < 0.3,
       failureAction:

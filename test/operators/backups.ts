@@ -65,7 +65,8 @@ function restoredView({ world }: Operator, { view, incarnation }: Backup, manage
     memberId: manager.nodeId,
     addresses: new Map(allOf(view, 'node').map((one) => [one.memberId ?? one.id, one.address ?? ''])),
     waitMs: restoreWaitMsUsual,
-    ...{ incarnation, nowMs },
+    incarnation,
+    nowMs,
   });
   return applyChanges(view, { revision: view.revision, timeMs: nowMs, changes }).view;
 }

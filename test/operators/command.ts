@@ -69,7 +69,9 @@ export async function runCommand(
   };
   const context: CliContext = {
     env: { DOCKER_CONFIG: '/dev/null' },
-    ...{ cwd, out, err: out },
+    cwd,
+    out,
+    err: out,
     daemon: async () => client,
     daemonIfRunning: async () => client,
     onInterrupt: () => () => undefined,

@@ -38,7 +38,12 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
   const manager =
     store && createManager({ store, clock, random, log, addressPools: [], machine: { nodeId, bootId } });
   const agent = await Agent.start({
-    ...{ engine, net, clock, random, log, facts },
+    engine,
+    net,
+    clock,
+    random,
+    log,
+    facts,
     session:
       manager === null || cluster.isSwarm ? leaderSession(cluster, machine, store) : ownSession(manager),
     defer: (callback) => void clock.after(0, callback),
@@ -60,7 +65,12 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     node: only({ state: only<OpenedStore['node']['state']>({ removed: [] }) }),
   });
   const parts: ApiParts = {
-    ...{ engine, net, queries, clock, random, facts },
+    engine,
+    net,
+    queries,
+    clock,
+    random,
+    facts,
     manager: manager && { ...manager, store: opened },
     eventLog: new EventLog({ queries, clock }),
     swarm: only({

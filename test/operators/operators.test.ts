@@ -23,7 +23,12 @@ function setUp() {
     (number) => new Machine(number, world, { registry: new Map(), witness: oracle }),
   );
   const container = (machine: Machine | undefined, version: number): Container => ({
-    ...{ id: `${version}`, service: 'db', slot: '1', epoch: 0, version, specHash: `${version}` },
+    id: `${version}`,
+    service: 'db',
+    slot: '1',
+    epoch: 0,
+    version,
+    specHash: `${version}`,
     machine: machine ?? expect.unreachable(),
   });
   const directory = (source = '/var/db'): Directory => ({

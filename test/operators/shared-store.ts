@@ -120,7 +120,9 @@ export class SharedStore {
         memberId: machine.nodeId,
         leadership,
         members: Array.from(this.members, ({ nodeId: id, address, isRunning: isReachable }) => ({
-          ...{ id, address, isReachable },
+          id,
+          address,
+          isReachable,
           role: 'voter',
           matchIndex: view.revision,
         })),

@@ -17,7 +17,8 @@ export const steps: readonly Step[] = (
     [1, deployOtherPath],
     [2, updateService],
     [3, scale],
-    [2, rollBack],
+    [1, rollBack],
+    [1, updateAndRollBack],
     [1, stopAndStart],
     [1, removeService],
     [2, removeStack],
@@ -90,6 +91,22 @@ async function rollBack(operator: Operator): Promise<void> {
     operator,
     service === null ? 'compose -p app rollback' : `service rollback app_${service.name}`,
   );
+}
+
+/** Here, the operator knows which version the rollback has to bring back. */
+async function updateAndRollBack(operator: Operator): Promise<void> {
+  const { cluster, app, oracle, random, deployed } = operator;
+  const service = pick(random, app.servers);
+  if (!deployed.has(service) || service.behaviour === 'crashes') return;
+  const before = { ...service };
+  release(operator, service);
+  const name = `app_${service.name}`;
+  if ((await change(operator, `service update --image ${imageOf(service)} ${name}`, [service])) !== 'ok')
+    return;
+  oracle.allowRollback(service);
+  deployed.delete(service);
+  if ((await flotilla(operator, `service rollback ${name}`)) === 'ok')
+    oracle.checkRunning(cluster, [before], app.epoch);
 }
 
 /** Other things may happen before the next deployment starts the containers again. */
