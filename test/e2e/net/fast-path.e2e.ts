@@ -175,9 +175,8 @@ describe('the fast path between nodes', () => {
   test("is closed to the direction that the host's own rules reject", async () => {
     const ends = { from: containerIp('a', 1), host: containerIp('a', 2) };
     await ask('a1', { op: 'hold', host: ends.host, port: 81, count: 1 });
-    const fromPort = Number(
-      /ESTABLISHED.* sport=(\d+) dport=81 /.exec(node(2).run('conntrack -L -p tcp --dport 81'))?.[1],
-    );
+    const held = cluster.lab.run('ss -Htn state established dport = :81', node(1).containerPath('a1'));
+    const fromPort = Number(/:(\d+) /.exec(held)?.[1]);
     const send = async (): Promise<number> => {
       arrived();
       await ask('a1', { op: 'rawTcp', ...ends, fromPort, port: 81 });
