@@ -268,6 +268,19 @@ describe('a node with a join token', () => {
     else expect(decide).toThrow(expect.objectContaining({ code }));
   });
 
+  test('needs a certificate and a place in the backup after a week', () => {
+    const view = { ...world.view, timeMs: world.view.timeMs + 7 * 24 * 60 * 60 * 1000 };
+    const decide = (nodeId: string, isProven: boolean) => (): unknown =>
+      decideReturn(
+        view,
+        { nodeId, hostname: nodeId, follows: { incarnation: 5, revision }, isProven },
+        { memberId: null, incarnation: 9 },
+      );
+    expect(decide('node3', true)).not.toThrow();
+    expect(decide('node3', false)).toThrow('already part');
+    expect(decide('node9', true)).toThrow('unknown');
+  });
+
   test("can't join twice without a restore", () => {
     const returning = {
       nodeId: 'node2',

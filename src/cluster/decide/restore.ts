@@ -95,6 +95,9 @@ export function decideAwaited(
   };
 }
 
+/** A node that comes back may add services, so a join token alone only permits that for a week. */
+const returnMsMax = 7 * 24 * 60 * 60 * 1000;
+
 /** What a node of this cluster says when it comes with a join token. */
 export type ReturningNode = {
   readonly nodeId: string;
@@ -117,26 +120,28 @@ export function decideReturn(
 ): Change[] {
   const [cluster] = allOf(view, 'cluster');
   const restore = cluster?.restore;
+  const isRecent = restore !== undefined && view.timeMs - restore.timeMs < returnMsMax;
   const role = memberId === null ? {} : ({ role: 'manager', memberId } as const);
   const node = get(view, 'node', nodeId);
   if (node !== undefined) {
     const hasMoved = restore !== undefined || follows.incarnation !== incarnation;
-    if (node.role === 'worker' && (node.isAwaited === true || (isProven && hasMoved)))
+    if (node.role === 'worker' && (isProven ? hasMoved : isRecent && node.isAwaited === true))
       return [patch<'node'>(node, role)];
     throw new AppError({
       code: 'DAEMON_IN_CLUSTER',
       message: 'this node is already part of this swarm',
-      hint: 'flotilla node ls on a manager shows its status',
+      hint: "if flotilla node ls on a manager doesn't show it as Ready: flotilla swarm leave --force, then join again",
     });
   }
   if (
     cluster === undefined ||
     restore === undefined ||
+    !isRecent ||
     !isNewer(restore, { nodeId, follows }, incarnation)
   )
     throw new AppError({
       code: 'MANAGER_NODE_NOT_KNOWN',
-      message: `node ${hostname} (${nodeId}) was removed from this swarm`,
+      message: `node ${hostname} (${nodeId}) was removed from this swarm, or is unknown there`,
       hint: 'flotilla swarm leave --force removes its containers and keeps its volumes; then join again',
     });
   return [

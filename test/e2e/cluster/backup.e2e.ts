@@ -210,17 +210,12 @@ test('on new machines, services without data start, and the others wait', async 
   await Promise.all([replace(first), second?.powerOff(), third?.powerOff(), replace(fourth)]);
   const startMs = performance.now();
   await follow('Restore on new machines', first, { others: [fourth] });
-  for (const machine of [first, fourth]) {
-    await eventually(
-      () => pids(machine, 'httpd'),
-      (found) => found !== '',
-      60_000,
-    );
+  for (const machine of [first, fourth])
     await eventually(
       () => answer(machine),
       (text) => text === 'hidden',
+      60_000,
     );
-  }
   process.stdout.write(
     `services answer ${Math.round(performance.now() - startMs)} ms after the restore\n`,
   );
