@@ -83,7 +83,7 @@ function refuseOtherSwarm(former: Former, { state: { view } }: Backup): void {
   });
 }
 
-/** Sets aside a store that nobody needs: that from before the machine joined, or an empty one that a command created. */
+/** Sets aside a store that nobody needs: an empty one, or that from before the machine joined. */
 async function makeRoom(rootDir: string, former: Former): Promise<void> {
   const [dir, used] = [storeDirOf(rootDir, null), storeDirOf(rootDir, former)];
   if (used !== dir) {

@@ -59,8 +59,14 @@ function cluster(): World {
       kind: 'put',
       ifVersion: null,
       object: {
-        ...{ kind: 'cluster', id: 'cluster', name: 'cluster', version: 0, createdMs: 0, updatedMs: 0 },
-        ...{ featureLevel: 1, addressPools: [] },
+        kind: 'cluster',
+        id: 'cluster',
+        name: 'cluster',
+        version: 0,
+        createdMs: 0,
+        updatedMs: 0,
+        featureLevel: 1,
+        addressPools: [],
       },
     },
   ]);

@@ -217,7 +217,7 @@ export function removalHint(view: View, node: NodeObject): string {
   const command = removalCommand(view, node);
   // NOTE: after a restore, a node with the same name is usually another machine.
   if (node.isAwaited === true && returnedNode(view, node) !== null)
-    return `to use the volumes and paths of the new ${node.hostname}, which are empty unless they have a copy: ${command}`;
+    return `to use the new ${node.hostname}, whose volumes are empty unless you have copied the data: ${command}`;
   return returnedNode(view, node) === null
     ? `to give it up, for good: ${command}`
     : `to let the new node take over its volumes: ${command}`;

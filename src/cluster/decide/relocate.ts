@@ -56,7 +56,7 @@ function waitingError(view: View, service: ServiceObject, task: TaskObject): Obj
     return {
       code: 'CLUSTER_NODE_DOWN',
       message: `${waits} (${node.id}), which has not connected since the restore: ${binding}`,
-      hint: `if it still exists, run the command of \`flotilla swarm join-token worker\` on it; or, ${removalHint(view, node)}`,
+      hint: `if it still exists, run \`flotilla swarm join\` on it; or, ${removalHint(view, node)}`,
     };
   if (returned === null || node.isAwaited === true)
     return {

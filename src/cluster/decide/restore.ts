@@ -31,7 +31,10 @@ export function decideRestore(view: View, options: RestoreOptions): Change[] {
   const { own, incarnation, addresses, waitMs, nowMs } = options;
   const others = allOf(view, 'node').filter((one) => one.id !== own?.nodeId);
   const restore: ClusterRestore = {
-    ...{ timeMs: nowMs, incarnation, revision: view.revision, waitMs },
+    timeMs: nowMs,
+    incarnation,
+    revision: view.revision,
+    waitMs,
     nodeIds: allOf(view, 'node').map((one) => one.id),
     specHashes: Object.fromEntries(allOf(view, 'service').map((one) => [one.id, one.specHash])),
     managers: others.flatMap(({ id, memberId = '' }) => {

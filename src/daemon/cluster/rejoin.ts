@@ -29,12 +29,14 @@ export async function askToReturn(
     const credentials = { ...now.credentials, ca: ca.certificate };
     return managerClient(address, { clusterId, credentials }).call(readmitNode, {
       body: {
-        ...{ tokenId: token.id, secret: token.secret.reveal(), hostname, publicKey, nodeId },
-        ...{
-          address: advertiseAddress,
-          featureLevel: featureLevelOwn,
-          follows: { incarnation, revision },
-        },
+        tokenId: token.id,
+        secret: token.secret.reveal(),
+        hostname,
+        publicKey,
+        nodeId,
+        address: advertiseAddress,
+        featureLevel: featureLevelOwn,
+        follows: { incarnation, revision },
       },
     });
   });
@@ -42,7 +44,10 @@ export async function askToReturn(
   return {
     identity: { clusterId, nodeId, role, memberId: store?.memberId ?? null },
     credentials: { certificate, privateKey, ca },
-    ...{ listenAddress, advertiseAddress, managers, store },
+    listenAddress,
+    advertiseAddress,
+    managers,
+    store,
     formerManagers: [],
     incarnation: admitted.incarnation,
     isRestored: undefined,

@@ -66,14 +66,14 @@ async function follow(
 
 function stack(version: number, more: string = ''): string {
   const common = 'image: busybox, init: true, stop_grace_period: 0s, restart: always';
-  const at = (name: string): string => `deploy: {placement: {constraints: [node.hostname==${name}]}}`;
+  const at = (rule: string): string => `deploy: {placement: {constraints: [node.${rule}]}}`;
   return `
 services:
   web:
     {${common}, command: [httpd, -f, -h, /run/secrets], secrets: [word], ports: ["8007:80"], deploy: {replicas: 2}}
-  db: {${common}, command: [sleep, "7200"], volumes: ["data:/data"], deploy: {placement: {constraints: [node.role==manager]}}}
-  files: {${common}, command: [sleep, "730${version}"], volumes: ["files:/data"], ${at('node2')}}
-  ${more === '' ? '' : `${more}: {${common}, command: [sleep, "7400"], ${at('node3')}}`}
+  db: {${common}, command: [sleep, "7200"], volumes: ["data:/data"], ${at('role==manager')}}
+  files: {${common}, command: [sleep, "730${version}"], volumes: ["files:/data"], ${at('hostname==node2')}}
+  ${more === '' ? '' : `${more}: {${common}, command: [sleep, "7400"], ${at('hostname==node3')}}`}
 volumes: {data: {}, files: {}}
 secrets: {word: {external: true}}
 `;
@@ -140,7 +140,7 @@ test('a backup is made, and the cluster changes afterwards', async () => {
   await shell(first, 'flotilla stack deploy --detach=false -c stack.yaml app');
 }, 120_000);
 
-test('surviving workers keep their IDs, containers and volumes, also those that are newer than the backup', async () => {
+test('surviving workers keep their IDs, containers and volumes, also those from after the backup', async () => {
   const running = (): readonly string[] => [
     pids(second, 'sleep 7302'),
     pids(second, 'httpd'),
