@@ -7,8 +7,12 @@ import { realClock } from '../../src/os/real-clock.ts';
 const never = new Promise<never>(() => undefined);
 const managers = ['a', 'b', 'c', 'd'];
 
-/** One of five managers. Of the others, only `reachable` respond. */
-function quorumWith(reachable: readonly string[], hasLeader: boolean): Quorum {
+/** One of five managers. Of the others, only `reachable` respond; `busy` ones only to the store. */
+function quorumWith(
+  reachable: readonly string[],
+  hasLeader: boolean,
+  busy: readonly string[] = [],
+): Quorum {
   return new Quorum({
     clock: realClock,
     hasLeader: () => hasLeader,
@@ -17,6 +21,7 @@ function quorumWith(reachable: readonly string[], hasLeader: boolean): Quorum {
       reachable.includes(address)
         ? Promise.resolve()
         : new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
+    heardMs: (memberId) => (busy.includes(memberId.slice(2)) ? realClock.monotonicMs() : null),
     hostnameOf: (memberId) => memberId.replace('m-', 'node-'),
   });
 }
@@ -38,6 +43,11 @@ describe('a call that needs a leader', () => {
     const startMs = performance.now();
     await expect(quorumWith([], true).during(() => never)).rejects.toThrow('may still be made');
     expect(performance.now() - startMs).toBeLessThan(1_900);
+  });
+
+  test('does not miss managers that are slow to respond, but take part in the store', async () => {
+    const call = (): Promise<string> => realClock.sleep(2_000).then(() => 'done');
+    expect(await quorumWith([], true, ['a', 'b']).during(call)).toBe('done');
   });
 
   test('waits for an election as long as there is a quorum', async () => {

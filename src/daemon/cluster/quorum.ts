@@ -25,6 +25,8 @@ type QuorumParts = {
   readonly others: () => readonly OtherManager[];
   /** Rejects if the manager doesn't respond. */
   readonly ask: (address: string, signal: AbortSignal) => Promise<unknown>;
+  /** When the store last had a message from it, monotonic; null: never. */
+  readonly heardMs: (memberId: string) => number | null;
   readonly hostnameOf: (memberId: string) => string;
 };
 
@@ -75,14 +77,18 @@ export class Quorum {
     }
   }
 
-  /** Those that don't respond. */
+  /** Those that don't respond. A busy one may be too slow for a new connection, and still take part in the store. */
   async #silent(asked: readonly OtherManager[], signal: AbortSignal): Promise<readonly OtherManager[]> {
-    const { ask, clock } = this.#parts;
+    const { ask, clock, heardMs } = this.#parts;
+    const startMs = clock.monotonicMs();
     const answers = await withinTime({ clock, signal, ms: answerMsMax }, (limit) =>
       Promise.allSettled(asked.map((one) => ask(one.address, limit))),
     );
     signal.throwIfAborted();
-    return asked.filter((_, index) => answers[index]?.status === 'rejected');
+    return asked.filter(
+      (one, index) =>
+        answers[index]?.status === 'rejected' && (heardMs(one.memberId) ?? -Infinity) <= startMs,
+    );
   }
 
   #error(missing: readonly OtherManager[], count: number, isAccepted: boolean): AppError {
@@ -125,7 +131,7 @@ export function quorumOf({
   membership,
   clock,
 }: {
-  readonly store: Pick<OpenedStore, 'leadership' | 'status' | 'identity'>;
+  readonly store: Pick<OpenedStore, 'leadership' | 'status' | 'identity' | 'heardMs'>;
   readonly queries: Pick<Queries, 'all'>;
   readonly membership: OwnMembership;
   readonly clock: Clock;
@@ -136,6 +142,7 @@ export function quorumOf({
     others: () => otherVoters(store),
     ask: (address, signal) =>
       managerClient(address, managerTrust(membership.now)).call(clusterCa, {}, signal),
+    heardMs: (memberId) => store.heardMs(memberId),
     hostnameOf: (memberId) =>
       queries.all('node').find((one) => one.memberId === memberId)?.hostname ?? memberId,
   });
