@@ -1,4 +1,5 @@
 import { isAppError, type AppError } from '../base/app-error.ts';
+import type { Pacer } from '../base/pacer.ts';
 import type { NodeNetworkState } from '../model/node-network.ts';
 import type { Net } from '../net/net.ts';
 
@@ -8,6 +9,8 @@ export type NetworkMember = { readonly taskId: string; readonly isInUse: boolean
 type NetworkOptions = {
   readonly net: Net;
   readonly defer: (callback: () => void) => void;
+  /** Hundreds of containers may each request a run within one turn of the event loop. */
+  readonly pace: Pacer;
   /** The complete desired state, without the given tasks and the networks that only they use. */
   readonly desired: (without: ReadonlySet<string>) => NodeNetworkState;
   readonly members: () => readonly NetworkMember[];
@@ -96,9 +99,9 @@ export class NodeNetwork {
   }
 
   async #apply(): Promise<void> {
-    const { net, desired, members } = this.#options;
+    const { net, desired, members, pace } = this.#options;
     try {
-      await net.apply(desired(new Set(this.#faults.keys())));
+      await pace(() => net.apply(desired(new Set(this.#faults.keys()))));
     } catch (error) {
       const others = members()
         .filter((one) => !one.isInUse && !this.#faults.has(one.taskId))

@@ -2,6 +2,7 @@ import { isUp } from '../model/container.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
+import { createPacer } from '../base/pacer.ts';
 import { createNetworkLowering } from '../cluster/lower/network.ts';
 import { lowerFiles } from '../cluster/lower/mounts.ts';
 import { newerKeysOf } from '../cluster/lower/newer-keys.ts';
@@ -91,6 +92,7 @@ export class TaskResources {
     this.#network = new NodeNetwork({
       net: options.net,
       defer: options.defer,
+      pace: createPacer(options.clock),
       desired: (without) =>
         lowerNetwork({
           assignment: this.#objectsWithout(without),
@@ -152,7 +154,8 @@ export class TaskResources {
    * engine.
    */
   async prepare(assigned: AssignedTask, signal: AbortSignal): Promise<TaskImage | null> {
-    refuseNewer(assigned);
+    const pace = createPacer(this.#options.clock);
+    await pace(() => refuseNewer(assigned));
     const [image] = await Promise.all([
       this.fetch(assigned, signal),
       this.#ensureVolumes(assigned),
@@ -162,10 +165,12 @@ export class TaskResources {
     // Waits for its turn, too: creating ten namespaces before the first container would delay that
     // container by ten milliseconds.
     const networkPath = await this.#ensureNamespace(assigned);
-    await this.#options.engine.containers.create(assigned.task.containerId, {
-      ...this.#specOf(assigned, networkPath),
-      imageId: image?.id ?? null,
-    });
+    await pace(() =>
+      this.#options.engine.containers.create(assigned.task.containerId, {
+        ...this.#specOf(assigned, networkPath),
+        imageId: image?.id ?? null,
+      }),
+    );
     return image;
   }
 

@@ -34,10 +34,14 @@ export const limits = {
   /** Secrets and configs: their number, and their contents together. */
   clusterDataFilesMax: 2_000,
   clusterDataBytesMax: 8 * 1024 * 1024,
+  /** Published ports of one service: two versions of it have to fit into one object of the store. */
+  clusterServicePortsMax: 10_240,
   /** Published ports, counted for each container. */
   clusterPortsMax: 40_000,
   /** The definitions of the application's containers on one node: each is sent with its own copy. */
   nodeDefinitionValuesMax: 200_000,
+  /** Variables and labels among these values: large maps take several times as long as lists. */
+  nodeVariablesMax: 100_000,
   nodeDefinitionBytesMax: 8 * 1024 * 1024,
   /** One compose file. Larger ones are rejected before they are read. */
   composeFileBytesMax: 2 * 1024 * 1024,

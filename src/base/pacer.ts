@@ -18,12 +18,14 @@ export function createPacer(clock: Pick<Clock, 'monotonicMs' | 'sleep'>): Pacer 
     const startMs = clock.monotonicMs();
     const running = step();
     busyMs += clock.monotonicMs() - startMs;
-    const result = await running;
-    if (busyMs >= busyMsMax) {
-      busyMs = 0;
-      await clock.sleep(1);
+    try {
+      return await running;
+    } finally {
+      if (busyMs >= busyMsMax) {
+        busyMs = 0;
+        await clock.sleep(1);
+      }
     }
-    return result;
   };
 }
 

@@ -165,16 +165,20 @@ function isToEnd(task: TaskObject | null): boolean {
 
 export function containerEvent(
   task: TaskObject,
-  { labels, image }: ServiceFacts,
+  service: ServiceFacts,
   { action, timeMs, more }: { action: string; timeMs: number; more: Attributes },
 ): EventMessage {
+  const name = task.containerName;
   return {
     timeMs,
     type: 'container',
     action,
     id: task.containerId,
     ...projectOf(task),
-    attributes: { ...labels, image, name: task.containerName, ...more },
+    // Most events are never read, and a service may have thousands of labels.
+    get attributes() {
+      return { ...service.labels, image: service.image, name, ...more };
+    },
   };
 }
 

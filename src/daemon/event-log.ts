@@ -97,7 +97,9 @@ export class EventLog {
           ? name
           : `${projectName}_${name}`,
         image: spec.image ?? '',
-        labels: { ...spec.labels, ...labels },
+        get labels() {
+          return { ...spec.labels, ...labels };
+        },
       });
     }
     return this.#services.get(id) ?? { name: '', image: '', labels: {} };

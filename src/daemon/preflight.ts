@@ -123,35 +123,35 @@ async function takenPorts(
     await on.net.checkPortsFree(ports.flatMap(addressesOf));
     return [];
   } catch {
-    // Check the ports one by one to find the ones in use.
-    const found = await Promise.all(
-      ports.map(
-        async (port) =>
-          [
-            port,
-            await on.net.checkPortsFree(addressesOf(port)).then(
-              () => null,
-              (error: unknown) => error,
-            ),
-          ] as const,
-      ),
-    );
-    return found.flatMap(([port, error]): Diagnostic[] => {
-      if (error === null) return [];
-      if (!isAppError(error)) throw error;
-      return [
-        {
-          severity: 'error',
-          code: error.code,
-          message: error.message,
-          ...(error.hint === undefined ? {} : { hint: error.hint }),
-          line: 0,
-          column: 0,
-          path: port.path,
-        },
-      ];
-    });
+    return portsInUse(on.net, ports);
   }
+}
+
+/** A whole range may be in use, and finding the program that has a port takes long. */
+const portsShownMax = 20;
+
+/** Checks the ports one by one. */
+async function portsInUse(net: Net, ports: readonly WantedPort[]): Promise<Diagnostic[]> {
+  const found: Diagnostic[] = [];
+  for (const port of ports) {
+    try {
+      await net.checkPortsFree(addressesOf(port));
+    } catch (error) {
+      if (!isAppError(error)) throw error;
+      const { code, message, hint } = error;
+      found.push({
+        severity: 'error',
+        code,
+        message,
+        ...(hint === undefined ? {} : { hint }),
+        line: 0,
+        column: 0,
+        path: port.path,
+      });
+      if (found.length === portsShownMax) break;
+    }
+  }
+  return found;
 }
 
 function addressesOf(port: WantedPort): WantedPort[] {

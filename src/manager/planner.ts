@@ -360,7 +360,7 @@ export class Planner {
       return true;
     };
     try {
-      return await write(changes);
+      return await createPacer(this.#clock)(() => write(changes));
     } catch (error) {
       if (!isAppError(error, 'MANAGER_OBJECT_TOO_LARGE') || changes.length === 1) throw error;
       return await this.#writeParts({ changes, requested, write });
@@ -380,8 +380,9 @@ export class Planner {
    * anyway, so a failure there fails no request: it is retried later.
    */
   async #writeParts({ changes, requested, write }: PartsToWrite): Promise<boolean> {
-    const first = partsOf(changes.filter((change) => isOf(requested, change)));
-    const rest = partsOf(changes.filter((change) => !isOf(requested, change)));
+    const pace = createPacer(this.#clock);
+    const first = await pace(() => partsOf(changes.filter((change) => isOf(requested, change))));
+    const rest = await pace(() => partsOf(changes.filter((change) => !isOf(requested, change))));
     for (const [index, part] of first.entries()) {
       const isWritten = await write(part).catch((error: unknown) => {
         throw index === 0 ? error : writtenInPart(error);

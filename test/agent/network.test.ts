@@ -32,6 +32,7 @@ function networkOf(
   const network = new NodeNetwork({
     net: { ...net, apply },
     defer: (callback) => void setImmediate(callback),
+    pace: async (step) => step(),
     desired: (without) => ({
       networks: [],
       publishedPorts: [],

@@ -20,11 +20,14 @@ type Measure = {
   readonly max: number;
   /** A number, or keys that count once however many services use them. */
   readonly of: (part: Part) => number | readonly string[];
+  /** Only the largest service counts. */
+  readonly isPerService?: true;
   /** The key of a service that it is about. */
   readonly key?: string;
   readonly hint: string;
 };
 
+const fewerPorts = 'publish fewer ports, or use `network_mode: host`, which needs none';
 const split = 'split it into several applications';
 const shorten =
   'move long lists of variables or labels into a config or the image, or run fewer containers';
@@ -56,16 +59,31 @@ const measures: readonly Measure[] = [
     hint: split,
   },
   {
+    what: 'published ports in one service',
+    max: limits.clusterServicePortsMax,
+    of: (one) => one.spec.ports?.length ?? 0,
+    isPerService: true,
+    key: 'ports',
+    hint: fewerPorts,
+  },
+  {
     what: 'published ports, counted for each container',
     max: limits.clusterPortsMax,
     of: (one) => (one.spec.ports?.length ?? 0) * one.replicas,
     key: 'ports',
-    hint: 'publish fewer ports, or use `network_mode: host`, which needs none',
+    hint: fewerPorts,
   },
   {
     what: 'values in the definitions of the containers on one node',
     max: limits.nodeDefinitionValuesMax,
     of: (one) => sizeOf(one.spec).values * one.perNode,
+    hint: shorten,
+  },
+  {
+    what: 'variables and labels in the containers on one node',
+    max: limits.nodeVariablesMax,
+    of: ({ spec, perNode }) =>
+      (Object.keys(spec.environment ?? {}).length + Object.keys(spec.labels ?? {}).length) * perNode,
     hint: shorten,
   },
   {
@@ -169,7 +187,7 @@ function totalOf(
     const size = typeof amount === 'number' ? amount : amount.length;
     if (size > most) [most, largest] = [size, part.name];
   }
-  return { total: sum + keys.size, largest };
+  return { total: measure.isPerService === true ? most : sum + keys.size, largest };
 }
 
 const sizeOf = derived((spec: Service) => {

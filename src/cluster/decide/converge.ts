@@ -11,7 +11,7 @@ import { orchestrate } from './orchestrate.ts';
 import { reap } from './reap.ts';
 import { placeGlobals } from './global.ts';
 import { noteWaiting } from './relocate.ts';
-import { schedule } from './schedule/schedule.ts';
+import { schedule, scheduleInSteps } from './schedule/schedule.ts';
 import { stableText } from './stable-text.ts';
 import { useOf } from '../state/node-use.ts';
 import { allOf, get, type View } from '../state/view.ts';
@@ -44,7 +44,7 @@ function* convergeProjects(
       isChanged = draft.apply(changes) || isChanged;
       draft.wake(projectName, wakeAtMs);
       yield;
-      isChanged = draft.apply(schedule(draft.view, projectName)) || isChanged;
+      isChanged = draft.apply(yield* scheduleInSteps(draft.view, projectName)) || isChanged;
       yield;
       isChanged = draft.apply(allocate(draft.view, projectName)) || isChanged;
       yield;

@@ -10,6 +10,7 @@ import {
   parseIp,
 } from '../../base/cidr.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { limits } from '../../base/limits.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { NetworkObject } from '../../model/objects.ts';
 import type { TaskPort } from '../../model/task-object.ts';
@@ -287,7 +288,7 @@ export function checkPorts(
       if (port === null) continue;
       const same = seen.get(port.hostPort) ?? [];
       const rival = same.find((one) => one.name !== name && clashes(one.port, port));
-      if (rival !== undefined)
+      if (rival !== undefined && found.length < limits.diagnosticsMax)
         found.push(
           problem({
             code: 'CLUSTER_PORT_IN_USE',

@@ -1,4 +1,5 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { limits } from '../../base/limits.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../model/task-object.ts';
@@ -25,7 +26,7 @@ export function checkTakenPorts(
 ): Diagnostic[] {
   const book = new PortBook(view);
   const nodes = allOf(view, 'node');
-  return chosen.flatMap(([name, spec]) => {
+  const found = chosen.flatMap(([name, spec]) => {
     if (networkKindOf(spec) !== 'own' || replicasOf(name, spec, options) === 0) return [];
     const isSpanning = willSpan(view, spec, networks);
     return (spec.ports ?? []).flatMap((requested, index) => {
@@ -42,6 +43,7 @@ export function checkTakenPorts(
       ];
     });
   });
+  return found.slice(0, limits.diagnosticsMax);
 }
 
 /** A container of another application that has the port; null if there is a node where none has it. */

@@ -13,6 +13,15 @@ const unsupported: ReadonlySet<unknown> = new Set(
  * has accepted them.
  */
 export function newerKeysOf(spec: Service): readonly string[] {
+  const text = JSON.stringify(spec);
+  if (text !== last.text) last = { text, keys: findNewerKeys(spec) };
+  return last.keys;
+}
+
+/** The containers of a service arrive together, each with its own copy of the definition. */
+let last: { readonly text: string; readonly keys: readonly string[] } = { text: '', keys: [] };
+
+function findNewerKeys(spec: Service): readonly string[] {
   const parsed = parseStrict(serviceShape, spec, '');
   const unknown = parsed.kind === 'parsed' ? [] : parsed.problems.filter((one) => one.isNewKey);
   const project = { name: 'app', services: { service: spec } };

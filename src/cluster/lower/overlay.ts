@@ -1,4 +1,4 @@
-import { cidrHasIp, parseCidr, parseIp } from '../../base/cidr.ts';
+import { type Cidr, cidrHasIp, parseCidr, parseIp } from '../../base/cidr.ts';
 import { compareText } from '../../base/compare-text.ts';
 import type { AssignedTask, ClusterNode, RemoteTask } from '../../model/assignment.ts';
 import type { Entrance, OverlayPeer, RemoteEndpoint, RemoteSubnet } from '../../model/node-network.ts';
@@ -59,13 +59,16 @@ function blocksOf(network: NetworkObject, nodeId: string): string[] {
 
 /** The addresses of containers on other nodes that their nodes' blocks don't have. */
 export function lowerSingles(tasks: readonly RemoteTask[], networks: Networks): SingleAddress[] {
-  const blocks = new Map<string, readonly string[]>();
+  const blocks = new Map<string, readonly Cidr[]>();
   const isInBlock = (networkId: string, nodeId: string, ip: string): boolean => {
     const key = `${networkId} ${nodeId}`;
     const network = networks.get(networkId);
-    const known = blocks.get(key) ?? (network === undefined ? [] : blocksOf(network, nodeId));
+    const known =
+      blocks.get(key) ??
+      (network === undefined ? [] : blocksOf(network, nodeId)).flatMap((one) => parseCidr(one) ?? []);
     blocks.set(key, known);
-    return known.some((block) => hasIp(block, ip));
+    const parsed = parseIp(ip);
+    return parsed !== null && known.some((block) => cidrHasIp(block, parsed));
   };
   return tasks.flatMap(({ nodeId, attachments, entrance }) => {
     const attached = attachments.flatMap((one) => {
@@ -84,11 +87,6 @@ export function lowerSingles(tasks: readonly RemoteTask[], networks: Networks): 
         })),
     );
   });
-}
-
-function hasIp(block: string, ip: string): boolean {
-  const [cidr, parsed] = [parseCidr(block), parseIp(ip)];
-  return cidr !== null && parsed !== null && cidrHasIp(cidr, parsed);
 }
 
 export function lowerRemote(task: RemoteTask, context: NameContext): RemoteEndpoint[] {

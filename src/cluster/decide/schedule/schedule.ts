@@ -1,3 +1,4 @@
+import { runAtOnce, type Steps } from '../../../base/pacer.ts';
 import type { Change } from '../../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
@@ -15,7 +16,7 @@ import { isReachable, networksOfService } from '../spans.ts';
 import { DataBook } from './data-book.ts';
 import { homeOf, tieTo } from './home.ts';
 import { NodeLoad, portText } from './node-load.ts';
-import { pickNode, pickPreferred } from './pick.ts';
+import { type Pick as NodePick, pickNode, pickPreferred } from './pick.ts';
 import type { Demand, Tie } from './types.ts';
 
 /**
@@ -24,13 +25,17 @@ import type { Demand, Tie } from './types.ts';
  * services).
  */
 export function schedule(view: View, projectName: string): Change[] {
+  return runAtOnce(scheduleInSteps(view, projectName));
+}
+
+export function* scheduleInSteps(view: View, projectName: string): Steps<Change[]> {
   const pass = new Pass(view);
   const services = servicesOfProject(view, projectName);
   // Services that only read a path follow those that write to it.
   for (const service of services.toSorted((a, b) => Number(isReader(a)) - Number(isReader(b)))) {
     const own = tasksOfService(view, service.id);
     const tasksWithoutNode = own.filter((task) => task.nodeId === null && task.desired === 'fetched');
-    if (tasksWithoutNode.length > 0) pass.place(service, own, tasksWithoutNode);
+    if (tasksWithoutNode.length > 0) yield* pass.place(service, own, tasksWithoutNode);
   }
   return pass.changes;
 }
@@ -62,35 +67,46 @@ class Pass {
     this.#data = new DataBook(view);
   }
 
-  place(
+  *place(
     service: ServiceObject,
     own: readonly TaskObject[],
     tasksWithoutNode: readonly TaskObject[],
-  ): void {
+  ): Steps {
     const loads = this.#loads(own);
     // With a single node, everything is on it anyway.
     const neighbours = this.#nodes.length < 2 ? [] : neighboursOf(this.#view, service);
     const together = neighbours.length === 0 ? [] : [service, ...neighbours];
     let home = homeOf(this.#view, together, {
-      placed: [...this.#placed.values()].flat(),
+      placed: together.length === 0 ? [] : [...this.#placed.values()].flat(),
       dataNodeOf: this.#dataNodeOf,
     });
     const ports = [service, ...neighbours].flatMap((one) =>
       fixedPorts(one, isReachable(this.#view, one)),
     );
-    for (const task of sortTasks(tasksWithoutNode)) {
+    const occupied = new Set(own.filter((one) => one.nodeId !== null).map((one) => one.slot));
+    /** Thousands of tasks may wait for the same reason. */
+    const refusals = new Map<string, NodePick>();
+    for (const [index, task] of sortTasks(tasksWithoutNode).entries()) {
+      if (index % 100 === 0) yield;
       const demand = this.#demandOf(service, task.slot);
-      const pick = pickPreferred(
-        home === null
-          ? { ...demand, companions: this.#companions(together) }
-          : { ...demand, ties: [...demand.ties, home] },
-        [...loads.values()].map((load) => load.candidate(task.slot, service.id, ports)),
-        this.#data.tiesOf(service)(task.slot).preferred,
-      );
+      const { preferred } = this.#data.tiesOf(service)(task.slot);
+      const key = JSON.stringify([demand.ties, preferred, occupied.has(task.slot) && task.slot]);
+      const pick: NodePick =
+        refusals.get(key) ??
+        pickPreferred(
+          home === null
+            ? { ...demand, companions: this.#companions(together) }
+            : { ...demand, ties: [...demand.ties, home] },
+          [...loads.values()].map((load) => load.candidate(task.slot, service.id, ports)),
+          preferred,
+        );
       if (pick.nodeId === null) {
+        refusals.set(key, pick);
         this.#refuse(service, task, pick);
         continue;
       }
+      refusals.clear();
+      occupied.add(task.slot);
       const next = this.#assign(service, task, pick.nodeId);
       loads.get(pick.nodeId)?.add(next);
       if (together.length > 0) home ??= tieTo(this.#view, pick.nodeId, service);
