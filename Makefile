@@ -92,6 +92,10 @@ lab-demo: build  ## Deploy the examples on five simulated machines, update one u
 lab-faults: build  ## Run an application on five simulated machines, with a fault every minute: [MINUTES=30] [SEED=1] (root)
 	scripts/lab.sh faults $(or $(MINUTES),30) $(or $(SEED),1)
 
+.PHONY: lab-limits
+lab-limits: build  ## Try every limit on three simulated managers, and print their longest pauses: [ONLY=name,…] (root)
+	scripts/lab.sh limits $(ONLY)
+
 .PHONY: bench
 bench: build     ## Run benchmarks, compared with other tools: [ONLY=name,…] [RUNS=n]
 	@# Some need the images of the tests.

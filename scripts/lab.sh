@@ -1,6 +1,6 @@
 #!/bin/bash
-# lab.sh main NODES | lab.sh demo | lab.sh faults MINUTES SEED: simulates the machines of a cluster on this one, with
-# the examples' base images available. Needs root.
+# lab.sh main NODES | lab.sh demo | lab.sh faults MINUTES SEED | lab.sh limits [NAME,…]: simulates the machines of a
+# cluster on this one, with the examples' base images available. Needs root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/node_modules/.bin:$PATH
