@@ -1,28 +1,19 @@
 import { join } from 'node:path';
 import { eventually } from '../e2e/product/world.ts';
 import { admit } from './admit.ts';
+import { print, timed } from './demo-print.ts';
+import { compareNotes, readNotes, restoreOnNewMachines, stall } from './demo-recovery.ts';
 import { type Lab, openLab } from './lab.ts';
 import type { Machine } from './machine.ts';
 import { loadText, startLoad } from './start-load.ts';
 
 // `make lab-demo`: the examples, unchanged, on a cluster of five machines: an update under load through every
-// node, and what happens when the leader and a worker lose their power.
+// node, a node that stalls, a leader and a worker that lose their power, and a restore on new machines.
 // In: a registry on this host's loopback with the images.
 const examples = join(import.meta.dirname, '..', '..', 'examples');
 const fullstack = { cwd: join(examples, 'fullstack'), timeoutMs: 300_000 };
 const hello = { cwd: join(examples, 'hello'), timeoutMs: 120_000 };
 const copies = 8;
-
-function print(text: string): void {
-  process.stdout.write(`${text}\n`);
-}
-
-/** Prints the duration and the result of the action. */
-async function timed(action: () => Promise<string>): Promise<void> {
-  const beganMs = performance.now();
-  const text = await action();
-  print(`  ${((performance.now() - beganMs) / 1000).toFixed(1).padStart(5)} s  ${text}`);
-}
 
 /** Node → the containers that run on it, by what a manager knows. */
 async function placesSeenBy(
@@ -82,8 +73,8 @@ async function underLoad(
 }
 
 async function show({ machines }: Lab): Promise<void> {
-  const [leader, second, third, fourth, fifth, client] = machines;
-  if (!leader || !second || !third || !fourth || !fifth || !client)
+  const [leader, second, third, fourth, fifth, client, spare, otherSpare] = machines;
+  if (!leader || !second || !third || !fourth || !fifth || !client || !spare || !otherSpare)
     throw new Error('the lab is too small');
   const nodes = [leader, second, third, fourth, fifth];
   print('Five machines become a cluster:');
@@ -101,16 +92,18 @@ async function show({ machines }: Lab): Promise<void> {
     return placesText(await placesSeenBy(second, 'fullstack'));
   });
   const note = (text: string): string => `-H 'content-type: application/json' -d '{"body": "${text}"}'`;
-  for (const url of urlsOf(nodes, 8080, '/api/notes')) client.shell(`curl -fsS ${note(url)} ${url}`);
+  const notes = urlsOf(nodes, 8080, '/api/notes');
+  for (const url of notes) client.shell(`curl -fsS ${note(url)} ${url}`);
   await timed(async () => {
-    const text = client.shell(`curl -fsS ${urlsOf([fifth], 8080, '/api/notes')[0]}`);
-    return `${text.match(/"body"/g)?.length ?? 0} notes, one written through each node, read through ${fifth.name}`;
+    return `${(await readNotes(client, fifth)).length} notes, one written through each node, read through ${fifth.name}`;
   });
 
-  print('\nIts second version takes over, while requests arrive through every node:');
+  print(
+    `\nIts second version, deployed on ${third.name}, takes over while requests arrive through every node:`,
+  );
   await underLoad(client, urlsOf(nodes, 8080, '/api/notes'), () =>
     timed(async () => {
-      await second.ok(['compose', '-f', 'compose.yaml', '-f', 'second.yaml', 'up', '-d'], fullstack);
+      await third.ok(['compose', '-f', 'compose.yaml', '-f', 'second.yaml', 'up', '-d'], fullstack);
       return 'updated';
     }),
   );
@@ -122,6 +115,11 @@ async function show({ machines }: Lab): Promise<void> {
   });
 
   const data = await placesSeenBy(second, 'fullstack');
+  const database = nodes.find(({ name }) => data.get(name)?.some((one) => one.startsWith('db')));
+  if (database === undefined) throw new Error('the database does not run');
+  await stall(database, leader);
+  await timed(() => compareNotes(client, leader, notes));
+
   const isFree = ({ name }: Machine): boolean =>
     (data.get(name) ?? []).every((one) => !/^(db|cache)/.test(one));
   const worker = [fourth, fifth].find(isFree) ?? fifth;
@@ -164,11 +162,14 @@ async function show({ machines }: Lab): Promise<void> {
       }),
     ),
   );
-  print(`\n$ flotilla node ls\n${await second.ok(['node', 'ls'])}`);
+  print(`\n$ flotilla node ls\n${(await second.ok(['node', 'ls'])).trimEnd()}`);
+
+  await restoreOnNewMachines({ manager: second, database, old: nodes, fresh: [spare, otherSpare] });
+  await timed(() => compareNotes(client, otherSpare, notes));
 }
 
 const mirror = process.argv[2] ?? '';
-const lab = await openLab({ nodes: 6, mirror: mirror === '' ? null : mirror });
+const lab = await openLab({ nodes: 8, mirror: mirror === '' ? null : mirror });
 const interrupt = (): void => void lab.close().then(() => process.exit(130));
 process.once('SIGINT', interrupt);
 try {
