@@ -53,12 +53,15 @@ export async function missingFilesOf(
   return found;
 }
 
+/** Archives and some file systems round the times of files. */
+const copyPrecisionMs = 2_000;
+
 /** Files that keep an empty directory in Git. */
 const placeholders: ReadonlySet<string> = new Set(['.gitkeep', '.gitignore', '.keep']);
 
 /**
  * A new checkout may lack files of the old one on purpose. So only files count that have changed since the service got
- * the path, unless the two have nothing in common.
+ * the path, unless the two have nothing in common. A copy from before their last change is as good as none.
  */
 async function missingNames(
   { from, to }: PathChange,
@@ -70,11 +73,13 @@ async function missingNames(
   );
   if (had.length === 0) return [];
   const names = had.map((one) => one.name);
-  const present = new Set(
-    (await listPath(to.nodeId, { path: to.path, names }, signal)).map((one) => one.name),
+  const present = new Map(
+    (await listPath(to.nodeId, { path: to.path, names }, signal)).map((one) => [
+      one.name,
+      one.modifiedMs,
+    ]),
   );
-  const missing = had.filter((one) => !present.has(one.name));
-  return missing
-    .filter((one) => present.size === 0 || one.modifiedMs >= from.sinceMs)
-    .map((one) => one.name);
+  const isLacking = ({ name, modifiedMs }: PathEntry): boolean =>
+    modifiedMs >= from.sinceMs && (present.get(name) ?? -Infinity) < modifiedMs - copyPrecisionMs;
+  return had.filter((one) => present.size === 0 || isLacking(one)).map((one) => one.name);
 }

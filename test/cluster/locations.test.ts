@@ -327,8 +327,8 @@ describe('a deployment from another directory', () => {
   const lacking = (...names: string[]) => [{ nodeId: 'node2', path: '/srv/shop/data', names }];
 
   test.for([
-    [lacking('base', 'pg_wal'), 'lacks base, pg_wal'],
-    [lacking('.'), 'does not exist'],
+    [lacking('base', 'pg_wal'), 'lacks the latest base, pg_wal'],
+    [lacking('.'), 'is missing or older'],
     [[], "can't be compared with it"],
   ] as const)('is rejected if the data is not there: %j', ([missingFiles, end]) => {
     const world = withDb(bind('/srv/shop/data'));

@@ -47,6 +47,8 @@ test.for([
   ],
   ['a checkout may drop a file of its own', { 'old/app': 500, 'old/gone': 500, 'new/app': 3000 }, []],
   ['a copy lacks nothing', { 'old/db': 2000, 'new/db': 3000 }, []],
+  ['a copy may have rounded times', { 'old/db': 2000.9, 'new/db': 2000 }, []],
+  ['an outdated copy lacks the changes', { 'old/db': 2000, 'new/db': 1500 }, ['db']],
   ['a project that was moved leaves nothing behind', { 'new/db': 2000 }, []],
   ['a mounted file has to exist', { old: 500 }, ['.']],
   ['a mounted file that exists is enough', { old: 2000, new: 3000 }, []],

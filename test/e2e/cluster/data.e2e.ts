@@ -115,7 +115,7 @@ test('a deployment from another directory is rejected until that has the data', 
   const refused = await deploy(second, stack);
   expect(refused.code).toBe(1);
   expect(refused.stderr).toContain(
-    'service db has its data in /srv/near/data on node2, but would get /srv/next/data on node2, which lacks log',
+    'service db has its data in /srv/near/data on node2, but would get /srv/next/data on node2, which lacks the latest log',
   );
   second?.shell('cp /srv/near/data/log /srv/next/data');
   expect(await deploy(second, stack)).toMatchObject({ code: 0 });

@@ -119,6 +119,6 @@ export function checkPathChanges(view: View, deployment: PreparedDeployment): Di
 }
 
 function lackText(names: readonly string[]): string {
-  if (names.includes('.')) return 'does not exist';
-  return `lacks ${names.slice(0, 3).join(', ')}${names.length > 3 ? ' and more' : ''}`;
+  if (names.includes('.')) return 'is missing or older';
+  return `lacks the latest ${names.slice(0, 3).join(', ')}${names.length > 3 ? ' and more' : ''}`;
 }
