@@ -93,7 +93,7 @@ export function localVolumes(options: {
       const stored = await read(name);
       return stored === null ? null : toInfo(name, stored);
     },
-    isEmpty: async (name) => (await listDir(dataOf(name))).length === 0,
+    isEmpty: (name) => isEmpty(files, name),
     list: async () => {
       const found: VolumeInfo[] = [];
       for (const name of await listDir(options.root)) {
@@ -158,15 +158,23 @@ export function localVolumes(options: {
     recover: async () => {
       for (const name of await listDir(options.root)) {
         if (name.startsWith('.')) await removeTree(join(options.root, name));
-        else if ((await read(name)) === null) await files.discard(name);
-        else {
-          await removeTree(join(dirOf(name), '_data.new'));
-          if (statFileSync(dataOf(name)) === null) await ensureDir(dataOf(name), 0o755);
-          await moveFill(join(dirOf(name), '_data.fill'), dataOf(name));
-        }
+        else if (isVolumeName(name) && statFileSync(dirOf(name))?.isDirectory === true)
+          await recoverVolume(files, name, options.clock.nowMs());
       }
     },
   };
+}
+
+/** Finishes what a crash has interrupted. Files whose document is missing or damaged become a plain volume. */
+async function recoverVolume(files: VolumeFiles, name: string, nowMs: number): Promise<void> {
+  const [dir, data] = [files.dirOf(name), files.dataOf(name)];
+  if ((await files.read(name)) === null) {
+    if (await isEmpty(files, name)) return files.discard(name);
+    await writeVolume(files, { name, driver: 'local', labels: {}, options: {} }, nowMs);
+  }
+  await removeTree(join(dir, '_data.new'));
+  if (statFileSync(data) === null) await ensureDir(data, 0o755);
+  await moveFill(join(dir, '_data.fill'), data);
 }
 
 /** The existing volume of this name; null if there is none. Errors: if it can't be what is wanted. */
@@ -205,9 +213,13 @@ async function writeVolume(
   await ensureDir(dirname(files.dirOf(name)), 0o711);
   await ensureDir(files.dirOf(name), 0o711);
   await ensureDir(files.dataOf(name), 0o755);
-  setOwnerAndMode(files.dataOf(name), { uid: 0, gid: 0 }, 0o755);
+  if (await isEmpty(files, name)) setOwnerAndMode(files.dataOf(name), { uid: 0, gid: 0 }, 0o755);
   await files.write(name, stored);
   return stored;
+}
+
+async function isEmpty(files: VolumeFiles, name: string): Promise<boolean> {
+  return (await listDir(files.dataOf(name))).length === 0;
 }
 
 /** Returns false if it was mounted already. */
