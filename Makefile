@@ -85,7 +85,7 @@ lab: build       ## Simulate the machines of a cluster, with a shell on each, un
 	scripts/lab.sh main $(or $(NODES),3)
 
 .PHONY: lab-demo
-lab-demo: build  ## Deploy the examples on five simulated machines, update one under load, cut the power of the leader and a worker (root)
+lab-demo: build  ## Deploy the examples on five simulated machines, update under load, stall and lose nodes, restore on new ones (root)
 	scripts/lab.sh demo
 
 .PHONY: lab-faults
