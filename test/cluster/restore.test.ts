@@ -299,3 +299,16 @@ describe('a node with a join token', () => {
     );
   });
 });
+
+test('a newer container that comes back replaces the older one that was started in its slot meanwhile', () => {
+  const world = cluster();
+  const backup = world.view;
+  deploy(world, application(2));
+  const connect = restore(world, backup);
+  endWait(world);
+  for (const id of workers) connect(id);
+  const web = allOf(world.view, 'service').find((one) => one.name === 'web');
+  const tasks = staying(world.view).filter((one) => one.serviceId === web?.id);
+  expect(web?.spec.command).toEqual(['web2']);
+  expect(tasks.map((one) => one.specHash)).toEqual(Array(3).fill(web?.specHash));
+});

@@ -71,6 +71,8 @@ function isRelieved(
     return successor.nodeId !== null && successor.nodeId !== task.nodeId;
   if (task.misplacedBecause !== undefined && !isAlive(task)) return true;
   if (slot.hasFailed || !isServing(task)) return slot.canBegin || successor.desired !== 'fetched';
+  // After a restore, a node may bring a newer container that serves already.
+  if (isServing(successor) && successor.rollout?.isSideBySide === false) return true;
   if (!isItsTurn) return false;
   if (successor.rollout?.isSideBySide === true) return successor.rollout.readyMs !== null;
   return slot.canBegin && orderFor(context, successor) === 'stop-first';
