@@ -33,6 +33,8 @@ export type GoalScope = {
   readonly goal: Goal;
   /** The store's revision before the command: earlier updates don't belong to it. */
   readonly fromRevision?: number;
+  /** The services whose earlier update was still in progress: its failure is that of the command, too. */
+  readonly updating?: readonly string[];
 };
 
 export type GoalVerdict =
@@ -84,7 +86,7 @@ function judgeService(
   const isUpdating = update !== null && update.endedMs === null;
   if (isUpdating) isReached = false;
   const [first] = tasks;
-  if (update !== null && first !== undefined && isFailureOf(scope, update))
+  if (update !== null && first !== undefined && isFailureOf(scope, service, update))
     return { isReached: false, failures: [{ task: first, error: updateError(view, service, update) }] };
   const blocked = isUpdating ? blockedUpdate(view, service, tasks) : null;
   if (blocked !== null) failures.push(blocked);
@@ -137,8 +139,13 @@ function blockedUpdate(
   return verdict.kind === 'failed' ? { task, error: dependencyError(verdict) } : null;
 }
 
-function isFailureOf(scope: GoalScope, { revision, endedMs, message }: ServiceUpdate): boolean {
-  return endedMs !== null && message !== null && revision >= (scope.fromRevision ?? Infinity);
+function isFailureOf(
+  scope: GoalScope,
+  { name }: ServiceObject,
+  { revision, endedMs, message }: ServiceUpdate,
+): boolean {
+  const isOwn = revision >= (scope.fromRevision ?? Infinity) || scope.updating?.includes(name) === true;
+  return endedMs !== null && message !== null && isOwn;
 }
 
 /**

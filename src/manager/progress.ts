@@ -20,12 +20,13 @@ import {
   judgeGoal,
   leftOnLostNodes,
   serviceOf,
+  type GoalScope,
 } from './goals.ts';
 import { Proof } from './proof.ts';
 import type { AskNodes } from './responses.ts';
 import type { ClusterStore, Commit } from './store/store.ts';
 
-type Scope = {
+type Scope = Pick<GoalScope, 'updating'> & {
   readonly projectName: string;
   readonly services: readonly string[];
   readonly fromRevision: number;
@@ -47,7 +48,10 @@ export async function* followProgress(
   parts: Parts,
   scope: Scope,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
-  yield* followGoal(parts, scope);
+  const updating = servicesOfProject(parts.store.view(), scope.projectName)
+    .filter((one) => one.update?.state === 'updating')
+    .map((one) => one.name);
+  yield* followGoal(parts, { ...scope, updating });
   if (scope.goal !== 'removed' || scope.signal.aborted) return;
   for (const message of leftOnLostNodes(parts.store.view(), scope.projectName))
     yield { kind: 'warning', code: 'CLUSTER_NODE_DOWN', message };

@@ -4,7 +4,10 @@ import { patch, remove } from '../../src/cluster/decide/draft.ts';
 import { applyChanges } from '../../src/cluster/state/apply.ts';
 import { tasksOfService } from '../../src/cluster/state/view.ts';
 import { judgeGoal } from '../../src/manager/goals.ts';
+import { followProgress } from '../../src/manager/progress.ts';
+import { WatchLog } from '../../src/manager/store/watch.ts';
 import type { TaskStatus } from '../../src/model/task-object.ts';
+import { realClock } from '../../src/os/real-clock.ts';
 import { deployment, service, World } from '../cluster/world.ts';
 
 /** An application of `web` and `db`, with these states. */
@@ -158,4 +161,33 @@ test('`stop` waits for a container that is being removed', () => {
   expect(judgeGoal(quiet.view, scope).kind).toBe('open');
   world.settle();
   expect(judgeGoal(world.view, scope).kind).toBe('reached');
+});
+
+test('a command that waits for an earlier update fails if that is rolled back', async () => {
+  const world = new World();
+  const web = (image: string): ReturnType<typeof deployment> =>
+    deployment({ web: service({ image, healthcheck: { test: ['CMD', 'true'] } }) });
+  world.up(web('web:1'));
+  world.settle(2000);
+  world.behaviours['web:2'] = { health: 'starting' };
+  world.up(web('web:2'));
+  world.settle();
+  const fromRevision = world.view.revision;
+  const watchLog = new WatchLog({ commitsMax: 100, revision: fromRevision });
+  world.onCommit = (events) => watchLog.add({ revision: world.view.revision, view: world.view, events });
+  const { signal } = new AbortController();
+  const lines = followProgress(
+    {
+      store: { view: () => world.view, watch: () => watchLog.watch(fromRevision, signal) },
+      clock: realClock,
+      askNodes: () => null,
+    },
+    { projectName: 'shop', services: ['web'], goal: 'started', fromRevision, signal },
+  );
+  const end = (async () => {
+    for await (const _ of lines);
+  })();
+  world.behaviours['web:2'] = { health: 'unhealthy' };
+  world.settle(2000);
+  await expect(end).rejects.toMatchObject({ code: 'CLUSTER_UPDATE_FAILED' });
 });
