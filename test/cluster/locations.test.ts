@@ -445,6 +445,42 @@ describe('anonymous volumes', () => {
   });
 });
 
+test('a plan only names data that exists', () => {
+  const world = withDb(anonymous);
+  down(world);
+  const options = { idGenerator: world.idGenerator, nowMs: world.nowMs, images: new Map() };
+  const given = shop({ db: anonymous, files: bind('/srv/files'), rows: named });
+  const steps = simulate(
+    world.view,
+    (view) => decideStack(view, given, world.idGenerator).changes,
+    options,
+  );
+  expect(planOf(world.view, runAtOnce(steps), 'shop').services.map((one) => one.data)).toEqual([
+    undefined,
+    undefined,
+    undefined,
+  ]);
+});
+
+test.for([named, bind('/srv/db')])(
+  '`compose run` only runs where its service has the data: %j',
+  (mount) => {
+    const world = withDb(mount);
+    const run = (name: string, constraints: string[]): void =>
+      void deploy(
+        world,
+        { db: mount, [name]: { ...mount, ...placed({ constraints }) } },
+        { run: { service: name, of: 'db', isAutoRemoved: false, hasInputOnce: false } },
+      );
+    run('detached', []);
+    expect(nodesOf(world, 'detached')).toEqual(['node2']);
+    run('attached', ['node.id==node1']);
+    expect(world.task('shop-attached-1')?.status.error?.hint).toMatch(
+      /on node2.*add -d, or use `compose exec`$/,
+    );
+  },
+);
+
 describe('a global service', () => {
   const global = placed({}, { mode: 'global' });
 

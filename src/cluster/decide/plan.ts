@@ -123,7 +123,7 @@ function planService(context: Context): PlannedService {
     service === undefined || !isServing
       ? null
       : updateOrderOf(after, service, replaced.to?.status.image, false);
-  const data = service === undefined || containers.length === 0 ? [] : dataPlaces(after.view, service);
+  const data = service === undefined || containers.length === 0 ? [] : dataPlaces(before.view, service);
   const { message = '', hint = null } = stuck?.status.error ?? {};
   return {
     name,

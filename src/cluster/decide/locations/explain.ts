@@ -33,6 +33,7 @@ function whereaboutsOf(view: View, service: ServiceObject): Whereabouts[] {
   const paths = boundPaths(service);
   const isMounted = ({ kind, source, serviceName }: Location): boolean =>
     serviceName === ownerName(service) &&
+    (kind !== 'anonymous' || source === service.id) &&
     (kind !== 'path' || paths.some((one) => isOverlapping(one.source, source)));
   const volumes = Object.values(service.refs.volumes).flatMap((id) => {
     const volume = get(view, 'volume', id);

@@ -152,14 +152,22 @@ class Pass {
   }
 
   #refuse(service: ServiceObject, task: TaskObject, { summary, reasons }: Refusal): void {
-    const isTied = this.#data.tiesOf(service)(task.slot).required.length > 0;
-    const command = isTied ? this.#data.forgetCommandOf(service) : null;
-    const wayOut =
-      command === null ? [] : [`to start it without that data, scale it to 0, then: ${command}`];
+    const wayOut = this.#wayOut(service, task);
     const hint = reasons.length === 0 ? 'no node has joined yet' : [...reasons, ...wayOut].join('; ');
     const error = { code: 'CLUSTER_NO_NODE', message: `${task.containerName}: ${summary}`, hint };
     if (task.status.error?.message !== error.message || task.status.error.hint !== hint)
       this.changes.push(patch<'task'>(task, { status: { ...task.status, state: 'pending', error } }));
+  }
+
+  /** What to do about a task that is tied to its data. */
+  #wayOut(service: ServiceObject, { slot }: TaskObject): string[] {
+    const isTied = this.#data.tiesOf(service)(slot).required.length > 0;
+    if (service.run?.of != null && (isTied || this.#volumeTies(service).length > 0))
+      return [
+        '`compose run` without -d only runs on the manager that gets the command: add -d, or use `compose exec`',
+      ];
+    const command = isTied ? this.#data.forgetCommandOf(service) : null;
+    return command === null ? [] : [`to start it without that data, scale it to 0, then: ${command}`];
   }
 
   #assign(service: ServiceObject, task: TaskObject, nodeId: string): TaskObject {
