@@ -42,7 +42,7 @@ export type PathChange = {
   readonly serviceName: string;
   readonly from: { readonly nodeId: string; readonly path: string; readonly sinceMs: number };
   readonly to: { readonly nodeId: string; readonly path: string };
-  /** Only the project's directory has changed, so the new path has to have the files of the old one. */
+  /** Only the project's directory seems to have changed, so the new path has to have the files of the old one. */
   readonly needsCopy: boolean;
 };
 

@@ -353,6 +353,38 @@ describe('a deployment from another directory', () => {
     expect(nodesOf(world)).toEqual(['node1']);
   });
 
+  test('is rejected after a command for another service came from there', () => {
+    const world = withDb(bind('/srv/shop/data'));
+    const given = shop({ ...next, web: {} }, fromNext);
+    expect(world.up({ ...given, options: { ...given.options, services: ['web'] } }).isRefused).toBe(
+      false,
+    );
+    expect(world.up(given).isRefused).toBe(true);
+  });
+
+  test.for(['db', 'migrate'])('is rejected for `compose run %s`, too', (of) => {
+    const world = withDb(bind('/srv/shop/data'));
+    const run = { service: 'once', of, isAutoRemoved: true, hasInputOnce: false };
+    const given = shop({ ...next, migrate: next.db, once: next.db }, { ...fromNext, run });
+    expect(
+      world.up({ ...given, options: { ...given.options, services: ['once'] } }).diagnostics,
+    ).toMatchObject([{ severity: 'error', code: 'CLUSTER_DATA_LEFT_BEHIND' }]);
+  });
+
+  test('is not assumed if the file names another path', () => {
+    const world = withDb(bind('/srv/shop/old/data'));
+    expect(deploy(world, { db: bind('/srv/shop/data') })).toContain(
+      'warning: service db had its data in /srv/shop/old/data on node2, and gets /srv/shop/data instead',
+    );
+  });
+
+  test("is not assumed for a new service whose path ends like another one's", () => {
+    const world = withDb(bind('/mnt/data'));
+    expect(world.up(shop({ db: bind('/mnt/data'), files: bind('/srv/shop/data') })).isRefused).toBe(
+      false,
+    );
+  });
+
   test('may name the old path', () => {
     const world = withDb(bind('/srv/shop/data'));
     expect(deploy(world, { db: { ...bind('/srv/shop/data'), ...version('2') } }, fromNext)).toEqual([]);
@@ -462,24 +494,25 @@ test('a plan only names data that exists', () => {
   ]);
 });
 
-test.for([named, bind('/srv/db')])(
-  '`compose run` only runs where its service has the data: %j',
-  (mount) => {
-    const world = withDb(mount);
-    const run = (name: string, constraints: string[]): void =>
-      void deploy(
-        world,
-        { db: mount, [name]: { ...mount, ...placed({ constraints }) } },
-        { run: { service: name, of: 'db', isAutoRemoved: false, hasInputOnce: false } },
-      );
-    run('detached', []);
-    expect(nodesOf(world, 'detached')).toEqual(['node2']);
-    run('attached', ['node.id==node1']);
-    expect(world.task('shop-attached-1')?.status.error?.hint).toMatch(
-      /on node2.*add -d, or use `compose exec`$/,
+test.for([
+  [named, 'db'],
+  [bind('/srv/db'), 'db'],
+  [bind('/srv/db'), 'tool'],
+] as const)('`compose run` only runs where the data is: %j', ([mount, of]) => {
+  const world = withDb(mount);
+  const run = (name: string, constraints: string[]): void =>
+    void deploy(
+      world,
+      { db: mount, [name]: { ...mount, ...placed({ constraints }) } },
+      { run: { service: name, of, isAutoRemoved: false, hasInputOnce: false } },
     );
-  },
-);
+  run('detached', []);
+  expect(nodesOf(world, 'detached')).toEqual(['node2']);
+  run('attached', ['node.id==node1']);
+  expect(world.task('shop-attached-1')?.status.error?.hint).toMatch(
+    /on node2.*add -d, or use `compose exec`$/,
+  );
+});
 
 describe('a global service', () => {
   const global = placed({}, { mode: 'global' });

@@ -2,8 +2,7 @@ import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { select } from '../../../graph/selection.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { PathChange } from '../../../model/data-record.ts';
-import type { Service } from '../../../model/project.ts';
-import { allOf, get, servicesOfProject, type View } from '../../state/view.ts';
+import { allOf, get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import { problem } from '../stack-objects.ts';
 import { isWithin, writtenPaths } from './mounts.ts';
@@ -15,62 +14,76 @@ import { type Location, locationsOf } from './record.ts';
  * whenever the file is deployed from another directory.
  */
 export function pathChanges(view: View, deployment: PreparedDeployment): PathChange[] {
-  const { project, options, workingDir, nodeId } = deployment;
+  const { project, options, workingDir, nodeId, run } = deployment;
   const locations = locationsOf(view, project.name).filter((one) => one.kind === 'path');
   if (locations.length === 0) return [];
   const byService = Map.groupBy(locations, (one) => one.serviceName);
-  const services = new Map(
+  const deployed = new Map(
     servicesOfProject(view, project.name).flatMap((one) =>
-      one.desired === 'removed' ? [] : [[one.name, one]],
+      one.desired === 'removed' ? [] : [[one.name, writtenPaths(one.spec)]],
     ),
   );
+  const known = new Set(locations.map((one) => one.source));
+  const formerDirs = revisionsOfProject(view, project.name)
+    .map((one) => one.workingDir)
+    .filter((dir) => dir !== '');
   const { all } = select(project, { services: options.services, withDependencies: !options.noDeps });
-  return all.flatMap((serviceName) => {
-    const [spec, existing] = [project.services[serviceName], services.get(serviceName)];
-    if (spec === undefined || (existing !== undefined && options.noRecreate)) return [];
-    return writtenPaths(spec).flatMap(({ source, target }) =>
-      leftBehind(byService.get(serviceName) ?? [], existing?.spec, { source, target }).map((from) => {
-        const isOnDeployer = nodeId !== undefined && isWithin(workingDir, source) && !isGlobal({ spec });
-        return {
-          serviceName,
-          from: { nodeId: from.nodeId, path: from.source, sinceMs: from.sinceMs },
-          to: { nodeId: isOnDeployer ? nodeId : from.nodeId, path: source },
-          needsCopy:
-            isUnasked(view, deployment, existing !== undefined) &&
-            isSameRelative(workingDir, from.source, source),
-        };
-      }),
-    );
+  const changes = all.flatMap((name) => {
+    const spec = project.services[name];
+    if (spec === undefined || (deployed.has(name) && options.noRecreate)) return [];
+    const serviceName = (run?.service === name ? run.of : null) ?? name;
+    const present = deployed.get(serviceName);
+    return writtenPaths(spec).flatMap(({ source, target }) => {
+      const own = (byService.get(serviceName) ?? []).filter((one) => one.target === target);
+      const mounted = present?.find((one) => one.target === target)?.source;
+      const tail = relativePart(workingDir, source);
+      // A service that has not run yet, such as a migration, means the data of the others.
+      const ofOthers = (): Location[] =>
+        known.has(source)
+          ? []
+          : locations.filter((one) => formerDirs.some((dir) => one.source === dir + tail));
+      const isOnDeployer = nodeId !== undefined && isWithin(workingDir, source) && !isGlobal({ spec });
+      const candidates = own.length === 0 && isOnDeployer ? ofOthers() : own;
+      return leftBehind(candidates, { mounted, source }).map((from) => ({
+        serviceName: from.serviceName,
+        from: { nodeId: from.nodeId, path: from.source, sinceMs: from.sinceMs },
+        to: { nodeId: isOnDeployer ? nodeId : from.nodeId, path: source },
+        needsCopy:
+          from.source.endsWith(tail) &&
+          isUnasked(view, deployment, from.source) &&
+          // On a laptop, `down` in one checkout and `up` in another is how people switch between them.
+          (deployed.get(from.serviceName)?.some((one) => one.source === from.source) === true ||
+            isCluster(view)),
+      }));
+    });
   });
+  return [...new Map(changes.map((one) => [JSON.stringify(one), one])).values()];
 }
 
-/** One location for each node. `present`: the deployed definition, if the service exists. */
+/** The data that a mount has had last, once for each node. `mounted`: its path in the deployed service. */
 function leftBehind(
-  own: readonly Location[],
-  present: Service | undefined,
-  { source, target }: { readonly source: string; readonly target: string },
+  locations: readonly Location[],
+  { mounted, source }: { readonly mounted: string | undefined; readonly source: string },
 ): Location[] {
-  const atTarget = own.filter((one) => one.target === target);
-  const mounted =
-    present === undefined ? undefined : writtenPaths(present).find((one) => one.target === target);
-  const had = atTarget.filter((one) => one.source === mounted?.source);
-  const candidates = had.length > 0 ? had : atTarget;
-  if (mounted?.source === source || candidates.some((one) => one.source === source)) return [];
+  const had = locations.filter((one) => one.source === mounted);
+  const candidates = had.length > 0 ? had : locations;
+  if (mounted === source || candidates.some((one) => one.source === source)) return [];
   const newest = candidates.toSorted((a, b) => b.sinceMs - a.sinceMs)[0];
   const last = candidates.filter((one) => one.source === newest?.source);
   return [...new Map(last.map((one) => [one.nodeId, one])).values()];
 }
 
-/** Whether the path can have changed although nobody has edited the file. */
+/**
+ * Whether this path can have been replaced although nobody has edited the file.
+ * NOTE: the project's directory alone doesn't tell, because a command for one service changes it for all.
+ */
 function isUnasked(
   view: View,
   { project, workingDir, versions }: PreparedDeployment,
-  isDeployed: boolean,
+  path: string,
 ): boolean {
   if (versions !== undefined || workingDir === '') return false;
-  if (isDeployed) return get(view, 'project', project.name)?.workingDir !== workingDir;
-  // On a laptop, `down` in one checkout and `up` in another is how people switch between them.
-  return isCluster(view);
+  return !isWithin(workingDir, path) || get(view, 'project', project.name)?.workingDir !== workingDir;
 }
 
 /** Also a cluster of one node, after `swarm init`. */
@@ -79,12 +92,12 @@ function isCluster(view: View): boolean {
   return nodes.length > 1 || nodes.some((one) => one.address !== null);
 }
 
-/** Whether `from` ends with what the file says about `to`: `data` for `./data` and for `../data`. */
-function isSameRelative(workingDir: string, from: string, to: string): boolean {
+/** What the file says about a path, without its dots: `/data` for `./data` and for `../data`. */
+function relativePart(workingDir: string, path: string): string {
   let common = workingDir;
-  while (common !== '' && !isWithin(common, to))
+  while (common !== '' && !isWithin(common, path))
     common = common.slice(0, Math.max(0, common.lastIndexOf('/')));
-  return from.endsWith(to.slice(common.length));
+  return path.slice(common.length);
 }
 
 /** Rejects a change of directory that leaves data behind, and warns of all other changes of paths. */

@@ -79,6 +79,9 @@ function newcomerTies(
     const found = own.length > 0 ? own : others.length > 0 ? others : [{ nodeId: project.nodeId }];
     return { required: [pathTie(view, path.source, found)], preferred: [] };
   }
+  // A one-off container is often bound to the node that got the command, which must not overrule the data.
+  if (service.run !== undefined && others.length > 0)
+    return { required: [pathTie(view, path.source, others)], preferred: [] };
   const isFree = others.length === 0 || own.length > 0 || isSpread;
   return { required: [], preferred: isFree ? [] : [pathTie(view, path.source, others)] };
 }
