@@ -70,6 +70,16 @@ describe('after a reboot', () => {
     expect(world.task('shop-web-1')).toMatchObject({ desired: 'stopped', status: { state: 'exited' } });
   });
 
+  test('a service fails, instead of waiting for ever, if the job that it needs was interrupted', () => {
+    const world = new World();
+    const web = service({ depends_on: dependsOn({ migrate: 'service_completed_successfully' }) });
+    world.up(deployment({ migrate: service(), web }));
+    world.settle();
+    world.reboot();
+    world.settle();
+    expect(world.task('shop-web-1')?.status.error?.message).toContain('was interrupted');
+  });
+
   test('a container that was only created is not started', () => {
     const world = deployed({ web: service({ restart: 'always' }) } as never, {
       options: { noStart: true },

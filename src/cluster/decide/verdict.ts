@@ -150,6 +150,9 @@ function completed(task: TaskObject, serviceName: string): Verdict {
             (task.status.exitCode ?? '?'),
           hint: `flotilla logs ${task.containerName}`,
         };
+  // A reboot has ended it, and only a command starts it again.
+  if (task.desired === 'stopped' && task.status.state === 'exited')
+    return { kind: 'failed', reason: `service "${serviceName}" was interrupted before it completed` };
   return { kind: 'waits', reason: `waits for ${task.containerName} to complete` };
 }
 
