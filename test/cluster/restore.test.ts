@@ -312,3 +312,24 @@ test('a newer container that comes back replaces the older one that was started 
   expect(web?.spec.command).toEqual(['web2']);
   expect(tasks.map((one) => one.specHash)).toEqual(Array(3).fill(web?.specHash));
 });
+
+test('a replica with data that is newer than the backup is not started anew while its node is awaited', () => {
+  const world = cluster();
+  const files = (scale: number): Deployment =>
+    deployment({
+      files: service({ scale, restart: 'always', volumes: [{ type: 'volume', target: '/data' }] }),
+    });
+  takeDown(world);
+  deploy(world, files(0));
+  const backup = world.view;
+  world.decide((view) => [
+    patch<'node'>(get(view, 'node', 'node1') ?? expect.unreachable(), { availability: 'drain' }),
+  ]);
+  deploy(world, files(2));
+  const before = staying(world.view).toSorted((a, b) => b.slot - a.slot);
+  const connect = restore(world, backup);
+  connect(before[0]?.nodeId ?? '');
+  expect(staying(world.view).map((one) => one.slot)).toEqual([2]);
+  connect(before[1]?.nodeId ?? '');
+  expect(onWorkers(world.view).sort()).toEqual(before.map((one) => one.containerId).sort());
+});

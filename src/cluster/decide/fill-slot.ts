@@ -1,9 +1,11 @@
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
+import { allOf } from '../state/view.ts';
 import { patch, put, unstored } from './draft.ts';
 import { freshStatus, isLeaving, isQuiet, versionInSlot } from './facts.ts';
 import { avoidedAfter } from './failures.ts';
+import { writtenData } from './opened-data.ts';
 import { isOutOfReach } from './relocate.ts';
 import { type ServiceContext, type FilledSlot, formerVersion, isServing, nameOf } from './slots.ts';
 import { removal } from './stops.ts';
@@ -21,6 +23,7 @@ export function fillSlot(
 ): Change[] {
   const { service } = context;
   const { successor, tasks } = slot;
+  if (tasks.length === 0 && mayComeBack(context, slot.slot)) return [];
   const changes = slot.surplus.map((task) => removal(task, service));
   // A paused update does not change the remaining slots.
   if (
@@ -53,6 +56,21 @@ export function fillSlot(
   if (advanced?.rollout?.isSideBySide === true && tasks.length === 1)
     changes.push(patch<'task'>(advanced, renamed(advanced, nameOf(service, slot.slot), false)));
   return changes;
+}
+
+/**
+ * After a restore, a node has brought a higher slot with data, so one that is still awaited may have the data of this
+ * one.
+ */
+function mayComeBack({ view, service, tasks }: ServiceContext, slot: number): boolean {
+  if (!allOf(view, 'node').some((one) => one.isAwaited === true && one.status === 'unknown'))
+    return false;
+  return tasks.some(
+    (one) =>
+      one.slot > slot &&
+      one.status.startedMs !== null &&
+      writtenData(service.spec, one.status.image) !== null,
+  );
 }
 
 /**
