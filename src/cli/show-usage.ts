@@ -34,7 +34,8 @@ export async function showUsage({ client, context, containers, options }: UsageO
   let before = new Map<string, Sample>();
   const reported = new Set<string>();
   const onSilent = (name: string): void => {
-    if (!reported.has(name)) void context.err.write(`warning: the node of ${name} does not respond: its usage is missing\n`);
+    if (!reported.has(name))
+      void context.err.write(`warning: the node of ${name} does not respond: its usage is missing\n`);
     reported.add(name);
   };
   try {
@@ -82,7 +83,7 @@ async function samplesOf(
     readonly context: CliContext;
     readonly containers: readonly ShownContainer[];
     readonly signal: AbortSignal;
- readonly onSilent: (name: string) => void;
+    readonly onSilent: (name: string) => void;
   },
 ): Promise<Map<string, Sample>> {
   const late = new AbortController();

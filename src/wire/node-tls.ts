@@ -138,7 +138,9 @@ export function nodeTransport(options: {
     lost: () => lost(address, 'closed the connection before its response was complete'),
   });
   const silent = (isSent: boolean): AppError =>
-    isSent ? lost(address, `has not responded for ${silentBeatsMax.open} s`) : unreachable(address, 'ETIMEDOUT');
+    isSent
+      ? lost(address, `has not responded for ${silentBeatsMax.open} s`)
+      : unreachable(address, 'ETIMEDOUT');
   return watchedCalls(transport, { clock: realClock, silent });
 }
 

@@ -20,7 +20,9 @@ export async function top(
     running.map(async ({ name, serviceName, slot }) => {
       try {
         const { titles, processes } = await client.call(listContainerProcesses, { name });
-        return [{ titles, rows: processes.map((cells) => [serviceName ?? '', String(slot ?? 1), ...cells]) }];
+        return [
+          { titles, rows: processes.map((cells) => [serviceName ?? '', String(slot ?? 1), ...cells]) },
+        ];
       } catch (error) {
         if (!isAppError(error, 'DAEMON_NODE_UNREACHABLE')) throw error;
         lost.push(error);

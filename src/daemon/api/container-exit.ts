@@ -55,7 +55,8 @@ function followReports(
   const check = (): void => {
     const [task, node] = [queries.taskOfContainer(id), queries.get('node', elsewhere.nodeId)];
     if (task?.status.state === 'exited') return resolve(task.status.exitCode ?? 0);
-    if (node === null || node.status === 'down') return void (cancel ??= clock.after(downMsMax, giveUp, true));
+    if (node === null || node.status === 'down')
+      return void (cancel ??= clock.after(downMsMax, giveUp, true));
     cancel?.();
     cancel = null;
     if (task === null) resolve(0);

@@ -64,7 +64,9 @@ function kindOf({ method, target }: HttpRequest): {
   const { pathname, searchParams } = new URL(target, 'http://node');
   return {
     // Sizes are counted file by file.
- isSlow: isOn(searchParams.get('size')) || slowOperations.some((one) => one.method === method && one.match(pathname) !== null),
+    isSlow:
+      isOn(searchParams.get('size')) ||
+      slowOperations.some((one) => one.method === method && one.match(pathname) !== null),
     isFollowing:
       logOperations.some((match) => match(pathname) !== null) && isOn(searchParams.get('follow')),
   };
