@@ -5,7 +5,7 @@ import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
 import { dataOnNode } from '../cluster/decide/locations/node-data.ts';
 import { nodeBindingOf } from '../cluster/decide/node-bindings.ts';
 import { heartbeatMsOf } from '../cluster/decide/node-health.ts';
-import { findNode, removalCommand } from '../cluster/decide/nodes.ts';
+import { findNode, removalCommand, returnedNode } from '../cluster/decide/nodes.ts';
 import { applyChanges } from '../cluster/state/apply.ts';
 import { servicesUsing, userNames } from '../cluster/decide/users.ts';
 import { specWithReplicas } from '../cluster/decide/replicas.ts';
@@ -62,6 +62,8 @@ export type Queries = {
   readonly node: (reference: string) => NodeObject;
   /** The heartbeat period of the cluster. */
   readonly heartbeatMs: () => number;
+  /** The node that has joined with the name of this one since it was lost; null if there is none. */
+  readonly heirOf: (node: NodeObject) => NodeObject | null;
   /** The command that gives up a node that is down. */
   readonly removalCommand: (node: NodeObject) => string;
   /** Services that use a network or a volume, or will use it: `app (web, db)`; '' for none. */
@@ -131,6 +133,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     pathChanges: (deployment) => pathChanges(store.view(), deployment),
     node: (reference) => findNode(store.view(), reference),
     heartbeatMs: () => heartbeatMsOf(store.view()),
+    heirOf: (node) => returnedNode(store.view(), node),
     removalCommand: (node) => removalCommand(store.view(), node),
     users: (kind, id) => userNames(servicesUsing(store.view(), kind, id)),
     data: (kind) => dataOf(store.view(), kind),

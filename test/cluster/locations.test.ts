@@ -210,6 +210,21 @@ describe.for(kinds)('a service with %s', ([, mount, name]) => {
   });
 });
 
+test("a machine with the name of a lost node doesn't get a volume that it lacks", () => {
+  const world = withDb(named);
+  world.cut('node2');
+  scale(world, 0);
+  world.join('again');
+  const again = allOf(world.view, 'node').filter((one) => one.id === 'again');
+  world.decide(() => again.map((one) => patch<'node'>(one, { hostname: 'node2' })));
+  const options = { isForced: true, hasLeft: false };
+  const nodeAfter = (heirVolumes: string[]): unknown =>
+    decideRemoveNode(world.view, 'node2', { ...options, heirVolumes }).flatMap((one) =>
+      one.kind === 'put' && one.object.kind === 'volume' ? [one.object.nodeId] : [],
+    );
+  expect([nodeAfter(['shop_data']), nodeAfter([])]).toEqual([['again'], [null]]);
+});
+
 describe('a path', () => {
   test.for(['/srv/db', '/srv/shop/data'])(
     '%s is found again after the application was removed',

@@ -116,6 +116,8 @@ export type RemovalOptions = {
   readonly isForced: boolean;
   /** It was a manager, and its store has left the cluster, so it can be removed at once. */
   readonly hasLeft: boolean;
+  /** The volumes of the node that has joined in its place; absent if that is unknown. */
+  readonly heirVolumes?: readonly string[] | undefined;
 };
 
 /**
@@ -128,7 +130,7 @@ export type RemovalOptions = {
 export function decideRemoveNode(
   view: View,
   reference: string,
-  { isForced, hasLeft }: RemovalOptions,
+  { isForced, hasLeft, heirVolumes }: RemovalOptions,
 ): Change[] {
   const node = findNode(view, reference);
   const refusal =
@@ -142,7 +144,9 @@ export function decideRemoveNode(
     });
   const volumes = allOf(view, 'volume').filter((one) => one.nodeId === node.id);
   const heir = returnedNode(view, node);
-  const nodeId = heir?.id ?? null;
+  // Another machine with the same name must not get an empty volume where the user is about to fill one.
+  const nextNodeOf = ({ name, desired }: VolumeObject): string | null =>
+    desired === 'removed' || heirVolumes?.includes(name) === false ? null : (heir?.id ?? null);
   // Otherwise, every node would remove its volume of this name.
   const isReplaced = ({ id, name, desired }: VolumeObject): boolean =>
     desired === 'removed' &&
@@ -152,9 +156,7 @@ export function decideRemoveNode(
     ...tasks.map((task) => afterLoss(view, task)),
     ...tasks.flatMap((task) => removedRun(view, task)),
     ...volumes.map((one) =>
-      isReplaced(one)
-        ? remove(one)
-        : patch<'volume'>(one, { nodeId: one.desired === 'removed' ? null : nodeId }),
+      isReplaced(one) ? remove(one) : patch<'volume'>(one, { nodeId: nextNodeOf(one) }),
     ),
     ...(heir === null ? [] : inheritData(view, node, heir)),
     ...distrusted(view, node),

@@ -18,6 +18,8 @@ export type NodesContext = {
   readonly releaseManager: (node: NodeObject) => Promise<void>;
   /** Whether the store of this manager was removed from the cluster: `swarm leave --force`. */
   readonly hasLeft: (node: NodeObject) => boolean;
+  /** The names of the volumes on a node; undefined if it can't be asked. */
+  readonly volumesOn: (node: NodeObject) => Promise<readonly string[] | undefined>;
   /** The node that a call comes from. */
   readonly nodeOf: (caller: Caller) => string;
 };
@@ -47,7 +49,9 @@ export function nodeRoutes(context: NodesContext): readonly Route[] {
     implement(removeNode, async ({ node, force }, caller) => {
       const found = find(node, caller);
       const hasLeft = found.role === 'manager' && context.hasLeft(found);
-      await control.removeNode(found.id, { isForced: force === true, hasLeft });
+      const heir = queries.heirOf(found);
+      const heirVolumes = heir === null ? undefined : await context.volumesOn(heir);
+      await control.removeNode(found.id, { isForced: force === true, hasLeft, heirVolumes });
       return null;
     }),
     implement(listTasks, async ({ project, service, node, former = false }, caller) => {

@@ -56,7 +56,7 @@ import { nodeImageRoutes, shareRoute } from './shared-images.ts';
 import { serviceRoutes } from './services.ts';
 import { notManager, type SwarmParts, swarmRoutes, swarmSettingsRoutes } from './swarm.ts';
 import { systemRoutes } from './system.ts';
-import { volumeChangeRoutes, volumeRoutes } from './volumes.ts';
+import { volumeChangeRoutes, volumeNamesOn, volumeRoutes } from './volumes.ts';
 
 export type ApiParts = {
   readonly engine: Engine;
@@ -149,6 +149,7 @@ export function routesForManagers(parts: ApiParts): readonly Route[] {
     ...ownContainerRoutes(parts),
     ...ownProcessRoutes(parts.engine),
     listPathRoute(),
+    ...volumeRoutes(parts),
     ...nodeImageRoutes(ofImages(parts)),
   ];
 }
@@ -224,6 +225,7 @@ export function leaderRoutes(parts: ApiParts): readonly Route[] {
       control,
       queries,
       storeStatus: () => store.status(),
+      volumesOn: (node) => volumeNamesOn(node, { engine, transportTo, nodeId: facts.nodeId }),
       releaseManager: (node) => releaseManager(store, node, clock),
       hasLeft: ({ memberId }) => memberId !== undefined && store.node.state.removed.includes(memberId),
       nodeOf,

@@ -1,3 +1,4 @@
+import { createClient } from '../../api/client.ts';
 import {
   createVolume,
   inspectVolume,
@@ -14,8 +15,9 @@ import { anonymousLabel } from '../../engine/volume/local-volumes.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { Resources } from '../../manager/resources.ts';
 import type { VolumeInfo } from '../../model/container.ts';
-import type { VolumeObject } from '../../model/objects.ts';
+import type { NodeObject, VolumeObject } from '../../model/objects.ts';
 import { treeSizes } from '../../os/tree-size.ts';
+import type { HttpTransport } from '../../wire/http-client.ts';
 import type { Route } from '../../wire/http-server.ts';
 import { implement } from './implement.ts';
 
@@ -33,6 +35,31 @@ export function volumeRoutes(context: VolumeContext): readonly Route[] {
     ),
     implement(inspectVolume, async ({ name }) => inspect(await findVolume(engine, name))),
   ];
+}
+
+/** The names of the volumes on a node; undefined if it is down or has an older version. */
+export async function volumeNamesOn(
+  { id, hostname }: NodeObject,
+  {
+    engine,
+    nodeId,
+    transportTo,
+  }: {
+    readonly engine: Engine;
+    readonly nodeId: string;
+    readonly transportTo: ((nodeId: string, hostname: string) => HttpTransport) | null;
+  },
+): Promise<string[] | undefined> {
+  try {
+    const isHere = id === nodeId || transportTo === null;
+    const volumes = await (isHere
+      ? engine.volumes.list()
+      : createClient(transportTo(id, hostname)).call(listVolumes, {}));
+    return volumes.map((one) => one.name);
+  } catch (error) {
+    if (isAppError(error)) return undefined;
+    throw error;
+  }
 }
 
 function recordOf(queries: Queries, name: string): VolumeObject | undefined {

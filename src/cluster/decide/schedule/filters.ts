@@ -25,7 +25,9 @@ export const filters: readonly Filter[] = [
     name: 'ready',
     refusal: (_demand, { node }) =>
       node.status !== 'ready'
-        ? 'it is down'
+        ? node.status === 'down'
+          ? 'it is down'
+          : 'it has not connected yet'
         : node.availability !== 'active'
           ? `its availability is ${node.availability}`
           : null,
