@@ -166,7 +166,8 @@ export class Oracle implements Witness {
 
   #checkJob(container: Container): void {
     const finish = this.#finishes.get(jobKey(container));
-    this.#finishes.delete(jobKey(container));
+    for (const [key, { by }] of this.#finishes)
+      if (by.service === container.service) this.#finishes.delete(key);
     if (finish?.isKnown !== true || finish.by.version !== container.version) return;
     const { service, machine } = container;
     this.#world.fail(
