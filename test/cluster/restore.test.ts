@@ -5,10 +5,12 @@ import { patch } from '../../src/cluster/decide/draft.ts';
 import { decideRemoveNode, removalHint } from '../../src/cluster/decide/nodes.ts';
 import { decideHello } from '../../src/cluster/decide/report.ts';
 import { decideAwaited, decideRestore, decideReturn } from '../../src/cluster/decide/restore.ts';
+import { applyChanges } from '../../src/cluster/state/apply.ts';
 import { allOf, get, type View } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from '../../src/cluster/view/assignment.ts';
 import type { HeldObjects } from '../../src/model/assignment.ts';
 import type { Deployment } from '../../src/model/deployment.ts';
+import type { VolumeObject } from '../../src/model/objects.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';
 import { deployment, node, service, World } from './world.ts';
 
@@ -332,4 +334,17 @@ test('a replica with data that is newer than the backup is not started anew whil
   expect(staying(world.view).map((one) => one.slot)).toEqual([2]);
   connect(before[1]?.nodeId ?? '');
   expect(onWorkers(world.view).sort()).toEqual(before.map((one) => one.containerId).sort());
+});
+
+test('a volume that has got another node since the backup belongs to that node', () => {
+  const world = cluster();
+  const volume = (): VolumeObject => allOf(world.view, 'volume')[0] ?? expect.unreachable();
+  const changes = [patch<'volume'>(volume(), { nodeId: 'node1' })];
+  const backup = applyChanges(world.view, {
+    revision: world.view.revision + 1,
+    timeMs: world.nowMs,
+    changes,
+  }).view;
+  restore(world, backup)('node2');
+  expect(volume().nodeId).toBe('node2');
 });

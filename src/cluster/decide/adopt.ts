@@ -64,6 +64,8 @@ export function decideAdopt(
     held.networks.filter((one) => adoption.restore === null || attached.has(one.id)),
   );
   adoptVolumes(draft, nodeId, held.volumes);
+  if (adoption.restore !== null)
+    draft.apply(held.volumes.flatMap((one) => movedHere(draft.view, one, nodeId)));
   draft.apply(unknown.flatMap((one) => adoptData(draft.view, one)));
   for (const id of new Set(unknown.map((one) => one.service.id)))
     draft.apply(adoptService(draft.view, id, adoption));
@@ -196,6 +198,14 @@ function adoptVolumes(draft: Draft, nodeId: string, volumes: readonly VolumeObje
     // The data is on this node, even if the node had another ID before.
     draft.apply([put({ ...volume, ...unstored, nodeId: isElsewhere ? volume.nodeId : nodeId })]);
   }
+}
+
+/** The volume's node in the backup was given up since, and this node has the data that was written after that. */
+function movedHere(view: View, held: VolumeObject, nodeId: string): Change[] {
+  const known = get(view, 'volume', held.id);
+  if (known?.desired !== 'present' || held.nodeId !== nodeId || known.nodeId === nodeId) return [];
+  const isDoubted = known.nodeId === null || get(view, 'node', known.nodeId)?.isAwaited === true;
+  return isDoubted ? [patch<'volume'>(known, { nodeId })] : [];
 }
 
 /** Services that refer to the first object by its ID now refer to the second one. */
