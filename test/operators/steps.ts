@@ -83,6 +83,8 @@ async function rollBack(operator: Operator): Promise<void> {
   const service = random.float() < 0.5 ? pick(random, app.servers) : null;
   for (const one of service === null ? app.services : [service]) {
     oracle.allowRollback(one);
+    // The revision before may have another path, which gives up the one in the file.
+    if (one.path > 1) oracle.forget(({ into }) => into.source.endsWith(`${one.name}${one.path}`));
     // The revision before may have another version of a job.
     if (one.kind === 'step' || one.version > 1) oracle.allowRerun(one);
     deployed.delete(one);
