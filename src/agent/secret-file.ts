@@ -32,7 +32,7 @@ export class SecretFile {
   readonly #dir: string;
   readonly #log: Log;
   readonly #files: MemoryFiles;
-  /** As in `idsOf`; null: unknown. If the daemon was killed at the wrong moment, the mount may exist without the file. */
+  /** As in `idsOf`; null: unknown. If the daemon was killed at the wrong moment, the mount may lack the file. */
   #saved: string | null = null;
 
   private constructor(dir: string, log: Log, files: MemoryFiles) {

@@ -19,7 +19,7 @@ import { afInet } from './socket-address.ts';
 export type Flow = {
   readonly original: FlowTuple;
   readonly reply: FlowTuple;
-  /** Only in lists: whether there was a reply, and whether it is a TCP connection that is established or half closed. */
+  /** Only in lists: whether there was a reply, and whether it is an established or half-closed TCP connection. */
   readonly isAnswered?: boolean;
   readonly isOpen?: boolean;
   readonly raw: { readonly family: number; readonly original: Buffer; readonly id: Buffer | undefined };

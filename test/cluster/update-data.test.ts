@@ -99,6 +99,16 @@ describe('a new version that has opened data', () => {
     expect(shop.result()).toContain('it is not rolled back, because the new version has opened');
   });
 
+  test('is rolled back if it only mounts a socket, or memory on the volume of its image', () => {
+    const volumes: Mount[] = [
+      { type: 'bind', source: '/var/run/docker.sock', target: '/var/run/docker.sock' },
+      { type: 'tmpfs', target: '/data' },
+    ];
+    const shop = new Shop({ app: app(1, { volumes }) }, { 'app:2': { ...unhealthy, hasVolumes: true } });
+    shop.deploy({ app: app(2, { volumes }) });
+    expect(shop.containers()).toEqual(['app:1 running']);
+  });
+
   test('is not replaced by the old one when it crashes, and the error says what to do', () => {
     const shop = new Shop({ app: app(1) }, { 'app:2': { exits: 3, health: 'starting' } });
     shop.deploy({ app: app(2) });

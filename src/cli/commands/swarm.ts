@@ -310,7 +310,9 @@ async function rotated(client: ApiClient, { nowMs }: CliContext): Promise<void> 
     if (node !== '' && nowMs() - turn.sinceMs > turnMsMax)
       throw new AppError({
         code: 'DAEMON_NODE_UNREACHABLE',
-        message: `node ${node} has not taken its new certificate for ${turnMsMax / 1000} s; the rotation continues when it does`,
+        message:
+          `node ${node} has not taken its new certificate for ${turnMsMax / 1000} s; ` +
+          'the rotation continues when it does',
         hint: `start it again; if it is lost: flotilla node rm --force ${node}`,
       });
     await realClock.sleep(rotationPollMs);

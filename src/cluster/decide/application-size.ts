@@ -146,7 +146,9 @@ export function checkDataSize(
   return [
     problem({
       code: 'BASE_LIMIT',
-      message: `the secrets and configs of ${project.name} have ${bytes} bytes; ${limitText(limits.clusterDataBytesMax)}`,
+      message:
+        `the secrets and configs of ${project.name} have ${bytes} bytes; ` +
+        limitText(limits.clusterDataBytesMax),
       hint: 'put large files into an image or a volume',
       path: Object.keys(secretData).length > 0 ? 'secrets' : 'configs',
     }),

@@ -4,30 +4,27 @@ import type { TaskImage, TaskObject } from '../../model/task-object.ts';
 import { get, revisionsOfProject, type View } from '../state/view.ts';
 import { isDeployedMount } from '../lower/project-files.ts';
 import type { ProjectGraph } from './facts.ts';
+import { hasAnonymousVolumes, isOfEveryNode } from './locations/mounts.ts';
+import { mayHaveRun } from './locations/record.ts';
 import { hasFailed, versionsOf } from './revisions.ts';
 
 /** Which data a new version has opened. It may have converted that data, which an older version then can't read. */
 
-function isWritten({ type, read_only: isReadOnly }: Mount): boolean {
-  return (type === 'volume' || type === 'bind') && isReadOnly !== true;
+function isWritten({ type, source = '', read_only: isReadOnly }: Mount): boolean {
+  return (type === 'volume' || (type === 'bind' && !isOfEveryNode(source))) && isReadOnly !== true;
 }
 
 /** The data that a container writes to, for people; null if there is none. */
 export function writtenData(spec: Service, image: TaskImage | undefined): string | null {
   const mount = spec.volumes?.find(isWritten);
   if (mount !== undefined) return `the data in ${mount.target ?? ''}`;
-  return image?.hasVolumes === true ? 'the volume that its image declares' : null;
+  return hasAnonymousVolumes(spec, image) ? 'the volume that its image declares' : null;
 }
 
 /** Stopping it could interrupt a migration. */
 export function mayBeConverting(spec: Service, { status }: TaskObject): boolean {
   const hasProcess = status.state === 'running' || status.state === 'starting';
   return hasProcess && writtenData(spec, status.image) !== null;
-}
-
-/** Also if its node has not reported the start yet. */
-function mayHaveRun({ desired, status }: TaskObject): boolean {
-  return status.startedMs !== null || (desired === 'running' && status.state !== 'rejected');
 }
 
 /** The data that containers of the service's current version have opened; null if there is none. */

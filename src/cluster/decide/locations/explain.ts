@@ -19,7 +19,7 @@ export function dataPlaces(view: View, service: ServiceObject): string[] {
   );
 }
 
-/** How a service that can't run where its paths and anonymous volumes are gets to start elsewhere; null: it has none. */
+/** The command that lets a service start without its paths or anonymous volumes; null if it has none. */
 export function forgetCommand(view: View, service: ServiceObject): string | null {
   const first = whereaboutsOf(view, service).find((one) => one.forgetName !== null);
   return first === undefined

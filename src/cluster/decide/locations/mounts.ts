@@ -50,7 +50,11 @@ function hostPaths(mounts: readonly Mount[]): BoundPath[] {
       target: cleanPath(one.target ?? ''),
       isWritable: one.read_only !== true,
     }))
-    .filter(({ source }) => !pathsOfEveryNode.some((root) => isWithin(root, source)));
+    .filter(({ source }) => !isOfEveryNode(source));
+}
+
+export function isOfEveryNode(path: string): boolean {
+  return pathsOfEveryNode.some((root) => isWithin(root, path));
 }
 
 /** A volume that the image declares is an anonymous one, unless the service mounts something else there. */
