@@ -146,7 +146,10 @@ describe.for(kinds)('a service with %s', ([, mount, name]) => {
     expect(diagnostics).toEqual([]);
     const next = shop({ db: { ...mount, ...version('2') } }, { nodeId: 'node1' });
     world.decide((view) => [
-      ...allOf(view, 'node').map(({ data: _, ...node }) => put(node)),
+      ...allOf(view, 'node').map((one) => {
+        const { data: _, ...node } = one;
+        return put(node);
+      }),
       ...decideStack(view, next, world.idGenerator).changes,
     ]);
     world.settle();

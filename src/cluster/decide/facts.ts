@@ -83,6 +83,15 @@ export function isAtRest(view: View, task: TaskObject): boolean {
   return hasEnded(task) || (task.desired === 'stopped' && isQuiet(view, task));
 }
 
+/** It has been started, or has been told to start. */
+export function mayHaveRun(task: TaskObject): boolean {
+  return task.status.startedMs !== null || (task.desired === 'running' && !neverRan(task));
+}
+
+export function neverRan({ status }: TaskObject): boolean {
+  return status.state === 'rejected' && status.startedMs === null;
+}
+
 export const freshStatus: TaskStatus = {
   state: 'new',
   desired: null,

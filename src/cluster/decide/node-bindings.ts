@@ -1,9 +1,9 @@
 import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { allOf, get, tasksOfService, type View } from '../state/view.ts';
-import { isLeaving } from './facts.ts';
+import { isLeaving, mayHaveRun } from './facts.ts';
 import { boundPaths, hasAnonymousVolumes, isLocalVolume, isOverlapping } from './locations/mounts.ts';
-import { hasLeftNothing, mayHaveRun, recordsOf } from './locations/record.ts';
+import { hasLeftNothing, recordsOf } from './locations/record.ts';
 import { isProjectFile } from './locations/ties.ts';
 import { neighboursOf } from './neighbours.ts';
 import { asVersionOf } from './versions.ts';

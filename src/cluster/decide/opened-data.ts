@@ -3,9 +3,8 @@ import type { Mount, Service } from '../../model/project.ts';
 import type { TaskImage, TaskObject } from '../../model/task-object.ts';
 import { get, revisionsOfProject, type View } from '../state/view.ts';
 import { isDeployedMount } from '../lower/project-files.ts';
-import type { ProjectGraph } from './facts.ts';
+import { mayHaveRun, type ProjectGraph } from './facts.ts';
 import { hasAnonymousVolumes, isOfEveryNode } from './locations/mounts.ts';
-import { mayHaveRun } from './locations/record.ts';
 import { hasFailed, versionsOf } from './revisions.ts';
 
 /** Which data a new version has opened. It may have converted that data, which an older version then can't read. */

@@ -6,7 +6,7 @@ import type { Change } from '../../../model/transaction.ts';
 import { perProject } from '../../state/per-project.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { patch } from '../draft.ts';
-import { isLeaving } from '../facts.ts';
+import { isLeaving, mayHaveRun, neverRan } from '../facts.ts';
 import { asVersionOf, knownVersions } from '../versions.ts';
 import { hasAnonymousVolumes, isLocalVolume, writtenPaths } from './mounts.ts';
 
@@ -54,9 +54,7 @@ export function recordData(view: View, projectName: string): Change[] {
     const locations = byNode.get(node.id) ?? [];
     const wanted = new Set(locations.map(keyOf));
     const before = new Set(recordsOf(node, projectName).map(keyHere));
-    const added = locations
-      .filter((one) => !before.has(keyOf(one)))
-      .map(({ nodeId: _, ...record }) => record);
+    const added = locations.filter((one) => !before.has(keyOf(one))).map(recordOf);
     const isAnyGone = [...before].some((key) => !wanted.has(key));
     if (added.length === 0 && !isAnyGone) return [];
     const rest = (node.data ?? []).filter(
@@ -93,18 +91,9 @@ export function ownerName({ name, run }: ServiceObject): string {
   return run?.of ?? name;
 }
 
-/** It has been started, or has been told to start. */
-export function mayHaveRun(task: TaskObject): boolean {
-  return task.status.startedMs !== null || (task.desired === 'running' && !neverRan(task));
-}
-
 /** It has completed without writing to its anonymous volumes. */
 export function hasLeftNothing({ isDone, status }: TaskObject): boolean {
   return isDone && status.areVolumesEmpty === true;
-}
-
-function neverRan({ status }: TaskObject): boolean {
-  return status.state === 'rejected' && status.startedMs === null;
 }
 
 /** Lists in the store never change, so each is only divided once. */
@@ -116,6 +105,11 @@ export function recordsOf({ data }: NodeObject, projectName: string): readonly D
   const groups = recordsByProject.get(data) ?? Map.groupBy(data, (one) => one.projectName);
   recordsByProject.set(data, groups);
   return groups.get(projectName) ?? [];
+}
+
+function recordOf(location: Location): DataRecord {
+  const { nodeId: _, ...record } = location;
+  return record;
 }
 
 function keyOf({ nodeId, kind, serviceName, slot, source }: Location): string {

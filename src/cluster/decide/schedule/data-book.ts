@@ -1,9 +1,9 @@
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
-import { isLeaving } from '../facts.ts';
+import { isLeaving, mayHaveRun } from '../facts.ts';
 import { forgetCommand } from '../locations/explain.ts';
-import { type Location, locationsOf, mayHaveRun, ownerName, writtenBy } from '../locations/record.ts';
+import { type Location, locationsOf, ownerName, writtenBy } from '../locations/record.ts';
 import { type DataTies, dataTiesOf } from '../locations/ties.ts';
 
 type Known = {
