@@ -60,6 +60,7 @@ export type ManagerParts = Pick<
   'control' | 'resources' | 'holds' | 'dryRun' | 'admission' | 'noteHeartbeat'
 > & {
   readonly store: OpenedStore;
+  readonly samples: Manager['samples'];
   /** Both are null outside of a cluster. */
   readonly sessions: AgentSessions | null;
   readonly splits: Pick<SplitWatch, 'noteRestore' | 'warning'> | null;

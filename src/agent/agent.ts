@@ -25,6 +25,7 @@ import { Reporter } from './report.ts';
 import { OtherNodes } from './other-nodes.ts';
 import { memoryFiles } from './secret-file.ts';
 import { TaskResources } from './task-resources.ts';
+import { Traffic } from './traffic.ts';
 import { createYieldQueue } from './yield-queue.ts';
 
 export type AgentOptions = {
@@ -61,6 +62,7 @@ export class Agent {
   readonly #resources: TaskResources;
   readonly #reporter: Reporter;
   readonly #otherNodes: OtherNodes;
+  readonly #traffic: Traffic;
   readonly #leavingVolumes: LeavingVolumes;
   readonly #fence: Fence;
   readonly #inbox = new Inbox();
@@ -93,6 +95,7 @@ export class Agent {
     // can't.
     const defer = (callback: () => void): void => options.defer(() => void yieldTurn().then(callback));
     this.#otherNodes = new OtherNodes(options);
+    this.#traffic = new Traffic({ ...options, tasks: () => this.#objects.tasks });
     this.#arrivals = new Arrivals(options.clock);
     this.#resources = new TaskResources({
       engine,
@@ -151,11 +154,12 @@ export class Agent {
     await agent.#adopt(memory.savedAssignment);
     options.session.onMessage((message) => {
       if (message.kind === 'assignment') agent.#receive(message.assignment);
-      else agent.#otherNodes.applied(message.revision);
+      else if (message.kind === 'applied-everywhere') agent.#otherNodes.applied(message.revision);
+      else agent.#traffic.receive(message);
     });
     options.session.onOpen(() => {
       const facts = { ...options.facts, hostSubnets: agent.#hostSubnets };
-      options.session.send({ kind: 'hello', facts, held: agent.#held() });
+      options.session.send({ kind: 'hello', facts, held: agent.#held(), hasSamples: true });
       agent.#reporter.open();
       agent.#reportedPorts = null;
       agent.#otherNodes.reopen();

@@ -25,6 +25,7 @@ type AgentSessionOptions = {
   readonly facts: NodeFacts;
   readonly held: HeldObjects | null;
   readonly follows: Authority | null;
+  readonly hasSamples: boolean;
   readonly onIntroduced: () => void;
   /** See `createOutbox`. */
   readonly outbox: (send: () => void) => void;
@@ -82,6 +83,17 @@ export class AgentSession {
 
   answerApplied(revision: number): void {
     this.#post({ kind: 'applied-everywhere', revision });
+  }
+
+  /** It has been sent its first assignment. */
+  get isIntroduced(): boolean {
+    return this.#isIntroduced;
+  }
+
+  /** Returns false if the node is of a version that would not understand it. */
+  ask(message: ManagerMessage): boolean {
+    if (this.#options.hasSamples) this.#post(message);
+    return this.#options.hasSamples;
   }
 
   /** Sends the complete assignment. */
@@ -224,8 +236,8 @@ export class AgentSession {
           follows: held?.authority,
         });
       this.#isIntroduced = true;
-      this.#options.onIntroduced();
       this.pushWhole();
+      this.#options.onIntroduced();
     }
     if (statuses.size + removedVolumes.size + Object.keys(news).length === 0) return;
     const tasks = [...statuses].map(([taskId, status]) => ({ taskId, status }));

@@ -2,13 +2,16 @@ import { parseIp } from '../base/cidr.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { get } from '../cluster/state/view.ts';
-import type { AgentMessage, ManagerEnd, NodeFacts } from '../wire/session.ts';
+import { noSamples, type SampleRequest, type Samples } from '../model/samples.ts';
+import type { AgentMessage, ManagerEnd, ManagerMessage, NodeFacts } from '../wire/session.ts';
 import { AgentSession } from './agent-session.ts';
 import { Confirmations } from './confirmations.ts';
+import { Drains } from './drains.ts';
 import { NodeWatch } from './node-watch.ts';
 import { createOutbox } from './outbox.ts';
 import type { Planner } from './planner.ts';
 import { type AskNodes, Responses } from './responses.ts';
+import { Sampler } from './sampler.ts';
 import type { ClusterStore } from './store/store.ts';
 
 type DispatchOptions = {
@@ -28,6 +31,8 @@ export class Dispatch {
   readonly #watch: NodeWatch;
   readonly #confirmations: Confirmations;
   readonly #responses: Responses;
+  readonly #sampler: Sampler;
+  readonly #drains: Drains;
   readonly #unsubscribe: readonly (() => void)[];
 
   constructor(options: DispatchOptions) {
@@ -41,12 +46,25 @@ export class Dispatch {
     this.#responses = new Responses((nodeId) =>
       this.#sessions.get(nodeId)?.probe(() => this.#responses.responded(nodeId)),
     );
+    const { view } = options.store;
+    const ask = (nodeId: string, message: ManagerMessage): boolean =>
+      this.#sessions.get(nodeId)?.ask(message) === true;
+    this.#sampler = new Sampler({ clock: options.clock, view, ask });
+    this.#drains = new Drains({
+      view,
+      ask,
+      hasSession: (nodeId) => this.#sessions.get(nodeId)?.isIntroduced === true,
+    });
     this.#unsubscribe = [
       options.store.onCommit(({ events }) => {
         for (const session of this.#sessions.values()) session.push(events);
         for (const { kind, object } of events) {
+          if (kind === 'remove' && object.kind === 'task') this.#drains.forget(object.id);
           if (object.kind !== 'node') continue;
-          if (kind === 'remove' || object.status === 'down') this.#confirmations.gone(object.id);
+          if (kind === 'remove' || object.status === 'down') {
+            this.#confirmations.gone(object.id);
+            this.#drains.gone(object.id);
+          }
           // A node that was removed from the cluster is disconnected.
           if (kind === 'remove') this.#sessions.get(object.id)?.end();
           // Only a new session makes a node ready, and has it report everything. It starts one when it runs again.
@@ -108,6 +126,9 @@ export class Dispatch {
     return remote.length === 0 ? null : this.#responses.ask(remote, onAnswered);
   };
 
+  readonly samples = async (request: SampleRequest): Promise<Samples> =>
+    this.#options.store.leadership().isLeader ? this.#sampler.collect(request) : noSamples;
+
   #receive(session: AgentSession, message: Exclude<AgentMessage, { readonly kind: 'hello' }>): void {
     switch (message.kind) {
       case 'report':
@@ -121,12 +142,18 @@ export class Dispatch {
         const { revision } = message;
         return this.#confirmations.ask(session.nodeId, () => session.answerApplied(revision));
       }
+      case 'sample':
+        return this.#sampler.receive(session.nodeId, message.round, message.sample);
+      case 'ask-drained':
+        return this.#drains.begin(session.nodeId, message.taskId);
+      case 'idle':
+        return this.#drains.idle(session.nodeId, message.taskId, message.round);
     }
   }
 
   #open(
     end: ManagerEnd,
-    { facts, held }: Extract<AgentMessage, { readonly kind: 'hello' }>,
+    { facts, held, hasSamples = false }: Extract<AgentMessage, { readonly kind: 'hello' }>,
   ): AgentSession {
     const { nodeId } = facts;
     const former = this.#sessions.get(nodeId);
@@ -137,7 +164,11 @@ export class Dispatch {
       held: this.#mayAdd(end) ? held : null,
       follows: held?.authority ?? null,
       outbox: this.#outbox,
-      onIntroduced: () => this.#watch.check(),
+      hasSamples,
+      onIntroduced: () => {
+        this.#watch.check();
+        this.#drains.connected(nodeId);
+      },
     });
     this.#sessions.set(nodeId, session);
     this.#contactMs.delete(nodeId);

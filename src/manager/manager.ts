@@ -30,6 +30,8 @@ export type Manager = {
   readonly dryRun: (images: ReadonlyMap<string, TaskImage>, signal?: AbortSignal) => DryRun;
   readonly connectAgent: (end: ManagerEnd) => void;
   readonly noteHeartbeat: Dispatch['noteHeartbeat'];
+  /** Asks all nodes for their measurements; empty unless this manager leads. It takes two seconds at most. */
+  readonly samples: Dispatch['samples'];
   /** Stops the manager; containers and the store are not affected. */
   readonly close: () => Promise<void>;
 };
@@ -87,6 +89,7 @@ export function createManager(options: ManagerOptions): Manager {
     dryRun: (images, signal) => createDryRun({ store, clock, images, signal }),
     connectAgent: (end) => dispatch.connect(end),
     noteHeartbeat: dispatch.noteHeartbeat,
+    samples: dispatch.samples,
     close: async () => {
       unsubscribe();
       stopWaiting();

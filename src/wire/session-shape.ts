@@ -1,5 +1,6 @@
 import { isRecord } from '../base/record.ts';
 import {
+  flag,
   listOf,
   nullable,
   number,
@@ -21,6 +22,7 @@ import {
   taskStatusShape,
 } from '../model/assignment-shape.ts';
 import type { PortProblem } from '../model/node-network.ts';
+import type { NodeSample, TaskTraffic, TaskUsage } from '../model/samples.ts';
 import type { AgentMessage, ManagerMessage, NodeFacts } from './session.ts';
 
 const facts: Shape<NodeFacts> = struct<NodeFacts>({
@@ -55,12 +57,26 @@ const report: Shape<AgentReport> = struct<AgentReport>({
   overlay: optional(overlaySupportShape),
 });
 
+const sample: Shape<NodeSample> = struct<NodeSample>({
+  epoch: text,
+  monotonicMs: number,
+  traffic: listOf(
+    struct<TaskTraffic>({ taskId: text, requests: integer, errors: integer, inFlight: integer }),
+  ),
+  usage: listOf(
+    struct<TaskUsage>({ taskId: text, cpuMs: number, memoryBytes: number, memoryLimitBytes: number }),
+  ),
+});
+
 const agentMessages = {
-  hello: object({ kind: oneOf('hello'), facts, held: nullable(held) }),
+  hello: object({ kind: oneOf('hello'), facts, held: nullable(held), hasSamples: optional(flag) }),
   report: object({ kind: oneOf('report'), report }),
   'ask-whole': object({ kind: oneOf('ask-whole') }),
   applied: object({ kind: oneOf('applied'), revision: integer }),
   'ask-applied': object({ kind: oneOf('ask-applied'), revision: integer }),
+  sample: object({ kind: oneOf('sample'), round: integer, sample }),
+  'ask-drained': object({ kind: oneOf('ask-drained'), taskId: text }),
+  idle: object({ kind: oneOf('idle'), taskId: text, round: integer }),
 };
 export const agentMessageShape: Shape<AgentMessage> = variants('kind', agentMessages);
 
@@ -95,4 +111,11 @@ export const linkMessageShape: Shape<LinkMessage> = variants('kind', {
   call: object({ kind: oneOf('call'), callId: text }),
   assignment: object({ kind: oneOf('assignment'), assignment: assignmentShape }),
   'applied-everywhere': object({ kind: oneOf('applied-everywhere'), revision: integer }),
+  'ask-sample': object({
+    kind: oneOf('ask-sample'),
+    round: integer,
+    serviceIds: nullable(listOf(text)),
+  }),
+  'ask-idle': object({ kind: oneOf('ask-idle'), taskId: text, round: integer }),
+  drained: object({ kind: oneOf('drained'), taskId: text }),
 });

@@ -1,5 +1,6 @@
 import type { AgentReport, Assignment, HeldObjects } from '../model/assignment.ts';
 import type { OverlaySupport } from '../model/node-network.ts';
+import type { NodeSample } from '../model/samples.ts';
 
 /** What a node reports about itself when its session begins. */
 export type NodeFacts = {
@@ -23,17 +24,39 @@ export type NodeFacts = {
 export type ManagerMessage =
   | { readonly kind: 'assignment'; readonly assignment: Assignment }
   /** The answer to `ask-applied`. */
-  | { readonly kind: 'applied-everywhere'; readonly revision: number };
+  | { readonly kind: 'applied-everywhere'; readonly revision: number }
+  | TrafficMessage;
+/** Only for agents whose hello has `hasSamples`. */
+export type TrafficMessage =
+  /** `serviceIds`: whose containers are measured; null: all. */
+  | {
+      readonly kind: 'ask-sample';
+      readonly round: number;
+      readonly serviceIds: readonly string[] | null;
+    }
+  /** Requests an answer once the node's proxy has withdrawn this container, and finished its requests to it. */
+  | { readonly kind: 'ask-idle'; readonly taskId: string; readonly round: number }
+  /** The answer to `ask-drained`. */
+  | { readonly kind: 'drained'; readonly taskId: string };
 export type AgentMessage =
   /** `held`: null if the node has nothing yet. */
-  | { readonly kind: 'hello'; readonly facts: NodeFacts; readonly held: HeldObjects | null }
+  | {
+      readonly kind: 'hello';
+      readonly facts: NodeFacts;
+      readonly held: HeldObjects | null;
+      readonly hasSamples?: boolean | undefined;
+    }
   | { readonly kind: 'report'; readonly report: AgentReport }
   /** An assignment didn't fit the previous one: the manager has to send a complete one. */
   | { readonly kind: 'ask-whole' }
   /** Its network has applied the assignment of this revision. Only sent if other nodes can reach it. */
   | { readonly kind: 'applied'; readonly revision: number }
   /** Requests an answer once the networks of all other nodes have applied this revision. */
-  | { readonly kind: 'ask-applied'; readonly revision: number };
+  | { readonly kind: 'ask-applied'; readonly revision: number }
+  | { readonly kind: 'sample'; readonly round: number; readonly sample: NodeSample }
+  /** Requests an answer once all other nodes have answered `ask-idle` for this container of its own. */
+  | { readonly kind: 'ask-drained'; readonly taskId: string }
+  | { readonly kind: 'idle'; readonly taskId: string; readonly round: number };
 
 /**
  * One end of a session: ordered, typed and bidirectional. Messages are delivered in order, and never while
