@@ -57,7 +57,7 @@ export type NodeParts = {
 /** On any manager, `control` and `resources` can write: the leader does it for the others. */
 export type ManagerParts = Pick<
   Manager,
-  'control' | 'resources' | 'holds' | 'dryRun' | 'admission' | 'noteHeartbeat'
+  'control' | 'resources' | 'records' | 'holds' | 'dryRun' | 'admission' | 'noteHeartbeat'
 > & {
   readonly store: OpenedStore;
   readonly samples: Manager['samples'];

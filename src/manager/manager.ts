@@ -14,6 +14,7 @@ import { Dispatch } from './dispatch.ts';
 import type { Holds } from './holds.ts';
 import { Planner } from './planner.ts';
 import { createQueries, type Queries } from './queries.ts';
+import { createRecords, type Records } from './records.ts';
 import { releaseHolds } from './release-holds.ts';
 import { createResources, type Resources } from './resources.ts';
 import { createDryRun, type DryRun } from './dry-run.ts';
@@ -24,6 +25,7 @@ export type Manager = {
   readonly queries: Queries;
   readonly admission: Admission;
   readonly resources: Resources;
+  readonly records: Records;
   /** Loaded by its first use. */
   readonly holds: () => Promise<Holds>;
   /** For `--dry-run` and `--plan`. */
@@ -85,6 +87,7 @@ export function createManager(options: ManagerOptions): Manager {
     queries: createQueries(store),
     admission: new Admission({ store, planner, clock, random: options.random }),
     resources: createResources(planner, store.view),
+    records: createRecords(store, planner),
     holds: async () => (await import('./holds.ts')).createHolds({ store, planner, clock }),
     dryRun: (images, signal) => createDryRun({ store, clock, images, signal }),
     connectAgent: (end) => dispatch.connect(end),

@@ -52,6 +52,7 @@ function rankOfKind(kind: ObjectKind): number {
     case 'project':
     case 'definition':
       return 2;
+    case 'record':
     case 'revision':
     case 'service':
       return 3;

@@ -14,7 +14,8 @@ export type ObjectKind =
   | 'definition'
   | 'revision'
   | 'service'
-  | 'task';
+  | 'task'
+  | 'record';
 
 export const objectKinds: readonly ObjectKind[] = [
   'cluster',
@@ -28,6 +29,7 @@ export const objectKinds: readonly ObjectKind[] = [
   'revision',
   'service',
   'task',
+  'record',
 ];
 
 export type ObjectBase<Kind extends ObjectKind> = {

@@ -6,6 +6,7 @@ import type { DataHold } from './data-hold.ts';
 import type { DataRecord } from './data-record.ts';
 import type { ObjectBase, ObjectKind } from './object-base.ts';
 import type { OverlaySupport, PortProblem } from './node-network.ts';
+import type { RecordObject } from './record.ts';
 import type { ServiceUpdate, UpdateVersion } from './service-update.ts';
 import type { ObjectError, TaskObject } from './task-object.ts';
 
@@ -329,6 +330,7 @@ export type StoredObject =
   | DefinitionObject
   | RevisionObject
   | ServiceObject
-  | TaskObject;
+  | TaskObject
+  | RecordObject;
 
 export type ObjectOfKind<Kind extends ObjectKind> = Extract<StoredObject, { readonly kind: Kind }>;

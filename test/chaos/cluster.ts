@@ -6,6 +6,7 @@ import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { checked, libcFunction } from '../../src/os/libc.ts';
 import { memoryFile } from '../../src/os/memory-file.ts';
+import { featureLevelOwn } from '../../src/manager/store/store-state.ts';
 import { configObject } from '../fakes/config-object.ts';
 import type { ProcessSetup } from './store-process.ts';
 
@@ -48,7 +49,12 @@ export class ChaosCluster {
       else {
         const memberId = `member${at}`;
         await this.managers[0]?.ask({
-          call: { kind: 'join', memberId, address: `${manager.host}:7000`, featureLevel: 1 },
+          call: {
+            kind: 'join',
+            memberId,
+            address: `${manager.host}:7000`,
+            featureLevel: featureLevelOwn,
+          },
         });
         const { identity } = (await this.managers[0]?.ask({ invite: memberId })) as {
           identity: ProcessSetup['identity'];

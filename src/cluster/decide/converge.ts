@@ -103,7 +103,7 @@ export function concernedProjects(view: View, events: readonly StoreEvent[]): Se
   let isForAll = false;
   for (const event of events) {
     const { object } = event;
-    if (isOnlyDataRecorded(event)) continue;
+    if (object.kind === 'record' || isOnlyDataRecorded(event)) continue;
     if (object.kind === 'project') names.add(object.name);
     else if (object.kind === 'node' || object.kind === 'cluster' || object.projectName === null)
       isForAll = true;

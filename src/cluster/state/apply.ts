@@ -255,6 +255,8 @@ function indexKeys(object: StoredObject): readonly (readonly [IndexName, string]
       return [['definitionsByProject', object.projectName]];
     case 'revision':
       return [['revisionsByProject', object.projectName]];
+    case 'record':
+      return [['recordsByCollection', object.collection]];
     case 'cluster':
     case 'node':
     case 'project':

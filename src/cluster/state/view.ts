@@ -39,6 +39,7 @@ export type View = {
     readonly configsByProject: Index;
     readonly definitionsByProject: Index;
     readonly revisionsByProject: Index;
+    readonly recordsByCollection: Index;
   };
   /** Resources used by the tasks of a node, by node. */
   readonly nodeUse: PersistentMap<NodeUse>;
@@ -89,6 +90,7 @@ export function emptyView(): View {
       revision: table(),
       service: table(),
       task: table(),
+      record: table(),
     },
     indexes: {
       tasksByService: index(),
@@ -104,6 +106,7 @@ export function emptyView(): View {
       configsByProject: index(),
       definitionsByProject: index(),
       revisionsByProject: index(),
+      recordsByCollection: index(),
     },
     nodeUse: PersistentMap.empty<NodeUse>(),
     requests: { newer: Outcomes.from([]), older: Outcomes.from([]), nextSequence: 0 },
@@ -197,6 +200,10 @@ export function definitionsOfProject(view: View, projectName: string): ObjectOfK
 export function revisionsOfProject(view: View, projectName: string): ObjectOfKind<'revision'>[] {
   const found = lookUp(view, 'revision', view.indexes.revisionsByProject.get(projectName));
   return found.sort((a, b) => b.number - a.number);
+}
+
+export function recordsOfCollection(view: View, name: string): ObjectOfKind<'record'>[] {
+  return lookUp(view, 'record', view.indexes.recordsByCollection.get(name));
 }
 
 function lookUp<Kind extends ObjectKind>(

@@ -210,9 +210,12 @@ export class Membership {
   /** The others must know this member's address and what it supports. */
   #announce(): void {
     const { options, state, softState } = this.#member;
-    const { address, featureLevel, memberId } = options;
+    const { address, memberId } = options;
     if (this.#isAnnouncing || softState().leader === null || !memberIds(state().conf).includes(memberId))
       return;
+    // A single member stays at its level until a change needs more, so that the former version can still open its store.
+    const featureLevel =
+      memberIds(state().conf).length > 1 ? options.featureLevel : state().featureLevel;
     const known = state().members.get(memberId);
     const isAddressKnown = address === '' || known?.address === address;
     if (isAddressKnown && (known?.featureLevel ?? featureLevelFirst) === featureLevel) return;

@@ -20,7 +20,7 @@ import { finishSwap } from './ops/recover.ts';
 import { recoverState } from './recover-state.ts';
 import { snapshotChunkBytes } from './snapshot-format.ts';
 import { Storage } from './storage.ts';
-import { featureLevelOwn } from './store-state.ts';
+import { featureLevelOwn, levelOfChanges } from './store-state.ts';
 import type { JobRunner } from './storage.ts';
 import type { StoreLimits } from './store-limits.ts';
 import { startWorker } from './worker-runner.ts';
@@ -135,6 +135,7 @@ export async function openStore(options: OpenStoreOptions): Promise<OpenedStore>
         clusterId: clusterKey(identity),
         address: options.address,
         featureLevel: featureLevelOwn,
+        entryLevel: levelOfChanges,
         knownPeers: new Map<MemberId, string>(
           identity.knownPeers.map((peer) => [peer.id, peer.address]),
         ),

@@ -18,7 +18,7 @@ import { refusalOf } from './proposals.ts';
 import type { JobRunner } from './storage.ts';
 import type { ClusterStore, Commit, Leadership, ProposeOptions, StoreStatus } from './store.ts';
 import type { StoreLimits } from './store-limits.ts';
-import { appliedIndex, memberIds } from './store-state.ts';
+import { appliedIndex, featureLevelOwn, memberIds, membersBelow } from './store-state.ts';
 import { WatchLog } from './watch.ts';
 
 export type OpenedStoreOptions = {
@@ -153,6 +153,28 @@ export class OpenedStore implements ClusterStore {
 
   /** The current feature level: what a newer version may write into the log. */
   readonly featureLevel = (): number => this.#options.node.state.featureLevel;
+
+  readonly requireLevel = async (level: number): Promise<void> => {
+    const { node, identity } = this.#options;
+    if (node.state.featureLevel >= level) return;
+    const { memberId } = identity;
+    const addressOf = (id: MemberId): string =>
+      this.addresses().find((one) => one.id === id)?.address ?? '';
+    if (membersBelow(node.state, level).includes(memberId))
+      await this.changeMembers({
+        kind: 'update',
+        memberId,
+        address: addressOf(memberId),
+        featureLevel: featureLevelOwn,
+      });
+    const older = membersBelow(node.state, level);
+    if (older.length === 0) return;
+    throw new AppError({
+      code: 'MANAGER_FEATURE_LEVEL',
+      message: `this needs a newer version on all managers: upgrade ${older.map((id) => addressOf(id) || id).join(', ')}`,
+      hint: 'see "Upgrading" in docs/cluster.md',
+    });
+  };
 
   readonly metrics = (): MetricsReading & Gauges => ({
     ...this.#options.node.metrics.read(),

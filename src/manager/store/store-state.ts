@@ -1,7 +1,8 @@
 import { applyTransaction } from '../../cluster/state/apply.ts';
 import type { View } from '../../cluster/state/view.ts';
 import { emptyView } from '../../cluster/state/view.ts';
-import type { Transaction, Outcome, StoreEvent } from '../../model/transaction.ts';
+import { recordsLevel } from '../../model/record.ts';
+import type { Change, Transaction, Outcome, StoreEvent } from '../../model/transaction.ts';
 import type { ConfState, MemberId, SnapshotMeta } from '../../raft/types.ts';
 
 /**
@@ -32,7 +33,7 @@ export type StoreState = {
 };
 
 /** The feature level of log entries and state that this version reads and writes. */
-export const featureLevelOwn = 1;
+export const featureLevelOwn = 2;
 /** The level of members that announced none, and of entries that specify none. */
 export const featureLevelFirst = 1;
 
@@ -49,6 +50,14 @@ export const removedMax = 10_000;
 export const memberIdCharsMax = 64;
 export const memberIdShape: RegExp = /^[A-Za-z0-9._-]{1,64}$/;
 export const addressCharsMax = 255;
+
+/** The feature level that an entry with these changes needs. */
+export function levelOfChanges(changes: readonly Change[]): number {
+  const hasRecord = changes.some(
+    (one) => (one.kind === 'put' ? one.object.kind : one.objectKind) === 'record',
+  );
+  return hasRecord ? recordsLevel : featureLevelFirst;
+}
 
 export function emptyState(conf: ConfState): StoreState {
   return {

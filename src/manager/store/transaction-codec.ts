@@ -8,7 +8,7 @@ import { SharedValues } from './shared-values.ts';
 
 /**
  * The data of a normal log entry:
- *     0  1  the feature level that is needed to read it; currently 1
+ *     0  1  the feature level that is needed to read it
  *     1  8  the leader's time, float64, little endian, milliseconds since 1970
  *     9  1  length of the request id (≤ 200)    10  …  request id    …  changes, JSON, to the end
  * A follower that forwards a proposal sets the time to 0; the leader replaces it in place.

@@ -9,6 +9,7 @@ import { realClock } from '../../../src/os/real-clock.ts';
 import { realRandom } from '../../../src/os/real-random.ts';
 import { frameReader } from '../../../src/wire/frames.ts';
 import { createApiServer } from '../../../src/wire/http-server.ts';
+import { featureLevelOwn } from '../../../src/manager/store/store-state.ts';
 import { answerFrame, putOfFrame, storeFrames } from './store-frames.ts';
 
 /**
@@ -96,7 +97,7 @@ const server = createApiServer({
           kind: 'join',
           memberId,
           address: `${host}:${params['port'] ?? ''}`,
-          featureLevel: 1,
+          featureLevel: featureLevelOwn,
         });
         return { kind: 'json', value: store.invite(memberId) };
       },

@@ -7,7 +7,12 @@ import { decodeEnvelope, encodeEnvelope } from '../../../src/manager/store/messa
 import { beginFrom } from '../../../src/manager/store/ops/begin-from.ts';
 import { recoverFromLostQuorum } from '../../../src/manager/store/ops/recover.ts';
 import { storageOptionsOf } from '../../../src/manager/store/ops/stopped-store.ts';
-import { emptyState, memberIdCharsMax, removedMax } from '../../../src/manager/store/store-state.ts';
+import {
+  featureLevelOwn,
+  emptyState,
+  memberIdCharsMax,
+  removedMax,
+} from '../../../src/manager/store/store-state.ts';
 import { realDisk } from '../../../src/os/disk.ts';
 import { emptyConf } from '../../../src/raft/log-storage.ts';
 import { realRandom } from '../../../src/os/real-random.ts';
@@ -35,14 +40,14 @@ function removedBefore(count: number): void {
 test('removed IDs are never forgotten: at the limit, no member can join, but members can be removed, and a recovery resets the list', async () => {
   removedBefore(removedMax - 2);
   const store = await open();
-  await store.changeMembers({ kind: 'join', memberId: 'last', address, featureLevel: 1 });
+  await store.changeMembers({ kind: 'join', memberId: 'last', address, featureLevel: featureLevelOwn });
   await expect(
-    store.changeMembers({ kind: 'join', memberId: 'more', address, featureLevel: 1 }),
+    store.changeMembers({ kind: 'join', memberId: 'more', address, featureLevel: featureLevelOwn }),
   ).rejects.toMatchObject({ code: 'MANAGER_MEMBER_REFUSED', hint: expect.stringContaining('recover') });
   await store.changeMembers({ kind: 'remove', memberId: 'last' });
   for (const memberId of ['0'.padStart(memberIdCharsMax, 'r'), 'last']) {
     await expect(
-      store.changeMembers({ kind: 'join', memberId, address, featureLevel: 1 }),
+      store.changeMembers({ kind: 'join', memberId, address, featureLevel: featureLevelOwn }),
     ).rejects.toMatchObject({ message: expect.stringContaining('only under a new id') });
   }
   // All of them fit into the header of a snapshot.
@@ -53,7 +58,12 @@ test('removed IDs are never forgotten: at the limit, no member can join, but mem
   await again.close();
   recoverFromLostQuorum(stores.dir(), null);
   const recovered = await open();
-  await recovered.changeMembers({ kind: 'join', memberId: 'more', address, featureLevel: 1 });
+  await recovered.changeMembers({
+    kind: 'join',
+    memberId: 'more',
+    address,
+    featureLevel: featureLevelOwn,
+  });
   await recovered.close();
 });
 
@@ -63,7 +73,7 @@ test('an ID or address that is too long for a log entry is rejected', async () =
     kind: 'join',
     memberId: 'm'.repeat(memberIdCharsMax),
     address: 'a'.repeat(255),
-    featureLevel: 1,
+    featureLevel: featureLevelOwn,
   });
   for (const call of [
     { memberId: 'n'.repeat(memberIdCharsMax + 1), address },
@@ -73,7 +83,9 @@ test('an ID or address that is too long for a log entry is rejected', async () =
     { memberId: 'n', address: '' },
     { memberId: 'n', address: 'a'.repeat(256) },
   ])
-    await expect(store.changeMembers({ kind: 'join', ...call, featureLevel: 1 })).rejects.toMatchObject({
+    await expect(
+      store.changeMembers({ kind: 'join', ...call, featureLevel: featureLevelOwn }),
+    ).rejects.toMatchObject({
       code: 'MANAGER_MEMBER_REFUSED',
     });
   await store.close();
@@ -81,12 +93,12 @@ test('an ID or address that is too long for a log entry is rejected', async () =
 
 test('a member that joins again with another address is contacted there', async () => {
   const store = await open();
-  await store.changeMembers({ kind: 'join', memberId: 'm', address, featureLevel: 1 });
+  await store.changeMembers({ kind: 'join', memberId: 'm', address, featureLevel: featureLevelOwn });
   const members = await store.changeMembers({
     kind: 'join',
     memberId: 'm',
     address: '127.0.0.1:2',
-    featureLevel: 1,
+    featureLevel: featureLevelOwn,
   });
   expect(members).toContainEqual({ id: 'm', address: '127.0.0.1:2' });
   expect(store.status().members.find((one) => one.id === 'm')?.role).toBe('learner');
@@ -107,9 +119,9 @@ test('a closed store responds to membership and key changes with an error, and c
 });
 
 test.for([
-  { kind: 'join', memberId: 'm', featureLevel: 1 },
+  { kind: 'join', memberId: 'm', featureLevel: featureLevelOwn },
   { kind: 'join', memberId: 'm', address, featureLevel: 'one' },
-  { kind: 'update', memberId: 'm', address: 7, featureLevel: 1 },
+  { kind: 'update', memberId: 'm', address: 7, featureLevel: featureLevelOwn },
   { kind: 'replace', memberId: 'm' },
   { kind: 'promote' },
   { kind: 'elect', memberId: 'm' },
@@ -122,7 +134,7 @@ test.for([
     message: {
       kind: 'call',
       callId: 1,
-      call: { kind: 'join', memberId: 'm', address, featureLevel: 1 },
+      call: { kind: 'join', memberId: 'm', address, featureLevel: featureLevelOwn },
     },
   };
   expect(decodeEnvelope(encodeEnvelope(good))).toEqual(good);

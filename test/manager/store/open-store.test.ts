@@ -7,6 +7,7 @@ import type { OpenedStore } from '../../../src/manager/store/opened-store.ts';
 import type { Commit } from '../../../src/manager/store/store.ts';
 import { laptopLimits } from '../../../src/manager/store/store-limits.ts';
 import type { StoreLimits } from '../../../src/manager/store/store-limits.ts';
+import { featureLevelOwn } from '../../../src/manager/store/store-state.ts';
 import { putConfig } from '../../fakes/config-object.ts';
 import { useTestStores } from './test-stores.ts';
 
@@ -157,7 +158,12 @@ describe('a store with one voter', () => {
     const limits = { tickMs: 20, electionTicks: 10_000 };
     const store = await open(limits);
     const { memberId } = store.identity();
-    await store.changeMembers({ kind: 'update', memberId, address: '10.0.0.1:2377', featureLevel: 1 });
+    await store.changeMembers({
+      kind: 'update',
+      memberId,
+      address: '10.0.0.1:2377',
+      featureLevel: featureLevelOwn,
+    });
     await store.close();
     expect((await open(limits)).leadership().isLeader).toBe(true);
   });

@@ -11,6 +11,7 @@ import { verifyStopped } from '../../../src/manager/store/ops/verify.ts';
 import { putConfig } from '../../fakes/config-object.ts';
 import type { Change } from '../../../src/model/transaction.ts';
 import { realRandom } from '../../../src/os/real-random.ts';
+import { featureLevelOwn } from '../../../src/manager/store/store-state.ts';
 import { useTestStores } from './test-stores.ts';
 
 const stores = useTestStores();
@@ -142,7 +143,7 @@ describe('recovery from a lost quorum', () => {
       kind: 'join',
       memberId: 'gone1',
       address: '127.0.0.1:1',
-      featureLevel: 1,
+      featureLevel: featureLevelOwn,
     });
     const unlockKey = await store.lockKeys();
     await store.propose(put('k2', 'v2'));
@@ -157,7 +158,12 @@ describe('recovery from a lost quorum', () => {
     expect(get(await again.read(), 'config', 'k2')?.dataBase64).toBe('v2');
     expect(again.status().members.map((one) => one.id)).toEqual([report.identity.memberId]);
     await expect(
-      again.changeMembers({ kind: 'join', memberId: 'gone1', address: '127.0.0.1:1', featureLevel: 1 }),
+      again.changeMembers({
+        kind: 'join',
+        memberId: 'gone1',
+        address: '127.0.0.1:1',
+        featureLevel: featureLevelOwn,
+      }),
     ).rejects.toMatchObject({ code: 'MANAGER_MEMBER_REFUSED' });
     await again.propose(put('k3', 'v3'));
   });
@@ -168,13 +174,13 @@ describe('recovery from a lost quorum', () => {
       kind: 'join',
       memberId: 'gone1',
       address: '127.0.0.1:1',
-      featureLevel: 1,
+      featureLevel: featureLevelOwn,
     });
     await store.changeMembers({
       kind: 'join',
       memberId: 'gone2',
       address: '127.0.0.1:2',
-      featureLevel: 1,
+      featureLevel: featureLevelOwn,
     });
     await store.changeMembers({ kind: 'remove', memberId: 'gone2' });
     await store.close();
@@ -182,7 +188,12 @@ describe('recovery from a lost quorum', () => {
     const again = await open('a');
     for (const memberId of ['gone1', 'gone2']) {
       await expect(
-        again.changeMembers({ kind: 'join', memberId, address: '127.0.0.1:1', featureLevel: 1 }),
+        again.changeMembers({
+          kind: 'join',
+          memberId,
+          address: '127.0.0.1:1',
+          featureLevel: featureLevelOwn,
+        }),
         memberId,
       ).rejects.toMatchObject({ code: 'MANAGER_MEMBER_REFUSED' });
     }

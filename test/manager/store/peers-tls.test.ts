@@ -11,6 +11,7 @@ import { laptopLimits } from '../../../src/manager/store/store-limits.ts';
 import { realClock } from '../../../src/os/real-clock.ts';
 import { type Certificates, certificatesIn } from '../../wire/certificates.ts';
 import { realRandom } from '../../../src/os/real-random.ts';
+import { featureLevelOwn } from '../../../src/manager/store/store-state.ts';
 import { useTestStores } from './test-stores.ts';
 
 /** Short ticks, so that three members form a cluster quickly, and a long election timeout. */
@@ -61,7 +62,12 @@ async function open(
 async function join_(via: OpenedStore, name: string, authority: string): Promise<OpenedStore> {
   const [port, memberId] = [await freePort(), randomId(realRandom)];
   idOfName.set(name, memberId);
-  await via.changeMembers({ kind: 'join', memberId, address: `127.0.0.1:${port}`, featureLevel: 1 });
+  await via.changeMembers({
+    kind: 'join',
+    memberId,
+    address: `127.0.0.1:${port}`,
+    featureLevel: featureLevelOwn,
+  });
   return open(name, port, { kind: 'join', identity: via.invite(memberId) }, authority);
 }
 

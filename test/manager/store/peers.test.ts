@@ -14,6 +14,7 @@ import { freePort, ownHost } from '../../fakes/own-host.ts';
 import { putConfig } from '../../fakes/config-object.ts';
 import type { Change } from '../../../src/model/transaction.ts';
 import { realRandom } from '../../../src/os/real-random.ts';
+import { featureLevelOwn } from '../../../src/manager/store/store-state.ts';
 import { useTestStores } from './test-stores.ts';
 
 // NOTE: election timeouts never expire here, so a busy machine causes no election, and the test proves that
@@ -71,7 +72,12 @@ async function cluster(count: number, limits = patient): Promise<OpenedStore[]> 
 async function join_(via: OpenedStore, name: string, limits = patient): Promise<OpenedStore> {
   const port = await freePort();
   const memberId = randomId(realRandom);
-  await via.changeMembers({ kind: 'join', memberId, address: `${ownHost}:${port}`, featureLevel: 1 });
+  await via.changeMembers({
+    kind: 'join',
+    memberId,
+    address: `${ownHost}:${port}`,
+    featureLevel: featureLevelOwn,
+  });
   return open(name, port, { kind: 'join', identity: via.invite(memberId) }, limits);
 }
 
@@ -161,7 +167,7 @@ describe('three members over WebSocket', () => {
     await until('c stopped', () => c.node.isStopped);
     expect(a.status().members.map((one) => one.id)).not.toContain(gone);
     await expect(
-      a.changeMembers({ kind: 'join', memberId: gone, address: 'x:1', featureLevel: 1 }),
+      a.changeMembers({ kind: 'join', memberId: gone, address: 'x:1', featureLevel: featureLevelOwn }),
     ).rejects.toMatchObject({ code: 'MANAGER_MEMBER_REFUSED' });
   });
 
