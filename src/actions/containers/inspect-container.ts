@@ -98,9 +98,10 @@ export async function withDetails(
   { engine, queries }: InspectOptions,
   summaries: readonly ContainerSummary[],
 ): Promise<ContainerSummary[]> {
+  const tasks = new Map(queries.all('task').map((task) => [task.containerId, task]));
   return Promise.all(
     summaries.map(async (one) => {
-      const task = queries.taskOfContainer(one.id);
+      const task = tasks.get(one.id) ?? null;
       const networks = endpointsOf(queries, task);
       const mounts = await Promise.all(
         engine.containers.mounts(one.id).map((mount) => mountOf(engine, mount)),
