@@ -88,15 +88,27 @@ short_suite() {
 
 # The simulations are short here; their own make targets run them for longer.
 long_suite() {
-  counted 'simulated clusters' "${make[@]}" sim SEEDS="${SEEDS:-1000}"
   counted 'simulated operators' "${make[@]}" sim-operators SEEDS=150
-  counted 'known mistakes' "${make[@]}" mutations SEEDS=5
   counted 'log under kill -9' "${make[@]}" wal-crash KILLS=10
   counted 'cases of the consensus core' "${make[@]}" raft-vectors
   counted 'cases of the Compose language' "${make[@]}" conformance
   if is_root; then
     counted 'managers under faults' "${make[@]}" chaos EPISODES=10
   else skip 'managers under faults: they need root'; fi
+}
+
+# These have no deadlines, so they use the processor time that the end-to-end tests leave.
+start_simulations() {
+  {
+    nice -n 19 "${make[@]}" sim SEEDS="${SEEDS:-1000}" >"$COUNTS/sim" 2>&1
+    nice -n 19 "${make[@]}" mutations SEEDS=5 >"$COUNTS/mutations" 2>&1
+  } &
+}
+
+count_simulations() {
+  wait
+  counted 'simulated clusters' cat "$COUNTS/sim"
+  counted 'known mistakes' cat "$COUNTS/mutations"
 }
 
 case $(printf '%s\n' "$@" | sort -u | xargs) in
@@ -111,10 +123,11 @@ if is_root && ! { scripts/setup.sh && scripts/need.sh mkfs.ext4=e2fsprogs strace
   exit 1
 fi
 [ "$E2E" = long ] || short_suite
-[ "$E2E" = short ] || long_suite
+[ "$E2E" = short ] || { long_suite; start_simulations; }
 if is_root; then
   suite 'end to end' 5 env E2E="$E2E" scripts/e2e.sh
 else skip "end-to-end tests: they need root; run: sudo make $*"; fi
+[ "$E2E" = short ] || count_simulations
 cat "$COUNTS/all-skipped"
 failures
 sed 's/^/failed, then passed alone: /' "$COUNTS/unstable"
