@@ -140,6 +140,24 @@ describe.skipIf(!hasMicromamba)("Swarm's API", () => {
     expect(await api.ok('GET', `/tasks/${task.ID}`)).toMatchObject({ ID: task.ID, Slot: task.Slot });
   });
 
+  test("a worker's container is reached there and from the manager, and is replaced if it is removed", async () => {
+    const [own] = onWorkers;
+    const list = (): Promise<string> => own.ok('ps -q -f name=shop');
+    const id = await eventually(list, (ids) => /^\w+$/.test(ids));
+    for (const client of [own, docker]) {
+      expect(await client.ok(`exec ${id} cat /run/secrets/word`)).toBe('hush');
+      expect(await client.ok(`logs ${id}`)).toBe('started');
+      expect(await client.ok(`cp ${id}:/note -`)).toContain('hello');
+      expect(await client.ok(`inspect -f {{.State.Status}} ${id}`)).toBe('running');
+    }
+    expect(await own.ok(`stats --no-stream --format {{.ID}} ${id}`)).toBe(id);
+    expect((await own.run('create busybox')).stderr).toMatch(/not a swarm manager/);
+    expect((await api.send('POST', `/containers/${id}/rename?name=mine`)).status).toBe(409);
+    await docker.ok(`rm -f ${id}`);
+    await eventually(list, (ids) => !ids.includes(id));
+    await running('shop_web', 3);
+  });
+
   test('the content of a secret never changes', async () => {
     filesOn(manager, 'shop', { 'word.txt': 'other' });
     const ran = await docker.run('stack deploy --detach=true -c stack.yml shop', { cwd });
