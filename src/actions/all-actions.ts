@@ -1,3 +1,4 @@
+import { userActions } from './access/users.ts';
 import { betweenNodeActions } from './cluster/between-nodes.ts';
 import { nodeActions } from './cluster/nodes.ts';
 import { storeActions } from './cluster/store.ts';
@@ -79,6 +80,7 @@ export const allActions: Actions = {
     ...swarmSettingActions,
     ...systemActions,
     usageSamplesAction,
+    ...userActions,
     ...webActions,
     ...volumeActions,
     ...volumeDataActions,

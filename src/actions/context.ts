@@ -14,9 +14,12 @@ import type { Links } from '../membership/links.ts';
 import type { OwnMembership } from '../membership/membership.ts';
 import type { SplitWatch } from '../membership/split-watch.ts';
 import type { Authority } from '../model/assignment.ts';
+import type { User } from '../model/user.ts';
 import type { IsolatedNetworks } from '../net/isolated-networks.ts';
 import type { Net } from '../net/net.ts';
 import type { NodeFacts } from '../wire/session.ts';
+import type { Access } from './access/access.ts';
+import type { Audit } from './access/audit.ts';
 import type { LateRemovals } from './containers/late-removals.ts';
 import type { UsageSample } from '../api/usage-samples.ts';
 import type { EventLog } from './events/event-log.ts';
@@ -33,6 +36,7 @@ export type NodeParts = {
   /** On a worker, they only know its own assignment. */
   readonly queries: Queries;
   readonly eventLog: EventLog;
+  readonly audit: Audit;
   readonly usage: { readonly of: (containerId: string) => UsageSample[] };
   readonly clock: Clock;
   readonly random: Random;
@@ -94,8 +98,9 @@ export type DaemonControls = {
 
 /** What every action gets. */
 export type Context = NodeParts & {
-  /** Any node of the cluster; null is this one. Only a manager reaches others. */
-  readonly node: (id: string | null) => Node;
+  /** Any node of the cluster; null is this one. Only a manager reaches others. `user`: for its `caller`. */
+  readonly node: (id: string | null, user?: User) => Node;
+  readonly access: Access;
 };
 
 export type ManagerContext = Context & ManagerParts;

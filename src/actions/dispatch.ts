@@ -4,14 +4,16 @@ import { type AppError, isAppError } from '../base/app-error.ts';
 import { assert } from '../base/assert.ts';
 import type { Links } from '../membership/links.ts';
 import type { Send } from '../membership/send.ts';
+import { Access } from './access/access.ts';
+import { isOfUser, runForUser } from './access/user-calls.ts';
 import type { Action, Input } from './action.ts';
 import type { Caller } from './caller.ts';
 import { checkInput, type GivenInput } from './check-input.ts';
 import { requireContainer } from './containers/rejected-containers.ts';
 import type { Context, NodeParts } from './context.ts';
 import { destinationOf } from './destination.ts';
-import { createNode, type Node } from './node.ts';
-import { permit, permitOnWorker } from './permit.ts';
+import { createNode } from './node.ts';
+import { permit } from './permit.ts';
 
 /**
  * The only way into the actions, for every server: checks the caller, then the input, and runs the call on the node
@@ -46,35 +48,47 @@ export function createDispatch(parts: NodeParts, actions: Actions): Dispatch {
   const isHere = (id: string): boolean => id === nodeId || links === null;
   const sendTo = (id: string): Send =>
     links === null || isHere(id) ? sendHere : links.toNode(id, hostnameOf(id));
-  const node = (given: string | null): Node => {
+  const node: Context['node'] = (given, user) => {
     const id = given ?? nodeId;
-    return createNode({ id, hostname: hostnameOf(id), isHere: isHere(id) }, (...call) =>
-      sendTo(id)(...call),
+    return createNode({ id, hostname: hostnameOf(id), isHere: isHere(id) }, (operation, input, call) =>
+      sendTo(id)(operation, input, { ...call, user }),
     );
   };
-  const context: Context = { ...parts, node };
+  const context: Context = { ...parts, node, access: new Access(parts) };
 
-  const route = async (operation: Operation, input: Input, caller: Caller): Promise<unknown> => {
+  const send = async (operation: Operation, input: Input, caller: Caller): Promise<unknown> => {
     const destination = destinationOf(parts, operation, input, caller);
-    if (typeof destination === 'object') return sendTo(destination.nodeId)(operation, input, caller);
+    if (typeof destination === 'object') {
+      // NOTE: the call has been checked, and an older worker would reject the user.
+      const user = caller.onNode === null ? undefined : caller.user;
+      return sendTo(destination.nodeId)(operation, input, { ...caller, user });
+    }
     const here = (): Promise<unknown> => run(operation, input, caller);
     if (destination === 'leader' && links !== null)
       return onLeader(links, { operation, input, caller }, here, manager !== null);
-    if (manager === null) await permitOnWorker(parts, operation, caller);
     return here();
   };
 
   return async (operation, read, caller) => {
+    const ready = async (): Promise<void> => {
+      // The other node may have noticed an election later, or not at all.
+      if (caller.via === 'peer' && (operation.runsOn !== 'thisManager' || caller.onNode !== null))
+        await links?.requireLeadership();
+      await parts.lateRemovals?.finished();
+    };
+    const route = async (input: Input, checked: Caller): Promise<unknown> => {
+      const result = await send(operation, input, checked);
+      // NOTE: the warning asks for `swarm join`.
+      const split =
+        caller.via === 'socket' && operation !== joinSwarm ? manager?.splits?.warning() : null;
+      if (split != null) caller.warn(split);
+      return result;
+    };
+    if (isOfUser(operation, caller))
+      return runForUser(context, { operation, read, caller }, { ready, route });
     permit(parts, operation, caller);
-    // The other node may have noticed an election later, or not at all.
-    if (caller.via === 'peer' && (operation.runsOn !== 'thisManager' || caller.onNode !== null))
-      await links?.requireLeadership();
-    await parts.lateRemovals?.finished();
-    const result = await route(operation, checkInput(operation, await read()), caller);
-    // NOTE: the warning asks for `swarm join`.
-    const split = caller.via === 'socket' && operation !== joinSwarm ? manager?.splits?.warning() : null;
-    if (split != null) caller.warn(split);
-    return result;
+    await ready();
+    return route(checkInput(operation, await read()), caller);
   };
 }
 

@@ -1,15 +1,17 @@
-import type { Operation, Permission } from '../api/operation.ts';
-import { inspectAccess } from '../api/swarm.ts';
-import { AppError, isAppError } from '../base/app-error.ts';
-import type { Secret } from '../base/secret.ts';
+import type { Operation } from '../api/operation.ts';
+import { AppError } from '../base/app-error.ts';
+import { isLimited } from '../model/user.ts';
 import { includesPermission } from '../trust/access-token.ts';
 import type { NodeIdentity } from '../trust/certificate.ts';
 import type { Caller } from './caller.ts';
 import type { NodeParts } from './context.ts';
 
-type Parts = Pick<NodeParts, 'queries' | 'manager' | 'links' | 'clock'>;
+type Parts = Pick<NodeParts, 'queries' | 'clock'>;
 
-/** Refuses a call that the caller may not make. Errors: DAEMON_NOT_ADMITTED, DAEMON_NOT_PERMITTED. */
+/**
+ * Refuses a call that its listener or its node may not make; access/user-calls.ts checks the rights of users.
+ * Errors: DAEMON_NOT_ADMITTED, DAEMON_NOT_PERMITTED.
+ */
 export function permit(parts: Parts, operation: Operation, caller: Caller): void {
   // NOTE: the leader can run any container on any node, so a list of operations would keep nothing from it.
   if (caller.via === 'direct') return;
@@ -17,7 +19,7 @@ export function permit(parts: Parts, operation: Operation, caller: Caller): void
   switch (operation.callers) {
     case 'users':
       return caller.via === 'socket'
-        ? permitLocalUser(parts, operation, caller)
+        ? permitLocalUser(operation, caller)
         : permitPeer(parts, operation, caller);
     case 'managers':
       return requireManager(parts, caller);
@@ -30,71 +32,26 @@ export function permit(parts: Parts, operation: Operation, caller: Caller): void
   }
 }
 
-/** Whoever can open the socket may do everything, and a token narrows that. Only managers of a cluster know tokens. */
-function permitLocalUser(parts: Parts, { permission }: Operation, caller: Caller): void {
-  const { token, permissionMax = 'admin' } = caller;
-  if (!includesPermission(permissionMax, permission))
-    throw new AppError({
-      code: 'DAEMON_NOT_PERMITTED',
-      message:
-        `this ${permissionMax === 'read' ? 'connection is read-only' : 'session is limited'}, ` +
-        `and the request needs the permission ${permission}`,
-      hint: 'use docker.sock instead of docker-read.sock; in the web UI, sign in as a user who has it',
-    });
-  if (token !== null && parts.links !== null && parts.manager !== null)
-    requirePermission(permissionOf(parts, token), permission);
+/** Whoever can open the socket may do everything, unless the listener or a token narrows that. */
+function permitLocalUser({ permission }: Operation, { permissionMax = 'admin', user }: Caller): void {
+  // The role of a user is no wider than the session, and its refusal says more.
+  if (includesPermission(permissionMax, permission) || isLimited(user)) return;
+  throw new AppError({
+    code: 'DAEMON_NOT_PERMITTED',
+    message:
+      `this ${permissionMax === 'read' ? 'connection is read-only' : 'session is limited'}, ` +
+      `and the request needs the permission ${permission}`,
+    hint: 'use docker.sock instead of docker-read.sock; in the web UI, sign in as a user who has it',
+  });
 }
-
-/**
- * Before a worker runs a call itself for a user with a token, it asks the leader. If that can't answer, the
- * socket's permission applies: the user could leave the token out, and must still be able to repair the node.
- */
-export async function permitOnWorker(
-  { links }: Parts,
-  { permission }: Operation,
-  caller: Caller,
-): Promise<void> {
-  if (links === null || caller.token === null) return;
-  const signal = AbortSignal.any([caller.signal, AbortSignal.timeout(leaderMsMax)]);
-  const answer = await links
-    .toLeader(inspectAccess, async (send) => send?.(inspectAccess, {}, { ...caller, signal }))
-    .catch((error: unknown) =>
-      isAppError(error, 'DAEMON_NOT_PERMITTED') ? { permission: null } : null,
-    );
-  // NOTE: the response was checked against the declaration.
-  if (answer != null)
-    requirePermission((answer as { permission: Permission | null }).permission, permission);
-}
-
-const leaderMsMax = 3_000;
 
 /** Another manager needs no token. A worker's certificate permits nothing: only its user's token does. */
-function permitPeer(parts: Parts, { permission, runsOn }: Operation, caller: Caller): void {
+function permitPeer(parts: Parts, { runsOn }: Operation, caller: Caller): void {
   if (caller.token === null) return requireManager(parts, caller);
   if (parts.queries.get('node', provenNode(caller).nodeId) === null)
     throw notAdmitted('this node was removed from the cluster');
   if (runsOn === 'here' || runsOn === 'thisManager')
     throw notAdmitted("this operation is only served on the node's own socket");
-  requirePermission(permissionOf(parts, caller.token), permission);
-}
-
-/** null if the token is invalid, has expired or was revoked. */
-export function permissionOf({ manager }: Pick<Parts, 'manager'>, token: Secret): Permission | null {
-  return manager?.admission.permissionOf(token) ?? null;
-}
-
-function requirePermission(given: Permission | null, needed: Permission): void {
-  if (given !== null && includesPermission(given, needed)) return;
-  throw new AppError({
-    code: 'DAEMON_NOT_PERMITTED',
-    message:
-      given === null
-        ? 'the access token is invalid, has expired or was revoked'
-        : `the access token does not permit this: it has the permission ${given}, and this needs ${needed}`,
-    hint:
-      'create another one on a manager, where FLOTILLA_ACCESS_TOKEN is not set: ' +
-      `flotilla swarm access-token --permission ${needed}`,
-  });
 }
 
 function requireManager({ queries }: Parts, caller: Caller): void {

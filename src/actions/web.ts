@@ -7,7 +7,7 @@ const beatMs = 2_000;
 
 /** What only the web UI needs. */
 export const webActions: readonly Action[] = [
-  managerAction(createUiLink, async ({ daemon, links }, _, { permissionMax, token, warn }) => {
+  managerAction(createUiLink, async ({ daemon }, _, { permissionMax, token, warn }) => {
     // A session could otherwise outlive its own end, or get the permission of the socket.
     if (permissionMax !== undefined)
       throw new AppError({
@@ -15,8 +15,7 @@ export const webActions: readonly Action[] = [
         message: "sign-in links are only created on the node's own socket",
         hint: 'flotilla ui',
       });
-    // Only a cluster knows tokens.
-    return daemon.createUiLink(links === null ? null : token, warn);
+    return daemon.createUiLink(token, warn);
   }),
 
   managerAction(watchChanges, async function* ({ queries, links, clock }, _, { signal }) {

@@ -133,6 +133,9 @@ export function connection(protocol: string): Connection {
 /** In the query of a call from a manager to the leader: the ID of the node that is to run it. */
 export const onNodeParameter = 'onNode';
 
+/** In the query of a call from a manager: the viewer or deployer that it is made for, as JSON. */
+export const asUserParameter = 'asUser.json';
+
 /** The names of the parameters in a path. */
 export function namesInPath(path: string): readonly string[] {
   return Array.from(path.matchAll(/\{(\w+)(?:\.\.\.)?\}/g), (match) => match[1] ?? '');

@@ -26,6 +26,7 @@ import * as system from './system.ts';
 import * as tasks from './tasks.ts';
 import * as volumeData from './volume-data.ts';
 import * as usageSamples from './usage-samples.ts';
+import * as users from './users.ts';
 import * as volumes from './volumes.ts';
 import * as web from './web.ts';
 
@@ -44,6 +45,7 @@ export const operations: Readonly<Record<string, Named>> = {
   'Networks and volumes': operationsIn(networks, volumes, volumeData),
   'Secrets and configs': operationsIn(data),
   Node: operationsIn(ping, system, events, web),
+  'Users and audit': operationsIn(users),
   Cluster: operationsIn(swarm),
   'Between nodes': operationsIn(membership, needs),
   Store: operationsIn(store),

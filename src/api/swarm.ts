@@ -14,6 +14,7 @@ import {
   text,
 } from '../base/shape.ts';
 import type { ValueOf } from '../base/shape.ts';
+import { userShape } from '../model/user.ts';
 import { message, operation } from './operation.ts';
 
 const role = oneOf('manager', 'worker');
@@ -248,6 +249,6 @@ export const inspectAccess = operation({
   path: '/v1/swarm/access',
   permission: 'read',
   runsOn: 'leader',
-  summary: "Show the permission of the caller's access token",
-  response: message(object({ permission: oneOf('read', 'change', 'admin') })),
+  summary: "Show the permission of the caller's access token, and its user",
+  response: message(object({ permission: oneOf('read', 'change', 'admin'), user: optional(userShape) })),
 });

@@ -57,7 +57,15 @@ export const signIn = {
 export type Session = ValueOf<typeof sessionShape>;
 export const sessionShape = object({
   /** null: not signed in. */
-  user: nullable(object({ name: text, permission: oneOf('read', 'change', 'admin') })),
+  user: nullable(
+    object({
+      name: text,
+      permission: oneOf('read', 'change', 'admin'),
+      /** Both only for a viewer or a deployer. */
+      role: optional(oneOf('viewer', 'deployer')),
+      projects: optional(nullable(listOf(text))),
+    }),
+  ),
   /** Only in the response that starts the session. */
   key: optional(text),
   acceptsTokens: flag,

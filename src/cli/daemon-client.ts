@@ -26,18 +26,22 @@ export async function connectOrStart(env: Env, warn: (warning: string) => void):
   const remote = remoteOf(env);
   if (remote === null)
     return startingClient(asUser(httpTransport({ socketPath: socketPathOf(env) }), env, warn), env);
+  if (remote.address.startsWith('https://')) {
+    const { send, host } = await (await import('./remote/tls-transport.ts')).tlsTransport(remote);
+    return { ...createClient(asUser(send, env, warn)), remoteHost: host };
+  }
   const target = (await import('./remote/address.ts')).sshTargetOf(remote.address, remote.origin);
   const send = (await import('./remote/ssh-transport.ts')).sshTransport(target, env);
   return { ...createClient(asUser(send, env, warn)), remoteHost: target.host };
 }
 
-function asUser(send: HttpTransport, env: Env, warn: (warning: string) => void): HttpTransport {
+export function asUser(send: HttpTransport, env: Env, warn: (warning: string) => void): HttpTransport {
   const token = (env['FLOTILLA_ACCESS_TOKEN'] ?? '').trim();
   if (/[^\w-]/.test(token))
     throw new AppError({
       code: 'TRUST_BAD_TOKEN',
       message: 'FLOTILLA_ACCESS_TOKEN is not a valid access token',
-      hint: 'flotilla swarm access-token on a manager prints one',
+      hint: 'flotilla user create and flotilla swarm access-token print one',
     });
   const authorization = token === '' ? null : new Secret(token);
   return async (request) => {

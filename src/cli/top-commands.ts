@@ -226,6 +226,14 @@ export const commands: Subcommands = {
     summary: 'Manage the nodes of the cluster: ls, ps, inspect, update, promote, demote, rm',
     load: async () => (await import('./commands/node.ts')).nodeCommand,
   },
+  user: {
+    summary: 'Manage users and their tokens: create, ls, update, rm, token',
+    load: async () => (await import('./commands/user.ts')).userCommand,
+  },
+  audit: {
+    summary: 'Show who did or was refused what',
+    load: async () => (await import('./commands/audit.ts')).auditCommand,
+  },
   store: {
     summary: 'Manage the replicated store',
     load: async () => (await import('./commands/store.ts')).storeCommand,

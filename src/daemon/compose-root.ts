@@ -46,6 +46,9 @@ export type Daemon = {
 /** Less than the time after which systemd kills the service (90 s). */
 const endMsMax = 60_000;
 
+/** For the last entries of the audit log, which are also in the daemon's log. */
+const auditMsMax = 500;
+
 type DaemonOptions = {
   readonly config: DaemonConfig;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -160,6 +163,10 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       stopKeys();
       stopCleaning();
       await web.close();
+      await Promise.race([
+        parts.audit.flush(),
+        new Promise<void>((resolve) => clock.after(auditMsMax, resolve, true)),
+      ]);
       parts.close();
       callServer.replaceRoutes(null);
       listener?.pause();

@@ -1,3 +1,4 @@
+import { createAudit } from '../actions/access/audit.ts';
 import type { NodeParts } from '../actions/context.ts';
 import type { Agent } from '../agent/agent.ts';
 import { noObjects } from '../agent/held.ts';
@@ -45,6 +46,7 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
   const queries = wiring.manager?.queries ?? queriesOf(() => started?.objects ?? noObjects);
   const role = roleParts(wiring);
   const usage = new UsageHistory(engine.containers, clock);
+  const audit = createAudit({ ...role, clock, log, facts });
   const { HOME, PATH, DOCKER_CONFIG } = wiring.env;
   return {
     nodeId,
@@ -58,9 +60,11 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     ...withEvents(wiring, queries),
     ...role,
     usage,
+    audit,
     close: () => {
       role.close();
       usage.close();
+      audit.close();
     },
     builder: engine.builder,
     isolated: wiring.isolated,

@@ -1,4 +1,5 @@
 import {
+  either,
   integerFrom,
   listOf,
   mapOf,
@@ -27,7 +28,16 @@ const oidcShape = object({
   clientSecretFile: optional(file),
   scopes: optional(listOf(text)),
   groupsClaim: optional(text),
-  groups: mapOf(oneOf('read', 'change', 'admin')),
+  groups: mapOf(
+    either(
+      (value) => typeof value === 'string',
+      oneOf('viewer', 'deployer', 'admin', 'read', 'change'),
+      object({
+        role: oneOf('viewer', 'deployer'),
+        projects: listOf(textLike('the name of a project', /^[a-z0-9][a-z0-9_-]*$/)),
+      }),
+    ),
+  ),
 });
 
 const shape = object({

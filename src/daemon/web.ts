@@ -1,6 +1,6 @@
+import { storedRights } from '../actions/access/access.ts';
 import type { DaemonControls, NodeParts } from '../actions/context.ts';
 import type { Dispatch } from '../actions/dispatch.ts';
-import { permissionOf } from '../actions/permit.ts';
 import { pathExists } from '../os/files.ts';
 import type { WebServer } from '../server/web/web-server.ts';
 import type { DaemonConfig } from './config.ts';
@@ -31,7 +31,9 @@ export function webOnDemand(
         clock,
         random,
         log,
-        permissionOf: parts.links === null ? null : (token) => permissionOf(parts, token),
+        audit: parts.audit,
+        rightsOf: (token) => storedRights(parts, token),
+        acceptsTokens: () => parts.links !== null || parts.audit.isOn(),
       }),
     ));
   return {

@@ -1,11 +1,12 @@
 import type { Duplex } from 'node:stream';
 import { readEvents, requestOf } from '../api/client.ts';
-import { onNodeParameter, type Operation } from '../api/operation.ts';
+import { asUserParameter, onNodeParameter, type Operation } from '../api/operation.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import { errorFromEnvelope } from '../base/error-envelope.ts';
 import { limits } from '../base/limits.ts';
 import type { Secret } from '../base/secret.ts';
 import { parseTolerant, problemsText } from '../base/shape.ts';
+import { isLimited, type User } from '../model/user.ts';
 import { type Backpressure, pipeChunks, writeChunk } from '../os/backpressure.ts';
 import { encodeJson, frameReader, frameTypes, writeFrame } from '../wire/frames.ts';
 import type { HttpTransport, SwitchedConnection } from '../wire/http-client.ts';
@@ -19,6 +20,7 @@ export type Send = (
   call: {
     readonly signal: AbortSignal;
     readonly token: Secret | null;
+    readonly user?: User | undefined;
     readonly warn: (warning: string) => void;
   },
 ) => Promise<unknown>;
@@ -34,9 +36,14 @@ type Receiver = {
 
 /** Errors of a call: those of the operation and the transport; DAEMON_NODE_OUTDATED if the node is too old for it. */
 export function sendOver(transport: HttpTransport, { name, hasToken = false, onNode }: Receiver): Send {
-  return async (operation, input, { signal, token, warn }) => {
+  return async (operation, input, { signal, token, user, warn }) => {
     const request = requestOf(operation, input, signal);
-    const target = targetVia(operation, request.target, onNode);
+    const routed = targetVia(operation, request.target, onNode);
+    // NOTE: an older node rejects the parameter, so it never runs such a call without its limits.
+    const target =
+      isLimited(user) && !hasToken
+        ? withParameter(routed, asUserParameter, JSON.stringify(user))
+        : routed;
     const response = await transport({ ...request, target, authorization: hasToken ? token : null });
     const body = operation.isBrief
       ? atMost(response.body, limits.untrustedRequestBytesMax)
@@ -64,7 +71,11 @@ export function sendOver(transport: HttpTransport, { name, hasToken = false, onN
 /** NOTE: the leader finds the node of a container or an image in the input, and an older one rejects the parameter. */
 function targetVia({ runsOn }: Operation, target: string, nodeId: string | undefined): string {
   if (nodeId === undefined || ['containerNode', 'namedNode', 'manager'].includes(runsOn)) return target;
-  return `${target}${target.includes('?') ? '&' : '?'}${onNodeParameter}=${encodeURIComponent(nodeId)}`;
+  return withParameter(target, onNodeParameter, nodeId);
+}
+
+function withParameter(target: string, name: string, value: string): string {
+  return `${target}${target.includes('?') ? '&' : '?'}${name}=${encodeURIComponent(value)}`;
 }
 
 /**

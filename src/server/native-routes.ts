@@ -1,16 +1,28 @@
+import type { IncomingMessage } from 'node:http';
 import type { Caller, Peer } from '../actions/caller.ts';
 import type { GivenInput } from '../actions/check-input.ts';
 import type { Dispatch } from '../actions/dispatch.ts';
 import type { Serve } from '../actions/node.ts';
 import { readJsonLines } from '../api/json-lines.ts';
-import { type Body, onNodeParameter, type Operation, type ResponseBody } from '../api/operation.ts';
+import {
+  asUserParameter,
+  type Body,
+  onNodeParameter,
+  type Operation,
+  type ResponseBody,
+} from '../api/operation.ts';
 import { allOperations } from '../api/operations.ts';
-import type { Fields, Shape } from '../base/shape.ts';
+import { AppError } from '../base/app-error.ts';
+import { parseJson } from '../base/record.ts';
+import { type Fields, parseTolerant, type Shape } from '../base/shape.ts';
+import { type User, userShape } from '../model/user.ts';
 import { identityOf } from '../trust/certificate.ts';
 import type { ApiReply } from '../wire/http-reply.ts';
 import type { ApiRequest, RemoteEnd, Route } from '../wire/http-server.ts';
 import { readJsonBody } from '../wire/request-body.ts';
 import { limitMessage } from './limit-requests.ts';
+
+export type VisitorOf = (request: IncomingMessage) => Pick<Caller, 'permissionMax' | 'user' | 'address'>;
 
 type Listener = {
   readonly via: Caller['via'];
@@ -18,6 +30,8 @@ type Listener = {
   readonly nodeId: string;
   /** Whether the limits of a cluster with several managers apply to a message. */
   readonly isLimited?: () => boolean;
+  /** What the listener knows about the sender of a request. */
+  readonly visitorOf?: VisitorOf;
 };
 
 /** Flotilla's own API: a route for each operation, which turns its requests into calls of the dispatcher. */
@@ -44,13 +58,32 @@ export function nativeRoutes(
 }
 
 function callerOf(
-  { remote, authorization: token = null, query, signal }: ApiRequest,
-  { via, nodeId }: Listener,
+  { remote, authorization: token = null, query, signal, message }: ApiRequest,
+  { via, nodeId, visitorOf }: Listener,
   warn: Caller['warn'],
 ): Caller {
   const peer = remote === null ? null : peerOf(remote);
   const onNode = query.get(onNodeParameter);
-  return { via, nodeId: peer?.identity?.nodeId ?? nodeId, peer, token, onNode, signal, warn };
+  const user = via === 'socket' ? undefined : userIn(query.get(asUserParameter));
+  const visitor = message && visitorOf?.(message);
+  return {
+    via,
+    nodeId: peer?.identity?.nodeId ?? nodeId,
+    peer,
+    token,
+    user,
+    onNode,
+    signal,
+    warn,
+    ...visitor,
+  };
+}
+
+function userIn(json: string | null): User | undefined {
+  if (json === null) return undefined;
+  const parsed = parseTolerant(userShape, parseJson(json), asUserParameter);
+  if (parsed.kind === 'parsed') return parsed.value;
+  throw new AppError({ code: 'DAEMON_BAD_REQUEST', message: `${asUserParameter} is not a user` });
 }
 
 function peerOf({ address, certificate }: RemoteEnd): Peer {
@@ -61,11 +94,11 @@ function peerOf({ address, certificate }: RemoteEnd): Peer {
 async function readInput(
   { parameters, body }: Operation,
   request: ApiRequest,
-  { isLimited }: Listener,
+  { isLimited, via }: Listener,
 ): Promise<GivenInput> {
   const chunks =
     body.kind === 'message' && isLimited?.() === true ? limitMessage(request.body) : request.body;
-  return { parameters: parameterValues(parameters, request), body: await readBody(body, chunks) };
+  return { parameters: parameterValues(parameters, request, via), body: await readBody(body, chunks) };
 }
 
 async function readBody({ kind }: Body, chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
@@ -98,9 +131,11 @@ function replyOf(response: ResponseBody, result: unknown): ApiReply {
 function parameterValues(
   parameters: Fields,
   { params, query }: ApiRequest,
+  via: Caller['via'],
 ): Readonly<Record<string, unknown>> {
   const names = new Set([...Object.keys(params), ...query.keys()]);
   names.delete(onNodeParameter);
+  if (via !== 'socket') names.delete(asUserParameter);
   return Object.fromEntries(
     Array.from(names, (name) => {
       const texts = params[name] === undefined ? query.getAll(name) : [params[name]];

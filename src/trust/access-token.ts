@@ -49,3 +49,35 @@ export function findAccess(
 export function includesPermission(given: Permission, needed: Permission): boolean {
   return permissions.indexOf(given) >= permissions.indexOf(needed);
 }
+
+/** What the cluster stores of a user's token. */
+export type KnownUserToken = {
+  readonly id: string;
+  readonly secretHash: string;
+  readonly createdMs: number;
+  readonly expiresMs: number;
+};
+
+const userPattern = /^FLTKU-1-([0-9a-z]{10})-([0-9a-z]{25})$/;
+
+/** `FLTKU-1-<id>-<secret>`. The ID is no secret: lists and the audit log show it. */
+export function createUserSecret(
+  random: Random,
+  { nowMs, lifetimeMs }: { readonly nowMs: number; readonly lifetimeMs: number },
+): { readonly text: Secret; readonly known: KnownUserToken } {
+  const [id, secret] = [randomId(random).slice(-10), randomId(random)];
+  return {
+    text: new Secret(`FLTKU-1-${id}-${secret}`),
+    known: { id, secretHash: hashOf(secret), createdMs: nowMs, expiresMs: nowMs + lifetimeMs },
+  };
+}
+
+/** undefined if this is not the token of a user. */
+export function userTokenId(token: Secret): string | undefined {
+  return userPattern.exec(token.reveal().trim())?.[1];
+}
+
+/** Compares in constant time. */
+export function isUserToken(known: KnownUserToken, given: Secret): boolean {
+  return isSecretOf(known, new Secret(userPattern.exec(given.reveal().trim())?.[2] ?? ''));
+}

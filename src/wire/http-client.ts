@@ -62,6 +62,8 @@ export type Dialling<Socket extends Duplex> = {
   readonly unreachable: (cause: unknown) => unknown;
   /** The error for a connection that ends too early, if the server is not this machine's daemon. */
   readonly lost?: () => AppError;
+  /** For a server that checks the header. */
+  readonly host?: string;
 };
 
 /**
@@ -113,7 +115,7 @@ async function exchange<Socket extends Duplex>(
       httpRequest({
         method: request.method,
         path: request.target,
-        headers: headersOf(request),
+        headers: { host: dialling.host ?? 'daemon', ...headersOf(request) },
         maxHeaderSize: headBytesMax,
         createConnection: () => socket,
       });
@@ -137,7 +139,7 @@ async function exchange<Socket extends Duplex>(
 }
 
 function headersOf({ body, protocol, authorization, watch }: HttpRequest): Record<string, string> {
-  const headers: Record<string, string> = { host: 'daemon', connection: 'close' };
+  const headers: Record<string, string> = { connection: 'close' };
   if (authorization != null) headers['authorization'] = `Bearer ${authorization.reveal()}`;
   if (watch?.hasBeats === true) headers[beatsHeader] = '1';
   if (body !== null) headers['content-type'] = body.mediaType;

@@ -38,6 +38,7 @@ export type ApiRequest = {
   readonly remote: RemoteEnd | null;
   /** The user's access token. */
   readonly authorization?: Secret | null;
+  readonly message?: IncomingMessage;
 };
 
 export type RemoteEnd = {
@@ -196,7 +197,7 @@ async function handleRequest({ request, response, table, log, remote }: PendingR
     await reply(
       response,
       await route.handle({
-        ...{ params, query, body, signal: disconnected.signal, remote },
+        ...{ params, query, body, signal: disconnected.signal, remote, message: request },
         authorization: authorizationOf(request),
       }),
       log,
@@ -265,6 +266,7 @@ async function switchConnection(options: Switch): Promise<void> {
       body: once(body),
       signal: disconnected.signal,
       remote,
+      message: request,
       authorization: authorizationOf(request),
     });
     if (given.kind !== 'connection')

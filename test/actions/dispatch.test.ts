@@ -177,8 +177,9 @@ test('an invalid token permits not even reading, on any node', async () => {
     ]);
 });
 
-test('a user with a token can still repair a worker that reaches no manager', async () => {
+test('a worker that reaches no manager accepts no token, and can be repaired without one', async () => {
   const { call, state } = cluster(declare('here'));
   state.isLeaderLost = true;
-  expect(await call('worker', {}, 'admin')).toBe('worker');
+  expect(await call('worker', {}, 'admin')).toBe('DAEMON_TOKEN_UNCHECKED');
+  expect(await call('worker', {})).toBe('worker');
 });

@@ -25,6 +25,7 @@ const queries = {
   get: (_kind: string, id: string) => (id in roles ? { id, role: roles[id] } : null),
   onCommit: () => () => undefined,
   all: () => [],
+  tasks: () => [],
   assignedImages: (node: string) => new Set(node === 'gone' ? [] : ['x', `of-${node}`]),
 } as unknown as Queries;
 
@@ -76,6 +77,8 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   openVersion01Session: nodes,
   answerCall: nodes,
   sendHeartbeat: nodes,
+  // Its entries get its name, and a ring of their own (access/audit.test.ts).
+  appendAudit: nodes,
   // Only images of the node's own containers: see below.
   provideImage: nodes.filter((one) => one !== 'a removed manager'),
   // It only tells about images that the node names.

@@ -84,7 +84,7 @@ describe('addresses', () => {
   });
 
   test.for([
-    ['tcp://root:hunter2@server:2375', 'DOCKER_HOST is tcp://root@server:2375: only ssh'],
+    ['tcp://root:hunter2@server:2375', 'DOCKER_HOST is tcp://root@server:2375: only ssh and https'],
     ['ssh://root:hunter2@server', 'DOCKER_HOST is ssh://root@server: it must not contain a password'],
     ['ssh://server/run/docker.sock', 'nothing may follow'],
     ['ssh://-oProxyCommand=x', 'not a valid user and host'],

@@ -10,6 +10,13 @@ import { realClock } from '../../src/os/real-clock.ts';
 import type { HttpTransport } from '../../src/wire/http-client.ts';
 import { compileOwnOperations } from './own-operations.ts';
 
+export const noAudit = {
+  isOn: () => false,
+  note: () => undefined,
+  flush: async () => undefined,
+  close: () => undefined,
+};
+
 export type FakeNode = {
   readonly dispatch: Dispatch;
   /** Calls an operation as a user on the socket would. */
@@ -36,6 +43,7 @@ export function fakeNode(
     lateRemovals: null,
     clock: realClock,
     log: silentLog,
+    audit: noAudit,
     queries: { get: () => null, tasks: () => [] },
     ...given,
   } as NodeParts;

@@ -97,6 +97,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     proxies: only({}),
     links: cluster.isSwarm ? linksOf(cluster, machine) : null,
     lateRemovals: null,
+    audit: only({ isOn: () => false, note: () => undefined }),
     refreshHost: async () => undefined,
     networkApplied: (revision) => agent.whenApplied(revision),
   };

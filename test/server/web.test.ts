@@ -28,7 +28,12 @@ async function open(more: Partial<WebOptions> = {}): Promise<void> {
     random: realRandom,
     log: silentLog,
     isLimited: () => false,
-    permissionOf: (token) => tokens[token.reveal()] ?? null,
+    rightsOf: (token) => {
+      const permission = tokens[token.reveal()];
+      return permission === undefined ? null : { permission };
+    },
+    acceptsTokens: () => true,
+    audit: { note: () => undefined },
     dispatch: async (operation, _read, caller) => {
       callers.push(caller);
       if (operation.response.kind !== 'events') return [];
@@ -166,11 +171,11 @@ test('a token decides at each request, and its streams end when it is revoked', 
   await expect.poll(() => callers.length).toBe(3);
   tokens = {};
   expect(await status(session)).toBe(401);
-  await clock.advance(5000);
+  await clock.advance(1000);
   expect(await stream).toBe('ended');
 });
 
-test('outside of a cluster, no token is accepted, and nothing is served to the network', async () => {
+test('without its certificate, nothing is served to the network, and links say why', async () => {
   web.close();
   const network = {
     origin: 'https://a',
@@ -180,12 +185,10 @@ test('outside of a cluster, no token is accepted, and nothing is served to the n
     keyFile: '/b',
     oidc: null,
   };
-  await open({ permissionOf: null, settings: { port: 0, network } });
+  await open({ settings: { port: 0, network } });
   const warnings: string[] = [];
   expect(await web.createLink(null, (one) => warnings.push(one))).not.toHaveProperty('networkUrl');
-  expect(warnings).toEqual([expect.stringContaining('not part of a cluster')]);
-  await newCode();
-  expect(await status({ authorization: 'Bearer viewer' })).toBe(401);
+  expect(warnings).toEqual([expect.stringContaining('/a does not exist')]);
 });
 
 test('after ten failures, an address has to wait, but its sessions go on', async () => {

@@ -15,9 +15,9 @@ import type { Manager } from '../../manager/manager.ts';
 import { clusterLimits, tunedLimits } from '../../manager/store/store-limits.ts';
 import { nextNode } from '../../membership/ca-rotation.ts';
 import { poolsOf } from '../../model/address-pools.ts';
+import { invalidToken, rightsOfUser, storedRights } from '../access/access.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { ManagerContext } from '../context.ts';
-import { permissionOf } from '../permit.ts';
 import { checkPools, notLocked, required } from './swarm.ts';
 
 /** The leader creates join tokens, and changes the settings. */
@@ -101,9 +101,12 @@ export const swarmSettingActions: readonly Action[] = [
     worker: (await admissionOf(context).standingToken('worker')).reveal(),
     manager: (await admissionOf(context).standingToken('manager')).reveal(),
   })),
-  managerAction(inspectAccess, async (context, _, { token }) => ({
-    permission: (token === null ? null : permissionOf(context, token)) ?? 'admin',
-  })),
+  managerAction(inspectAccess, async (context, _, { token, user }) => {
+    if (user !== undefined) return rightsOfUser(user);
+    const rights = token === null ? ({ permission: 'admin' } as const) : storedRights(context, token);
+    if (rights === null) throw invalidToken();
+    return rights;
+  }),
 ];
 
 /** Errors: DAEMON_NOT_IN_CLUSTER. */

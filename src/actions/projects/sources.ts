@@ -12,6 +12,7 @@ import { limits } from '../../base/limits.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import { isOfStack } from '../../model/service-kinds.ts';
+import { isLimited } from '../../model/user.ts';
 import { withOomScoreAdj } from '../../os/oom-score.ts';
 import { startNodeChild } from '../../os/node-child.ts';
 import { readPlainFile } from '../../os/plain-file.ts';
@@ -28,12 +29,14 @@ export const sourceActions: readonly Action[] = [
   })),
   managerAction(readSource, async (context, input, caller) => {
     const home = homeOf(context, input.project, caller);
-    return home.isHere ? sourceOf(context, input.project) : home.call(readSource, input, caller.signal);
+    return home.isHere
+      ? sourceOf(context, input.project, caller)
+      : home.call(readSource, input, caller.signal);
   }),
   managerAction(deploySource, (context, input, caller) => {
     const home = homeOf(context, input.project, caller);
     return home.isHere
-      ? runWorker(context, input.project, input.body, caller.signal)
+      ? runWorker(context, input.project, input.body, caller)
       : home.events(deploySource, input, caller.signal);
   }),
 ];
@@ -45,21 +48,29 @@ export function presentRevisionOf(queries: Queries, projectName: string): Revisi
 }
 
 /** The node with the files. A worker could not deploy them, and one that is down can't be asked. */
-function homeOf({ queries, node }: Context, projectName: string, { via }: Caller): Node {
+function homeOf({ queries, node }: Context, projectName: string, { via, user }: Caller): Node {
   const home = queries.get('node', queries.get('project', projectName)?.nodeId ?? '');
-  return node(via !== 'direct' && home?.role === 'manager' && home.status === 'ready' ? home.id : null);
+  return node(
+    via !== 'direct' && home?.role === 'manager' && home.status === 'ready' ? home.id : null,
+    user,
+  );
 }
 
 type Location = { readonly dir: string; readonly paths: readonly string[]; readonly isHere: boolean };
 
-function locationOf({ queries, daemon, nodeId, links }: Context, projectName: string): Location {
+/** The directory and the files of a project are whatever its last client has said, so only admins get there. */
+function locationOf(
+  { queries, daemon, nodeId, links }: Context,
+  projectName: string,
+  { user }: Caller,
+): Location {
   if (!/^[a-z0-9][a-z0-9_-]*$/.test(projectName))
     throw new AppError({
       code: 'DAEMON_BAD_REQUEST',
       message: `${JSON.stringify(projectName)} is not a valid name for an application`,
       hint: 'use lowercase letters, digits, hyphens and underscores, and begin with a letter or digit',
     });
-  const project = queries.get('project', projectName);
+  const project = isLimited(user) ? null : queries.get('project', projectName);
   const dir = project?.workingDir || `${daemon.rootDir}/projects/${projectName}`;
   const named = project?.configFiles ?? [];
   const areFiles = named.length > 0 && named.every((one) => one.startsWith('/'));
@@ -70,9 +81,9 @@ function locationOf({ queries, daemon, nodeId, links }: Context, projectName: st
   };
 }
 
-function sourceOf(context: Context, projectName: string): ProjectSource {
+function sourceOf(context: Context, projectName: string, caller: Caller): ProjectSource {
   const { queries, facts } = context;
-  const { paths, isHere } = locationOf(context, projectName);
+  const { paths, isHere } = locationOf(context, projectName, caller);
   const stored = presentRevisionOf(queries, projectName)?.source ?? [];
   const read = (path: string): string | null => {
     const found = readPlainFile(path, { maxBytes: limits.storedSourceBytesMax });
@@ -97,9 +108,10 @@ async function* runWorker(
   context: Context,
   projectName: string,
   request: SourceRequest,
-  signal: AbortSignal,
+  caller: Caller,
 ): AsyncGenerator<SourceEvent, void, undefined> {
-  const { dir, paths } = locationOf(context, projectName);
+  const { dir, paths } = locationOf(context, projectName, caller);
+  const { signal, user } = caller;
   checkRequest(request, paths);
   signal.throwIfAborted();
   const specs = context.queries.services(projectName).map((one) => one.spec);
@@ -118,11 +130,14 @@ async function* runWorker(
   });
   child.onEnd((why) => queue.end(new Error(`the process that loads compose files has ended: ${why}`)));
   signal.addEventListener('abort', () => queue.end(), { once: true });
-  child.send({ ...request, ...deployed, projectName, dir, env: context.daemon.clientEnv });
+  const lent = isLimited(user) ? context.access.lend(user) : null;
+  const env = { ...context.daemon.clientEnv, FLOTILLA_ACCESS_TOKEN: lent?.token.reveal() };
+  child.send({ ...request, ...deployed, projectName, dir, env });
   try {
     yield* queue;
   } finally {
     workers -= 1;
+    lent?.end();
     child.kill();
   }
 }

@@ -26,6 +26,7 @@ export const daemonCodes = {
   DAEMON_NOT_IN_CLUSTER: 'This node is not part of a cluster.',
   DAEMON_NOT_ADMITTED: 'Only nodes of the cluster may call this operation.',
   DAEMON_NOT_PERMITTED: 'The access token of the user is not valid, or does not permit this.',
+  DAEMON_TOKEN_UNCHECKED: "A worker can't reach the leader, which knows what an access token permits.",
   DAEMON_NOT_SIGNED_IN: 'The web UI needs a valid link, session, access token or OpenID account.',
   DAEMON_TOO_MANY_ATTEMPTS: 'Signing in from this address has failed too often in the last minute.',
   DAEMON_WRONG_ORIGIN:

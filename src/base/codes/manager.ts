@@ -2,6 +2,9 @@
 export const managerCodes = {
   MANAGER_NOT_LEADER:
     'Another manager is the leader now, or a new term has begun; the decision is stale.',
+  MANAGER_USER_EXISTS: 'There is already a user with this name.',
+  MANAGER_USER_NOT_FOUND: 'There is no user with this name.',
+  MANAGER_TOKEN_NOT_FOUND: 'No user has a token with this ID.',
   MANAGER_NO_LEADER: 'There is no leader at the moment; nothing was changed.',
   MANAGER_NO_QUORUM: "A majority of the managers can't be reached, so nothing can be changed.",
   MANAGER_OUTCOME_UNKNOWN: 'The change timed out; it may or may not have been applied.',

@@ -3,9 +3,9 @@ import { AppError } from '../../base/app-error.ts';
 import { compareText } from '../../base/compare-text.ts';
 import { dockerSocketsOf, runDirOf } from '../../base/daemon-dirs.ts';
 import { recordIn } from '../../base/record.ts';
-import { ensureDir, removeTree, writeFileWhole } from '../../os/files.ts';
+import { ensureDir, readTextIfThere, removeTree, writeFileWhole } from '../../os/files.ts';
 import { readConfig, writeConfig } from '../../os/registry-credentials.ts';
-import { listDirSync } from '../../os/sync-files.ts';
+import { pathExistsSync, listDirSync } from '../../os/sync-files.ts';
 import { text, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -13,8 +13,8 @@ import { defineGroup, type Subcommands } from '../define-group.ts';
 import { dockerConfigPath, readDockerConfig } from '../docker-config.ts';
 import { formatPrinter } from '../print/go-template.ts';
 import { formatRows } from '../print/rows.ts';
-import { sshTargetOf } from '../remote/address.ts';
 import {
+  caFileOf,
   contextDir,
   currentContextName,
   defaultContext,
@@ -24,6 +24,7 @@ import {
   storeDir,
   type StoredContext,
 } from '../remote/contexts.ts';
+import { endpointOf, storeCa } from '../remote/endpoint.ts';
 
 type Env = CliContext['env'];
 
@@ -43,7 +44,10 @@ const withEndpoint = (command: Command): Command =>
   command
     .argument('<context>')
     .option('--description <text>', 'What the context is for')
-    .option('--docker <endpoint>', 'The address of its daemon: host=ssh://USER@HOST');
+    .option(
+      '--docker <endpoint>',
+      'The address of its daemon: host=ssh://USER@HOST, or host=https://HOST:PORT[,ca=FILE]',
+    );
 
 const copyHint = 'copy the output of `flotilla context ls`, and create the context on the other machine';
 
@@ -85,7 +89,7 @@ export const contextCommand: Definition = defineGroup({
 
 async function runCreate(
   { args: [name = ''], options }: Parsed,
-  { env, out, err }: CliContext,
+  { env, cwd, out, err }: CliContext,
 ): Promise<void> {
   if (!/^[a-zA-Z0-9][\w.+-]+$/.test(name))
     throw usage(`"${name}" is not a valid name: use two or more letters, digits and _ . + -`);
@@ -93,8 +97,12 @@ async function runCreate(
     throw failure(`context "${name}" exists already`, `flotilla context update ${name}`);
   const [from, endpoint] = [text(options['from']), text(options['docker'])];
   if (from !== null && endpoint !== null) throw usage('--from and --docker exclude each other');
-  const host =
-    endpoint === null ? contextNamed(env, from ?? currentContextName(env)).host : hostOf(endpoint);
+  const copied = endpoint === null ? contextNamed(env, from ?? currentContextName(env)) : null;
+  const { host, ca } =
+    copied === null
+      ? await endpointOf(endpoint ?? '', cwd)
+      : { ...copied, ca: await readTextIfThere(caFileOf(env, copied.name)) };
+  await storeCa(env, name, ca);
   await store(env, { name, host, description: text(options['description']) ?? '', meta: {} });
   await out.write(`${name}\n`);
   await err.write(`Created context "${name}". To choose it: flotilla context use ${name}\n`);
@@ -102,23 +110,18 @@ async function runCreate(
 
 async function runUpdate(
   { args: [name = ''], options }: Parsed,
-  { env, out }: CliContext,
+  { env, cwd, out }: CliContext,
 ): Promise<void> {
   const before = storedNamed(env, name);
-  const endpoint = text(options['docker']);
+  const given = text(options['docker']);
+  const endpoint = given === null ? null : await endpointOf(given, cwd);
+  if (endpoint !== null) await storeCa(env, name, endpoint.ca);
   await store(env, {
     ...before,
-    host: endpoint === null ? before.host : hostOf(endpoint),
+    host: endpoint?.host ?? before.host,
     description: text(options['description']) ?? before.description,
   });
   await out.write(`${name}\n`);
-}
-
-function hostOf(endpoint: string): string {
-  const host = /^host=([^,]+)$/.exec(endpoint)?.[1];
-  if (host === undefined) throw usage('--docker takes the address alone: host=ssh://USER@HOST');
-  if (!host.startsWith('unix://')) sshTargetOf(host, 'the host');
-  return host;
 }
 
 /** What Docker has stored besides is kept. */
@@ -209,7 +212,7 @@ async function runInspect({ args, options }: Parsed, { env, out }: CliContext): 
       Name: name,
       Metadata: description === '' ? {} : { Description: description },
       Endpoints: { docker: { Host: host, SkipTLSVerify: false } },
-      TLSMaterial: {},
+      TLSMaterial: pathExistsSync(caFileOf(env, name)) ? { docker: ['ca.pem'] } : {},
       Storage: { MetadataPath: contextDir(env, 'meta', name), TLSPath: contextDir(env, 'tls', name) },
     };
   });

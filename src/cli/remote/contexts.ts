@@ -2,6 +2,7 @@ import { dirname } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import { isRecord, type JsonRecord, recordIn, textIn } from '../../base/record.ts';
 import { sha256Hex } from '../../base/sha256.ts';
+import { pathExistsSync } from '../../os/sync-files.ts';
 import { dockerConfigPath, readDockerConfig, readJson } from '../docker-config.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -14,6 +15,9 @@ export type StoredContext = {
   /** The whole file. */
   readonly meta: JsonRecord;
 };
+
+/** `caFile`: the only certificates to trust. */
+export type Remote = { readonly address: string; readonly origin: string; readonly caFile?: string };
 
 export const defaultContext = 'default';
 
@@ -29,7 +33,7 @@ export function currentContextName(env: Env): string {
  * The address of the daemon, and what has selected it; null for that of this machine. A local socket belongs to
  * another engine, and is ignored. Errors: CLI_CONTEXT.
  */
-export function remoteOf(env: Env): { readonly address: string; readonly origin: string } | null {
+export function remoteOf(env: Env): Remote | null {
   if ((env['FLOTILLA_SOCKET'] ?? '') !== '') return null;
   const [named, host] = [env['DOCKER_CONTEXT'] ?? '', env['DOCKER_HOST'] ?? ''];
   const name = currentContextName(env);
@@ -45,7 +49,16 @@ export function remoteOf(env: Env): { readonly address: string; readonly origin:
       message: `DOCKER_HOST and DOCKER_CONTEXT (${name}) name different machines`,
       hint: 'unset one of them',
     });
-  return isRemote(found.host) ? { address: found.host, origin: `context ${name}` } : null;
+  if (!isRemote(found.host)) return null;
+  const [origin, caFile] = [`context ${name}`, caFileOf(env, name)];
+  // Docker writes an address with TLS as tcp://, beside its CA.
+  if (!/^(tcp|https):/.test(found.host) || !pathExistsSync(caFile))
+    return { address: found.host, origin };
+  return { address: found.host.replace(/^tcp:/, 'https:'), origin, caFile };
+}
+
+export function caFileOf(env: Env, name: string): string {
+  return `${contextDir(env, 'tls', name)}/docker/ca.pem`;
 }
 
 function isRemote(host: string): boolean {

@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type Duplex, Readable } from 'node:stream';
 import type { Dispatch } from '../../actions/dispatch.ts';
 import type { Permission } from '../../api/operation.ts';
@@ -11,6 +11,7 @@ import { splitVersion } from '../../docker/versions.ts';
 import { authorizationOf } from '../../wire/http-server.ts';
 import { bySpecificity, pathMatcher } from '../../wire/path-pattern.ts';
 import { atMost, readBeforeSwitch, readJsonBody } from '../../wire/request-body.ts';
+import type { VisitorOf } from '../native-routes.ts';
 import { callsOf } from './calls.ts';
 import { failureReply, sendOnSocket, sendReply } from './replies.ts';
 import type { DockerReply, DockerRoute } from './route.ts';
@@ -22,6 +23,7 @@ export type DockerServerOptions = {
   readonly log: Log;
   /** What the socket permits. */
   readonly permission: Permission;
+  readonly visitorOf?: VisitorOf;
 };
 
 /** Docker's Engine API. Out: serves one connection. */
@@ -29,6 +31,15 @@ export function createDockerServer(
   options: DockerServerOptions,
   routes: readonly DockerRoute[] = dockerRoutes,
 ): (socket: Duplex) => void {
+  const server = createDockerHttp(options, routes);
+  return (socket) => void server.emit('connection', socket);
+}
+
+/** The same as a server that doesn't listen, for the requests of another one. */
+export function createDockerHttp(
+  options: DockerServerOptions,
+  routes: readonly DockerRoute[] = dockerRoutes,
+): Server {
   const find = routeFinder(routes);
   const answer = async (request: IncomingMessage, exchange: Exchange): Promise<DockerReply> => {
     let found: Found | undefined;
@@ -78,26 +89,27 @@ export function createDockerServer(
       .catch((error: unknown) => failureReply(error, context))
       .then((reply) => sendOnSocket(socket, reply, { ...context, upgrading: request }));
   });
-  return (socket) => {
-    sockets.add(socket.once('close', () => sockets.delete(socket)));
-    server.emit('connection', socket);
-  };
+  return server.on('connection', (socket) =>
+    sockets.add(socket.once('close', () => sockets.delete(socket))),
+  );
 }
 
 type Exchange = { readonly signal: AbortSignal; readonly body: AsyncIterable<Uint8Array> };
 
 function handle(
-  { dispatch, nodeId, permission }: DockerServerOptions,
+  { dispatch, nodeId, permission: ofListener, visitorOf }: DockerServerOptions,
   { route, params, version, query }: Found,
   request: IncomingMessage,
   { signal, body }: Exchange,
 ): Promise<DockerReply> {
+  const { permissionMax: permission = ofListener, ...visitor } = visitorOf?.(request) ?? {};
   const calls = callsOf(dispatch, {
     via: 'socket',
     nodeId,
     peer: null,
     onNode: null,
     signal,
+    ...visitor,
     permissionMax: permission,
     token: authorizationOf(request),
     warn: () => undefined,

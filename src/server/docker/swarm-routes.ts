@@ -73,7 +73,7 @@ export const swarmRoutes: readonly DockerRoute[] = [
   clusterRoute('GET', '/swarm', async ({ call, permission }) => {
     const { worker, manager } =
       permission === 'admin'
-        ? await call(showJoinTokens, {}).catch(withoutLeader)
+        ? await call(showJoinTokens, {}).catch(withoutTokens)
         : { worker: '', manager: '' };
     const cluster = clusterJson(await call(inspectSwarm, {}));
     return json({ ...cluster, JoinTokens: { Worker: worker, Manager: manager } });
@@ -151,9 +151,9 @@ export const swarmRoutes: readonly DockerRoute[] = [
 ];
 
 /** The settings can be read while no token can be made. */
-function withoutLeader(error: unknown): { readonly worker: string; readonly manager: string } {
-  if (isAppError(error, 'MANAGER_NO_QUORUM') || isAppError(error, 'DAEMON_NODE_OUTDATED'))
-    return { worker: '', manager: '' };
+function withoutTokens(error: unknown): { readonly worker: string; readonly manager: string } {
+  const codes = ['MANAGER_NO_QUORUM', 'DAEMON_NODE_OUTDATED', 'DAEMON_NOT_PERMITTED'];
+  if (isAppError(error) && codes.includes(error.code)) return { worker: '', manager: '' };
   throw error;
 }
 

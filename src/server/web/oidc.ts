@@ -2,7 +2,6 @@ import * as client from 'openid-client';
 import { signIn } from '../../api/web.ts';
 import { AppError } from '../../base/app-error.ts';
 import { readTextIfThere } from '../../os/files.ts';
-import { permissions } from '../../trust/access-token.ts';
 import type { Identity } from './sessions.ts';
 import type { OidcSettings } from './settings.ts';
 
@@ -66,19 +65,32 @@ export function createOidc(settings: OidcSettings, origin: string): Oidc {
   };
 }
 
-/** The user gets the highest permission of their groups. Errors: DAEMON_NOT_SIGNED_IN without any. */
+/** From the least to the most. */
+const ranks = ['viewer', 'read', 'deployer', 'change', 'admin'] as const;
+
+/**
+ * The user gets the highest role of their groups, in the projects of the groups that have it. Errors:
+ * DAEMON_NOT_SIGNED_IN without any.
+ */
 export function identityOf(
   claims: Readonly<Record<string, unknown>>,
   { groups, groupsClaim }: Pick<OidcSettings, 'groups' | 'groupsClaim'>,
 ): Identity {
   const own = new Set([claims[groupsClaim]].flat());
-  const granted = Object.entries(groups).flatMap(([group, permission]) =>
-    own.has(group) ? permission : [],
-  );
-  const permission = permissions.findLast((one) => granted.includes(one));
+  const granted = Object.entries(groups)
+    .filter(([group]) => own.has(group))
+    .map(([, grant]) => (typeof grant === 'string' ? { role: grant, projects: null } : grant));
+  const role = ranks.findLast((rank) => granted.some((one) => one.role === rank));
   const names = [claims['email'], claims['preferred_username'], claims['sub']];
   const name = names.find((one) => typeof one === 'string') ?? '';
-  if (permission !== undefined) return { kind: 'user', name, permission };
+  if (role === 'viewer' || role === 'deployer') {
+    const lists = granted.filter((one) => one.role === role).map((one) => one.projects);
+    const projects = lists.includes(null)
+      ? null
+      : [...new Set(lists.flatMap((one) => one ?? []))].sort();
+    return { kind: 'account', user: { name, role, projects } };
+  }
+  if (role !== undefined) return { kind: 'user', name, permission: role };
   throw new AppError({
     code: 'DAEMON_NOT_SIGNED_IN',
     message: `${name} is in no group that may use this cluster`,

@@ -2,10 +2,12 @@ import { createHash } from 'node:crypto';
 import type { Permission } from '../../api/operation.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
+import type { User } from '../../model/user.ts';
 
-/** Who has signed in. With a token, that decides each time what they may do. */
+/** Who has signed in. `account`: with a role from the OpenID provider. A token decides each time what they may do. */
 export type Identity =
   | { readonly kind: 'user'; readonly name: string; readonly permission: Permission }
+  | { readonly kind: 'account'; readonly user: User }
   | { readonly kind: 'token'; readonly token: string };
 
 /** `id`: a hash of the session's two secrets, so it can be stored. */
@@ -21,6 +23,8 @@ export type StoredSession = {
  */
 export type SessionSecrets = { readonly cookie: string; readonly key: string };
 
+/** The name of someone with a link from the socket. */
+export const localUser = 'Local user';
 export const sessionMs = 24 * 60 * 60_000;
 const codeMs = 10 * 60_000;
 /** Of sessions, and of codes. Beyond that, the oldest one ends. */

@@ -1,4 +1,5 @@
 import type { Permission } from '../../api/operation.ts';
+import type { Role } from '../../model/user.ts';
 
 /** The setting `ui`: docs/ui.md. */
 export type WebSettings = {
@@ -25,5 +26,11 @@ export type OidcSettings = {
   readonly clientSecretFile: string | null;
   readonly scopes: readonly string[];
   readonly groupsClaim: string;
-  readonly groups: Readonly<Record<string, Permission>>;
+  readonly groups: Readonly<Record<string, Grant>>;
 };
+
+/** A permission is that of `swarm access-token`. A role without `projects` has all. */
+export type Grant =
+  | Permission
+  | Role
+  | { readonly role: 'viewer' | 'deployer'; readonly projects: readonly string[] };

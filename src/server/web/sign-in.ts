@@ -1,23 +1,29 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Permission } from '../../api/operation.ts';
+import { isSameRights, type Rights, rightsOfUser } from '../../actions/access/access.ts';
+import type { Audit } from '../../actions/access/audit.ts';
 import { type Session, signIn } from '../../api/web.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { isRecord } from '../../base/record.ts';
 import { Secret } from '../../base/secret.ts';
+import { unnamed } from '../../model/audit.ts';
+import { isLimited, type User } from '../../model/user.ts';
 import { atMost, readJsonBody } from '../../wire/request-body.ts';
 import { Attempts } from './attempts.ts';
 import { cookieHeader, cookiesOf } from './browser-rules.ts';
 import type { Oidc } from './oidc.ts';
-import { type Identity, sessionMs, type Sessions, type StoredSession } from './sessions.ts';
+import { type Identity, localUser, sessionMs, type Sessions, type StoredSession } from './sessions.ts';
 
 export type SignInOptions = {
   readonly sessions: Sessions;
   /** Resolves when the sessions would survive a restart of the daemon. */
   readonly save: () => Promise<void>;
-  /** What an access token permits. null: this node is in no cluster, so there are no tokens. */
-  readonly permissionOf: ((token: Secret) => Permission | null) | null;
+  /** What an access token permits. null: it is not valid. */
+  readonly rightsOf: (token: Secret) => Rights | null;
+  /** False on a single node without users. */
+  readonly acceptsTokens: () => boolean;
+  readonly audit: Pick<Audit, 'note'>;
   readonly cookieName: string;
   readonly isSecure: boolean;
   readonly oidc: Oidc | null;
@@ -26,9 +32,8 @@ export type SignInOptions = {
 };
 
 /** Someone who has signed in. `session`: null for the bearer of a token. */
-export type Visitor = {
+export type Visitor = Rights & {
   readonly name: string;
-  readonly permission: Permission;
   readonly token: Secret | null;
   readonly session: StoredSession | null;
 };
@@ -68,10 +73,11 @@ export class SignIn {
   }
 
   /** Whether a visitor of an earlier request could still make it. */
-  isValid({ session, token, permission }: Visitor): boolean {
-    const { sessions, permissionOf } = this.#options;
+  isValid(visitor: Visitor): boolean {
+    const { session, token } = visitor;
+    const { sessions, rightsOf } = this.#options;
     if (session !== null && !sessions.all().includes(session)) return false;
-    return token === null || permissionOf?.(token) === permission;
+    return token === null || isSameRights(rightsOf(token), visitor);
   }
 
   /** GET, POST and DELETE of the session. */
@@ -101,6 +107,8 @@ export class SignIn {
       permission: visitor.permission,
       from: addressOf(request),
     });
+    const user = visitor.user?.name ?? (visitor.token === null ? unnamed.socket : unnamed.swarmToken);
+    this.#options.audit.note({ user, from: addressOf(request), action: 'sign in', outcome: 'done' });
     response.setHeader('set-cookie', this.#cookie(cookie, sessionMs));
     return { ...this.#describe(visitor), key };
   }
@@ -154,21 +162,39 @@ export class SignIn {
   }
 
   #noteFailure(request: IncomingMessage, reason: string): void {
-    if (this.#attempts.noteFailure(addressOf(request)))
-      this.#options.log.warn('ui.sign-in-failed', { from: addressOf(request), reason });
+    const { log, audit } = this.#options;
+    const from = addressOf(request);
+    if (!this.#attempts.noteFailure(from)) return;
+    log.warn('ui.sign-in-failed', { from, reason });
+    audit.note({ user: unnamed.unknown, from, action: 'sign in', outcome: 'refused', detail: reason });
   }
 
   #visitorOf(identity: Identity, session: StoredSession | null): Visitor | null {
-    if (identity.kind === 'user') return { ...identity, token: null, session };
-    const token = new Secret(identity.token);
-    const permission = this.#options.permissionOf?.(token) ?? null;
-    return permission === null ? null : { name: 'Access token', permission, token, session };
+    if (identity.kind === 'token') {
+      const token = new Secret(identity.token);
+      const rights = this.#options.rightsOf(token);
+      return rights && { ...rights, name: rights.user?.name ?? 'Access token', token, session };
+    }
+    if (identity.kind === 'account')
+      return {
+        ...rightsOfUser(ofProvider(identity.user)),
+        name: identity.user.name,
+        token: null,
+        session,
+      };
+    const { name, permission } = identity;
+    // No rules apply to it: `permission` alone limits the session.
+    const user = name === localUser ? undefined : ofProvider({ name, role: 'admin', projects: null });
+    return { name, permission, user, token: null, session };
   }
 
   #describe(visitor: Visitor | null): Session {
-    const { permissionOf, oidc } = this.#options;
-    const user = visitor && { name: visitor.name, permission: visitor.permission };
-    return { user, acceptsTokens: permissionOf !== null, hasOidc: oidc !== null };
+    const { acceptsTokens, oidc } = this.#options;
+    const limits = isLimited(visitor?.user)
+      ? { role: visitor.user.role, projects: visitor.user.projects }
+      : {};
+    const user = visitor && { name: visitor.name, permission: visitor.permission, ...limits };
+    return { user, acceptsTokens: acceptsTokens(), hasOidc: oidc !== null };
   }
 
   #cookie(value: string, lifetimeMs: number): string {
@@ -177,14 +203,19 @@ export class SignIn {
   }
 }
 
-function addressOf({ socket }: IncomingMessage): string {
-  return socket.remoteAddress ?? '';
+/** In the audit log, an account of the provider can't pass for a stored user. */
+function ofProvider(user: User): User {
+  return { ...user, name: `oidc:${user.name}` };
+}
+
+export function addressOf({ socket }: IncomingMessage): string {
+  return (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '');
 }
 
 function notSignedIn(message: string): AppError {
   return new AppError({
     code: 'DAEMON_NOT_SIGNED_IN',
     message,
-    hint: '`flotilla ui` prints a new link; in a cluster, `flotilla swarm access-token` creates a token',
+    hint: '`flotilla ui` prints a new link; `flotilla user create` creates a token, for FLOTILLA_ACCESS_TOKEN',
   });
 }

@@ -1,15 +1,15 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Dispatch } from '../../actions/dispatch.ts';
-import type { Permission } from '../../api/operation.ts';
 import { apiPrefix, signIn } from '../../api/web.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { assert } from '../../base/assert.ts';
+import { messageOf } from '../../docker/errors.ts';
 import { failureOf, statusOf } from '../../wire/http-reply.ts';
 import { createApiServer } from '../../wire/http-server.ts';
-import { nativeRoutes } from '../native-routes.ts';
+import { nativeRoutes, type VisitorOf } from '../native-routes.ts';
 import { checkOrigin, securityHeaders } from './browser-rules.ts';
 import { sendPageFile } from './page-files.ts';
-import { SignIn, type SignInOptions, type Visitor } from './sign-in.ts';
+import { addressOf, SignIn, type SignInOptions, type Visitor } from './sign-in.ts';
 import { serveTerminal } from './terminal.ts';
 
 export type SiteOptions = SignInOptions & {
@@ -27,43 +27,43 @@ const statuses: Readonly<Record<string, number>> = {
 };
 
 /** How long a stream or a terminal may outlive its session or its token. */
-const recheckMs = 5_000;
+const recheckMs = 1_000;
 
 /** Serves the page to everybody, and the API to those who have signed in. */
 export function serveSite(server: Server, options: SiteOptions): void {
   const site = new Site(options);
-  const refusalOf = (error: unknown): readonly [number, string] => [
-    (isAppError(error) ? statuses[error.code] : undefined) ?? statusOf(error),
-    JSON.stringify({ error: failureOf(error, options.log) }),
-  ];
+  const refusalOf = (error: unknown, request: IncomingMessage): readonly [number, string] => {
+    const failure = failureOf(error, options.log);
+    const body = site.isDocker(request) ? { message: messageOf(failure) } : { error: failure };
+    return [statuses[failure.code] ?? statusOf(failure), JSON.stringify(body)];
+  };
   server.on('request', (request, response) => {
     response.setHeaders(new Map(securityHeaders));
     site.serve(request, response).catch((error: unknown) => {
       if (error === request.errored) return;
-      const [status, body] = refusalOf(error);
+      const [status, body] = refusalOf(error, request);
       // The rest of a stranger's request is not read.
       response.writeHead(status, { 'content-type': 'application/json', connection: 'close' }).end(body);
     });
   });
   server.on('upgrade', (request, socket, head) => {
     socket.on('error', () => undefined);
-    try {
-      site.upgrade(request, socket, head);
-    } catch (error) {
-      const [status, body] = refusalOf(error);
+    site.upgrade(request, socket, head).catch((error: unknown) => {
+      const [status, body] = refusalOf(error, request);
       const headers = `content-type: application/json\r\ncontent-length: ${Buffer.byteLength(body)}`;
       socket.end(`HTTP/1.1 ${status} Error\r\n${headers}\r\nconnection: close\r\n\r\n${body}`, () =>
         socket.destroy(),
       );
-    }
+    });
   });
 }
 
 class Site {
   readonly #options: SiteOptions;
   readonly #signIn: SignIn;
-  /** The routes of the socket, for callers with this permission. These servers don't listen. */
-  readonly #apis = new Map<Permission, Server>();
+  readonly #visitors = new WeakMap<IncomingMessage, Visitor>();
+  #native: Promise<Server> | null = null;
+  #docker: Promise<Server> | null = null;
 
   constructor(options: SiteOptions) {
     this.#options = options;
@@ -73,9 +73,9 @@ class Site {
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     checkOrigin(request, this.#options.origin);
     const url = urlOf(request);
-    if (url.pathname.startsWith(apiPrefix)) {
-      const visitor = this.#admit(request, request.headers[signIn.keyHeader], response);
-      this.#apiFor(visitor).emit('request', request, response);
+    if (url.pathname.startsWith(apiPrefix) || this.isDocker(request)) {
+      this.#admit(request, request.headers[signIn.keyHeader], response);
+      (await this.#apiFor(request)).emit('request', request, response);
     } else if (url.pathname === signIn.sessionPath) {
       const session = await this.#signIn.serveSession(request, response);
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(session));
@@ -84,21 +84,23 @@ class Site {
     else await sendPageFile(url.pathname, request, response);
   }
 
-  upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     checkOrigin(request, this.#options.origin);
     const key = request.headers['sec-websocket-protocol']?.split(/, */)[1];
     const visitor = this.#admit(request, key, socket);
     if (request.headers.upgrade?.toLowerCase() !== 'websocket')
-      return void this.#apiFor(visitor).emit('upgrade', request, socket, head);
+      return void (await this.#apiFor(request)).emit('upgrade', request, socket, head);
     serveTerminal({ request, socket, head }, urlOf(request), {
       ...this.#options,
       token: visitor.token,
-      dispatch: this.#dispatchFor(visitor),
+      dispatch: (operation, read, caller) =>
+        this.#options.dispatch(operation, read, { ...caller, ...this.#visitorOf(request) }),
     });
   }
 
   #admit(request: IncomingMessage, key: unknown, connection: ServerResponse | Duplex): Visitor {
     const visitor = this.#signIn.require(request, key);
+    this.#visitors.set(request, visitor);
     if (visitor.token !== null)
       request.headers.authorization = `Bearer ${visitor.token.reveal().trim()}`;
     // The limit is for strangers: logs and terminals can be silent for hours.
@@ -114,20 +116,36 @@ class Site {
     return visitor;
   }
 
-  #dispatchFor({ permission: permissionMax }: Pick<Visitor, 'permission'>): Dispatch {
-    return (operation, read, caller) =>
-      this.#options.dispatch(operation, read, { ...caller, permissionMax });
+  /** NOTE: only requests that were admitted reach the routes. */
+  readonly #visitorOf: VisitorOf = (request) => {
+    const visitor = this.#visitors.get(request);
+    assert(visitor !== undefined, 'a request has reached the API without a visitor');
+    return { permissionMax: visitor.permission, user: visitor.user, address: addressOf(request) };
+  };
+
+  /** The routes of the sockets. These servers don't listen. */
+  #apiFor(request: IncomingMessage): Promise<Server> {
+    const { dispatch, nodeId, isLimited, log } = this.#options;
+    const visitorOf = this.#visitorOf;
+    if (this.isDocker(request))
+      return (this.#docker ??= import('../docker/server.ts').then(({ createDockerHttp }) =>
+        createDockerHttp({ dispatch, nodeId, log, permission: 'admin', visitorOf }),
+      ));
+    if (this.#native !== null) return this.#native;
+    const server = createServer();
+    createApiServer({
+      server,
+      routes: nativeRoutes(dispatch, { via: 'socket', nodeId, isLimited, visitorOf }),
+      log,
+    });
+    return (this.#native = Promise.resolve(server));
   }
 
-  #apiFor({ permission }: Visitor): Server {
-    const known = this.#apis.get(permission);
-    if (known !== undefined) return known;
-    const { nodeId, isLimited, log } = this.#options;
-    const routes = nativeRoutes(this.#dispatchFor({ permission }), { via: 'socket', nodeId, isLimited });
-    const server = createServer();
-    createApiServer({ server, routes, log });
-    this.#apis.set(permission, server);
-    return server;
+  /** Docker's paths overlap with those of the page, but no browser asks for a page with a token. */
+  isDocker(request: IncomingMessage): boolean {
+    const { pathname } = urlOf(request);
+    if (this.#options.origin === null || /^\/(v1|auth|assets|hooks)\//.test(pathname)) return false;
+    return request.headers.authorization !== undefined || /^\/(v\d+\.\d+\/|_ping$)/.test(pathname);
   }
 }
 

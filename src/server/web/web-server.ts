@@ -6,13 +6,13 @@ import { AppError } from '../../base/app-error.ts';
 import type { Random } from '../../base/random.ts';
 import type { Secret } from '../../base/secret.ts';
 import { readTextIfThere, writeFileWhole } from '../../os/files.ts';
-import { type Identity, Sessions, type StoredSession } from './sessions.ts';
+import { type Identity, localUser, Sessions, type StoredSession } from './sessions.ts';
 import type { NetworkSettings, WebSettings } from './settings.ts';
 import { serveSite, type SiteOptions } from './site.ts';
 
 export type WebOptions = Pick<
   SiteOptions,
-  'dispatch' | 'nodeId' | 'isLimited' | 'permissionOf' | 'clock' | 'log'
+  'dispatch' | 'nodeId' | 'isLimited' | 'rightsOf' | 'acceptsTokens' | 'audit' | 'clock' | 'log'
 > & {
   readonly settings: WebSettings;
   /** In the run directory, which only root can read: pages that are open survive a restart of the daemon. */
@@ -64,7 +64,7 @@ export class WebServer {
     const port = await this.#openLoopback();
     const identity: Identity =
       token === null
-        ? { kind: 'user', name: 'Local user', permission: 'admin' }
+        ? { kind: 'user', name: localUser, permission: 'admin' }
         : { kind: 'token', token: token.reveal() };
     // Browsers don't send a fragment, so the code is in no log.
     const { code, expiresMs } = this.#sessions.createCode(identity);
@@ -99,15 +99,15 @@ export class WebServer {
   }
 
   async #openNetwork(network: NetworkSettings): Promise<void> {
-    const { permissionOf, clock, log } = this.#options;
-    if (permissionOf === null)
-      throw new Error('this node is not part of a cluster: flotilla swarm init');
+    const { clock, log } = this.#options;
     const { origin, host, port } = network;
     const oidc = network.oidc && (await import('./oidc.ts')).createOidc(network.oidc, origin);
     const server = createTlsServer({
       ...limits,
       ...(await readCertificate(network)),
       handshakeTimeout: 10_000,
+      // Docker's client closes its side of an `exec` at the end of the input.
+      allowHalfOpen: true,
     });
     this.#serve(server, { origin, oidc, cookieName: `__Host-flotilla-${this.#cookieSuffix()}` });
     await this.#listen(server, host, port);

@@ -1,0 +1,167 @@
+import { sendBuildContext } from '../../api/builds.ts';
+import { inspectContainer, statInContainer } from '../../api/containers.ts';
+import { listTrafficProblems } from '../../api/networks.ts';
+import type { Operation } from '../../api/operation.ts';
+import { operations } from '../../api/operations.ts';
+import { resizeContainer, resizeExec } from '../../api/sessions.ts';
+import { isAppError } from '../../base/app-error.ts';
+import { isRecord, type JsonRecord } from '../../base/record.ts';
+import { type AuditEntry, refusalCodes, unnamed } from '../../model/audit.ts';
+import { isStandalone } from '../../model/standalone.ts';
+import { userTokenId } from '../../trust/access-token.ts';
+import type { Input } from '../action.ts';
+import type { Caller } from '../caller.ts';
+import type { NodeParts } from '../context.ts';
+import type { Rights } from './access.ts';
+
+type Parts = Pick<NodeParts, 'audit' | 'clock' | 'queries'>;
+
+/** Steps of other calls, which have their own entries. */
+const minor: readonly Operation[] = [
+  sendBuildContext,
+  statInContainer,
+  listTrafficProblems,
+  resizeContainer,
+  resizeExec,
+];
+const startedAfterMs = 1_000;
+
+/** Whether a call is recorded even if it is not refused. */
+export function isAudited(operation: Operation): boolean {
+  const { permission, method } = operation;
+  return (
+    (permission === 'change' || (permission === 'admin' && method !== 'GET')) &&
+    !minor.includes(operation)
+  );
+}
+
+/** The entry of one call in the audit log, filled in as the dispatcher learns more. */
+export class AuditedCall {
+  readonly #parts: Parts;
+  readonly #operation: Operation;
+  readonly #caller: Caller;
+  /** null: the token is not valid. */
+  rights: Rights | null = null;
+  input: Input = {};
+  /** What the rule has found out about the object of the call. */
+  found: { readonly project?: string | undefined; readonly isRefused?: boolean } = {};
+  #state: 'checking' | 'running' | 'started' | 'ended' = 'checking';
+  #cancel = (): void => undefined;
+
+  constructor(parts: Parts, operation: Operation, caller: Caller) {
+    this.#parts = parts;
+    this.#operation = operation;
+    this.#caller = caller;
+  }
+
+  /** A long change is recorded before its end, which this node may not live to see. */
+  begin(): void {
+    this.#state = 'running';
+    if (isAudited(this.#operation))
+      this.#cancel = this.#parts.clock.after(startedAfterMs, () => this.leave(), true);
+  }
+
+  /** The change continues without its client. */
+  leave(): void {
+    if (this.#state !== 'running') return;
+    this.#state = 'started';
+    if (isAudited(this.#operation)) this.#note('started');
+  }
+
+  succeed(): void {
+    if (this.#end() && isAudited(this.#operation)) this.#note('done');
+  }
+
+  fail(error: unknown): void {
+    const known = isAppError(error) ? [...error.reasons, error] : [];
+    const refusal = known.find((one) => refusalCodes.includes(one.code));
+    if (refusal === undefined && this.#caller.signal.aborted && this.#state !== 'checking')
+      return this.leave();
+    if (!this.#end()) return;
+    if (refusal !== undefined) this.#note('refused', refusal.message);
+    else if (this.found.isRefused === true) this.#note('refused', "it is not of the user's projects");
+    // NOTE: other messages may quote the request.
+    else if (isAudited(this.#operation)) this.#note('failed', known.at(-1)?.code ?? 'BASE_INTERNAL');
+  }
+
+  /** Another node records it. */
+  drop(): void {
+    this.#end();
+  }
+
+  #end(): boolean {
+    const isOpen = this.#state !== 'ended';
+    this.#cancel();
+    this.#state = 'ended';
+    return isOpen;
+  }
+
+  #note(outcome: AuditEntry['outcome'], reason?: string): void {
+    const { audit, queries } = this.#parts;
+    const { token, peer, address = 'socket', nodeId } = this.#caller;
+    const nameless =
+      token === null ? unnamed.socket : this.rights === null ? unnamed.unknown : unnamed.swarmToken;
+    const subject = subjectOf(this.input);
+    const task = isOfContainer(this.#operation) ? taskOf(queries, subject.target ?? '') : undefined;
+    audit.note({
+      user: this.rights?.user?.name ?? (peer === null ? this.#caller.user?.name : undefined) ?? nameless,
+      token: token === null ? undefined : userTokenId(token),
+      from: address,
+      node: peer === null ? undefined : (queries.get('node', nodeId)?.hostname ?? nodeId),
+      action: actionOf(this.#operation),
+      project:
+        this.found.project ??
+        subject.project ??
+        (task === undefined || isStandalone(task.projectName) ? undefined : task.projectName),
+      target: task?.containerName ?? subject.target,
+      outcome,
+      detail: reason ?? subject.detail,
+    });
+  }
+}
+
+function isOfContainer({ path }: Operation): boolean {
+  return path.startsWith(inspectContainer.path);
+}
+
+function taskOf(queries: Parts['queries'], reference: string) {
+  return queries
+    .tasks(null)
+    .find((one) => one.containerName === reference || one.containerId === reference);
+}
+
+/** `execInContainer` is `exec in container`. */
+export function actionOf(operation: Operation): string {
+  const found = Object.values(operations)
+    .flatMap(Object.entries)
+    .find(([, one]) => one === operation);
+  return found?.[0].replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`) ?? operation.path;
+}
+
+/** Only names: of a command, the program. NOTE: the input of a refused call has not been checked. */
+function subjectOf(input: Input): Pick<AuditEntry, 'project' | 'target' | 'detail'> {
+  const body = isRecord(input['body']) ? input['body'] : {};
+  const first = (from: JsonRecord, keys: readonly string[]): string | undefined =>
+    keys
+      .map((key) => [from[key]].flat().filter((one) => typeof one === 'string'))
+      .find((texts) => texts.length > 0)
+      ?.join(', ');
+  const [program] = Array.isArray(body['argv']) ? body['argv'] : [];
+  const id = typeof input['id'] === 'string' && input['id'].length <= 12 ? input['id'] : undefined;
+  const container = isRecord(body['container']) ? body['container'] : {};
+  const role = first(body, ['role']);
+  const projects = first(body, ['projects', 'addedProjects']);
+  return {
+    project: first(input, ['project']),
+    target:
+      first(input, ['name', 'service', 'node', 'names']) ??
+      first(body, ['name', 'names', 'services', 'references']) ??
+      first(container, ['name']) ??
+      id,
+    detail:
+      typeof program === 'string'
+        ? program.split(/\s/)[0]
+        : (first(input, ['path', 'target']) ??
+          ([role, projects].filter(Boolean).join(': ') || undefined)),
+  };
+}

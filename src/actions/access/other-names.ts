@@ -1,0 +1,68 @@
+import { AppError, isAppError } from '../../base/app-error.ts';
+import { isRecord } from '../../base/record.ts';
+import { hideChanges } from './hidden-values.ts';
+import type { Scope } from './scope.ts';
+
+// Messages name who is in the way, such as the service that has a port. A user only learns that there is someone.
+
+/** The keys of responses that have sentences of the daemon. */
+const sentenceKeys = new Set([
+  'message',
+  'hint',
+  'details',
+  'obstacle',
+  'lines',
+  'changes',
+  'warnings',
+  'Error',
+]);
+/** Maps whose keys and values are the user's own. */
+const opaqueKeys = new Set([
+  'labels',
+  'Labels',
+  'attributes',
+  'spec',
+  'previousSpec',
+  'project',
+  'Config',
+]);
+
+/** For a viewer, it also hides the values in descriptions of changes. */
+export function withoutOthers(value: unknown, scope: Scope, isSentence: boolean = false): unknown {
+  if (typeof value === 'string' && isSentence)
+    return sentenceWithoutOthers(scope.isViewer ? hideChanges(value) : value, scope);
+  if (Array.isArray(value)) return value.map((one) => withoutOthers(one, scope, isSentence));
+  if (!isRecord(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, one]) => [
+      key,
+      opaqueKeys.has(key) ? one : withoutOthers(one, scope, sentenceKeys.has(key)),
+    ]),
+  );
+}
+
+export function errorWithoutOthers(error: unknown, scope: Scope): unknown {
+  if (!isAppError(error)) return error;
+  // NOTE: only texts are replaced.
+  return new AppError(withoutOthers(error.toJSON(), scope) as ReturnType<AppError['toJSON']>);
+}
+
+/** The forms are those of `ownerText`, `endCommand` and `userNames`. */
+function sentenceWithoutOthers(sentence: string, scope: Scope): string {
+  const { queries } = scope.context;
+  const isProject = (name: string): boolean => !scope.has(name) && queries.get('project', name) !== null;
+  const isContainer = (name: string): boolean =>
+    queries.tasks(null).some((one) => one.containerName === name && !scope.has(one.projectName));
+  const replacing = (isOther: (name: string) => boolean, text: string) => (all: string, name: string) =>
+    isOther(name) ? text : all;
+  return sentence
+    .replace(/flotilla compose -p ([\w-]+) \w+(?: [\w.-]*\w)?/g, replacing(isProject, 'ask an admin'))
+    .replace(/flotilla (?:stop|rm -f) ([\w.-]*\w)/g, replacing(isContainer, 'ask an admin'))
+    .replace(/(?:service \S+ of )?application ([\w-]+)/g, replacing(isProject, 'another application'))
+    .replace(/(?<=by |, )([\w-]+) \([^)]*\)/g, replacing(isProject, 'another application'))
+    .replace(/container ([\w.-]*\w)/g, replacing(isContainer, 'another container'))
+    .replace(
+      /(?<=in use by (?:[\w. -]+, ){0,50})([\w.-]*\w)/g,
+      replacing(isContainer, 'another container'),
+    );
+}

@@ -1,0 +1,15 @@
+import type { Rule } from '../rule.ts';
+import { containerRules } from './containers.ts';
+import { imageRules } from './images.ts';
+import { nodeRules } from './node.ts';
+import { projectRules } from './projects.ts';
+import { resourceRules } from './resources.ts';
+
+/** A rule for every operation that users can call without the permission `admin`. */
+export const allRules: readonly Rule[] = [
+  ...containerRules,
+  ...imageRules,
+  ...nodeRules,
+  ...projectRules,
+  ...resourceRules,
+];

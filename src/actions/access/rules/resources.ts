@@ -1,0 +1,146 @@
+import * as data from '../../../api/data.ts';
+import * as networks from '../../../api/networks.ts';
+import { moveNodeData, moveVolume } from '../../../api/volume-data.ts';
+import * as volumes from '../../../api/volumes.ts';
+import { AppError } from '../../../base/app-error.ts';
+import { networkOf } from '../../networks/networks.ts';
+import { hideValues } from '../hidden-values.ts';
+import { adminOnly, type Rule, rule } from '../rule.ts';
+import type { Scope } from '../scope.ts';
+
+/** Networks, volumes, secrets and configs. */
+export const resourceRules: readonly Rule[] = [
+  ...[
+    networks.createDefaultNetwork,
+    networks.pruneNetworks,
+    networks.checkNodeNetwork,
+    networks.listTrafficProblems,
+    volumes.pruneVolumes,
+    moveVolume,
+    moveNodeData,
+  ].map(adminOnly),
+
+  rule(networks.listNetworks, { show: (all, scope) => all.filter((one) => hasNetwork(scope, one.id)) }),
+  rule(networks.listNetworkOverlaps, {
+    show: (all, scope) => all.filter((one) => scope.owns({ ...one, name: one.networkName })),
+  }),
+  rule(networks.inspectNetwork, {
+    check: ({ name }, scope) => (isPredefined(name) ? {} : { name: networkId(scope, name, hasNetwork) }),
+    show: (found, scope) => ({
+      ...found,
+      Containers: Object.fromEntries(
+        Object.entries(found.Containers).filter(([id]) => scope.hasContainer(id)),
+      ),
+    }),
+  }),
+  rule(networks.createNetwork, { check: ({ body }, scope) => scope.requireName('network', body.name) }),
+  rule(networks.removeNetwork, {
+    check: ({ name }, scope) => ({ name: networkId(scope, name, ownsNetwork) }),
+  }),
+  rule(networks.connectNetwork, { check: checkConnection }),
+  rule(networks.disconnectNetwork, { check: checkConnection }),
+
+  rule(volumes.listVolumes, {
+    show: (all, scope) =>
+      all
+        .filter((one) => scope.owns(one))
+        .map((one) => (scope.isViewer ? { ...one, options: hideValues(one.options) } : one)),
+  }),
+  rule(volumes.inspectVolume, {
+    check: checkVolume,
+    show: (found, { isViewer }) => (isViewer ? { ...found, Options: hideValues(found.Options) } : found),
+  }),
+  rule(volumes.removeVolume, { check: checkVolume }),
+  rule(volumes.createVolume, {
+    check: ({ body: { name } }, scope) => {
+      scope.requireName('volume', name);
+      // An existing one is returned.
+      scope.require(volumeOwner(scope, name ?? '') ?? '');
+    },
+  }),
+
+  rule(data.listData, { show: (all, scope) => all.filter((one) => scope.owns(one)) }),
+  rule(data.inspectData, {
+    check: checkData,
+    // A config may be written from variables.
+    show: ({ dataBase64, ...found }, { isViewer }) => (isViewer ? found : { ...found, dataBase64 }),
+  }),
+  rule(data.createData, { check: ({ kind, body }, scope) => scope.requireName(kind, body.name) }),
+  rule(data.labelData, { check: checkData }),
+  rule(data.removeData, { check: checkData }),
+];
+
+function isPredefined(name: string): boolean {
+  return name === 'host' || name === 'none';
+}
+
+function ownsNetwork(scope: Scope, id: string): boolean {
+  const network = scope.context.queries.get('network', id);
+  return network !== null && scope.owns(network);
+}
+
+/** Users also see the networks of others that their services are on. */
+export function hasNetwork(scope: Scope, id: string): boolean {
+  if (isPredefined(id) || ownsNetwork(scope, id)) return true;
+  return scope.context.queries
+    .all('service')
+    .some((one) => scope.has(one.projectName) && Object.values(one.refs.networks).includes(id));
+}
+
+function networkId(scope: Scope, reference: string, isOwn: typeof hasNetwork): string {
+  const found = networkOf(scope.context.queries, reference);
+  if (found !== undefined && isOwn(scope, found.id)) return found.id;
+  const error = new AppError({
+    code: 'DAEMON_NETWORK_NOT_FOUND',
+    message: `no such network: ${reference}`,
+    hint: 'flotilla network ls lists the networks',
+  });
+  throw found === undefined ? error : scope.hidden(error, scope.ownerOf(found));
+}
+
+function checkConnection<Body extends { readonly container: string }>(
+  { name, body }: { readonly name: string; readonly body: Body },
+  scope: Scope,
+): { readonly name: string; readonly body: Body } {
+  return {
+    name: networkId(scope, name, ownsNetwork),
+    body: { ...body, container: scope.container(body.container) },
+  };
+}
+
+export function volumeOwner(scope: Scope, name: string): string | null {
+  const named = scope.context.queries.all('volume').filter((one) => one.name === name);
+  return scope.ownerOf(
+    named.find((one) => one.desired === 'present') ?? named[0] ?? { name, projectName: null },
+  );
+}
+
+async function checkVolume({ name }: { readonly name: string }, scope: Scope): Promise<void> {
+  const owner = volumeOwner(scope, name);
+  if (scope.has(owner)) return;
+  const error = new AppError({
+    code: 'DAEMON_VOLUME_NOT_FOUND',
+    message: `no such volume: ${name}`,
+    hint: 'flotilla volume ls lists the volumes',
+  });
+  const exists = owner !== null || (await scope.context.engine.volumes.get(name)) !== null;
+  throw exists ? scope.hidden(error, owner) : error;
+}
+
+function checkData(
+  { kind, name }: { readonly kind: 'secret' | 'config'; readonly name: string },
+  scope: Scope,
+): { readonly name: string } {
+  const all = scope.context.queries.data(kind);
+  const named = all.filter((one) => one.name === name);
+  const meant = named.length > 0 ? named : all.filter((one) => name !== '' && one.id.startsWith(name));
+  const [own, second] = meant.filter((one) => scope.owns(one));
+  if (own !== undefined && second === undefined) return { name: own.id };
+  const error = new AppError({
+    code: kind === 'secret' ? 'CLUSTER_SECRET_NOT_FOUND' : 'CLUSTER_CONFIG_NOT_FOUND',
+    message: `${kind} ${name} ${own === undefined ? 'not found' : 'is ambiguous'}`,
+    hint: kind === 'secret' ? 'flotilla secret ls' : 'flotilla config ls',
+  });
+  const [other] = meant;
+  throw own !== undefined || other === undefined ? error : scope.hidden(error, scope.ownerOf(other));
+}

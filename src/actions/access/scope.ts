@@ -1,0 +1,126 @@
+import { AppError, isAppError } from '../../base/app-error.ts';
+import { isStandalone } from '../../model/standalone.ts';
+import { hasProject, type User } from '../../model/user.ts';
+import { findAnywhere } from '../containers/summaries.ts';
+import type { Context } from '../context.ts';
+import type { AuditedCall } from './audited-call.ts';
+
+type Owned = { readonly name: string; readonly projectName: string | null };
+
+/** What belongs to a viewer or a deployer, for the rule of one call. */
+export class Scope {
+  readonly context: Context;
+  readonly user: User;
+  readonly isViewer: boolean;
+  readonly #isChange: boolean;
+  readonly #entry: Pick<AuditedCall, 'found'>;
+
+  constructor(call: {
+    context: Context;
+    user: User;
+    isChange: boolean;
+    entry: Pick<AuditedCall, 'found'>;
+  }) {
+    this.context = call.context;
+    this.user = call.user;
+    this.isViewer = call.user.role === 'viewer';
+    this.#isChange = call.isChange;
+    this.#entry = call.entry;
+  }
+
+  /** What belongs to no project is seen by those who have all, and only changed by admins. */
+  has(projectName: string | null | undefined): boolean {
+    if (projectName == null || isStandalone(projectName))
+      return this.user.projects === null && !this.#isChange;
+    return hasProject(this.user, projectName);
+  }
+
+  /** The answer is the same whether the project exists or not. Errors: DAEMON_NOT_PERMITTED. */
+  require(projectName: string): void {
+    if (this.has(projectName)) return;
+    const { name, projects } = this.user;
+    throw new AppError({
+      code: 'DAEMON_NOT_PERMITTED',
+      message: `${name} has no access to the project ${projectName}`,
+      hint: `your projects: ${projects?.join(', ') || 'none'}; an admin adds one with flotilla user update`,
+    });
+  }
+
+  /** For volumes, networks, secrets and configs. One without a project belongs to P if its name begins with `P_`. */
+  ownerOf({ name, projectName }: Owned): string | null {
+    if (projectName !== null) return projectName;
+    const known = [
+      ...this.context.queries.all('project').map((one) => one.name),
+      ...(this.user.projects ?? []),
+    ];
+    return (
+      known.filter((one) => name.startsWith(`${one}_`)).sort((a, b) => b.length - a.length)[0] ?? null
+    );
+  }
+
+  owns(object: Owned): boolean {
+    return this.has(this.ownerOf(object));
+  }
+
+  /** For a new object. Errors: DAEMON_NOT_PERMITTED. */
+  requireName(kind: string, name: string | undefined): void {
+    if (name !== undefined && this.owns({ name, projectName: null })) return;
+    throw new AppError({
+      code: 'DAEMON_NOT_PERMITTED',
+      message: `the name of a ${kind} that ${this.user.name} creates has to begin with one of their projects`,
+      hint: `for example: ${this.user.projects?.[0] ?? 'PROJECT'}_${name ?? 'data'}`,
+    });
+  }
+
+  hasContainer(containerId: string): boolean {
+    return this.has(this.context.queries.taskOfContainer(containerId)?.projectName);
+  }
+
+  /** The ID of a container; a prefix only has to be unique among the user's. Errors: DAEMON_CONTAINER_NOT_FOUND. */
+  container(reference: string): string {
+    const { queries } = this.context;
+    const meant = this.#anywhere(reference);
+    const [first, second] =
+      meant !== null && this.hasContainer(meant)
+        ? [meant]
+        : queries
+            .tasks(null)
+            .filter((one) => this.has(one.projectName))
+            .filter(
+              (one) =>
+                one.containerName === reference ||
+                (reference !== '' && one.containerId.startsWith(reference)),
+            )
+            .map((one) => one.containerId);
+    if (first !== undefined && second === undefined) return first;
+    const error = new AppError({
+      code: 'DAEMON_CONTAINER_NOT_FOUND',
+      message:
+        second === undefined
+          ? `no such container: ${reference}`
+          : `${reference} matches the IDs of several containers`,
+      hint: 'flotilla ps -a lists all containers',
+    });
+    throw meant === null
+      ? error
+      : this.hidden(error, queries.taskOfContainer(meant)?.projectName ?? null);
+  }
+
+  /** The user is told that an object of another project does not exist. The audit log has the truth. */
+  hidden(notFound: AppError, projectName: string | null): AppError {
+    const project = projectName === null || isStandalone(projectName) ? undefined : projectName;
+    this.#entry.found = { project, isRefused: true };
+    if (this.user.projects !== null) return notFound;
+    const message = 'only an admin can change what belongs to no project';
+    return new AppError({ code: 'DAEMON_NOT_PERMITTED', message, hint: 'ask an admin' });
+  }
+
+  #anywhere(reference: string): string | null {
+    try {
+      return findAnywhere(this.context, reference).id;
+    } catch (error) {
+      if (isAppError(error, 'DAEMON_CONTAINER_NOT_FOUND')) return null;
+      throw error;
+    }
+  }
+}
