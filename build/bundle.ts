@@ -91,7 +91,7 @@ async function bundleCommand(dir: string): Promise<void> {
 const groups = [
   {
     name: 'common',
-    test: /src\/(?:cli\/(?:run|daemon-client|filters|refuse-flags)|base\/(?:base64|clean-path|compare-text|duration|units)|api\/progress)\.ts$/,
+    test: /src\/(?:cli\/(?:run|daemon-client|filters|refuse-flags)|base\/(?:base64|clean-path|compare-text|duration|units)|api\/progress|model\/service-kinds)\.ts$/,
   },
   {
     name: 'lists',

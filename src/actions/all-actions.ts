@@ -32,6 +32,7 @@ import { rebalanceAction } from './projects/rebalance.ts';
 import { serviceDetailActions } from './projects/service-details.ts';
 import { serviceActions } from './projects/services.ts';
 import { sourceActions } from './projects/sources.ts';
+import { scheduleActions } from './schedules/actions.ts';
 import { systemActions } from './system.ts';
 import { volumeDataActions } from './volume-data/actions.ts';
 import { volumeActions } from './volumes.ts';
@@ -71,6 +72,7 @@ export const allActions: Actions = {
     ...projectActions,
     rebalanceAction,
     ...runActions,
+    ...scheduleActions,
     ...serviceActions,
     ...serviceDetailActions,
     ...sharedImageActions,

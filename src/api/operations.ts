@@ -16,6 +16,7 @@ import * as ping from './ping.ts';
 import * as portForward from './port-forward.ts';
 import * as projects from './projects.ts';
 import * as runs from './runs.ts';
+import * as schedules from './schedules.ts';
 import * as serviceDetails from './service-details.ts';
 import * as services from './services.ts';
 import * as sessions from './sessions.ts';
@@ -39,6 +40,7 @@ type Named = Readonly<Record<string, Operation>>;
 export const operations: Readonly<Record<string, Named>> = {
   Applications: operationsIn(deploy, projects, sources),
   Services: operationsIn(services, serviceDetails),
+  'Jobs and scheduled backups': operationsIn(schedules),
   'Nodes and tasks': operationsIn(nodes, tasks),
   Containers: operationsIn(runs, containers, sessions, portForward, usageSamples),
   Images: operationsIn(images, imageTransfers, builds),

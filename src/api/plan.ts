@@ -1,5 +1,5 @@
 import { listOf, named, nullable, oneOf, optional, type Shape, struct, text } from '../base/shape.ts';
-import type { Plan, PlannedObject, PlannedService, PlannedStep } from '../model/plan.ts';
+import type { Plan, PlannedJob, PlannedObject, PlannedService, PlannedStep } from '../model/plan.ts';
 
 const service = struct<PlannedService>({
   name: text,
@@ -36,6 +36,15 @@ export const plan: Shape<Plan> = named(
       }),
     ),
     services: listOf(service),
+    jobs: optional(
+      listOf(
+        struct<PlannedJob>({
+          name: text,
+          action: oneOf('create', 'adjust', 'start', 'stop', 'remove'),
+          reasons: listOf(text),
+        }),
+      ),
+    ),
     unchanged: listOf(text),
     steps: listOf(
       struct<PlannedStep>({

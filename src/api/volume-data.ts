@@ -1,5 +1,6 @@
 import {
   flag,
+  integerFrom,
   listOf,
   mapOf,
   named,
@@ -8,6 +9,7 @@ import {
   oneOf,
   optional,
   text,
+  textLike,
   type ValueOf,
   variants,
 } from '../base/shape.ts';
@@ -47,6 +49,12 @@ const repository = named(
 /** A shell command in a running container with the volume; `container` is needed if there are several. */
 const inContainer = { command: optional(text), container: optional(text) };
 
+/** The snapshot gets the tag `schedule=NAME`, and only the last `keep` ones of the volume with that tag are kept. */
+const series = object({
+  name: textLike('a name', /^[a-zA-Z0-9][a-zA-Z0-9_.-]*$/),
+  keep: integerFrom(1, 10_000),
+});
+
 export const backUpVolume = operation({
   method: 'POST',
   path: '/v1/volumes/{name}/backup',
@@ -54,9 +62,12 @@ export const backUpVolume = operation({
   runsOn: 'leader',
   summary:
     "Back up a volume with restic on its node, while its containers are stopped. With `command`, they keep running, and the command's " +
-    'output is saved instead. `isToCreate`: creates the repository if there is none',
+    'output is saved instead. `isToCreate`: creates the repository if there is none. ' +
+    '`series`: tags the snapshot with a name, and then removes all but the last `keep` snapshots with that tag',
   parameters: { name: text },
-  body: message(object({ repository, isToCreate: optional(flag), ...inContainer })),
+  body: message(
+    object({ repository, isToCreate: optional(flag), series: optional(series), ...inContainer }),
+  ),
   response: events(changeEvent),
 });
 
@@ -96,7 +107,14 @@ const volumeStep = named(
     discard: object({ kind: oneOf('discard'), ...incoming }),
     remove: object({ kind: oneOf('remove'), name: text }),
     open: object({ kind: oneOf('open'), repository, isToCreate: flag }),
-    backup: object({ kind: oneOf('backup'), name: text, repository, ...inContainer }),
+    backup: object({
+      kind: oneOf('backup'),
+      name: text,
+      repository,
+      series: optional(series),
+      ...inContainer,
+    }),
+    forget: object({ kind: oneOf('forget'), name: text, repository, series }),
     restore: object({
       kind: oneOf('restore'),
       ...incoming,

@@ -1,3 +1,4 @@
+import type { ListedJob } from '../api/schedules.ts';
 import { inspectService, listServices, type ServiceSummary } from '../api/services.ts';
 import { listTasks, type TaskSummary } from '../api/tasks.ts';
 import { AppError } from '../base/app-error.ts';
@@ -13,6 +14,12 @@ export function serviceNameOf(
 ): string {
   if (one.isAlone === true) return one.serviceName;
   return `${one.projectName}_${one.serviceName}`;
+}
+
+/** By `shop_report`, or by `report` in any application. */
+export function jobsNamed(jobs: readonly ListedJob[], name: string): ListedJob[] {
+  const exact = jobs.filter((one) => `${one.projectName}_${one.name}` === name);
+  return exact.length > 0 ? exact : jobs.filter((one) => one.name === name);
 }
 
 /** Finds a service by name, ID or ID prefix. Errors: CLI_NO_SUCH_OBJECT, also if the prefix is ambiguous. */

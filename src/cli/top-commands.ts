@@ -107,6 +107,14 @@ export const commands: Subcommands = {
     summary: 'Explain what a service waits for, and why it was restarted or replaced',
     load: async () => (await import('./commands/why.ts')).whyCommand,
   },
+  job: {
+    summary: 'Manage the jobs of applications',
+    load: async () => (await import('./commands/job.ts')).jobCommand,
+  },
+  backup: {
+    summary: 'Manage scheduled backups',
+    load: async () => (await import('./commands/backup.ts')).backupCommand,
+  },
   inspect: {
     summary: 'Show details of containers, images, volumes and networks',
     load: async () => (await import('./commands/inspect.ts')).inspectCommand,

@@ -149,6 +149,10 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   callServer.replaceRoutes(nativeRoutes(dispatch, { via: 'direct', nodeId }));
   const stopKeys = followKeys(options, { member, manager, queries });
   const stopCleaning = cleanImages(parts, config);
+  manager?.schedules.performBackupsWith(async (name, plan, signal) => {
+    const { performBackup } = await import('../actions/schedules/perform-backup.ts');
+    return performBackup({ ...parts, dispatch }, { name, plan }, signal);
+  });
   await localListener.open(
     config.socketPath,
     nativeRoutes(dispatch, { via: 'socket', nodeId, isLimited }),

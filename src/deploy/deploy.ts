@@ -6,6 +6,7 @@ import { type DeploymentOptions, plainDeploymentOptions } from '../model/deploym
 import type { Access } from './access.ts';
 import { asStack } from './as-stack.ts';
 import type { Reporting } from './events.ts';
+import { refuseManualJobs } from './job-runs.ts';
 import { loadProject, type ProjectSource } from './load-project.ts';
 import { prepare, type Prepared, type PrepareOptions } from './prepare.ts';
 import { locatedError } from './project-error.ts';
@@ -44,6 +45,7 @@ export async function* deploy(
   // NOTE: `create` without services succeeds, as in Docker Compose.
   if (Object.keys(project.services).length === 0 && options.goal !== 'created')
     throw nothingSelected(disabledServices);
+  refuseManualJobs(project, deployment.services);
   yield { kind: 'loaded', project };
   const stack = options.isStack === true ? asStack(project) : { project, warnings: [] };
   for (const message of stack.warnings) yield { kind: 'warning', message };

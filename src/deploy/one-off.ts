@@ -6,6 +6,7 @@ import { type Deployment, type DeploymentOptions, plainDeploymentOptions } from 
 import type { Service, ServiceNetwork } from '../model/project.ts';
 import type { DeployOptions } from './deploy.ts';
 import type { Reporting } from './events.ts';
+import { asRun, jobsBefore } from './job-runs.ts';
 import { loadProject, type ProjectSource } from './load-project.ts';
 import { prepare } from './prepare.ts';
 import { locatedError } from './project-error.ts';
@@ -30,6 +31,8 @@ export type OneOffOptions = Pick<DeployOptions, 'deployment' | 'build' | 'logins
   readonly hasAliases?: boolean;
   readonly isAutoRemoved?: boolean;
   readonly isAttached?: boolean;
+  /** Runs a job that this one depends on, to its end. Absent: the caller has done that. */
+  readonly runJob?: (name: string) => Promise<void>;
 };
 
 export type OneOff<Socket> = {
@@ -53,13 +56,15 @@ export async function* runOneOff<Socket>(
     contents: { withDependencies: !wanted.noDeps },
   });
   const project = loaded.deployment.project.name;
+  const needed = jobsBefore(loaded.deployment.project, of, { withDependencies: !wanted.noDeps });
+  for (const job of needed) await options.runJob?.(job);
   const name = `${of}-run-${crypto.randomUUID().replaceAll('-', '').slice(0, 12)}`;
   const containerName = options.replaced?.container_name ?? `${project}-${name}`;
   const complete = (deployment: Deployment): Deployment => {
     const { services } = deployment.project;
     const service = services[of];
     assert(service !== undefined, 'a loaded project has the services that were named');
-    const oneOff = { ...overridden(service, options), container_name: containerName };
+    const oneOff = { ...overridden(asRun(service, services), options), container_name: containerName };
     const hasInputOnce = oneOff.stdin_open === true;
     return {
       ...deployment,

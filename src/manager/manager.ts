@@ -18,6 +18,7 @@ import { createRecords, type Records } from './records.ts';
 import { releaseHolds } from './release-holds.ts';
 import { createResources, type Resources } from './resources.ts';
 import { createDryRun, type DryRun } from './dry-run.ts';
+import { createSchedules, type Schedules } from './schedules/schedules.ts';
 import type { ClusterStore } from './store/store.ts';
 
 export type Manager = {
@@ -26,6 +27,7 @@ export type Manager = {
   readonly admission: Admission;
   readonly resources: Resources;
   readonly records: Records;
+  readonly schedules: Schedules;
   /** Loaded by its first use. */
   readonly holds: () => Promise<Holds>;
   /** For `--dry-run` and `--plan`. */
@@ -82,12 +84,15 @@ export function createManager(options: ManagerOptions): Manager {
     if (leadership.isLeader) begin();
   });
   if (store.leadership().isLeader) begin();
+  const records = createRecords(store, planner);
+  const schedules = createSchedules({ store, records, samples: dispatch.samples, clock, log });
   return {
     control: createControl({ store, planner, clock, askNodes: dispatch.askNodes }),
     queries: createQueries(store),
     admission: new Admission({ store, planner, clock, random: options.random }),
     resources: createResources(planner, store.view),
-    records: createRecords(store, planner),
+    records,
+    schedules,
     holds: async () => (await import('./holds.ts')).createHolds({ store, planner, clock }),
     dryRun: (images, signal) => createDryRun({ store, clock, images, signal }),
     connectAgent: (end) => dispatch.connect(end),
@@ -96,6 +101,7 @@ export function createManager(options: ManagerOptions): Manager {
     close: async () => {
       unsubscribe();
       stopWaiting();
+      schedules.close();
       dispatch.close();
       await planner.close();
     },

@@ -1,4 +1,5 @@
 import type { Project, Service } from './project.ts';
+import type { Scaling } from './autoscale.ts';
 import type { ClusterRestore } from './cluster-restore.ts';
 import type { ClusterTrust } from './cluster-trust.ts';
 import type { ClusterTuning } from './cluster-tuning.ts';
@@ -264,6 +265,8 @@ export type ServiceObject = ObjectBase<'service'> & {
   readonly replicas: number;
   /** `replicas` was set by a command, and stays until a compose file names a number. */
   readonly isScaledByHand?: boolean;
+  /** The last changes of `replicas` by the autoscaler, oldest first. */
+  readonly scalings?: readonly Scaling[];
   /** Slots whose containers another tool has taken over or removed. They stay empty until the next deployment. */
   readonly vacantSlots?: readonly number[];
   /** What `compose config --hash` prints for `spec`; missing if no compose file has defined it. */

@@ -4,6 +4,8 @@ export type Plan = {
   readonly images: readonly { readonly name: string; readonly action: 'pull' | 'build' }[];
   readonly objects: readonly PlannedObject[];
   readonly services: readonly PlannedService[];
+  /** Absent if no job changes. */
+  readonly jobs?: readonly PlannedJob[];
   /** Services of which no container changes. */
   readonly unchanged: readonly string[];
   /** What happens to containers, in order. */
@@ -14,6 +16,12 @@ export type PlannedObject = {
   readonly kind: 'network' | 'volume';
   readonly name: string;
   readonly action: 'create' | 'remove';
+};
+
+export type PlannedJob = {
+  readonly name: string;
+  readonly action: 'create' | 'adjust' | 'start' | 'stop' | 'remove';
+  readonly reasons: readonly string[];
 };
 
 export type PlannedService = {

@@ -28,11 +28,13 @@ import type {
   Resource,
   Resources,
   RestartPolicy,
+  Schedule,
   Service,
   ServiceModel,
   ServiceNetwork,
   ThrottleDevice,
   TmpfsOptions,
+  Triggers,
   Ulimit,
   UpdateConfig,
   Volume,
@@ -354,6 +356,19 @@ export const serviceShape: Shape<Service> = named(
     pre_start: optional(listOf(anyHook)),
     post_start: optional(listOf(hook)),
     pre_stop: optional(listOf(hook)),
+    triggers: optional(
+      partial<Triggers>({
+        manual: flag,
+        schedule: listOf(
+          partial<Schedule>({
+            cron: text,
+            timezone: text,
+            concurrency: oneOf('forbid', 'queue'),
+            missed_fires: oneOf('one', 'skip'),
+          }),
+        ),
+      }),
+    ),
   }),
 );
 

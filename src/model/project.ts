@@ -126,6 +126,22 @@ export type Service = Extensions & {
   readonly pre_start?: readonly PreStartHook[];
   readonly post_start?: readonly Hook[];
   readonly pre_stop?: readonly Hook[];
+  /** Makes it a job, which a compose file has under `jobs`. It has no containers other than its runs. */
+  readonly triggers?: Triggers;
+};
+
+export type Triggers = Extensions & {
+  readonly manual?: boolean;
+  readonly schedule?: readonly Schedule[];
+};
+
+export type Schedule = Extensions & {
+  readonly cron?: string;
+  readonly timezone?: string;
+  /** `forbid`, the default, or `queue`. */
+  readonly concurrency?: string;
+  /** `one`, the default, or `skip`. */
+  readonly missed_fires?: string;
 };
 
 export type Build = Extensions & {

@@ -37,6 +37,18 @@ export async function backUp(
   return id.slice(0, 8);
 }
 
+/** Of the snapshots that have all these tags, removes all but the last ones, and the data that only they needed. */
+export async function forgetOld(
+  repository: Repository,
+  tags: readonly string[],
+  keep: number,
+): Promise<void> {
+  // Only removes the locks of processes that have ended, such as a backup whose node lost power.
+  await restic(repository, ['unlock', '--quiet']);
+  const chosen = [`--host=${host}`, `--tag=${tags.join(',')}`, '--group-by=host', `--keep-last=${keep}`];
+  await restic(repository, ['forget', '--quiet', '--prune', ...chosen]);
+}
+
 const snapshotsShape = listOf(object({ id: text, time: text, tags: optional(listOf(text)) }));
 
 /** Those with a tag, oldest first. */

@@ -2,6 +2,7 @@ import type { Project, Service } from '../model/project.ts';
 import type { Loaded } from './input.ts';
 import { serviceHash } from './hash.ts';
 import { extractVariables } from './interpolate/variables.ts';
+import { withJobsApart } from './jobs.ts';
 import { printValueJson } from './print/json.ts';
 
 /** Lists names for `config --services`, `--volumes` and similar flags. */
@@ -11,7 +12,7 @@ export function namesOf(loaded: Pick<Loaded, 'project' | 'disabledServices'>, li
   const { project } = loaded;
   switch (list) {
     case 'services':
-      return inDependencyOrder(project);
+      return inDependencyOrder(withJobsApart(project));
     case 'profiles':
       return [
         ...new Set(

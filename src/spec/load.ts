@@ -1,6 +1,7 @@
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { sortDiagnostics } from '../base/diagnostic.ts';
 import { findContradictions } from './consistency/consistency.ts';
+import { checkOwnKeys } from './consistency/own-keys.ts';
 import { findSamePorts } from './consistency/same-ports.ts';
 import { allPhases } from './input.ts';
 import type {
@@ -13,6 +14,7 @@ import type {
   Loaded,
 } from './input.ts';
 import { loadModel, positionOf } from './load-model.ts';
+import { pathInFile, sectionOf } from './jobs.ts';
 import { resolveEnvFiles } from './env-files.ts';
 import { normalize } from './normalize/normalize.ts';
 import { projectNameOf } from './project-name.ts';
@@ -68,11 +70,12 @@ export function loadNames(input: LoadInput): LoadedNames | LoadFailed | LoadNeed
   const result = attempt(input, (session) => {
     const { projectName, environment } = begin(session);
     if (isNameSure(session)) names = { kind: 'names', projectName, serviceNames: null, hasErrors: true };
-    const { services } = modelOf(session, environment);
+    const model = modelOf(session, environment);
+    const { services } = model;
     return (names = {
       kind: 'names',
       projectName,
-      serviceNames: isDict(services) ? Object.keys(services) : [],
+      serviceNames: ['services', 'jobs'].flatMap((key) => Object.keys(sectionOf(model, key))),
       hasErrors: session.report.hasErrors,
       ...(isDict(services) && Object.values(services).some((one) => isDict(one) && 'provider' in one)
         ? { hasProviders: true }
@@ -203,8 +206,9 @@ function typed(
     ),
   ];
   let { project, disabled } = splitByProfile(everything, profiles);
-  const locate: Loaded['locate'] = (path) => positionOf(model, path, report, 'key');
+  const locate: Loaded['locate'] = (path) => positionOf(model, pathInFile(model, path), report, 'key');
   if (phases.checkConsistency) {
+    checkOwnKeys(model, report);
     for (const one of findContradictions(project, disabled).filter(
       ({ path }) => phases.checkContainerNames || path[2] !== 'container_name',
     ))
@@ -213,7 +217,7 @@ function typed(
         message: one.message,
         hint: one.hint,
         ...locate(one.path),
-        path: one.path.join('.'),
+        path: pathInFile(model, one.path).join('.'),
       });
     for (const one of findSamePorts(project.services))
       report.warn({
@@ -221,7 +225,7 @@ function typed(
         message: one.message,
         hint: one.hint,
         ...locate(one.path),
-        path: one.path.join('.'),
+        path: pathInFile(model, one.path).join('.'),
       });
   }
   // With errors, the selection of services would be unreliable.

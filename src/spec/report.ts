@@ -119,7 +119,7 @@ export class Report {
     if (isReference && this.areNamesUnsure) return true;
     if (path === undefined) return false;
     const own = plainPath(path);
-    const isService = /^services\.[^.]+$/.test(own);
+    const isService = /^(services|jobs)\.[^.]+$/.test(own);
     if (isService && this.areBasesUnsure) return true;
     return this.#takenOut.some((one) => {
       if (own === one.path || own.startsWith(`${one.path}.`)) return true;

@@ -11,7 +11,7 @@ export type RuleTree<T> = {
 
 /**
  * `*` matches any key and any list item (whose segment is `[]`). The patterns of a table never conflict at a
- * `*`.
+ * `*`. The rules for services also apply to jobs.
  */
 export function ruleTree<T>(table: Readonly<Record<string, T>>): RuleTree<T> {
   const root: RuleTree<T> = branch();
@@ -20,6 +20,8 @@ export function ruleTree<T>(table: Readonly<Record<string, T>>): RuleTree<T> {
     for (const part of pattern.split('.')) at = grow(at, part);
     at.rule = rule;
   }
+  const services = root.literal.get('services');
+  if (services !== undefined) root.literal.set('jobs', services);
   return root;
 }
 

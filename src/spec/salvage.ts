@@ -10,7 +10,15 @@ const namedEntries: Readonly<Record<string, () => Dict | null>> = {
   models: () => null,
   depends_on: newDict,
 };
-const sections: readonly string[] = ['services', 'networks', 'volumes', 'secrets', 'configs', 'models'];
+const sections: readonly string[] = [
+  'services',
+  'jobs',
+  'networks',
+  'volumes',
+  'secrets',
+  'configs',
+  'models',
+];
 
 /**
  * Removes what a phase found invalid from the model, so that the next phases can find other errors. Names are
@@ -43,20 +51,16 @@ function takeOut(model: Dict, steps: readonly string[], report: Report): boolean
   const parts = model[section];
   if (!sections.includes(section) || !isDict(parts)) return false;
   const part = parts[name];
+  const isWorkload = section === 'services' || section === 'jobs';
   // Services that extend this one miss what is removed from it.
   if (key === 'extends' || Object.values(parts).some((one) => isDict(one) && 'extends' in one))
     report.areBasesUnsure = true;
   if (!isDict(part) || key === undefined || key === 'profiles') {
-    parts[name] = section === 'services' ? stub() : newDict();
+    parts[name] = isWorkload ? stub() : newDict();
     return true;
   }
   const entries = part[key];
-  if (
-    section !== 'services' ||
-    entry === undefined ||
-    !Object.hasOwn(namedEntries, key) ||
-    !isDict(entries)
-  )
+  if (!isWorkload || entry === undefined || !Object.hasOwn(namedEntries, key) || !isDict(entries))
     delete part[key];
   else {
     const held = entries[entry];

@@ -10,13 +10,18 @@ export const image = 'busybox';
 /** Both daemons run at the same time, each with its own environment; the commands alternate. */
 export type Pair = { readonly ours: Side; readonly peer: Side };
 
-export async function startPair(): Promise<Pair> {
+/** Returns the address of a registry with the image. */
+export async function serveImage(): Promise<string> {
   const { stdout } = await promisify(execFile)(
     process.execPath,
     [join(home, 'examples', 'images', 'build.ts'), image],
     { maxBuffer: 1 << 24 },
   );
-  const mirror = stdout.trim().split('\n').at(-1) ?? '';
+  return stdout.trim().split('\n').at(-1) ?? '';
+}
+
+export async function startPair(): Promise<Pair> {
+  const mirror = await serveImage();
   const peer = await startDocker({ image: { name: image, layer: await layerOf(mirror) } });
   const ours = await startOurs({ mirror, image }).catch(async (error: unknown) => {
     await peer.close();

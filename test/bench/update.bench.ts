@@ -1,8 +1,9 @@
-import { execFileSync, spawn } from 'node:child_process';
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Bench, type BenchContext, type BenchLine, line, median } from './harness.ts';
 import type { Side } from './measured-side.ts';
+import { copyPrograms, node } from './node-programs.ts';
 import { image, type Pair, startPair } from './pair.ts';
 import type { Load } from './update-load.ts';
 
@@ -14,23 +15,9 @@ let pair: Promise<Pair> | null = null;
 
 async function startSites(): Promise<Pair> {
   const { ours, peer } = await startPair();
-  for (const side of [ours, peer]) copyPrograms(join(side.folder(folder), 'srv'));
+  for (const side of [ours, peer]) copyPrograms(join(side.folder(folder), 'srv'), programs);
   return { ours, peer };
 }
-
-/** This Node.js and its libraries: the image has a shell only. */
-function copyPrograms(dir: string): void {
-  mkdirSync(dir, { recursive: true });
-  copyFileSync(process.execPath, join(dir, 'node'));
-  const libraries = execFileSync('ldd', [process.execPath], { encoding: 'utf8' }).matchAll(
-    /(\/\S+\/([^/\s]+)) \(0x/g,
-  );
-  for (const [, path = '', name = ''] of libraries)
-    copyFileSync(path, join(dir, name.startsWith('ld-') ? 'ld.so' : name));
-  for (const name of programs) copyFileSync(join(import.meta.dirname, name), join(dir, name));
-}
-
-const node = ['/srv/ld.so', '--library-path', '/srv', '/srv/node'];
 
 type Site = {
   readonly copies: number;

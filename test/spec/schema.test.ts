@@ -11,6 +11,12 @@ import { fc } from '../property.ts';
 
 const isValidThere = publishedVerdict();
 
+/** Our copy of the published schema is from before `jobs`: see jobs.test.ts. */
+function sampleWithoutJobs(seed: number): unknown {
+  const { jobs: _, ...model } = sampleModel(seed);
+  return model;
+}
+
 /** The same result as with the published schema; if it is invalid, we have our own words for it. */
 function agrees(model: unknown): boolean {
   const errors = validateModel(model);
@@ -25,7 +31,7 @@ describe('schemas/compose.json accepts and rejects the same values as the publis
 
   test('for models that use every key', () => {
     fc.assert(
-      fc.property(fc.nat(), (seed) => agrees(sampleModel(seed))),
+      fc.property(fc.nat(), (seed) => agrees(sampleWithoutJobs(seed))),
       { numRuns: 3000 },
     );
   });
@@ -33,7 +39,7 @@ describe('schemas/compose.json accepts and rejects the same values as the publis
   test('for such models with up to four changes', () => {
     fc.assert(
       fc.property(fc.nat(), fc.array(anyMutation, { minLength: 1, maxLength: 4 }), (seed, mutations) =>
-        agrees(mutations.reduce<unknown>(mutate, sampleModel(seed))),
+        agrees(mutations.reduce<unknown>(mutate, sampleWithoutJobs(seed))),
       ),
       { numRuns: 4000 },
     );

@@ -68,6 +68,7 @@ export const packageOwner: Readonly<Record<string, string>> = {
   ws: 'wire',
   commander: 'cli',
   koffi: 'os',
+  croner: 'manager',
   'openid-client': 'server',
   ...Object.fromEntries(
     '@codemirror @dagrejs @lezer @tanstack @xterm codemirror diff lucide-react react react-dom uplot wouter'

@@ -1,12 +1,14 @@
 import { evidenceLinesMax, evidenceOf, shownLine } from '../../agent/failure-evidence.ts';
 import type { ServiceExplanation } from '../../api/projects.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { isJobRun } from '../../model/service-kinds.ts';
 import type { TaskEvidence } from '../../model/service-update.ts';
 import type { TaskObject, TaskStatus } from '../../model/task-object.ts';
-import type { Context } from '../context.ts';
+import type { Context, ManagerContext } from '../context.ts';
 import { failedProbe, readOutput } from '../logs/read-output.ts';
 
-type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock'>;
+type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock'> &
+  Partial<Pick<ManagerContext, 'schedules'>>;
 
 /** `flotilla why`: what the manager knows about services, and the last output of their failed containers. */
 export async function explain(
@@ -18,7 +20,10 @@ export async function explain(
   }: { readonly projectName: string; readonly names: readonly string[]; readonly signal: AbortSignal },
 ): Promise<ServiceExplanation[]> {
   const { queries, clock } = parts;
-  const known = queries.services(projectName).map((one) => one.name);
+  // A job explains its runs.
+  const known = queries
+    .services(projectName)
+    .flatMap((one) => (isJobRun(one) && !names.includes(one.name) ? [] : one.name));
   const chosen = new Set(known.filter((one) => names.length === 0 || names.includes(one)).sort());
   const failed = queries
     .tasks(projectName)
@@ -30,10 +35,14 @@ export async function explain(
     (await Promise.all(byNode.map((tasks) => outputsOnNode(parts, tasks, signal)))).flat(),
   );
   const byService = Map.groupBy(failed, (one) => one.serviceName);
+  const timed = new Map<string, readonly string[] | undefined>();
+  for (const service of queries.services(projectName))
+    if (chosen.has(service.name)) timed.set(service.name, await parts.schedules?.explain(service));
   return [...chosen].map((serviceName) => ({
     service: serviceName,
     lines: [
       ...queries.explain({ projectName, serviceName, nowMs: clock.nowMs() }),
+      ...(timed.get(serviceName) ?? []),
       ...(byService.get(serviceName) ?? []).flatMap((task) => outputs.get(task) ?? []),
     ],
   }));

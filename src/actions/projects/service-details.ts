@@ -14,6 +14,7 @@ import type { FormerVersion, NetworkObject, ServiceObject } from '../../model/ob
 import { stackLabel } from '../../model/service-kinds.ts';
 import { isAlone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { hasTriggers } from '../../model/service-kinds.ts';
 import { type Action, managerAction } from '../action.ts';
 import { formerSummary, newestFirst, taskSummary } from '../cluster/nodes.ts';
 import { isNodeDown } from '../containers/summaries.ts';
@@ -26,7 +27,9 @@ export const serviceDetailActions: readonly Action[] = [
   managerAction(describeServices, async ({ queries }, { service: references, tasks = false }) => {
     const isMeant = (one: ServiceObject): boolean =>
       references?.some((text) => one.id.startsWith(text) || text === nameOf(queries, one)) ?? true;
-    const services = queries.all('service').filter((one) => one.run === undefined && isMeant(one));
+    const services = queries
+      .all('service')
+      .filter((one) => one.run === undefined && !hasTriggers(one.spec) && isMeant(one));
     const projects = [...new Set(services.map((one) => one.projectName))];
     const byService = Map.groupBy(projects.flatMap(queries.tasks), (task) => task.serviceId);
     return {

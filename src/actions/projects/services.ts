@@ -14,6 +14,7 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Port } from '../../model/project.ts';
 import { isAlone } from '../../model/standalone.ts';
+import { hasTriggers } from '../../model/service-kinds.ts';
 import { type Action, managerAction } from '../action.ts';
 import { isNodeDown } from '../containers/summaries.ts';
 import { up } from './deploy.ts';
@@ -29,7 +30,7 @@ export const serviceActions: readonly Action[] = [
     const services = names.flatMap((name) => queries.services(name));
     const tasks = Map.groupBy(queries.tasks(project ?? null), (task) => task.serviceId);
     return services
-      .filter((one) => one.run === undefined)
+      .filter((one) => one.run === undefined && !hasTriggers(one.spec))
       .map((one) => summaryOf(queries, one, tasks.get(one.id) ?? []));
   }),
   managerAction(inspectService, async ({ queries }, { project, service }) => {

@@ -1,9 +1,10 @@
 import type { backUpVolume, restoreVolume } from '../../api/volume-data.ts';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import type { DataGroup } from '../../model/data-hold.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { isResticVariable } from '../../model/restic-variables.ts';
+import type { Node } from '../node.ts';
 import { type Command, holding, install, never, restarted, stopFor } from './command.ts';
 import { coveredPaths } from './covered-paths.ts';
 import { takeStep } from './steps.ts';
@@ -17,14 +18,9 @@ export async function backUp(
   name: string,
   { isToCreate = false, ...given }: Backup,
 ): Promise<void> {
-  const { context, holds, signal, report } = command;
-  checkInput(given);
-  const volume = holds.volume(name);
-  checkVolume(command, volume, given);
-  if (volume.nodeId === null)
-    throw refusal(`no node has files of volume ${name}`, 'start its service first');
-  const [node, id] = [context.node(volume.nodeId), `Volume ${name}`];
-  await takeStep(node, { kind: 'open', repository: given.repository, isToCreate }, { signal });
+  const { signal, report } = command;
+  const { volume, node } = await openFor(command, name, { ...given, isToCreate });
+  const id = `Volume ${name}`;
   await holding(
     command,
     { ...groupOf(volume, node.id), purpose: 'backed up', isStopping: false },
@@ -52,6 +48,34 @@ export async function backUp(
       },
     },
   );
+  const { repository, series } = given;
+  if (series === undefined) return;
+  await takeStep(node, { kind: 'forget', name, repository, series }, { signal }).catch(
+    (error: unknown) => {
+      if (!isAppError(error)) throw error;
+      throw refusal(
+        `the snapshot was made, but the old ones could not be removed: ${error.message}`,
+        'see docs/backup.md',
+      );
+    },
+  );
+}
+
+/** Checks a backup, and opens its repository on the node that has the volume. */
+export async function openFor(
+  command: Pick<Command, 'context' | 'holds' | 'signal' | 'nodeOf'>,
+  name: string,
+  { isToCreate = false, ...given }: Backup,
+): Promise<{ readonly volume: VolumeObject; readonly node: Node }> {
+  const { context, holds, signal } = command;
+  checkInput(given);
+  const volume = holds.volume(name);
+  checkVolume(command, volume, given);
+  if (volume.nodeId === null)
+    throw refusal(`no node has files of volume ${name}`, 'start its service first');
+  const node = context.node(volume.nodeId);
+  await takeStep(node, { kind: 'open', repository: given.repository, isToCreate }, { signal });
+  return { volume, node };
 }
 
 /** `volume restore`. The containers keep running until the files are complete. */
@@ -154,7 +178,7 @@ function nodeFor({ holds, nodeOf }: Command, volume: VolumeObject, wanted: strin
 }
 
 function checkVolume(
-  { holds, nodeOf }: Command,
+  { holds, nodeOf }: Pick<Command, 'holds' | 'nodeOf'>,
   volume: VolumeObject,
   { command }: Pick<Backup, 'command'>,
 ): void {

@@ -7,6 +7,7 @@ import { writeChunk } from '../../os/backpressure.ts';
 import { requireProgram } from '../../os/program-pipe.ts';
 import {
   backUp,
+  forgetOld,
   listSnapshots,
   openRepository,
   readFileOf,
@@ -23,10 +24,14 @@ type Step<Kind> = Extract<VolumeStep, { readonly kind: Kind }>;
 const dump = 'dump';
 const tagOf = (name: string): string => `volume=${name}`;
 
+function tagsOf({ name, series }: Step<'backup' | 'forget'>): string[] {
+  return [tagOf(name), ...(series === undefined ? [] : [`schedule=${series.name}`])];
+}
+
 /** Errors: ENGINE_PROGRAM_MISSING, ENGINE_VOLUME_BACKUP. */
 export async function takeResticStep(
   context: Context,
-  step: Step<'open' | 'backup' | 'restore'>,
+  step: Step<'open' | 'backup' | 'restore' | 'forget'>,
   signal: AbortSignal,
 ): Promise<VolumeStepResult> {
   requireProgram('restic', context.facts.hostname);
@@ -40,22 +45,24 @@ export async function takeResticStep(
     return {
       snapshot: await (step.command === undefined ? backUpFiles : backUpDump)(context, step, repository),
     };
-  await openRepository(repository, step.isToCreate);
+  if (step.kind === 'forget') await forgetOld(repository, tagsOf(step), step.series.keep);
+  else await openRepository(repository, step.isToCreate);
   return {};
 }
 
 async function backUpFiles(
   { engine, facts }: Context,
-  { name }: Step<'backup'>,
+  step: Step<'backup'>,
   repository: Repository,
 ): Promise<string> {
+  const { name } = step;
   const volume = await engine.volumes.get(name);
   if (volume === null)
     throw failure(`${facts.hostname} has no files of volume ${name}`, 'its service has not started yet');
   // NOTE: as an entry of its parent, the directory keeps its own owner and mode.
   const source = { dir: dirname(volume.mountpoint), name: basename(volume.mountpoint) };
   return whileStopped(engine, { name, signal: repository.signal }, (signal) =>
-    backUp({ ...repository, signal }, source, [tagOf(name), 'files']),
+    backUp({ ...repository, signal }, source, [...tagsOf(step), 'files']),
   );
 }
 
@@ -73,7 +80,7 @@ function backUpDump(context: Context, step: Step<'backup'>, repository: Reposito
         throw failure('the dump command has printed nothing', 'its standard output is what is saved');
     }
     session.endInput();
-    return backUp(repository, { name: dump, input: input() }, [tagOf(step.name), dump]);
+    return backUp(repository, { name: dump, input: input() }, [...tagsOf(step), dump]);
   });
 }
 

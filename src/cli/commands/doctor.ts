@@ -10,6 +10,7 @@ import { runPackaging } from '../../os/packaging.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { packetChecks } from './doctor-network.ts';
+import { scheduleChecks } from './doctor-schedules.ts';
 
 /**
  * Prints each requirement, whether it is met, and how to fix it if not. Exits with 1 if a required one is not
@@ -29,6 +30,7 @@ async function runDoctor({ options }: Parsed, context: CliContext): Promise<void
   const checks = [
     ...examineMachine({ root: rootDirOf(env), runDir: runDirOf(env), hasDaemon: client !== null }),
     ...(await packetChecks(client, context)),
+    ...(await scheduleChecks(client)),
     ...(client === null ? [] : [...(await subnetChecks(client)), ...(await networkChecks(client))]),
   ];
   const missing = checks.filter((one) => !one.isOk && one.isRequired);

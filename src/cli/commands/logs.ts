@@ -1,3 +1,4 @@
+import type { Command } from 'commander';
 import { containerLogs, inspectContainer } from '../../api/containers.ts';
 import { AppError } from '../../base/app-error.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
@@ -7,17 +8,23 @@ import { defineCommand, type Definition, type Parsed } from '../define-command.t
 import { declareIgnored } from '../refuse-flags.ts';
 
 export const logsCommand: Definition = defineCommand('logs', runLogs, (command) =>
-  declareIgnored(command, { details: 'log lines have no further attributes' })
-    .description('Fetch the logs of a container')
-    .argument('<container>')
+  logsFlags(
+    declareIgnored(command, { details: 'log lines have no further attributes' })
+      .description('Fetch the logs of a container')
+      .argument('<container>'),
+  ),
+);
+
+export function logsFlags(command: Command): Command {
+  return command
     .option('-f, --follow', 'Follow log output')
     .option('--since <time>', 'Show logs since timestamp or relative (e.g. 42m)')
     .option('-n, --tail <lines>', 'Number of lines to show from the end of the logs', 'all')
     .option('-t, --timestamps', 'Show timestamps')
-    .option('--until <time>', 'Show logs before a timestamp or relative'),
-);
+    .option('--until <time>', 'Show logs before a timestamp or relative');
+}
 
-async function runLogs({ args: names, options }: Parsed, context: CliContext): Promise<void> {
+export async function runLogs({ args: names, options }: Parsed, context: CliContext): Promise<void> {
   const tail = text(options['tail']) ?? 'all';
   if (tail !== 'all' && !/^\d+$/.test(tail))
     throw usage(`--tail takes a number of lines or all, not "${tail}"`);

@@ -25,9 +25,8 @@ function runMove({ args: [name = '', node = ''] }: Parsed, context: CliContext):
   );
 }
 
-function resticFlags(command: Command): Command {
+export function resticFlags(command: Command): Command {
   return command
-    .argument('<volume>')
     .option(
       '-r, --repo <repository>',
       "Restic repository; a path is one on the volume's node (default: $RESTIC_REPOSITORY)",
@@ -41,6 +40,7 @@ function resticFlags(command: Command): Command {
 
 export const volumeBackupCommand: Definition = defineCommand('volume backup', runBackup, (command) =>
   resticFlags(command.description('Back up a volume with restic, while its containers are stopped'))
+    .argument('<volume>')
     .option(
       '--dump <command>',
       'Keep the containers running, and save the output of this shell command in one of them',
@@ -65,6 +65,7 @@ export const volumeRestoreCommand: Definition = defineCommand('volume restore', 
       'Restore a volume from a restic repository, and keep its present files under another name',
     ),
   )
+    .argument('<volume>')
     .option('--from <volume>', 'Use a snapshot of another volume')
     .option('--load <command>', 'Pass a saved dump to this shell command in the running container')
     .option(
@@ -91,7 +92,7 @@ async function runRestore({ args: [name = ''], options }: Parsed, context: CliCo
 }
 
 /** The flags that were given, under their keys in a request. */
-function given<Key extends string>(
+export function given<Key extends string>(
   options: Parsed['options'],
   flags: Record<Key, string>,
 ): Partial<Record<Key, string>> {
@@ -105,7 +106,7 @@ function given<Key extends string>(
 }
 
 /** Files are read here, because restic runs on another node. */
-async function variablesOf(
+export async function variablesOf(
   options: Parsed['options'],
   { env, cwd }: CliContext,
 ): Promise<Record<string, string>> {

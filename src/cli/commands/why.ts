@@ -1,11 +1,12 @@
 import { explainServices } from '../../api/projects.ts';
+import { listJobs } from '../../api/schedules.ts';
 import { listServices } from '../../api/services.ts';
 import { listTasks } from '../../api/tasks.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { explanationText } from '../print/explanation.ts';
-import { serviceNameOf } from '../service-names.ts';
+import { jobsNamed, serviceNameOf } from '../service-names.ts';
 
 /** By the name of a service, of any application, or of a container. */
 export const whyCommand: Definition = defineCommand('why', runWhy, (command) =>
@@ -29,16 +30,23 @@ async function runWhy({ args: names }: Parsed, context: CliContext): Promise<voi
         (one) => one.projectName === service.projectName && one.serviceName === service.serviceName,
       ),
   );
-  if (services.length === 0)
+  const found: readonly { readonly projectName: string; readonly serviceName: string }[] =
+    services.length > 0
+      ? services
+      : jobsNamed(await client.call(listJobs, {}), name).map((one) => ({
+          ...one,
+          serviceName: one.name,
+        }));
+  if (found.length === 0)
     throw new AppError({
       code: 'CLI_NO_SUCH_OBJECT',
       message: `no such service or container: ${name}`,
       hint: 'flotilla service ls lists all services',
     });
-  const found = await Promise.all(
-    services.map(({ projectName, serviceName }) =>
+  const explanations = await Promise.all(
+    found.map(({ projectName, serviceName }) =>
       client.call(explainServices, { project: projectName, service: [serviceName] }),
     ),
   );
-  context.out.write(explanationText(found.flat()));
+  context.out.write(explanationText(explanations.flat()));
 }

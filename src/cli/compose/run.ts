@@ -1,7 +1,8 @@
+import { AppError } from '../../base/app-error.ts';
 import { type OneOffOptions, runOneOff } from '../../deploy/one-off.ts';
 import { parsePortShort } from '../../spec/short/port.ts';
 import { splitShellWords } from '../../spec/short/shell-words.ts';
-import type { CliContext } from '../context.ts';
+import { type CliContext, ExitWith } from '../context.ts';
 import { variablesOf } from '../env-file.ts';
 import { followDeploy } from '../follow-deploy.ts';
 import { printModes } from '../print/modes.ts';
@@ -28,6 +29,7 @@ export async function run(
     readonly service: string;
     readonly command: readonly string[];
     readonly options: Options;
+    readonly isDependency?: boolean;
   },
 ): Promise<void> {
   const { service, command, options } = call;
@@ -50,6 +52,9 @@ export async function run(
     isAttached: !isDetached,
     logins: loginsOf(context.env),
     signal: end.signal,
+    ...(call.isDependency === true
+      ? {}
+      : { runJob: (job) => runDependency(context, flags, { job, options }) }),
   };
   const { connection, containerName, locate } = await followDeploy(
     runOneOff(sourceOf(context, flags), wanted, await context.daemon()),
@@ -73,6 +78,28 @@ export async function run(
   } catch (error) {
     return refuse(context, locate(error));
   }
+}
+
+/** A job that another one depends on. Errors: CLUSTER_RUN_FAILED. */
+async function runDependency(
+  context: CliContext,
+  flags: ComposeFlags,
+  {
+    job,
+    options: { build, pull, quiet, quietBuild, quietPull },
+  }: { readonly job: string; readonly options: Options },
+): Promise<void> {
+  const options = { build, pull, quiet, quietBuild, quietPull, interactive: false, tty: false };
+  await run(context, flags, { service: job, command: [], options, isDependency: true }).catch(
+    (error: unknown) => {
+      if (!(error instanceof ExitWith)) throw error;
+      if (error.exitCode === 0) return;
+      throw new AppError({
+        code: 'CLUSTER_RUN_FAILED',
+        message: `job ${job}, which has to run first, has ended with ${error.exitCode}`,
+      });
+    },
+  );
 }
 
 function replacedBy(options: Options, command: readonly string[]): OneOffOptions['replaced'] {

@@ -12,8 +12,8 @@ export async function printPlan(
   if (hasChanges(plan)) throw new ExitWith(2);
 }
 
-function hasChanges({ objects, services }: Plan): boolean {
-  return objects.length > 0 || services.length > 0;
+function hasChanges({ objects, services, jobs = [] }: Plan): boolean {
+  return objects.length > 0 || services.length > 0 || jobs.length > 0;
 }
 
 export function planText(plan: Plan): string {
@@ -24,6 +24,10 @@ export function planText(plan: Plan): string {
       ...plan.objects.map(objectLine),
     ],
     ...plan.services.map(serviceLines),
+    ...(plan.jobs ?? []).map(({ name, action, reasons }) => [
+      `${marks[action]} job ${name}: ${action}`,
+      ...reasons.map((reason) => `    ${reason}`),
+    ]),
     plan.unchanged.length === 0 ? [] : [`= unchanged: ${plan.unchanged.join(', ')}`],
     plan.steps.length === 0 ? [] : ['In this order:', ...plan.steps.map(stepLine)],
   ];

@@ -87,7 +87,7 @@ function deliveryChanges(before: ServiceVersion, after: ServiceVersion): string[
 }
 
 function differences(path: string, before: unknown, after: unknown): string[] {
-  const isForeign = path.startsWith('x-') && path !== 'x-reload';
+  const isForeign = path.startsWith('x-') && path !== 'x-reload' && !path.startsWith('x-autoscale');
   if (unrelated.has(path) || isForeign || isSame(before ?? null, after ?? null)) return [];
   if (isFields(before) && isFields(after)) {
     const keys = [...new Set([...Object.keys(before ?? {}), ...Object.keys(after ?? {})])].sort();
@@ -95,10 +95,11 @@ function differences(path: string, before: unknown, after: unknown): string[] {
       differences(path === '' ? key : `${path}.${key}`, before?.[key], after?.[key]),
     );
   }
+  if (path === 'triggers.schedule') return differences('schedule', firstOf(before), firstOf(after));
   if (secretVariable.test(path)) return [`${path}: changed`];
   if (!commands.has(path) && (Array.isArray(before) || Array.isArray(after)))
     return [listChange(path, itemsOf(before), itemsOf(after))];
-  const isSize = /(memory|mem_\w+|memswap_limit|shm_size)$/.test(path);
+  const isSize = !path.startsWith('x-') && /(memory|mem_\w+|memswap_limit|shm_size)$/.test(path);
   const text = (value: unknown): string =>
     isSize && Number(value) > 0 ? bytesSize(Number(value)) : textOf(value);
   return [`${path}: ${text(before)} → ${text(after)}`];
@@ -106,6 +107,10 @@ function differences(path: string, before: unknown, after: unknown): string[] {
 
 function isSame(before: unknown, after: unknown): boolean {
   return stableText(before) === stableText(after);
+}
+
+function firstOf(list: unknown): unknown {
+  return Array.isArray(list) ? list[0] : undefined;
 }
 
 function isFields(value: unknown): value is Readonly<Record<string, unknown>> | undefined {

@@ -13,7 +13,8 @@ import {
 } from '../state/view.ts';
 import { checkSize } from './application-size.ts';
 import { isTemplate } from '../lower/templates.ts';
-import { isJob } from '../../model/service-kinds.ts';
+import { requireInRange } from '../autoscale/deployment.ts';
+import { hasTriggers, isJob } from '../../model/service-kinds.ts';
 import { patch } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { isAlive } from '../state/node-use.ts';
@@ -277,6 +278,7 @@ export function decideScale(
       });
     const refused = refuseReplicas(service.name, service.spec, replicas);
     if (refused.length > 0) throw refusalOf(refused);
+    requireInRange(service.name, service.spec, replicas);
     if (replicas > 1 && service.spec.container_name !== undefined) {
       throw new AppError({
         code: 'CLUSTER_SCALE_REFUSED',
@@ -299,7 +301,10 @@ export function decideRemove(
   view: View,
   options: StopOptions & { readonly isStopping: boolean; readonly removeVolumes: boolean },
 ): { readonly changes: readonly Change[]; readonly running: readonly string[] } {
-  const services = chosen(view, options, false);
+  // A job has no container between its runs.
+  const services = chosen(view, options, false).filter(
+    (one) => !hasTriggers(one.spec) || one.desired !== 'running' || options.isStopping,
+  );
   const isBusy = (service: ServiceObject): boolean =>
     !options.isStopping &&
     tasksOfService(view, service.id).some(

@@ -3,6 +3,7 @@ import { isCdiName, requestedDevicesOf } from '../../model/device-names.ts';
 import { isForwardingDriver } from '../../model/log-driver.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { Project, Service } from '../../model/project.ts';
+import { hasTriggers } from '../../model/service-kinds.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { allOf, type View } from '../state/view.ts';
 import { problem } from './stack-objects.ts';
@@ -20,6 +21,8 @@ const usesOf: Readonly<Record<string, (spec: Service) => boolean>> = {
   external_links: ({ external_links = [] }) => external_links.length > 0,
   pre_start: ({ pre_start = [] }) => pre_start.length > 0,
   post_start: ({ post_start = [] }) => post_start.length > 0,
+  triggers: hasTriggers,
+  'x-autoscale': (spec) => spec['x-autoscale'] !== undefined,
   pre_stop: ({ pre_stop = [] }) => pre_stop.length > 0,
 };
 

@@ -2,6 +2,7 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { ServiceUpdate } from '../../model/service-update.ts';
 import type { Change } from '../../model/transaction.ts';
+import { wouldRunAgain } from '../schedules/job-deployment.ts';
 import type { View } from '../state/view.ts';
 import { type IdGenerator, patch } from './draft.ts';
 import { isAtRest, isLeaving, isWantedSlot, projectGraph } from './facts.ts';
@@ -51,7 +52,9 @@ export function orchestrate(
       changes.push(patch<'service'>(service, { desired: 'removed', removeVolumes: true }));
     else {
       const kept = keep(context);
-      changes.push(...kept.changes);
+      if (wouldRunAgain(service, context.tasks, kept.changes))
+        changes.push(patch<'service'>(service, { desired: 'removed', removeVolumes: true }));
+      else changes.push(...kept.changes);
       if (kept.wakeAtMs !== null) wakes.push(kept.wakeAtMs);
     }
   }

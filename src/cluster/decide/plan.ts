@@ -2,6 +2,8 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Plan, PlannedObject, PlannedService, PlannedStep } from '../../model/plan.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
+import { isJobRun } from '../../model/service-kinds.ts';
+import { planJobs } from '../schedules/job-deployment.ts';
 import { isAlive } from '../state/node-use.ts';
 import type { View } from '../state/view.ts';
 import { versionChanges } from './changed-fields.ts';
@@ -28,15 +30,22 @@ export function planOf(
   const end = commits.at(-1)?.view ?? base;
   const before = projectGraph(base, projectName);
   const after = projectGraph(end, projectName);
-  const names = [...new Set([...after.order, ...before.order])];
+  // The runs of jobs come and go, whatever is deployed.
+  const runs = new Set([...before.services.values()].filter(isJobRun).map((one) => one.name));
+  const names = [...new Set([...after.order, ...before.order])].filter((name) => !runs.has(name));
   const services = names.map((name) => planService({ before, after, name }));
   const places = new Map(names.map((name, index) => [name, index]));
+  const jobs = planJobs(base, end, projectName);
+  const isListed = (name: string): boolean => jobs.every((one) => one.name !== name);
   return {
     objects: commits.flatMap(({ events }) =>
       events.flatMap((event) => objectChange(event, projectName)),
     ),
     services: services.filter((one) => one.containers.length > 0),
-    unchanged: services.filter((one) => one.containers.length === 0).map((one) => one.name),
+    ...(jobs.length === 0 ? {} : { jobs }),
+    unchanged: services
+      .filter((one) => one.containers.length === 0 && isListed(one.name))
+      .map((one) => one.name),
     steps: commits.flatMap(({ events }) =>
       events
         .toSorted((a, b) => placeOf(places, a) - placeOf(places, b))

@@ -1,11 +1,12 @@
 import type { Change } from '../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../model/objects.ts';
+import { isJobRun } from '../../model/service-kinds.ts';
 import type { ObjectError, TaskImage, TaskObject } from '../../model/task-object.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { nodeBindingOf } from './node-bindings.ts';
 import { patch } from './draft.ts';
 import { removalHint, returnedNode } from './nodes.ts';
-import { isAtRest, isLeaving, isPinnedRun, type ProjectGraph } from './facts.ts';
+import { isAtRest, isLeaving, isPinnedRun, mayHaveRun, type ProjectGraph } from './facts.ts';
 import { updateOrderOf } from './update-config.ts';
 
 /**
@@ -18,6 +19,8 @@ export function isToMove(view: View, service: ServiceObject, task: TaskObject): 
   const node = nodeOf(view, task);
   // global.ts decides on which nodes a global service runs.
   if (service.places !== undefined) return false;
+  // It may have done its work, or still be doing it.
+  if (isJobRun(service) && mayHaveRun(task)) return false;
   if (task.misplacedBecause !== undefined || isRebalanced(view, task)) return true;
   if (node === undefined || (node.status !== 'down' && node.availability !== 'drain')) return false;
   if (node.status !== 'down' && isPinnedRun(service)) return false;

@@ -3,6 +3,7 @@ import { limits } from '../../base/limits.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { FormerVersion } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
+import { hasTriggers } from '../../model/service-kinds.ts';
 import { servicesOfProject, type View } from '../state/view.ts';
 import { portRange } from './allocate-ports.ts';
 import { networkKindOf } from './namespaces.ts';
@@ -11,7 +12,7 @@ import { problem } from './stack-objects.ts';
 
 /** The number of containers that a deployment requests for a service. */
 export function replicasOf(name: string, spec: Service, options: Deployment['options']): number {
-  return options.scale[name] ?? spec.scale ?? spec.deploy?.replicas ?? 1;
+  return options.scale[name] ?? (hasTriggers(spec) ? 0 : (spec.scale ?? spec.deploy?.replicas ?? 1));
 }
 
 /**
@@ -20,7 +21,9 @@ export function replicasOf(name: string, spec: Service, options: Deployment['opt
 export function withManualScale<T extends Deployment>(view: View, deployment: T): T {
   const manual = servicesOfProject(view, deployment.project.name).filter((one) => {
     const spec = deployment.project.services[one.name];
-    return one.isScaledByHand === true && spec !== undefined && !namesReplicas(spec);
+    return (
+      one.isScaledByHand === true && spec !== undefined && !namesReplicas(spec) && !hasTriggers(spec)
+    );
   });
   if (manual.length === 0) return deployment;
   const known = Object.fromEntries(manual.map((one) => [one.name, one.replicas]));
@@ -58,6 +61,8 @@ export function refuseReplicas(name: string, spec: Service, replicas: number): D
       : spec.deploy?.replicas !== undefined
         ? 'deploy.replicas'
         : 'scale';
+  if (hasTriggers(spec) && replicas !== 0)
+    return refused("a job can't be scaled", `to run it now: flotilla compose run ${name}`, 'triggers');
   if (!Number.isInteger(replicas) || replicas < 0)
     return refused(
       `${replicas} is not a valid number of containers`,

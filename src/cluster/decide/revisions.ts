@@ -1,5 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
+import { autoscaleOf } from '../../model/autoscale.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import type {
   DefinitionObject,
@@ -55,7 +56,8 @@ export function recordRevision(
       definition = { kind: 'definition', id: idGenerator.id(), ...unstored, ...fields };
       added.push(definition);
     }
-    services[name] = { definitionId: definition.id, replicas };
+    // The load is no part of a revision.
+    services[name] = { definitionId: definition.id, replicas: autoscaleOf(spec)?.min ?? replicas };
   }
   const revisions = revisionsOfProject(view, project.name);
   const [last] = revisions;

@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { autoscaleOf } from '../../model/autoscale.ts';
 import { plainDeploymentOptions, type PreparedDeployment } from '../../model/deployment.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import type { Project, Service } from '../../model/project.ts';
@@ -176,9 +177,9 @@ function changesBetween(
     const [from, to] = [old[name], next[name]];
     if (from === undefined) return [`${name}: added`];
     if (to === undefined) return [`${name}: removed`];
-    // The number of a global service's containers is that of the nodes.
+    // The number of a global service's containers is that of the nodes; an autoscaled one follows its load.
     const [fromCount, toCount] = [before, after].map((one) =>
-      isGlobal(to) ? 0 : (one.services[name]?.replicas ?? 0),
+      isGlobal(to) || autoscaleOf(to.spec) !== null ? 0 : (one.services[name]?.replicas ?? 0),
     );
     return [
       ...versionChanges(from, to).map((one) => `${name}: ${one}`),

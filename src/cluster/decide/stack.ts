@@ -1,13 +1,16 @@
 import { type Diagnostic, sortDiagnostics } from '../../base/diagnostic.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import { select, type Selection } from '../../graph/selection.ts';
+import { autoscaleOf } from '../../model/autoscale.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import { withoutEmptyItems } from '../../model/empty-items.ts';
 import type { ServiceObject, ServiceRefs, ServiceRun, ServiceVersion } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
+import { checkAutoscale, withAutoscaledCounts } from '../autoscale/deployment.ts';
 import { refuse } from '../lower/refuse.ts';
+import { checkTriggers } from '../schedules/job-deployment.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { type IdGenerator, patch, put, unstored } from './draft.ts';
 import { checkDataSize, checkSize } from './application-size.ts';
@@ -65,7 +68,10 @@ export function decideStack(
   checkSource(view, given);
   const { deployment, warnings } = withoutUnmetConstraints(
     view,
-    withChosenPorts(view, withStackPorts(view, withManualScale(view, given))),
+    withChosenPorts(
+      view,
+      withStackPorts(view, withManualScale(view, withAutoscaledCounts(view, given))),
+    ),
   );
   const { project, options } = deployment;
   const context: StackContext = { view, deployment, idGenerator };
@@ -84,7 +90,7 @@ export function decideStack(
       services: chosen.map(([name, spec]) => ({
         name,
         spec,
-        replicas: replicasOf(name, spec, options),
+        replicas: autoscaleOf(spec)?.max ?? replicasOf(name, spec, options),
       })),
       isComplete: options.removeOrphans && options.services.length === 0,
     }),
@@ -134,6 +140,8 @@ export function decideStack(
     ...checkTemplates(project, chosen),
     ...checkTakenPorts(view, deployment, chosen, networks),
     ...checkReloads(chosen),
+    ...checkAutoscale(deployment, chosen),
+    ...checkTriggers(chosen),
     ...checkShared(deployment.project),
     ...checkPathChanges(view, deployment),
     ...[networks, volumes, secrets, configs].flatMap((one) => one.diagnostics),
@@ -245,6 +253,9 @@ function serviceChanges(
     replicas: places?.length ?? replicasOf(name, spec, options),
     ...(isScaledByHand === true && !namesReplicas(spec) ? { isScaledByHand } : {}),
     ...(places === undefined ? {} : { places }),
+    ...(existing?.scalings === undefined || autoscaleOf(spec) === null
+      ? {}
+      : { scalings: existing.scalings }),
     ...(composeHash === undefined ? {} : { composeHash }),
     desired: options.noStart && (existing === undefined || wasDown) ? 'stopped' : 'running',
     restartCount: existing?.restartCount ?? 0,

@@ -2,7 +2,7 @@ import { humanDuration } from '../../base/units.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
-import { isJob } from '../../model/service-kinds.ts';
+import { hasTriggers, isJob, isJobRun } from '../../model/service-kinds.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { dataPlaces, dataWaits } from './locations/explain.ts';
@@ -45,7 +45,7 @@ export function explainService(
     ...updateLines(view, service, since),
     ...networkLines(view, service),
     ...portLines(view, tasks),
-    ...(service.desired === 'running'
+    ...(service.desired === 'running' && !hasTriggers(service.spec) && !isJobRun(service)
       ? [
           `the next update of ${serviceName} is ${order}: ${reason}`,
           `if that update fails, ${failureOutlook(project, service, { image, former: null })}`,

@@ -12,6 +12,7 @@ import { volumeOptionsRule } from './values.ts';
 export const topKeys: readonly KeyRow[] = [
   ...handledBy('the loader ignores it: it is obsolete', 'version'),
   ...handledBy('the loader applies it', 'include'),
+  ...handledBy('each [job](jobs.md) is deployed like a service, and runs on its triggers', 'jobs'),
   ...supported('name', 'services', 'networks', 'volumes', 'secrets', 'configs'),
   ...unsupported(
     'models are not supported yet',

@@ -2,6 +2,8 @@ import { cycleText, findCycles } from '../../base/cycles.ts';
 import { limits } from '../../base/limits.ts';
 import type { Project, Service } from '../../model/project.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { hasTriggers } from '../../model/service-kinds.ts';
+import { workloadProblems } from './own-keys.ts';
 import { suggestion } from '../suggest.ts';
 
 /** A contradiction between parts of a project. `path` refers to the model. */
@@ -26,7 +28,7 @@ export function findContradictions(project: Project, disabled: Services): Contra
     const add: Add = (path, message, hint, code = 'SPEC_CONFLICT') => {
       found.push({
         path: ['services', name, ...path],
-        message: `service \`${name}\`: ${message}`,
+        message: `${hasTriggers(service) ? 'job' : 'service'} \`${name}\`: ${message}`,
         code,
         ...(hint === undefined ? {} : { hint }),
       });
@@ -37,6 +39,7 @@ export function findContradictions(project: Project, disabled: Services): Contra
     checkPorts(service, add);
     checkMounts(service, add);
     checkRest(service, add);
+    for (const one of workloadProblems(project, service)) add(one.path, one.message, one.hint);
   }
   const needs = new Map(
     Object.entries(project.services).map(([name, service]) => [

@@ -345,6 +345,14 @@ export const serviceFields: readonly Field[] = [
     pre_start: listOf(hook),
     post_start: listOf(hook),
     pre_stop: listOf(hook),
+    triggers: struct(
+      fields({
+        manual: choice,
+        schedule: listOf(
+          struct(fields({ cron: text, timezone: text, concurrency: text, missed_fires: text })),
+        ),
+      }),
+    ),
   }),
 ];
 
@@ -399,6 +407,7 @@ const modelFields: readonly Field[] = fields({
 export const projectFields: readonly Field[] = [
   { name: 'name', kind: text },
   { name: 'services', kind: mapOf(struct(serviceFields)), isAlways: true },
+  { name: 'jobs', kind: mapOf(struct(serviceFields)) },
   { name: 'networks', kind: mapOf(struct(networkFields)) },
   { name: 'volumes', kind: mapOf(struct(volumeFields)) },
   { name: 'secrets', kind: mapOf(struct(fileFields)) },

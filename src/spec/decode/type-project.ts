@@ -1,4 +1,5 @@
 import type { Project } from '../../model/project.ts';
+import { type ProjectFile, withJobsAsServices } from '../jobs.ts';
 import type { Report } from '../report.ts';
 import { newDict } from '../source/values.ts';
 import type { Dict } from '../source/values.ts';
@@ -18,13 +19,13 @@ export function typeProject(model: Dict, name: string, report: Report): Project 
     readStruct(projectFields, named, { container: model, key: '', parent: undefined, report }) ??
     newDict();
   if (!('name' in read)) read['name'] = '';
-  return asProject(read);
+  return withJobsAsServices(asProject(read));
 }
 
 /**
  * NOTE: the only cast from values to types in this directory. The table that mirrors the type has just
  * decoded every field.
  */
-function asProject(read: Dict): Project {
-  return read as unknown as Project;
+function asProject(read: Dict): ProjectFile {
+  return read as unknown as ProjectFile;
 }

@@ -21,7 +21,15 @@ type Entry = {
   readonly list: List;
 };
 
-const kinds: readonly string[] = ['services', 'volumes', 'networks', 'secrets', 'configs', 'models'];
+const kinds: readonly string[] = [
+  'services',
+  'jobs',
+  'volumes',
+  'networks',
+  'secrets',
+  'configs',
+  'models',
+];
 
 /**
  * Adds included projects to the model, in place. A resource is merged over an included one with the same

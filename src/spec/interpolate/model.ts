@@ -37,6 +37,9 @@ export const castTable: Readonly<Record<string, Cast>> = {
     'services.*.ulimits.*',
     'services.*.ulimits.*.hard',
     'services.*.ulimits.*.soft',
+    ...['min', 'max', 'cpu', 'memory', 'requests_per_second'].map(
+      (key) => `services.*.x-autoscale.${key}`,
+    ),
   ]),
   ...casts('float', [
     'services.*.cpu_percent',
@@ -53,6 +56,7 @@ export const castTable: Readonly<Record<string, Cast>> = {
     'services.*.privileged',
     'services.*.read_only',
     'services.*.stdin_open',
+    'services.*.triggers.manual',
     'services.*.tty',
     'services.*.volumes.[].read_only',
     'services.*.volumes.[].volume.nocopy',

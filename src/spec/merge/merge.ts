@@ -50,6 +50,7 @@ const mergeTable: Readonly<Record<string, MergeRule>> = {
   'services.*.networks': (values) => mergeNamed(values, nothing),
   'services.*.sysctls': appendAsLines,
   'services.*.tmpfs': appendAsLines,
+  'services.*.triggers.schedule': replace,
   'services.*.ulimits.*': replace,
 };
 

@@ -1,3 +1,4 @@
+import { workloadsOf } from '../jobs.ts';
 import { isDict, isList } from '../source/values.ts';
 import type { Dict } from '../source/values.ts';
 
@@ -6,9 +7,8 @@ import type { Dict } from '../source/values.ts';
  * configs. In place. Secrets are not read here, so that their content is never part of the model.
  */
 export function fillFromEnvironment(model: Dict, environment: ReadonlyMap<string, string>): void {
-  const services = model['services'];
-  for (const service of isDict(services) ? Object.values(services) : []) {
-    if (!isDict(service) || !isList(service['environment'])) continue;
+  for (const service of workloadsOf(model)) {
+    if (!isList(service['environment'])) continue;
     service['environment'] = service['environment']
       .filter((line) => typeof line === 'string')
       .map((line) => (environment.has(line) ? `${line}=${environment.get(line) ?? ''}` : line));

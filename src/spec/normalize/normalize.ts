@@ -1,4 +1,5 @@
 import { booleanOf } from '../../base/boolean.ts';
+import { workloadsOf } from '../jobs.ts';
 import { isDict, isList, newDict, textOf } from '../source/values.ts';
 import type { Dict, Value } from '../source/values.ts';
 import { cleanPath } from '../../base/clean-path.ts';
@@ -11,12 +12,9 @@ type Lookup = (name: string) => string | undefined;
  * links, shared namespaces and shared volumes. In place; the model has its long form.
  */
 export function normalize(model: Dict, lookup: Lookup): void {
-  const services = model['services'];
-  if (isDict(services)) {
-    for (const service of Object.values(services))
-      if (isDict(service)) normalizeService(service, lookup);
-    addDefaultNetwork(model, services);
-  }
+  const services = workloadsOf(model);
+  for (const service of services) normalizeService(service, lookup);
+  if (isDict(model['services']) || services.length > 0) addDefaultNetwork(model, services);
   for (const kind of ['networks', 'volumes', 'configs', 'secrets']) nameResources(model, kind);
 }
 
@@ -69,12 +67,12 @@ function addDependencies(service: Dict): void {
 }
 
 /** A service without networks uses `default`, which exists if any service uses it. */
-function addDefaultNetwork(model: Dict, services: Dict): void {
+function addDefaultNetwork(model: Dict, services: readonly Dict[]): void {
   const known = model['networks'];
   const networks = isDict(known) ? known : newDict();
   let isUsed = false;
-  for (const service of Object.values(services)) {
-    if (!isDict(service) || 'provider' in service || 'network_mode' in service) continue;
+  for (const service of services) {
+    if ('provider' in service || 'network_mode' in service) continue;
     const joined = service['networks'];
     if (!isDict(joined) || Object.keys(joined).length === 0) {
       const only = newDict();

@@ -1,6 +1,7 @@
 import type { Project } from '../../model/project.ts';
 import type { Field, Kind } from '../decode/kinds.ts';
 import { projectFields, serviceFields } from '../decode/tables.ts';
+import { withJobsApart } from '../jobs.ts';
 import { FloatValue, TimeValue } from '../source/values.ts';
 
 export type JsonStyle = {
@@ -25,7 +26,7 @@ export function printJson(project: Project, style: JsonStyle): string {
     .filter((key) => key.startsWith('x-'))
     .map((name) => ({ name, kind: anyKind }));
   const fields = [...jsonFields, ...extensions].toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  return structText(fields, project, newline(style, 0), style);
+  return structText(fields, withJobsApart(project), newline(style, 0), style);
 }
 
 /** Prints one service, as the input for its hash. */

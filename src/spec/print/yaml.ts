@@ -1,6 +1,7 @@
 import type { Project } from '../../model/project.ts';
 import type { Field, Kind } from '../decode/kinds.ts';
 import { projectFields } from '../decode/tables.ts';
+import { withJobsApart } from '../jobs.ts';
 import { resolvePlain } from '../source/scalar.ts';
 import { floatText, FloatValue, isDict, TimeValue } from '../source/values.ts';
 
@@ -12,7 +13,7 @@ export type YamlStyle = { readonly escapeDollars: boolean };
  */
 export function printYaml(project: Project, style: YamlStyle): string {
   const out: string[] = [];
-  writeStruct(out, projectFields, project, 0, style);
+  writeStruct(out, projectFields, withJobsApart(project), 0, style);
   return `${out.join('\n')}\n`;
 }
 

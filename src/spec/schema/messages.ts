@@ -167,6 +167,9 @@ function unknownKeyHint({
   ) {
     return `a service belongs under \`services:\`: indent \`${key}:\` and its settings below it`;
   }
+  if (isServicePath(path) && ['triggers', 'schedule', 'cron'].includes(key))
+    return 'a schedule belongs to one of the top-level `jobs`: `triggers: {schedule: ["0 3 * * *"]}`';
+  if (isServicePath(path) && key === 'autoscale') return 'did you mean `x-autoscale`?';
   if (nearest !== undefined) return `did you mean \`${nearest}\`?`;
   if (path.length === 0 && service !== undefined && schemaOfKey(service, key) !== undefined) {
     return `\`${key}\` belongs to a service: put it under \`services:\`, below the service's name`;
@@ -195,7 +198,7 @@ function holdsKey(
 }
 
 function isServicePath(path: ModelPath): boolean {
-  return path.length === 2 && path[0] === 'services';
+  return path.length === 2 && (path[0] === 'services' || path[0] === 'jobs');
 }
 
 function typeHint(schema: Schema, value: unknown, path: ModelPath): string | undefined {

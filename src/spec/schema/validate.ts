@@ -15,12 +15,25 @@ const errorsMax = 100;
  * errors are those of the branch that matches the value's type.
  */
 export function validateModel(model: unknown): SchemaError[] {
-  if (isComposeModel(model)) return [];
-  const errors: SchemaError[] = [];
+  const errors = errorsOfJobs(model);
+  if (isComposeModel(model)) return errors;
   explain({ schema: composeSchema, value: model, path: [] }, errors);
   if (errors.length > 0) return errors;
   const message = `the file ${rejectionOf(isComposeModel)}`;
   return [{ path: [], on: 'value', keyword: 'type', code: 'SPEC_BAD_VALUE', message }];
+}
+
+/** Apart from `triggers`, a job has the keys of a service. A second copy of their rules would slow every start. */
+function errorsOfJobs(model: unknown): SchemaError[] {
+  const errors: SchemaError[] = [];
+  const jobs = isRecord(model) ? model['jobs'] : undefined;
+  for (const [name, job] of Object.entries(isRecord(jobs) ? jobs : {})) {
+    if (!isRecord(job)) continue;
+    const { triggers: _, ...value } = job;
+    if (!isComposeModel({ services: { job: value } }))
+      explain({ schema: { $ref: '#/definitions/service' }, value, path: ['jobs', name] }, errors);
+  }
+  return errors;
 }
 
 type Visit = { readonly schema: Schema; readonly value: unknown; readonly path: ModelPath };

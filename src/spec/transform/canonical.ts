@@ -1,6 +1,7 @@
+import { workloadsOf } from '../jobs.ts';
 import type { Report } from '../report.ts';
 import { replaceAt, ruleTree, walkRules } from '../rule-tree.ts';
-import { isDict, isList } from '../source/values.ts';
+import { isDict, isList, newDict } from '../source/values.ts';
 import type { Dict, Value } from '../source/values.ts';
 import {
   buildForm,
@@ -53,6 +54,7 @@ const forms: Readonly<Record<string, Form>> = {
   'services.*.ulimits.*': { rewrite: ulimitForm },
   'services.*.develop.watch.*.ignore': { rewrite: textListForm },
   'services.*.develop.watch.*.include': { rewrite: textListForm },
+  'services.*.triggers.schedule.*': { rewrite: scheduleForm },
   'volumes.*': { rewrite: resourceForm },
   'networks.*': { rewrite: resourceForm },
   'secrets.*': { rewrite: resourceForm },
@@ -78,13 +80,15 @@ export function canonicalValue(pattern: string, short: Short): Value {
   return forms[pattern]?.rewrite(short) ?? short.value;
 }
 
+function scheduleForm({ value }: Short): Value {
+  return typeof value === 'string' ? Object.assign(newDict(), { cron: value }) : value;
+}
+
 /** Removes empty entries of `dns`, which come from unset variables, as the reference does. */
 function dropEmptyDns(model: Dict): void {
-  const services = model['services'];
-  if (!isDict(services)) return;
-  for (const service of Object.values(services)) {
-    const dns = isDict(service) ? service['dns'] : undefined;
-    if (isDict(service) && isList(dns) && dns.some((one) => one === '' || one === null))
+  for (const service of workloadsOf(model)) {
+    const dns = service['dns'];
+    if (isList(dns) && dns.some((one) => one === '' || one === null))
       service['dns'] = dns.filter((one) => one !== '' && one !== null);
   }
 }

@@ -1,20 +1,17 @@
-import { Layers, ListChecks, Network } from 'lucide-react';
+import { Layers, Network } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { Link } from 'wouter';
 import { listImages, removeImage } from '../../api/images.ts';
 import { listNetworks, removeNetwork } from '../../api/networks.ts';
 import { listedSize } from '../../base/units.ts';
 import type { ImageInfo } from '../../model/container.ts';
 import { startChange } from '../data/changes.ts';
 import { client } from '../data/client.ts';
-import { useApplications } from '../data/cluster.ts';
 import { useQuery } from '../data/query.ts';
 import { useCan } from '../data/session.ts';
 import { RemoveButton } from '../parts/dialog.tsx';
-import { Ago, ApplicationLink, Badge, ImageName, replicasText } from '../parts/marks.tsx';
+import { Ago, ApplicationLink, ImageName } from '../parts/marks.tsx';
 import { Empty, Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
-import { servicePath } from '../paths.ts';
 
 export function ImagesPage(): ReactNode {
   const canChange = useCan('change');
@@ -124,45 +121,6 @@ export function NetworksPage(): ReactNode {
             />
           )
         }
-      </Loaded>
-    </Page>
-  );
-}
-
-export function JobsPage(): ReactNode {
-  return (
-    <Page title="Jobs" about="Services that run to completion.">
-      <Loaded result={useApplications()}>
-        {(applications) => {
-          const jobs = applications
-            .flatMap((one) => one.services)
-            .filter(
-              ({ mode, tasks }) => mode.endsWith('job') || tasks.some((one) => one.isDone === true),
-            );
-          return jobs.length === 0 ? (
-            <Empty icon={ListChecks} title="No jobs">
-              A service with <code>deploy.mode: replicated-job</code> appears here, and so does any that
-              has completed.
-            </Empty>
-          ) : (
-            <Table
-              label="Jobs"
-              rows={jobs}
-              keyOf={(one) => one.id}
-              columns={[
-                { title: 'Name', cell: (one) => <Link href={servicePath(one)}>{one.serviceName}</Link> },
-                { title: 'Application', cell: (one) => <ApplicationLink name={one.projectName} /> },
-                { title: 'Status', cell: (one) => <Badge status={one.status} /> },
-                { title: 'Containers', kind: 'wide', cell: replicasText },
-                {
-                  title: 'Last run',
-                  kind: 'wide',
-                  cell: ({ tasks }) => <Ago timeMs={Math.max(0, ...tasks.map((one) => one.sinceMs))} />,
-                },
-              ]}
-            />
-          );
-        }}
       </Loaded>
     </Page>
   );

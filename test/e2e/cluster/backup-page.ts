@@ -20,5 +20,8 @@ export const exported: string = [...sections.values()]
   .filter((one) => one.startsWith('export '))
   .join('\n');
 
-/** volume-backup.e2e.ts follows these sections, and backup.e2e.ts all others. */
+/** volume-backup.e2e.ts follows these sections, and backup.e2e.ts all that are not named here. */
 export const withDatabase = ['Restore a volume', 'Dump a database instead'] as const;
+
+/** schedules.e2e.ts follows this one. */
+export const scheduled = 'Schedule backups';

@@ -6,10 +6,10 @@ import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import { runProcess } from '../../run-process.ts';
 import { eventually } from '../product/world.ts';
-import { exported, sections, withDatabase } from './backup-page.ts';
+import { exported, scheduled, sections, withDatabase } from './backup-page.ts';
 
 // docs/backup.md: the commands of each section, as they are written. The tests build on each other.
-const followed = new Set<string>(withDatabase);
+const followed = new Set<string>([...withDatabase, scheduled]);
 
 let lab: Lab;
 let [first, second, third, fourth]: Machine[] = [];

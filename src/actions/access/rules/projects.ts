@@ -8,6 +8,7 @@ import {
   type ServiceDefinition,
   type ServiceDetails,
 } from '../../../api/service-details.ts';
+import { listJobs, runJob } from '../../../api/schedules.ts';
 import * as services from '../../../api/services.ts';
 import * as sources from '../../../api/sources.ts';
 import { listTasks } from '../../../api/tasks.ts';
@@ -52,6 +53,8 @@ export const projectRules: readonly Rule[] = [
   ofProject(services.listServices, {
     show: (all, scope) => all.filter((one) => scope.has(one.projectName)),
   }),
+  ofProject(listJobs, { show: (all, scope) => all.filter((one) => scope.has(one.projectName)) }),
+  ofProject(runJob),
   ofProject(listTasks, { show: (all, scope) => all.filter((one) => scope.has(one.projectName)) }),
   rule(describeServices, {
     show: (found, scope) => ({

@@ -5,12 +5,20 @@ import { Note, withCode } from '../../parts/notes.tsx';
 
 /** What a deployment would change. */
 export function PlanView({ plan }: { readonly plan: Plan }): ReactNode {
-  const { images, objects, services, unchanged } = plan;
-  if (objects.length === 0 && services.length === 0) return <p>No container would change.</p>;
+  const { images, objects, services, jobs = [], unchanged } = plan;
+  if (objects.length + services.length + jobs.length === 0) return <p>No container would change.</p>;
   return (
     <ul className="plan">
       {services.map((service) => (
         <ServicePlan key={service.name} service={service} />
+      ))}
+      {jobs.map(({ name, action, reasons }) => (
+        <li key={name}>
+          <span className={`tag ${action}`}>{action}</span> job <strong>{name}</strong>
+          {reasons.map((reason) => (
+            <small key={reason}>{hideSecrets(reason)}</small>
+          ))}
+        </li>
       ))}
       {[...images.map((one) => ({ ...one, kind: 'image' })), ...objects].map(
         ({ kind, name, action }) => (

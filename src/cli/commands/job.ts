@@ -1,0 +1,106 @@
+import { type ListedJob, listJobs, runJob } from '../../api/schedules.ts';
+import { AppError } from '../../base/app-error.ts';
+import { awaitRun } from '../await-run.ts';
+import type { CliContext } from '../context.ts';
+import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
+import { defineGroup } from '../define-group.ts';
+import { formatRows } from '../print/rows.ts';
+import { formatHelp, runsText, timetableCells, timetableColumns } from '../print/run-rows.ts';
+import { jobsNamed } from '../service-names.ts';
+import { logsFlags, runLogs } from './logs.ts';
+
+const ls = defineCommand('job ls', runLs, (command) =>
+  command
+    .description('List jobs with their next and last runs')
+    .option('--format <format>', formatHelp, 'table'),
+);
+
+const history = defineCommand('job history', runHistory, (command) =>
+  command
+    .description('List the last runs of a job')
+    .argument('<job>')
+    .option('--format <format>', formatHelp, 'table'),
+);
+
+const logs = defineCommand('job logs', runJobLogs, (command) =>
+  logsFlags(command.description('Fetch the logs of the last run of a job').argument('<job>')),
+);
+
+const run = defineCommand('job run', runNow, (command) =>
+  command
+    .description('Run a job now, as it is deployed, and wait for its end')
+    .argument('<job>')
+    .option('-d, --detach', 'Only print the name of its container'),
+);
+
+export const jobCommand: Definition = defineGroup({
+  name: 'job',
+  about: 'Manage the jobs of applications',
+  commands: {
+    history: { summary: 'List the last runs of a job', load: async () => history },
+    logs: { summary: 'Fetch the logs of the last run of a job', load: async () => logs },
+    ls: { summary: 'List jobs', load: async () => ls },
+    run: { summary: 'Run a job now', load: async () => run },
+  },
+  aliases: { list: 'ls' },
+});
+
+async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
+  const jobs = await (await context.daemon()).call(listJobs, {});
+  const columns = { Name: 'NAME', Schedule: 'SCHEDULE', State: 'STATE', ...timetableColumns };
+  const rows = jobs.map((job) => ({
+    Name: nameOf(job),
+    Schedule: job.schedule ?? 'on demand',
+    State: job.state,
+    ...timetableCells(job, context.nowMs()),
+  }));
+  await context.out.write(
+    formatRows(String(options['format']), { columns, shown: Object.keys(columns), rows }),
+  );
+}
+
+async function runHistory({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
+  const { runs } = await findJob(context, name);
+  await context.out.write(runsText(runs, { format: String(options['format']), nowMs: context.nowMs() }));
+}
+
+async function runJobLogs({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
+  const job = await findJob(context, name);
+  const container = job.runs.find((one) => one.startedMs !== undefined)?.container;
+  if (container === undefined)
+    throw new AppError({
+      code: 'CLI_NO_LOG',
+      message: `no run of job ${nameOf(job)} has started`,
+      hint: `flotilla job history ${nameOf(job)}`,
+    });
+  await runLogs({ args: [container], options }, context);
+}
+
+async function runNow({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
+  const [client, job] = [await context.daemon(), await findJob(context, name)];
+  const project = job.projectName;
+  const started = await client.call(runJob, { project, job: job.name });
+  await context.out.write(`${started.container}\n`);
+  if (options['detach'] === true) return;
+  const read = async (): Promise<ListedJob['runs'] | undefined> =>
+    (await client.call(listJobs, { project })).find((one) => one.name === job.name)?.runs;
+  await awaitRun(started, read, {
+    what: `job ${nameOf(job)}`,
+    hint: `flotilla logs ${started.container}`,
+  });
+}
+
+function nameOf({ projectName, name }: ListedJob): string {
+  return `${projectName}_${name}`;
+}
+
+async function findJob(context: CliContext, name: string): Promise<ListedJob> {
+  const found = jobsNamed(await (await context.daemon()).call(listJobs, {}), name);
+  const [job, ...others] = found;
+  if (job !== undefined && others.length === 0) return job;
+  throw new AppError({
+    code: 'CLI_NO_SUCH_OBJECT',
+    message: job === undefined ? `no such job: ${name}` : `several applications have a job ${name}`,
+    hint: job === undefined ? 'flotilla job ls' : `name one of ${found.map(nameOf).join(', ')}`,
+  });
+}

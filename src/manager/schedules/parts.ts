@@ -1,0 +1,17 @@
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { SampleRequest, Samples } from '../../model/samples.ts';
+import type { BackupPlan } from '../../model/schedules.ts';
+import type { Records } from '../records.ts';
+import type { ClusterStore } from '../store/store.ts';
+
+export type ScheduleParts = {
+  readonly store: ClusterStore;
+  readonly records: Records;
+  readonly samples: (request: SampleRequest) => Promise<Samples>;
+  readonly clock: Clock;
+  readonly log: Log;
+};
+
+/** Makes one backup, and removes old ones. Out: what it has made. */
+export type PerformBackup = (name: string, plan: BackupPlan, signal: AbortSignal) => Promise<string>;

@@ -1,0 +1,56 @@
+import { nearestWord } from '../../base/nearest.ts';
+import { autoscaleKey, autoscaleProblems, type KeyProblem } from '../../model/autoscale.ts';
+import { jobKeyProblems, triggerProblems } from '../../model/job-problems.ts';
+import type { Project, Service } from '../../model/project.ts';
+import { sectionOf } from '../jobs.ts';
+import type { Report } from '../report.ts';
+import { isDict } from '../source/values.ts';
+import type { Dict } from '../source/values.ts';
+
+/** The mistakes of a job, or those of a service that concern jobs and `x-autoscale`. */
+export function workloadProblems({ services }: Project, service: Service): KeyProblem[] {
+  if (service.triggers !== undefined)
+    return [...jobKeyProblems(service), ...triggerProblems(service.triggers)];
+  const jobs = Object.keys(service.depends_on ?? {}).filter(
+    (one) => services[one]?.triggers !== undefined,
+  );
+  return [
+    ...autoscaleProblems(service),
+    ...jobs.map((name) => ({
+      path: ['depends_on', name],
+      message: `it depends on the job \`${name}\`, and only jobs can`,
+      hint: `use \`pre_start\`, or make \`${name}\` a service`,
+    })),
+  ];
+}
+
+/** What a project no longer shows: a job with the name of a service, and an `x-autoscale` that would be ignored. */
+export function checkOwnKeys(model: Dict, report: Report): void {
+  const [services, jobs] = [sectionOf(model, 'services'), sectionOf(model, 'jobs')];
+  for (const key of Object.keys(jobs).filter((name) => name in services))
+    report.errorAt(
+      { container: jobs, key, part: 'key', path: `jobs.${key}` },
+      {
+        code: 'SPEC_CONFLICT',
+        message: `\`${key}\` is both a service and a job`,
+        hint: 'rename one of them',
+      },
+    );
+  for (const [name, service] of Object.entries(services)) {
+    if (!isDict(service)) continue;
+    for (const container of [service, sectionOf(service, 'deploy')]) {
+      const key = Object.keys(container).find(
+        (one) => one.startsWith('x-auto') && nearestWord(one, [autoscaleKey]) !== undefined,
+      );
+      if (key === undefined || autoscaleKey in service) continue;
+      report.warnAt(
+        { container, key, part: 'key' },
+        {
+          code: 'SPEC_UNKNOWN_KEY',
+          message: `service \`${name}\`: \`${key}\` has no effect here`,
+          hint: `to scale with the load, write \`${autoscaleKey}\` directly below the service`,
+        },
+      );
+    }
+  }
+}

@@ -1,0 +1,122 @@
+import { ListChecks } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { Link } from 'wouter';
+import { type ListedJob, listJobs, runJob } from '../../api/schedules.ts';
+import { isOpen, type Run, runText } from '../../model/schedules.ts';
+import { startChange } from '../data/changes.ts';
+import { client } from '../data/client.ts';
+import { useApplications } from '../data/cluster.ts';
+import { useQuery } from '../data/query.ts';
+import { useCan } from '../data/session.ts';
+import type { Service, Tone } from '../data/status.ts';
+import { Ago, ApplicationLink, Badge, replicasText } from '../parts/marks.tsx';
+import { Empty, Loaded, Page } from '../parts/page.tsx';
+import { Table } from '../parts/table.tsx';
+import { containerPath, servicePath } from '../paths.ts';
+
+export function JobsPage(): ReactNode {
+  const listed = useQuery(listJobs, {}, { kinds: ['service', 'task', 'record'] });
+  const services = (useApplications().data ?? [])
+    .flatMap((one) => one.services)
+    .filter(({ mode, tasks }) => mode.endsWith('job') || tasks.some((one) => one.isDone === true));
+  return (
+    <Page title="Jobs" about="Containers that run to completion: on a schedule, on demand or once.">
+      <Loaded result={listed}>
+        {(jobs) => (
+          <>
+            {jobs.length > 0 && <Jobs jobs={jobs} />}
+            {services.length > 0 && <Services services={services} />}
+            {jobs.length + services.length === 0 && (
+              <Empty icon={ListChecks} title="No jobs">
+                The <code>jobs</code> of a compose file appear here, and so do services that run to
+                completion.
+              </Empty>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Jobs({ jobs }: { readonly jobs: readonly ListedJob[] }): ReactNode {
+  const canChange = useCan('change');
+  return (
+    <Table
+      label="Jobs"
+      rows={jobs}
+      keyOf={(one) => `${one.projectName}/${one.name}`}
+      columns={[
+        { title: 'Name', cell: (one) => one.name },
+        {
+          title: 'Application',
+          kind: 'wide',
+          cell: (one) => <ApplicationLink name={one.projectName} />,
+        },
+        { title: 'Schedule', kind: 'wide', cell: (one) => one.schedule ?? 'On demand' },
+        {
+          title: 'Next run',
+          kind: 'wide',
+          cell: ({ nextMs, state }) =>
+            nextMs !== null ? new Date(nextMs).toLocaleString() : state !== 'active' && state,
+        },
+        { title: 'Last run', cell: ({ runs: [last] }) => last && <LastRun run={last} /> },
+        canChange && {
+          title: 'Actions',
+          kind: 'actions',
+          cell: ({ projectName: project, name, isManual, state, runs }) =>
+            isManual &&
+            state !== 'not deployed' && (
+              <button
+                type="button"
+                aria-label={`Run ${name}`}
+                disabled={runs.some(isOpen)}
+                onClick={() => startChange(`Start ${name}`, client.call(runJob, { project, job: name }))}
+              >
+                Run
+              </button>
+            ),
+        },
+      ]}
+    />
+  );
+}
+
+const tones: Readonly<Record<Run['state'], Tone>> = {
+  waiting: 'busy',
+  running: 'busy',
+  succeeded: 'good',
+  failed: 'bad',
+  skipped: 'warn',
+  missed: 'warn',
+};
+
+function LastRun({ run }: { readonly run: Run }): ReactNode {
+  return (
+    <span title={runText(run)}>
+      <Badge status={{ tone: tones[run.state], label: run.state }} /> <Ago timeMs={run.timeMs} />{' '}
+      {run.container !== undefined && <Link href={containerPath(run.container)}>Logs</Link>}
+    </span>
+  );
+}
+
+function Services({ services }: { readonly services: readonly Service[] }): ReactNode {
+  return (
+    <Table
+      label="Services that run to completion"
+      rows={services}
+      keyOf={(one) => one.id}
+      columns={[
+        { title: 'Service', cell: (one) => <Link href={servicePath(one)}>{one.serviceName}</Link> },
+        { title: 'Application', cell: (one) => <ApplicationLink name={one.projectName} /> },
+        { title: 'Status', cell: (one) => <Badge status={one.status} /> },
+        { title: 'Containers', kind: 'wide', cell: replicasText },
+        {
+          title: 'Last run',
+          kind: 'wide',
+          cell: ({ tasks }) => <Ago timeMs={Math.max(0, ...tasks.map((one) => one.sinceMs))} />,
+        },
+      ]}
+    />
+  );
+}
