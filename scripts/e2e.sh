@@ -11,6 +11,7 @@ scripts/need.sh docker-registry=docker-registry ssh-agent=openssh-client cc=gcc 
   vde_switch=vde-switch wirefilter=vde-wirefilter skopeo=skopeo ufw=ufw firewalld=firewalld \
   dbus-daemon=dbus-daemon /usr/sbin/sshd=openssh-server sudo=sudo rsync=rsync restic=restic \
   /usr/lib/chromium/chromium=chromium /usr/share/fonts/opentype/inter=fonts-inter zsh=zsh fish=fish runc=runc \
+  /usr/sbin/haproxy=haproxy openssl=openssl \
   /usr/bin/ansible-playbook=ansible-core /usr/lib/python3/dist-packages/requests=python3-requests \
   /usr/lib/python3/dist-packages/msgpack=python3-msgpack /lib/systemd/systemd-journald=systemd >&2
 node examples/images/build.ts >&2

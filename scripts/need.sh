@@ -28,6 +28,7 @@ apt-get update -qq 9>&-
 units=()
 [[ " ${packages[*]} " != *" firewalld "* ]] || units+=(firewalld.service)
 [[ " ${packages[*]} " != *" openssh-server "* ]] || units+=(ssh.service ssh.socket)
+[[ " ${packages[*]} " != *" haproxy "* ]] || units+=(haproxy.service)
 [[ " ${packages[*]} " != *" prometheus "* ]] || units+=(prometheus.service)
 if [ ${#units[@]} -gt 0 ] && command -v systemctl >/dev/null; then
   systemctl mask --quiet "${units[@]}"

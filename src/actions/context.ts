@@ -1,3 +1,4 @@
+import type { NodeIngress } from '../agent/ingress.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
@@ -6,6 +7,7 @@ import type { Secret } from '../base/secret.ts';
 import type { Builder } from '../engine/build/builder.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { ProxySettings } from '../engine/image/proxy-rules.ts';
+import type { Proxy } from '../ingress/proxy.ts';
 import type { Manager } from '../manager/manager.ts';
 import type { Queries } from '../manager/queries.ts';
 import type { OpenedStore } from '../manager/store/opened-store.ts';
@@ -33,6 +35,9 @@ export type NodeParts = {
   readonly builder: Builder;
   readonly net: Net;
   readonly isolated: IsolatedNetworks;
+  readonly proxy: Proxy;
+  /** Resolves when the agent has started. */
+  readonly ingress: () => Promise<NodeIngress>;
   /** On a worker, they only know its own assignment. */
   readonly queries: Queries;
   readonly eventLog: EventLog;

@@ -11,6 +11,7 @@ import type {
   NodeObjects,
 } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
+import type { Proxy } from '../ingress/proxy.ts';
 import type { Net } from '../net/net.ts';
 import type { HostNames } from '../os/node-facts.ts';
 import type { AgentEnd, NodeFacts } from '../wire/session.ts';
@@ -19,6 +20,7 @@ import { TaskDriver } from './drive-task.ts';
 import { Fence } from './fence.ts';
 import { type FollowedObjects, heldObjects, noObjects, nobody, refusalOf, withUnnamed } from './held.ts';
 import { Inbox } from './inbox.ts';
+import { NodeIngress } from './ingress.ts';
 import { LeavingVolumes } from './leaving-volumes.ts';
 import { AgentMemory } from './memory.ts';
 import { Reporter } from './report.ts';
@@ -31,6 +33,8 @@ import { createYieldQueue } from './yield-queue.ts';
 export type AgentOptions = {
   readonly engine: Engine;
   readonly net: Net;
+  /** Missing: this node serves no routes. */
+  readonly proxy?: Proxy;
   readonly clock: Clock;
   readonly log: Log;
   readonly session: AgentEnd;
@@ -55,6 +59,7 @@ const arrivalMsMax = 5_000;
  * It only removes what a manager asks it to remove: a task that is missing from an assignment keeps running.
  */
 export class Agent {
+  readonly ingress: NodeIngress;
   readonly #options: AgentOptions;
   readonly #memory: AgentMemory;
   readonly #drivers = new Map<string, TaskDriver>();
@@ -97,6 +102,12 @@ export class Agent {
     this.#otherNodes = new OtherNodes(options);
     this.#traffic = new Traffic({ ...options, tasks: () => this.#objects.tasks });
     this.#arrivals = new Arrivals(options.clock);
+    this.ingress = new NodeIngress({
+      proxy: options.proxy ?? null,
+      nodeId: options.facts.nodeId,
+      defer: options.defer,
+      factsOf: (taskId) => this.#resources.factsOf(taskId),
+    });
     this.#resources = new TaskResources({
       engine,
       net,
@@ -115,6 +126,7 @@ export class Agent {
         this.#hasOtherNodes
           ? this.#otherNodes.whenApplied(this.#authority?.revision ?? 0, msMax)
           : Promise.resolve(),
+      onChange: () => this.ingress.changed(),
       onListening: (containerId) =>
         this.#drivers.get(this.#taskOfContainer.get(containerId) ?? '')?.kick(),
     });
@@ -191,6 +203,7 @@ export class Agent {
     for (const driver of this.#drivers.values()) driver.close();
     await Promise.all([...this.#drivers.values()].map((driver) => driver.whenIdle()));
     await this.#resources.whenIdle();
+    await this.ingress.close();
     await this.#memory.flush();
     this.#options.session.close();
   }
@@ -203,6 +216,7 @@ export class Agent {
     await this.close();
     const containers = this.#options.engine.containers.list();
     for (const one of containers) if (one.labels[taskLabel] !== undefined) await this.#removeAgain(one);
+    await this.#options.proxy?.remove();
     this.#memory.saveAssignment({ ...noObjects, authority: nobody });
     await this.#memory.flush();
   }
@@ -263,7 +277,7 @@ export class Agent {
     try {
       for (let confirmed = -1; confirmed !== this.#authority?.revision && !this.#isClosed;) {
         const revision = this.#authority?.revision ?? 0;
-        await this.#resources.whenApplied();
+        await Promise.all([this.#resources.whenApplied(), this.ingress.whenApplied()]);
         this.#reportPorts();
         this.#options.session.send({ kind: 'applied', revision });
         confirmed = revision;
@@ -352,6 +366,7 @@ export class Agent {
     const { authority } = assignment;
     this.#hasHeard = true;
     this.#fence.heard();
+    this.ingress.takeCertificates(assignment);
     this.#follow({
       authority,
       ...withUnnamed(objects, this.#objects, (taskId) => this.#isHere(taskId)),
@@ -377,6 +392,7 @@ export class Agent {
     this.#objects = followed;
     this.#authority = followed.authority;
     this.#resources.follow(followed);
+    this.ingress.follow(followed.routed ?? []);
     this.#memory.saveAssignment(followed);
     this.#fence.watch(followed.tasks);
     this.#driveAll();

@@ -5,7 +5,7 @@ import { writeFileWhole } from '../os/files.ts';
 import { replaceFileSync } from '../os/sync-files.ts';
 
 /** The part of an assignment about the rest of the cluster. It can be a hundred times as large as the node's own. */
-export type ClusterObjects = Pick<NodeObjects, 'services' | 'nodes' | 'remoteTasks'>;
+export type ClusterObjects = Pick<NodeObjects, 'services' | 'nodes' | 'remoteTasks' | 'routed'>;
 
 /** Writing takes at most one in this many parts of the time. */
 const restShare = 20;
@@ -33,8 +33,8 @@ export class ClusterFile {
   }
 
   /** The first objects are written before this returns. */
-  save({ services = [], nodes = [], remoteTasks = [] }: ClusterObjects): void {
-    this.#latest = { services, nodes, remoteTasks };
+  save({ services = [], nodes = [], remoteTasks = [], routed }: ClusterObjects): void {
+    this.#latest = { services, nodes, remoteTasks, ...(routed === undefined ? {} : { routed }) };
     if (this.#written === null) {
       replaceFileSync(this.#path, JSON.stringify(this.#latest));
       this.#written = this.#latest;
@@ -96,5 +96,10 @@ export class ClusterFile {
 }
 
 function isSame(a: ClusterObjects, b: ClusterObjects | null): boolean {
-  return a.services === b?.services && a.nodes === b?.nodes && a.remoteTasks === b?.remoteTasks;
+  return (
+    a.services === b?.services &&
+    a.nodes === b?.nodes &&
+    a.remoteTasks === b?.remoteTasks &&
+    a.routed === b?.routed
+  );
 }

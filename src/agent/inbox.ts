@@ -14,7 +14,7 @@ import type {
 } from '../model/assignment.ts';
 
 type Named = { readonly id: string };
-type Lists = Omit<Required<SentObjects>, 'tasks' | 'remoteTasks'> &
+type Lists = Omit<Required<SentObjects>, 'tasks' | 'remoteTasks' | 'certificates'> &
   Required<Pick<NodeObjects, 'remoteTasks'>>;
 
 const nothing: Lists = {
@@ -23,6 +23,7 @@ const nothing: Lists = {
   services: [],
   nodes: [],
   remoteTasks: [],
+  routed: [],
   secrets: [],
   configs: [],
 };
@@ -62,9 +63,13 @@ export class Inbox {
   }
 
   #objects(): NodeObjects {
-    const { secrets: _, configs: __, ...lists } = this.#lists;
+    const { secrets: _, configs: __, routed, ...lists } = this.#lists;
     const tasks = [...this.#tasks.values()].sort((a, b) => (a.task.id < b.task.id ? -1 : 1));
-    return { tasks: tasks.map((one) => this.#assignedOf(one)), ...lists };
+    return {
+      tasks: tasks.map((one) => this.#assignedOf(one)),
+      ...lists,
+      ...(routed.length === 0 ? {} : { routed }),
+    };
   }
 
   #assignedOf(sent: SentTask): AssignedTask {
@@ -79,7 +84,7 @@ export class Inbox {
 }
 
 function changedLists(before: Lists, { gone, ...sent }: Assignment): Lists {
-  const { nodes = [], remoteTasks = [] } = sent;
+  const { nodes = [], remoteTasks = [], routed = [] } = sent;
   const changesOf = <T extends Named>(put: readonly T[]): ReadonlyMap<string, T | null> =>
     new Map<string, T | null>([
       ...put.map((one) => [one.id, one] as const),
@@ -93,6 +98,7 @@ function changedLists(before: Lists, { gone, ...sent }: Assignment): Lists {
     services: changed(before.services, sent.services),
     nodes: changed<ClusterNode>(before.nodes, nodes),
     remoteTasks: changedChunks(before.remoteTasks, changesOf<RemoteTask>(remoteTasks)),
+    routed: changed(before.routed, routed),
     secrets: changed(before.secrets, sent.secrets),
     configs: changed(before.configs, sent.configs),
   };

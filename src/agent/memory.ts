@@ -274,6 +274,7 @@ function ownObjects({
   services: _,
   nodes: __,
   remoteTasks: ___,
+  routed: ____,
   ...assignment
 }: FollowedObjects): object {
   return {
@@ -353,6 +354,7 @@ const clusterShape = struct<ClusterObjects>({
   services: nodeObjectsFields.services,
   nodes: nodeObjectsFields.nodes,
   remoteTasks: nodeObjectsFields.remoteTasks,
+  routed: nodeObjectsFields.routed,
 });
 const formerShape = struct<FormerObjects>({
   ...nodeObjectsFields,

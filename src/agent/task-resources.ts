@@ -58,6 +58,8 @@ export type ResourceOptions = {
   readonly isRestartPending: (taskId: string) => boolean;
   /** Resolves when the networks of all other nodes have applied the present assignment, or after `msMax`. */
   readonly whenAppliedElsewhere: (msMax: number) => Promise<void>;
+  /** `factsOf` may have changed. */
+  readonly onChange: () => void;
   /** The container gets connections from now on. */
   readonly onListening: (containerId: string) => void;
 };
@@ -104,7 +106,7 @@ export class TaskResources {
       desired: (without) =>
         lowerNetwork({
           assignment: this.#objectsWithout(without),
-          facts: (taskId) => this.#facts(taskId),
+          facts: (taskId) => this.factsOf(taskId),
           isConnected: ({ task }) => this.#namespaces.has(task.containerId) && !without.has(task.id),
         }),
       members: () =>
@@ -258,6 +260,7 @@ export class TaskResources {
   async withdraw(assigned: AssignedTask, stop: () => Promise<unknown>): Promise<void> {
     const { task } = assigned;
     this.#withdrawn.add(task.id);
+    this.#options.onChange();
     try {
       await Promise.all([this.#inForceOrLate(), this.#options.whenAppliedElsewhere(withdrawMsMax)]);
       const hasOtherNodes = (this.#objects.nodes?.length ?? 0) > 1;
@@ -290,7 +293,7 @@ export class TaskResources {
     return isAwaited(
       tasks
         .filter((one) => one.task.serviceId === serviceId)
-        .map((assigned) => ({ assigned, facts: this.#facts(assigned.task.id) })),
+        .map((assigned) => ({ assigned, facts: this.factsOf(assigned.task.id) })),
       remoteTasks.flatMap((some) => some.filter((one) => one.serviceId === serviceId)),
     );
   }
@@ -345,6 +348,7 @@ export class TaskResources {
 
   /** Updates names and ports after a container started or stopped; nobody waits for it. */
   networkChanged(): void {
+    this.#options.onChange();
     this.#network.changed((error) => this.#notApplied(error));
   }
 
@@ -422,7 +426,7 @@ export class TaskResources {
     return path;
   }
 
-  #facts(taskId: string): TaskFacts {
+  factsOf(taskId: string): TaskFacts {
     const health = this.#containerOf(taskId)?.health ?? 'none';
     return {
       isRunning: this.#isServing(taskId) && !this.#warmUps.has(this.#containerIds.get(taskId) ?? ''),

@@ -7,6 +7,7 @@ import { dockerCodes } from './codes/docker.ts';
 import { dockerfileCodes } from './codes/dockerfile.ts';
 import { engineCodes } from './codes/engine.ts';
 import { graphCodes } from './codes/graph.ts';
+import { ingressCodes } from './codes/ingress.ts';
 import { managerCodes } from './codes/manager.ts';
 import { netCodes } from './codes/net.ts';
 import { osCodes } from './codes/os.ts';
@@ -29,6 +30,7 @@ export const errorCodes = {
   ...trustCodes,
   ...wireCodes,
   ...netCodes,
+  ...ingressCodes,
   ...dockerfileCodes,
   ...engineCodes,
   ...managerCodes,

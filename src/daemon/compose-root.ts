@@ -31,7 +31,7 @@ import { nodeIdOf } from '../membership/identity.ts';
 import type { LocalListener } from '../server/local-listener.ts';
 import { keepMountedSockets } from './mounted-sockets.ts';
 import { nodePartsOf } from './node-parts.ts';
-import { openNet } from './open-net.ts';
+import { openNet, openProxy } from './open-net.ts';
 import { openMember, type OwnMember } from './own-member.ts';
 import { type Web, webOnDemand } from './web.ts';
 
@@ -109,9 +109,11 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
         });
   // Handles calls from the leader, on connections that this node opens for them.
   const callServer = createApiServer({ log, routes: null });
+  const proxy = openProxy(config, log);
   const starting = Agent.start({
     engine,
     net,
+    proxy,
     clock,
     random,
     log,
@@ -129,6 +131,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     manager,
     engine,
     net,
+    proxy,
     isolated,
     agent: starting,
     facts,
@@ -180,6 +183,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       // reboot.
       if (withContainers)
         await Promise.race([endAll(engine), clock.sleep(endMsMax, new AbortController().signal)]);
+      if (withContainers) await proxy.remove();
       await net.close();
       await engine.close();
       // NOTE: unlocked before the store's directory, which the next daemon waits for.

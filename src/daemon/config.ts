@@ -7,8 +7,10 @@ import { proxiesOfEnvironment, type ProxySettings, readProxy } from '../engine/i
 import { refusedMirrors } from '../engine/image/registry-endpoints.ts';
 import { limits } from '../base/limits.ts';
 import { ramInBytes } from '../base/units.ts';
+import type { IngressSettings } from '../model/ingress.ts';
 import { readTextIfThere } from '../os/files.ts';
 import type { WebSettings } from '../server/web/settings.ts';
+import { ingressSettingsOf, withIngressVariables } from './ingress-settings.ts';
 import { webSettingsOf } from './web-settings.ts';
 
 /** The daemon's configuration: directories from the environment, the rest from the file. */
@@ -38,6 +40,7 @@ export type DaemonConfig = {
   readonly keepImages: boolean;
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
   readonly ui: WebSettings;
+  readonly ingress: IngressSettings;
 };
 
 export async function readConfig(
@@ -57,6 +60,7 @@ export async function readConfig(
     keepImages: given.keepImages,
     logLevel: given.logLevel,
     ui: given.ui,
+    ingress: withIngressVariables(given.ingress, env),
   };
 }
 
@@ -69,6 +73,7 @@ type Given = Pick<
   | 'keepImages'
   | 'logLevel'
   | 'ui'
+  | 'ingress'
 > & {
   readonly registries: Omit<DaemonConfig['registries'], 'proxies'>;
   readonly proxies: Partial<ProxySettings>;
@@ -91,6 +96,7 @@ export function parseConfig(text: string | null, file: string): Given {
       'keepImages',
       'logLevel',
       'ui',
+      'ingress',
     ],
     '',
     errors,
@@ -124,6 +130,7 @@ export function parseConfig(text: string | null, file: string): Given {
     logLevel === 'debug' || logLevel === 'info' || logLevel === 'warn' || logLevel === 'error';
   if (!isLevel) errors.push('logLevel must be debug, info, warn or error');
   const ui = webSettingsOf(root['ui'], errors);
+  const ingress = ingressSettingsOf(root['ingress'], errors);
   if (errors.length > 0)
     throw new AppError({
       code: 'DAEMON_BAD_CONFIG',
@@ -140,6 +147,7 @@ export function parseConfig(text: string | null, file: string): Given {
     keepImages: keepImages === true,
     logLevel: isLevel ? logLevel : 'info',
     ui,
+    ingress,
   };
 }
 

@@ -22,7 +22,7 @@ import { LateRemovals } from '../actions/containers/late-removals.ts';
 import { UsageHistory } from '../actions/containers/usage-history.ts';
 import { refreshHost } from '../actions/projects/refresh-host.ts';
 
-type Wiring = Pick<NodeParts, 'net' | 'isolated' | 'facts' | 'clock' | 'random' | 'log'> & {
+type Wiring = Pick<NodeParts, 'net' | 'proxy' | 'isolated' | 'facts' | 'clock' | 'random' | 'log'> & {
   readonly config: DaemonConfig;
   readonly member: OwnMember;
   /** null on a worker. */
@@ -68,6 +68,8 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     },
     builder: engine.builder,
     isolated: wiring.isolated,
+    proxy: wiring.proxy,
+    ingress: async () => (await agent).ingress,
     proxies: config.registries.proxies,
     lateRemovals: membership === null ? new LateRemovals(clock) : null,
     isSocketOfDocker: (source) => isSocketOfDocker(config, source),

@@ -1,4 +1,5 @@
 import { type Log, silentLog } from '../base/log.ts';
+import { type Proxy, proxyOnDemand } from '../ingress/proxy.ts';
 import { instanceOf } from '../membership/identity.ts';
 import { nodeKeyFile } from '../membership/membership.ts';
 import { defaultPools } from '../model/address-pools.ts';
@@ -26,9 +27,19 @@ export function openNet(config: DaemonConfig, log: Log): ReturnType<typeof withI
   );
 }
 
+export function openProxy(config: DaemonConfig, log: Log): Proxy {
+  return proxyOnDemand({
+    dir: `${config.runDir}/ingress`,
+    settings: config.ingress,
+    clock: realClock,
+    log,
+  });
+}
+
 /** `flotilla daemon --remove-network`. Errors: OS_DATA_DIR_LOCKED while the daemon runs. */
 export async function removeNetwork(config: DaemonConfig): Promise<void> {
   using _ = { [Symbol.dispose]: lockDataDir(config.runDir, 'run directory') };
+  await openProxy(config, silentLog).remove();
   await openNet(config, silentLog).net.purge();
 }
 

@@ -13,7 +13,7 @@ export class AssignmentHash {
   /** Records an assignment, and returns the new hash. */
   after(sent: SentObjects, gone: readonly string[], revision: number): string {
     for (const one of sent.tasks) this.#set(one.task.id, revision);
-    const { nodes = [], remoteTasks = [] } = sent;
+    const { nodes = [], remoteTasks = [], routed = [] } = sent;
     for (const list of [
       sent.networks,
       sent.volumes,
@@ -22,6 +22,7 @@ export class AssignmentHash {
       sent.configs,
       nodes,
       remoteTasks,
+      routed,
     ])
       for (const one of list) this.#set(one.id, revision);
     for (const id of gone) this.#set(id, null);

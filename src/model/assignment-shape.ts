@@ -23,6 +23,7 @@ import type {
   RemoteTask,
   SentTask,
 } from './assignment.ts';
+import { certificateChangesShape, routedServiceShape } from './ingress-shape.ts';
 import type { OverlaySupport } from './node-network.ts';
 import type {
   ConfigObject,
@@ -345,6 +346,7 @@ export const nodeObjectsFields = {
   services: optional(listOf(reachable)),
   nodes: optional(listOf(clusterNode)),
   remoteTasks: optional(listOf(listOf(remoteTask))),
+  routed: optional(listOf(routedServiceShape)),
 };
 
 export const assignmentShape: Shape<Assignment> = struct<Assignment>({
@@ -357,6 +359,8 @@ export const assignmentShape: Shape<Assignment> = struct<Assignment>({
   services: listOf(reachable),
   nodes: optional(listOf(clusterNode)),
   remoteTasks: optional(listOf(remoteTask)),
+  routed: optional(listOf(routedServiceShape)),
+  certificates: optional(certificateChangesShape),
   secrets: listOf(secret),
   configs: listOf(config),
   gone: texts,

@@ -1,4 +1,5 @@
 import type { Chunks } from '../base/chunked-list.ts';
+import type { CertificateChanges, RoutedService } from './ingress.ts';
 import type {
   ConfigObject,
   NetworkObject,
@@ -38,6 +39,8 @@ export type NodeObjects = {
   readonly nodes?: readonly ClusterNode[];
   /** Containers on other nodes that this node's containers or published ports can reach, sorted by ID. */
   readonly remoteTasks?: Chunks<RemoteTask>;
+  /** The services with routes in the whole cluster, sorted by ID; missing if there are none. */
+  readonly routed?: readonly RoutedService[];
 };
 
 export type ClusterNode = {
@@ -58,7 +61,7 @@ export type RemoteTask = {
   readonly containerName: string;
   /** Only on networks that this node has a container on. */
   readonly attachments: readonly Pick<TaskAttachment, 'networkId' | 'ip' | 'ip6' | 'aliases'>[];
-  /** null: it publishes no port on every node. */
+  /** null: it publishes no port on every node, and has no route. */
   readonly entrance: RemoteEntrance | null;
   readonly state: RemoteTaskState;
   /** It replaces another container, or is being restarted by a command. */
@@ -133,6 +136,10 @@ export type SentObjects = {
   /** This list and the next one are missing in assignments from older managers. */
   readonly nodes?: readonly ClusterNode[];
   readonly remoteTasks?: readonly RemoteTask[];
+  /** Missing if it is empty. Nodes of version 0.1 don't get it. */
+  readonly routed?: readonly RoutedService[];
+  /** Missing if nothing has changed. The hash does not cover it. */
+  readonly certificates?: CertificateChanges;
   readonly secrets: readonly SecretObject[];
   readonly configs: readonly ConfigObject[];
 };

@@ -30,7 +30,7 @@ export type Overlay = {
   readonly endpoints: readonly (readonly RemoteEndpoint[])[];
   /**
    * Ports of this node's containers that other nodes may forward connections to, because they are published
-   * on every node.
+   * on every node or have a route.
    */
   readonly entrances: readonly Entrance[];
   /** The addresses of containers that were given up with their node, if any: their connections are reset. */

@@ -138,9 +138,9 @@ function chainsText(names: KernelNames, ports: OverlayPorts | null): string {
 		ct state invalid drop
 		ip saddr . ip daddr @same4 accept
 		ip6 saddr . ip6 daddr @same6 accept
-		iifname @internal goto refuse
+		iifname @internal goto refuse${more.between}
 		oifname @internal goto refuse
-		ct status dnat accept${more.between}
+		ct status dnat accept
 		goto refuse
 	}
 	chain outward {${more.outward}

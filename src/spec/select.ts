@@ -1,4 +1,5 @@
 import type { Project, Service } from '../model/project.ts';
+import { routesOf } from '../model/routes.ts';
 
 type Services = Project['services'];
 export type Split = { readonly project: Project; readonly disabled: Services };
@@ -71,6 +72,7 @@ export function dropUnused(project: Project): Project {
       if (mount.type === 'volume' && mount.source !== undefined) used.volumes.add(mount.source);
     for (const one of [...(service.secrets ?? []), ...(service.build?.secrets ?? [])])
       used.secrets.add(one.source ?? '');
+    for (const { tls } of routesOf(service)) if (tls.kind === 'secret') used.secrets.add(tls.secret);
     for (const one of service.configs ?? []) used.configs.add(one.source ?? '');
     for (const name of Object.keys(service.models ?? {})) used.models.add(name);
   }

@@ -22,6 +22,7 @@ describe('the configuration of the daemon', () => {
       registries: { mirrors: {}, insecure: [] },
       proxies: {},
       ui: { port: 7380, network: null },
+      ingress: { address: null, httpPort: 80, httpsPort: 443, trustedProxies: [], syslog: null },
       addressPools: [],
       ipForwardNoDrop: false,
       dockerSocket: 'auto',
@@ -54,6 +55,13 @@ describe('the configuration of the daemon', () => {
       buildCacheMax: '2KB',
       keepImages: true,
       logLevel: 'debug',
+      ingress: {
+        address: '::1',
+        httpPort: 8080,
+        httpsPort: 8443,
+        trustedProxies: ['10.0.0.0/8'],
+        syslog: '[::1]:514',
+      },
     };
     const { proxies, buildCacheBytesMax, ...rest } = parseConfig(JSON.stringify(value), 'config.json');
     expect(buildCacheBytesMax).toBe(2048);
@@ -109,9 +117,21 @@ describe('the configuration of the daemon', () => {
     ['an invalid JSON file', '{', 'config.json is not JSON'],
     ['a list', [], 'the file must be an object'],
     [
+      'an address of the proxy that is a name',
+      { ingress: { address: 'localhost' } },
+      'ingress.address must be',
+    ],
+    ['one port for HTTP and HTTPS', { ingress: { httpPort: 443 } }, 'must differ'],
+    [
+      'a trusted proxy that is no subnet',
+      { ingress: { trustedProxies: ['all'] } },
+      'ingress.trustedProxies must',
+    ],
+    ['a syslog server without a port', { ingress: { syslog: '127.0.0.1' } }, 'ingress.syslog must be'],
+    [
       'an unknown key; the error lists the known ones',
       { mirrors: {} },
-      'unknown key mirrors (known: registries, proxies, addressPools, ipForwardNoDrop, dockerSocket, buildCacheMax, keepImages, logLevel, ui)',
+      'unknown key mirrors (known: registries, proxies, addressPools, ipForwardNoDrop, dockerSocket, buildCacheMax, keepImages, logLevel, ui, ingress)',
     ],
     [
       'an unknown nested key',

@@ -2,6 +2,7 @@ import { isRecord } from '../../base/record.ts';
 import { bytesSize } from '../../base/units.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
 import type { Mount, Port, Service } from '../../model/project.ts';
+import { routesOf, routeText } from '../../model/routes.ts';
 import { isLoginKey } from '../lower/logins.ts';
 import { isDeployedMount, isPartKey, pathOfPart, withPathsOf } from '../lower/project-files.ts';
 import { stableText } from './stable-text.ts';
@@ -35,6 +36,7 @@ const textMax = 80;
 export function changedFields(before: Service, after: Service): string[] {
   const { ports: oldPorts = [], volumes: oldMounts = [], ...oldRest } = before;
   const { ports = [], volumes: mounts = [], ...rest } = after;
+  const [oldRoutes, routes] = [routesOf(before).map(routeText), routesOf(after).map(routeText)];
   return [
     ...differences('', oldRest, rest),
     ...(isSame(oldPorts, ports)
@@ -43,6 +45,7 @@ export function changedFields(before: Service, after: Service): string[] {
     ...(isSame(oldMounts, mounts)
       ? []
       : [listChange('volumes', oldMounts.map(mountText), mounts.map(mountText))]),
+    ...(isSame(oldRoutes, routes) ? [] : [listChange('x-ingress', oldRoutes, routes)]),
   ];
 }
 

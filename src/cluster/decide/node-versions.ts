@@ -4,6 +4,7 @@ import { isForwardingDriver } from '../../model/log-driver.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { Project, Service } from '../../model/project.ts';
 import { hasTriggers } from '../../model/service-kinds.ts';
+import { routesOf } from '../../model/routes.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { allOf, type View } from '../state/view.ts';
 import { problem } from './stack-objects.ts';
@@ -24,6 +25,7 @@ const usesOf: Readonly<Record<string, (spec: Service) => boolean>> = {
   triggers: hasTriggers,
   'x-autoscale': (spec) => spec['x-autoscale'] !== undefined,
   pre_stop: ({ pre_stop = [] }) => pre_stop.length > 0,
+  'x-ingress': (spec) => routesOf(spec).length > 0,
 };
 
 /** The first key of a service that version 0.1 does not support; null if there is none. */

@@ -40,6 +40,7 @@ import {
 } from './stack-objects.ts';
 import { boundPathsOf, type Ids, imagesOf, refsOf, sourcesOf, volumeKeysOf } from './stack-refs.ts';
 import { freshVolumeWarnings, orphanWarning, tiedByFiles } from './stack-warnings.ts';
+import { checkRoutes } from './stack-routes.ts';
 import { checkTakenPorts } from './taken-ports.ts';
 import { checkTemplates, keepsTemplates } from './template-checks.ts';
 import { isToRetry } from './update.ts';
@@ -137,6 +138,7 @@ export function decideStack(
     ...checkNetworks(view, deployment, chosen),
     ...checkPorts(view, deployment, chosen),
     ...checkPreferLocal(chosen),
+    ...checkRoutes(view, deployment, chosen),
     ...checkTemplates(project, chosen),
     ...checkTakenPorts(view, deployment, chosen, networks),
     ...checkReloads(chosen),

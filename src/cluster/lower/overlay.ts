@@ -3,6 +3,7 @@ import { compareText } from '../../base/compare-text.ts';
 import type { AssignedTask, ClusterNode, RemoteTask } from '../../model/assignment.ts';
 import type { Entrance, OverlayPeer, RemoteEndpoint, RemoteSubnet } from '../../model/node-network.ts';
 import type { NetworkObject } from '../../model/objects.ts';
+import { routesOf } from '../../model/routes.ts';
 import { block6Of } from './block6.ts';
 import { gatewayNetwork } from './gateway-network.ts';
 import { lowerNames, type NameContext } from './names.ts';
@@ -105,10 +106,17 @@ export function lostIpsOf({ isLost, attachments, entrance }: RemoteTask): string
 
 /** Also of containers that are not in rotation: other nodes may not know that yet. */
 export function entrancesOf(assigned: AssignedTask, networks: Networks): Entrance[] {
-  const ports = assigned.task.ports.filter((one) => one.isOnEveryNode);
-  const gateway = ports.length === 0 ? undefined : gatewayNetwork(assigned, networks);
+  const published = assigned.task.ports.filter((one) => one.isOnEveryNode);
+  const routed = routesOf(assigned.spec).map(({ port }) => ({
+    containerPort: port,
+    protocol: 'tcp' as const,
+  }));
+  const gateway =
+    published.length + routed.length === 0 ? undefined : gatewayNetwork(assigned, networks);
   const network = networks.get(gateway?.networkId ?? '');
   if (gateway === undefined || network === undefined) return [];
+  // Only the proxies reach an internal network: it has no published ports.
+  const ports = network.isInternal ? routed : [...published, ...routed];
   const ips = gateway.ip6 === null ? [gateway.ip] : [gateway.ip, gateway.ip6];
   return ports.flatMap(({ containerPort: port, protocol }) =>
     ips.map((ip): Entrance => ({ ip, port, protocol, isEncrypted: isEncrypted(network) })),

@@ -55,7 +55,7 @@ type Replaceable = {
  */
 export function isAwaited(
   local: readonly Pick<LocalTask, 'assigned' | 'facts'>[],
-  remote: readonly RemoteTask[],
+  remote: readonly Pick<RemoteTask, 'state' | 'isSuccessor'>[],
 ): boolean {
   const all: Replaceable[] = [
     ...local.map(({ assigned: { task }, facts }) => ({

@@ -11,6 +11,7 @@ import type {
 import type { TaskObject } from '../../model/task-object.ts';
 import { versionOf } from '../decide/versions.ts';
 import { allOf, get, publishingTasks, tasksOfNode, tasksOnNetwork, type View } from '../state/view.ts';
+import { routedFor, routedTasks } from './ingress.ts';
 import { reachableServices } from './reachable.ts';
 import { clusterNodes, remoteTaskOf } from './remote-tasks.ts';
 import { isTemplate, volumeIdsOf } from '../lower/templates.ts';
@@ -25,6 +26,7 @@ export function assignmentOf(view: View, nodeId: string): NodeObjects {
   const leaving = allOf(view, 'volume').filter((volume) => isLeavingNode(volume, nodeId));
   const volumeIds = [...new Set([...tasks.flatMap(volumesOf), ...leaving.map((one) => one.id)])].sort();
   const { nodes, remoteTasks } = overlayObjects(view, nodeId, new Set(networkIds));
+  const routed = routedFor(view, nodeId);
   return {
     tasks,
     networks: found<NetworkObject>(networkIds.map((id) => get(view, 'network', id))),
@@ -32,6 +34,7 @@ export function assignmentOf(view: View, nodeId: string): NodeObjects {
     services: reachableServices(view, networkIds),
     nodes,
     remoteTasks: chunksOf(remoteTasks),
+    ...(routed.length === 0 ? {} : { routed }),
   };
 }
 
@@ -46,9 +49,11 @@ export function overlayObjects(
   const nodes = clusterNodes(view);
   if (!nodes.some((one) => one.id === nodeId)) return { nodes: [], remoteTasks: [] };
   const tasks = new Map(
-    [...[...networkIds].flatMap((id) => tasksOnNetwork(view, id)), ...publishingTasks(view)].map(
-      (task) => [task.id, task],
-    ),
+    [
+      ...[...networkIds].flatMap((id) => tasksOnNetwork(view, id)),
+      ...publishingTasks(view),
+      ...routedTasks(view),
+    ].map((task) => [task.id, task]),
   );
   return {
     nodes,

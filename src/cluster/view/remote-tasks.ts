@@ -4,8 +4,9 @@ import type {
   RemoteTask,
   RemoteTaskState,
 } from '../../model/assignment.ts';
-import type { NetworkObject } from '../../model/objects.ts';
-import type { TaskObject } from '../../model/task-object.ts';
+import type { NetworkObject, ServiceObject } from '../../model/objects.ts';
+import { isRouted } from '../../model/routes.ts';
+import type { TaskAttachment, TaskObject } from '../../model/task-object.ts';
 import { isLost } from '../decide/facts.ts';
 import { versionOf } from '../decide/versions.ts';
 import { gatewayNetwork } from '../lower/gateway-network.ts';
@@ -26,7 +27,7 @@ export function clusterNodes(view: View): ClusterNode[] {
 
 /**
  * What a node has to know about a container on another one; null if nothing: they share no network, and it
- * publishes no port there. In: the networks of the node's own containers.
+ * has no route, and publishes no port there. In: the networks of the node's own containers.
  */
 export function remoteTaskOf(
   view: View,
@@ -60,17 +61,9 @@ export function remoteTaskOf(
 
 function entranceOf(view: View, task: TaskObject): RemoteEntrance | null {
   const ports = task.ports.filter((one) => one.isOnEveryNode);
-  const service = ports.length === 0 ? undefined : get(view, 'service', task.serviceId);
-  if (service === undefined) return null;
-  const networks = new Map(
-    task.attachments
-      .map((one): NetworkObject | undefined => get(view, 'network', one.networkId))
-      .filter((one) => one !== undefined)
-      .map((one) => [one.id, one]),
-  );
-  const { spec = null, refs = null } = versionOf(service, task) ?? {};
-  const gateway = gatewayNetwork({ task, spec, refs }, networks);
-  const network = networks.get(gateway?.networkId ?? '');
+  const service = get(view, 'service', task.serviceId);
+  if (service === undefined || (ports.length === 0 && !isRouted(service))) return null;
+  const { gateway, network } = gatewayOf(view, service, task);
   if (gateway === undefined || network?.blocks === undefined) return null;
   return {
     networkId: network.id,
@@ -82,7 +75,24 @@ function entranceOf(view: View, task: TaskObject): RemoteEntrance | null {
   };
 }
 
-function stateOf(view: View, task: TaskObject): RemoteTaskState {
+/** The address at which nodes reach a container, and its network. */
+export function gatewayOf(
+  view: View,
+  service: ServiceObject,
+  task: TaskObject,
+): { readonly gateway: TaskAttachment | undefined; readonly network: NetworkObject | undefined } {
+  const networks = new Map(
+    task.attachments
+      .map((one): NetworkObject | undefined => get(view, 'network', one.networkId))
+      .filter((one) => one !== undefined)
+      .map((one) => [one.id, one]),
+  );
+  const { spec = null, refs = null } = versionOf(service, task) ?? {};
+  const gateway = gatewayNetwork({ task, spec, refs }, networks);
+  return { gateway, network: networks.get(gateway?.networkId ?? '') };
+}
+
+export function stateOf(view: View, task: TaskObject): RemoteTaskState {
   const { desired, status, restartCount } = task;
   if (desired === 'removed') return 'leaving';
   const isRunning =

@@ -14,6 +14,7 @@ import {
 } from './assignment.ts';
 import { isSameService, reachableServices } from './reachable.ts';
 import { replace } from './replace.ts';
+import { TrackedIngress } from './tracked-ingress.ts';
 import { TrackedOverlay } from './tracked-overlay.ts';
 
 /** An update for a node: new and changed objects, and the IDs of those that it no longer needs. */
@@ -32,6 +33,7 @@ export class TrackedAssignment {
   readonly #volumes = new Map<string, VolumeObject>();
   readonly #services = new Map<string, ReachableService>();
   readonly #overlay: TrackedOverlay;
+  readonly #ingress: TrackedIngress;
   readonly #secrets = new Map<string, SecretObject>();
   readonly #configs = new Map<string, ConfigObject>();
   /** How many tasks name a network, a volume, a secret or a config. */
@@ -40,6 +42,7 @@ export class TrackedAssignment {
   constructor(nodeId: string) {
     this.#nodeId = nodeId;
     this.#overlay = new TrackedOverlay(nodeId, this.#networks);
+    this.#ingress = new TrackedIngress(nodeId);
   }
 
   /** Must be called once, first. */
@@ -51,6 +54,7 @@ export class TrackedAssignment {
       services = [],
       nodes = [],
       remoteTasks: chunks = [],
+      routed = [],
     } = assignmentOf(view, this.#nodeId);
     const remoteTasks = chunks.flat();
     const touched = new Touched();
@@ -67,6 +71,7 @@ export class TrackedAssignment {
       services,
       nodes,
       remoteTasks,
+      ...this.#ingress.initial(view, routed),
       ...data,
     };
   }
@@ -77,6 +82,7 @@ export class TrackedAssignment {
     for (const event of events) {
       this.#note(event, touched);
       this.#overlay.note(view, event);
+      this.#ingress.note(view, event);
     }
     const gone: string[] = [];
     const tasks = [...touched.tasks].sort().flatMap((id) => this.#changedTask(view, id, touched, gone));
@@ -93,9 +99,10 @@ export class TrackedAssignment {
     });
     const services = this.#changedServices(view, touched, gone);
     const { nodes, remoteTasks } = this.#overlay.changes(view, gone);
+    const forProxy = this.#ingress.changes(view, gone);
     const { secrets, configs } = this.#changedData(view, touched, gone);
     const lists = [tasks, networks, volumes, services, nodes, remoteTasks, secrets, configs, gone];
-    return lists.every((list) => list.length === 0)
+    return lists.every((list) => list.length === 0) && Object.keys(forProxy).length === 0
       ? null
       : {
           tasks: tasks.map(withoutData),
@@ -104,6 +111,7 @@ export class TrackedAssignment {
           services,
           nodes,
           remoteTasks,
+          ...forProxy,
           secrets,
           configs,
           gone,

@@ -1,4 +1,5 @@
 import type { ClusterNode, RemoteTask } from '../../model/assignment.ts';
+import { isRouted } from '../../model/routes.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
 import { get, tasksOfNode, tasksOfService, tasksOnNetwork, type View } from '../state/view.ts';
@@ -37,10 +38,11 @@ export class TrackedOverlay {
     const { object } = event;
     const previous = event.kind === 'put' ? event.previous : null;
     if (object.kind === 'task') {
-      if (this.#concerns(object)) this.#touched.add(object.id);
+      if (this.#concerns(view, object)) this.#touched.add(object.id);
     } else if (object.kind === 'service') {
       if (previous?.kind !== 'service' || !isSameDefinition(previous, object))
-        this.#touchKnown(tasksOfService(view, object.id));
+        for (const task of tasksOfService(view, object.id))
+          if (this.#concerns(view, task)) this.#touched.add(task.id);
     } else if (object.kind === 'node') {
       this.#hasNewNodes = true;
       if (previous?.kind === 'node' && previous.status !== object.status)
@@ -97,14 +99,15 @@ export class TrackedOverlay {
   }
 
   /** Whether the node has to know about a container on another node, or did so before. */
-  #concerns({ id, nodeId, attachments, ports }: TaskObject): boolean {
+  #concerns(view: View, { id, nodeId, serviceId, attachments, ports }: TaskObject): boolean {
     return (
       nodeId !== null &&
       nodeId !== this.#nodeId &&
       this.#nodes.size > 0 &&
       (this.#remoteTasks.has(id) ||
         attachments.some((one) => this.#networkIds.has(one.networkId)) ||
-        ports.some((one) => one.isOnEveryNode))
+        ports.some((one) => one.isOnEveryNode) ||
+        isRouted(get(view, 'service', serviceId)))
     );
   }
 

@@ -109,7 +109,9 @@ ${arrivesAt(overlaySets.plainEntrances, hex(plainBit))}`,
 		ct mark ${lost} tcp flags & (syn | rst) == 0 goto refuse
 		ct mark ${lost} accept
 		${isOurs('ct mark')} ct direction reply meta mark set ct mark`,
+    // A container of an internal network has no route to the proxy of another node.
     returning: `
+		oifname @internal ip saddr . ip daddr != @same4 snat ip to oifname map @gateways4
 		ip saddr . ip daddr @home4 snat ip to oifname map @gateways4
 		ip6 saddr . ip6 daddr @home6 snat ip6 to oifname map @gateways6`,
     chains: `

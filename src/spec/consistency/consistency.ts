@@ -4,6 +4,7 @@ import type { Project, Service } from '../../model/project.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { hasTriggers } from '../../model/service-kinds.ts';
 import { workloadProblems } from './own-keys.ts';
+import { routeProblems } from '../../model/route-problems.ts';
 import { suggestion } from '../suggest.ts';
 
 /** A contradiction between parts of a project. `path` refers to the model. */
@@ -41,6 +42,15 @@ export function findContradictions(project: Project, disabled: Services): Contra
     checkRest(service, add);
     for (const one of workloadProblems(project, service)) add(one.path, one.message, one.hint);
   }
+  for (const { path, isUndefined, ...problem } of routeProblems(
+    Object.entries(project.services),
+    project,
+  ))
+    found.push({
+      ...problem,
+      path: path.map(String),
+      code: isUndefined ? 'SPEC_UNDEFINED' : 'SPEC_BAD_VALUE',
+    });
   const needs = new Map(
     Object.entries(project.services).map(([name, service]) => [
       name,

@@ -253,7 +253,7 @@ function belongs(pid: number, of: { readonly dir: string; readonly instance: str
   const command = read('cmdline');
   return (
     read('cgroup').includes(`/flotilla-${of.instance}`) ||
-    (/conmon|crun|runc|daemon\.js|name-server\.js/.test(command) &&
+    (/conmon|crun|runc|daemon\.js|name-server\.js|haproxy/.test(command) &&
       (command.includes(of.dir) || read('environ').includes(`FLOTILLA_ROOT=${of.dir}/`)))
   );
 }

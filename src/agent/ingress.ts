@@ -1,0 +1,103 @@
+import type { TaskFacts } from '../cluster/lower/task-facts.ts';
+import type { Proxy } from '../ingress/proxy.ts';
+import type { Assignment } from '../model/assignment.ts';
+import type { IngressCertificates, IngressState, RoutedService, RouteServer } from '../model/ingress.ts';
+
+type IngressOptions = {
+  readonly proxy: Proxy | null;
+  readonly nodeId: string;
+  readonly defer: (callback: () => void) => void;
+  readonly factsOf: (taskId: string) => TaskFacts;
+};
+
+/** Keeps the node's proxy equal to the routes of its assignment. Changes that arrive together are applied together. */
+export class NodeIngress {
+  readonly #options: IngressOptions;
+  /** null: there is no assignment yet, so a running proxy stays as it is. */
+  #services: readonly RoutedService[] | null = null;
+  #tls: IngressCertificates | null = null;
+  #latest: Promise<void> = Promise.resolve();
+  #isQueued = false;
+  #isClosed = false;
+
+  constructor(options: IngressOptions) {
+    this.#options = options;
+  }
+
+  /** The node knows the state of its own containers earlier than the manager, and also without one. */
+  get state(): IngressState {
+    const services = (this.#services ?? []).map((service) => ({
+      ...service,
+      routes: service.routes.map((route) => ({
+        ...route,
+        servers: route.servers
+          .filter((one) => one.isLocalOnly !== true || one.nodeId === this.#options.nodeId)
+          .map((one) => this.#asKnownHere(one)),
+      })),
+    }));
+    return { services, tls: this.#tls };
+  }
+
+  follow(services: readonly RoutedService[]): void {
+    const hadNone = this.#services?.length === 0;
+    this.#services = services;
+    if (!hadNone || services.length > 0) this.#queue();
+  }
+
+  /** Certificates are not part of the objects that the agent saves, because they have keys. */
+  takeCertificates({
+    isWhole,
+    certificates: changes,
+  }: Pick<Assignment, 'isWhole' | 'certificates'>): void {
+    if (!isWhole && changes === undefined) return;
+    const { certificates = [], gone = [], acmeThumbprint = null } = changes ?? {};
+    const kept = isWhole ? [] : (this.#tls?.certificates ?? []).filter((one) => !gone.includes(one.id));
+    void this.setCertificates({ certificates: [...kept, ...certificates], acmeThumbprint });
+  }
+
+  setCertificates(tls: IngressCertificates): Promise<void> {
+    this.#tls = tls;
+    this.changed();
+    return this.whenApplied();
+  }
+
+  /** A container of this node has started or ended, is being withdrawn, or has another health. */
+  changed(): void {
+    if ((this.#services?.length ?? 0) > 0) this.#queue();
+  }
+
+  /** Resolves when the proxy has applied all changes up to now, or has failed to: see `Proxy.status`. */
+  whenApplied(): Promise<void> {
+    return this.#latest;
+  }
+
+  /** See `Proxy.command`. */
+  async command(line: string): Promise<string> {
+    return (await this.#options.proxy?.command(line)) ?? '';
+  }
+
+  /** The proxy keeps running. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#latest;
+    await this.#options.proxy?.close();
+  }
+
+  #queue(): void {
+    const { proxy, defer } = this.#options;
+    if (proxy === null || this.#isQueued || this.#isClosed) return;
+    this.#isQueued = true;
+    this.#latest = this.#latest.then(async () => {
+      await new Promise<void>((resolve) => defer(resolve));
+      this.#isQueued = false;
+      await proxy.apply(this.state);
+    });
+  }
+
+  #asKnownHere(server: RouteServer): RouteServer {
+    if (server.nodeId !== this.#options.nodeId || server.state === 'leaving') return server;
+    const { isRunning, isHealthy } = this.#options.factsOf(server.taskId);
+    if (isRunning) return { ...server, state: isHealthy ? 'serving' : 'running' };
+    return server.state === 'coming' ? server : { ...server, state: 'idle' };
+  }
+}

@@ -1,0 +1,102 @@
+import { derived } from '../../base/derived.ts';
+import { sha256Hex } from '../../base/sha256.ts';
+import type { Route, RoutedService, RouteServer } from '../../model/ingress.ts';
+import type { ServiceObject } from '../../model/objects.ts';
+import { isRouted, routesOf } from '../../model/routes.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import { isOutdated } from '../decide/node-versions.ts';
+import { versionOf } from '../decide/versions.ts';
+import { isMacvlan } from '../lower/network-options.ts';
+import { isAwaited, isSuccessor } from '../lower/rotation.ts';
+import { allOf, get, tasksOfService, type View } from '../state/view.ts';
+import { gatewayOf, stateOf } from './remote-tasks.ts';
+
+/** The services with routes, except those that are being removed, sorted by ID. */
+export function routedServices(view: View): ServiceObject[] {
+  return allOf(view, 'service').filter((one) => isRouted(one) && one.desired !== 'removed');
+}
+
+export function routedTasks(view: View): TaskObject[] {
+  return allOf(view, 'service').flatMap((one) => (isRouted(one) ? tasksOfService(view, one.id) : []));
+}
+
+/** Nodes of version 0.1 have no proxy. */
+export function hasProxy(view: View, nodeId: string): boolean {
+  const node = get(view, 'node', nodeId);
+  return node === undefined || !isOutdated(node);
+}
+
+/** What the proxy of a node serves, sorted by ID. */
+export function routedFor(view: View, nodeId: string): RoutedService[] {
+  if (!hasProxy(view, nodeId)) return [];
+  return allOf(view, 'service').flatMap((one) => (isRouted(one) ? routedServiceOf(view, one) : []));
+}
+
+export function routedIdOf(serviceId: string): string {
+  return `routes-${serviceId}`;
+}
+
+/** Every node asks for the same. */
+const madeIn = derived<View, Map<string, RoutedService>>(() => new Map());
+
+export function routedServiceOf(view: View, service: ServiceObject): RoutedService {
+  const made = madeIn(view).get(service.id) ?? build(view, service);
+  madeIn(view).set(service.id, made);
+  return made;
+}
+
+function build(view: View, service: ServiceObject): RoutedService {
+  const tasks = tasksOfService(view, service.id);
+  return {
+    id: routedIdOf(service.id),
+    serviceId: service.id,
+    projectName: service.projectName,
+    name: service.name,
+    routes: routesOf(service.spec).map((route) => ({
+      ...route,
+      id: sha256Hex(`${service.id} ${route.host} ${route.path}`).slice(0, 16),
+      servers: tasks.flatMap((task) => serverOf(view, { service, route, task }) ?? []),
+    })),
+    isAwaited: isAwaited(
+      [],
+      tasks.map((task) => ({ state: stateOf(view, task), isSuccessor: isSuccessor(task) })),
+    ),
+    isRemoved: service.desired === 'removed',
+  };
+}
+
+function serverOf(
+  view: View,
+  {
+    service,
+    route,
+    task,
+  }: { readonly service: ServiceObject; readonly route: Route; readonly task: TaskObject },
+): RouteServer | null {
+  const { id: taskId, nodeId, containerName, specHash } = task;
+  const { gateway, network } = gatewayOf(view, service, task);
+  const port = portIn(routesOf(versionOf(service, task)?.spec), route);
+  if (nodeId === null || gateway === undefined || port === null) return null;
+  if (!hasProxy(view, nodeId) || isMacvlan(network ?? {})) return null;
+  return {
+    taskId,
+    nodeId,
+    containerName,
+    ip: gateway.ip,
+    port,
+    ...(network?.blocks === undefined ? { isLocalOnly: true } : {}),
+    specHash,
+    state: stateOf(view, task),
+    weight: 100,
+  };
+}
+
+/**
+ * An update may change the image together with the route: a container of the former version keeps its port. null: its
+ * version has no such route, so its node doesn't let the proxies in.
+ */
+function portIn(own: readonly Route[], { host, path, port }: Route): number | null {
+  const same =
+    own.find((one) => one.host === host && one.path === path) ?? own.find((one) => one.port === port);
+  return same?.port ?? null;
+}

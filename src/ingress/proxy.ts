@@ -1,0 +1,54 @@
+import type { AppError } from '../base/app-error.ts';
+import type { Clock } from '../base/clock.ts';
+import type { Log } from '../base/log.ts';
+import type { IngressSettings, IngressState } from '../model/ingress.ts';
+import { statFileSync } from '../os/sync-files.ts';
+
+/** The HTTP proxy of one node. */
+export type Proxy = {
+  readonly settings: IngressSettings;
+  /**
+   * Starts, changes or stops it. Afterwards, servers that are out of rotation get no new requests. Never rejects: a
+   * failure is in `status`, and the state is applied again until that works.
+   */
+  readonly apply: (state: IngressState) => Promise<void>;
+  readonly status: () => Promise<ProxyStatus>;
+  /** Sends one line to HAProxy's master socket; '' if it is not running. Errors: INGRESS_PROXY_FAILED. */
+  readonly command: (line: string) => Promise<string>;
+  /** The lines of the access log, oldest first; with a signal, also new ones until it is aborted. */
+  readonly accessLog: (following: AbortSignal | null) => AsyncIterable<readonly string[]>;
+  /** Ends it, and removes its files. */
+  readonly remove: () => Promise<void>;
+  /** Stops watching it; it keeps running. */
+  readonly close: () => Promise<void>;
+};
+
+export type ProxyStatus = { readonly isRunning: boolean; readonly error: AppError | null };
+
+export type ProxyOptions = {
+  /** Exists only while there is a proxy. */
+  readonly dir: string;
+  readonly settings: IngressSettings;
+  readonly clock: Clock;
+  readonly log: Log;
+};
+
+/** A node without routes loads no more than this file. */
+export function proxyOnDemand(options: ProxyOptions): Proxy {
+  let loaded: Promise<Proxy> | null = null;
+  const load = (): Promise<Proxy> =>
+    (loaded ??= import('./node-proxy.ts').then(({ NodeProxy }) => new NodeProxy(options)));
+  const ifThere = async (): Promise<Proxy | null> =>
+    loaded === null && statFileSync(options.dir) === null ? null : load();
+  return {
+    settings: options.settings,
+    apply: async (state) => (await (state.services.length > 0 ? load() : ifThere()))?.apply(state),
+    status: async () => (await ifThere())?.status() ?? { isRunning: false, error: null },
+    command: async (line) => (await ifThere())?.command(line) ?? '',
+    async *accessLog(following) {
+      yield* (await (following === null ? ifThere() : load()))?.accessLog(following) ?? [];
+    },
+    remove: async () => (await ifThere())?.remove(),
+    close: async () => (await loaded)?.close(),
+  };
+}
