@@ -1,5 +1,6 @@
 import { type Log, silentLog } from '../base/log.ts';
-import { type Proxy, proxyOnDemand } from '../ingress/proxy.ts';
+import { proxyOnDemand } from '../ingress/on-demand.ts';
+import type { Proxy } from '../ingress/proxy.ts';
 import { instanceOf } from '../membership/identity.ts';
 import { nodeKeyFile } from '../membership/membership.ts';
 import { defaultPools } from '../model/address-pools.ts';

@@ -2,7 +2,6 @@ import type { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { IngressSettings, IngressState } from '../model/ingress.ts';
-import { statFileSync } from '../os/sync-files.ts';
 
 /** The HTTP proxy of one node. */
 export type Proxy = {
@@ -32,23 +31,3 @@ export type ProxyOptions = {
   readonly clock: Clock;
   readonly log: Log;
 };
-
-/** A node without routes loads no more than this file. */
-export function proxyOnDemand(options: ProxyOptions): Proxy {
-  let loaded: Promise<Proxy> | null = null;
-  const load = (): Promise<Proxy> =>
-    (loaded ??= import('./node-proxy.ts').then(({ NodeProxy }) => new NodeProxy(options)));
-  const ifThere = async (): Promise<Proxy | null> =>
-    loaded === null && statFileSync(options.dir) === null ? null : load();
-  return {
-    settings: options.settings,
-    apply: async (state) => (await (state.services.length > 0 ? load() : ifThere()))?.apply(state),
-    status: async () => (await ifThere())?.status() ?? { isRunning: false, error: null },
-    command: async (line) => (await ifThere())?.command(line) ?? '',
-    async *accessLog(following) {
-      yield* (await (following === null ? ifThere() : load()))?.accessLog(following) ?? [];
-    },
-    remove: async () => (await ifThere())?.remove(),
-    close: async () => (await loaded)?.close(),
-  };
-}

@@ -1,5 +1,3 @@
-import type { RemoteTaskState } from './assignment.ts';
-
 /** One entry of a service's `x-ingress`, with its defaults: see routes.ts. */
 export type Route = {
   /** In lower case. `*.example.com` stands for every name with one more label. */
@@ -63,8 +61,8 @@ export type RouteServer = {
   readonly isLocalOnly?: boolean;
   /** Its version of the service. */
   readonly specHash: string;
-  /** Those that are `serving` get requests; if there is none, those that are `running`. */
-  readonly state: RemoteTaskState;
+  /** As in `RemoteTaskState`. Those that are `serving` get requests; if there is none, those that are `running`. */
+  readonly state: 'serving' | 'running' | 'coming' | 'idle' | 'leaving';
   /** Its share of the requests, relative to the others: 0 to 256. */
   readonly weight: number;
 };

@@ -71,8 +71,7 @@ function sampleTyped(schema: Schema, type: JsonType, draw: Draw): unknown {
 
 function sampleMap(schema: Schema, draw: Draw): object {
   const out: { [key: string]: unknown } = {};
-  // The published schema accepts anything for our own extensions.
-  const properties = Object.entries(schema.properties ?? {}).filter(([key]) => !key.startsWith('x-'));
+  const properties = Object.entries(schema.properties ?? {});
   const chance = Math.min(1, 6 / Math.max(1, properties.length));
   for (const [key, inner] of properties) {
     if (schema.required?.includes(key) === true || draw.random.float() < chance)

@@ -61,7 +61,7 @@ function takenHosts(
         return problem({
           code: 'INGRESS_HOST_TAKEN',
           message: `service ${name}: ${taken.host} belongs to service ${theirs} of project ${projectName}`,
-          hint: `choose another host, or remove that route first; flotilla ingress ls lists all routes`,
+          hint: 'choose another host, or remove that route first',
           path: `services.${name}.x-ingress[${index}].${host === route.host ? 'host' : 'redirect_from'}`,
         });
       }),

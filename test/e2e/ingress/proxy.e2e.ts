@@ -10,7 +10,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { silentLog } from '../../../src/base/log.ts';
 import { buildConfig } from '../../../src/ingress/haproxy-config.ts';
-import { type Proxy, proxyOnDemand } from '../../../src/ingress/proxy.ts';
+import { proxyOnDemand } from '../../../src/ingress/on-demand.ts';
+import type { Proxy } from '../../../src/ingress/proxy.ts';
 import { findHaproxy } from '../../../src/ingress/requirements.ts';
 import {
   type IngressCertificates,
