@@ -22,6 +22,7 @@ import { sharedImageActions } from './images/shared-images.ts';
 import { logActions } from './logs/container-output.ts';
 import { trafficActions } from './networks/traffic.ts';
 import { networkActions } from './networks/networks.ts';
+import { imagePolicyActions } from './policy/actions.ts';
 import { deployActions } from './projects/deploy.ts';
 import { listPathAction } from './projects/missing-files.ts';
 import { nodeTagActions } from './images/node-tags.ts';
@@ -62,6 +63,7 @@ export const allActions: Actions = {
     ...deployActions,
     execAction,
     ...imageActions,
+    ...imagePolicyActions,
     ...imageTransferActions,
     listPathAction,
     ...logActions,

@@ -30,6 +30,8 @@ export type Caller = {
   readonly onNode: string | null;
   /** Aborted when the client disconnects, at the latest after the response. */
   readonly signal: AbortSignal;
+  /** Records a refusal that the dispatcher doesn't see, because it is sent over a connection. */
+  readonly noteRefusal?: (error: unknown) => void;
   /** Adds a warning for the user to the response, as `CODE: message`. It replaces an earlier one. */
   readonly warn: (warning: string) => void;
 };

@@ -83,6 +83,8 @@ export type DaemonControls = {
   readonly rootDir: string;
   /** The environment of a child process that calls this daemon as a user would. */
   readonly clientEnv: Readonly<Record<string, string | undefined>>;
+  /** What syft and grype get of the daemon's environment. */
+  readonly scanEnv: Readonly<Record<string, string>>;
   /** Serves the web UI. Out: a link that signs in with this token, or without one as the user of the socket. */
   readonly createUiLink: (
     token: Secret | null,

@@ -5,6 +5,7 @@ import * as containers from './containers.ts';
 import * as data from './data.ts';
 import * as deploy from './deploy.ts';
 import * as events from './events.ts';
+import * as imagePolicies from './image-policies.ts';
 import * as imageTransfers from './image-transfers.ts';
 import * as images from './images.ts';
 import * as membership from './membership.ts';
@@ -17,6 +18,7 @@ import * as portForward from './port-forward.ts';
 import * as projects from './projects.ts';
 import * as runs from './runs.ts';
 import * as schedules from './schedules.ts';
+import * as scans from './scans.ts';
 import * as serviceDetails from './service-details.ts';
 import * as services from './services.ts';
 import * as sessions from './sessions.ts';
@@ -44,6 +46,7 @@ export const operations: Readonly<Record<string, Named>> = {
   'Nodes and tasks': operationsIn(nodes, tasks),
   Containers: operationsIn(runs, containers, sessions, portForward, usageSamples),
   Images: operationsIn(images, imageTransfers, builds),
+  'Signatures and scans': operationsIn(imagePolicies, scans),
   'Networks and volumes': operationsIn(networks, volumes, volumeData),
   'Secrets and configs': operationsIn(data),
   Node: operationsIn(ping, system, events, web),

@@ -12,6 +12,7 @@ import { managerCodes } from './codes/manager.ts';
 import { netCodes } from './codes/net.ts';
 import { osCodes } from './codes/os.ts';
 import { raftCodes } from './codes/raft.ts';
+import { signingCodes } from './codes/signing.ts';
 import { specCodes } from './codes/spec.ts';
 import { trustCodes } from './codes/trust.ts';
 import { wireCodes } from './codes/wire.ts';
@@ -28,6 +29,7 @@ export const errorCodes = {
   ...raftCodes,
   ...osCodes,
   ...trustCodes,
+  ...signingCodes,
   ...wireCodes,
   ...netCodes,
   ...ingressCodes,

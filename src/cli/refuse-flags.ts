@@ -14,7 +14,9 @@ export type Gap = {
   readonly harmless?: readonly string[];
 };
 
-export const contentTrust: RefusedFlags = { 'disable-content-trust': 'signatures are never checked' };
+export const contentTrust: RefusedFlags = {
+  'disable-content-trust': 'flotilla image policy decides which signatures are checked',
+};
 
 const gaps = new WeakMap<Option | Command, Gap>();
 

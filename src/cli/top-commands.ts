@@ -140,6 +140,10 @@ export const commands: Subcommands = {
     summary: 'Create a tag that refers to an image',
     load: async () => (await import('./commands/tag.ts')).tagCommand,
   },
+  scan: {
+    summary: 'List the known vulnerabilities of images',
+    load: async () => (await import('./commands/scan.ts')).scanCommand,
+  },
   search: {
     summary: 'Search a registry for images',
     load: async () => (await import('./commands/search.ts')).searchCommand,

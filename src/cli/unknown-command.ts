@@ -7,7 +7,7 @@ export const notYet: Readonly<Record<string, string>> = {
   bake: 'there are no bake files: flotilla compose build builds the images of a compose file',
   checkpoint: "the state of a process can't be saved: flotilla commit saves the files of a container",
   plugin: 'there are no plugins: the local driver mounts NFS and CIFS, and log drivers are built in',
-  trust: 'signatures are neither made nor checked: use cosign or notation, and deploy images by digest',
+  trust: 'Docker Content Trust is not supported: use flotilla image sign, verify and policy',
 };
 
 /** Commands of `compose` that people type without it. */

@@ -78,6 +78,13 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     daemon: {
       rootDir: config.rootDir,
       clientEnv: { HOME, PATH, DOCKER_CONFIG, FLOTILLA_SOCKET: config.socketPath },
+      scanEnv: Object.fromEntries(
+        Object.entries(wiring.env).flatMap(([name, value]) =>
+          value !== undefined && /^(?:PATH|HOME|XDG_CACHE_HOME|(?:SYFT|GRYPE|SSL_CERT)_.*)$/.test(name)
+            ? [[name, value]]
+            : [],
+        ),
+      ),
       createUiLink: wiring.createUiLink,
       checkListen,
       expectRemoval,

@@ -48,6 +48,8 @@ export type Engine = {
   readonly paths: (containerId: string) => ContainerPaths;
   /** The files that differ between a container and its image. */
   readonly fileChanges: (containerId: string) => AsyncIterable<FileChange>;
+  /** Gives `work` the directory of a read-only mount of an image. Errors: ENGINE_IMAGE_MISSING. */
+  readonly withImageFiles: <T>(imageId: string, work: (root: string) => Promise<T>) => Promise<T>;
   /** Stops watching; containers keep running. */
   readonly close: () => Promise<void>;
 };

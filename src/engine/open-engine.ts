@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { canRun } from './image/platform.ts';
 import type { Clock } from '../base/clock.ts';
+import { randomHexId } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
@@ -159,6 +160,16 @@ export async function openEngine(
     },
     paths: (id) => ({ ...opened.containers.paths(id), rootfs: snapshots.mountDirs(id) }),
     fileChanges: (id) => snapshots.changes(id),
+    withImageFiles: async (imageId, work) => {
+      // After a crash, it is removed like that of an unknown container.
+      const id = randomHexId(random);
+      try {
+        await snapshots.prepare(id, images.layersOf(imageId), { isForFiles: true });
+        return await work((await snapshots.mount(id, { hasDevices: false, changes: 'none' })).rootfs);
+      } finally {
+        await snapshots.remove(id);
+      }
+    },
     // Containers of builds are only visible to the builder, and those of hooks to the agent.
     containers: {
       ...opened.containers,

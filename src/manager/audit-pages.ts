@@ -2,6 +2,7 @@ import { listOf } from '../base/shape.ts';
 import { putRecord, recordsOf, removeRecord } from '../cluster/state/records.ts';
 import type { View } from '../cluster/state/view.ts';
 import { type AuditEntry, auditEntryShape, unnamed } from '../model/audit.ts';
+import { imagePolicies } from '../model/image-policy.ts';
 import { type Collection, collection } from '../model/record.ts';
 import type { Change } from '../model/transaction.ts';
 import { hasUsers } from './users.ts';
@@ -28,9 +29,13 @@ export const auditRings: Readonly<
   workerRefusals: ring('worker-refusals', 500),
 };
 
-/** It begins with the first user, and then never ends: removing all users is recorded, too. */
+/** It begins with the first user or policy for images, and then never ends: removing all users is recorded, too. */
 export function isAuditOn(view: View): boolean {
-  return hasUsers(view) || recordsOf(view, auditRings.changes.pages).length > 0;
+  return (
+    hasUsers(view) ||
+    recordsOf(view, imagePolicies).length > 0 ||
+    recordsOf(view, auditRings.changes.pages).length > 0
+  );
 }
 
 /** Whether the store takes this entry. Until there are users, it is left as a former release can read it. */

@@ -21,6 +21,7 @@ import {
   rollbackDeployment,
 } from '../cluster/decide/rollback.ts';
 import { possibleNodes } from '../cluster/decide/schedule/schedule.ts';
+import { versionOf } from '../cluster/decide/versions.ts';
 import { rollbackVersion, serviceRollback, serviceUpdate } from '../cluster/decide/service-change.ts';
 import { type ServicePut, servicePut } from '../cluster/decide/service-put.ts';
 import { explainService } from '../cluster/decide/why.ts';
@@ -99,6 +100,8 @@ export type Queries = {
   readonly oneOfData: (kind: DataKind, reference: string) => SecretObject | ConfigObject;
   /** The definition of a service, or of its previous version, with the present number of containers. */
   readonly specOf: typeof specWithReplicas;
+  /** The definition that a container was created with; null if it is not stored any more. */
+  readonly versionOf: typeof versionOf;
   readonly rollbackVersion: typeof rollbackVersion;
   readonly rollbackDeployment: (rollback: Rollback) => PreparedDeployment | null;
   readonly serviceRollback: (name: Parameters<typeof serviceRollback>[1]) => PreparedDeployment;
@@ -193,6 +196,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     data: (kind) => dataOf(store.view(), kind),
     oneOfData: (kind, reference) => findData(store.view(), kind, reference),
     specOf: specWithReplicas,
+    versionOf,
     rollbackVersion,
     rollbackDeployment: (rollback) => rollbackDeployment(store.view(), rollback),
     serviceRollback: (name) => serviceRollback(store.view(), name),

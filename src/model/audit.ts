@@ -38,4 +38,9 @@ export const auditEntryShape: Shape<AuditEntry> = struct<AuditEntry>({
 export const unnamed = { socket: '(root)', swarmToken: '(swarm token)', unknown: '(unknown)' } as const;
 
 /** Errors that count as `refused`, also among the reasons of another error. Their messages are recorded. */
-export const refusalCodes: readonly ErrorCode[] = ['DAEMON_NOT_PERMITTED'];
+export const refusalCodes: readonly ErrorCode[] = [
+  'DAEMON_NOT_PERMITTED',
+  'DAEMON_IMAGE_UNSIGNED',
+  'DAEMON_IMAGE_VULNERABLE',
+  'DAEMON_IMAGE_NOT_SCANNED',
+];

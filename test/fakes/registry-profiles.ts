@@ -257,3 +257,34 @@ function differs(one: Exchange): boolean {
       return false;
   }
 }
+
+/** Lists the manifests that have a subject, one on each page. Source: OCI distribution-spec, "Listing Referrers". */
+export function withReferrersApi(registry: FakeRegistry): void {
+  registry.profile = (request, response) => {
+    const url = new URL(request.url ?? '', registry.url);
+    const [, name, subject] = /^\/v2\/(.+)\/referrers\/(.+)$/.exec(url.pathname) ?? [];
+    if (subject === undefined) return false;
+    const all = [...registry.manifests].flatMap(([key, { type, body }]) => {
+      const { subject: own, artifactType, annotations } = JSON.parse(body.toString());
+      if (!key.startsWith(`${name}:sha256:`) || own?.digest !== subject) return [];
+      return {
+        mediaType: type,
+        digest: key.slice(`${name}:`.length),
+        size: body.length,
+        artifactType,
+        annotations,
+      };
+    });
+    // NOTE: cosign only reads the first page.
+    const isPaged = !/cosign|go-containerregistry/.test(request.headers['user-agent'] ?? '');
+    const page = Number(url.searchParams.get('page') ?? 0);
+    const next =
+      isPaged && page + 1 < all.length ? { link: `<${url.pathname}?page=${page + 1}>; rel="next"` } : {};
+    const mediaType = 'application/vnd.oci.image.index.v1+json';
+    const manifests = isPaged ? all.slice(page, page + 1) : all;
+    response
+      .writeHead(200, { 'content-type': mediaType, ...next })
+      .end(JSON.stringify({ schemaVersion: 2, mediaType, manifests }));
+    return true;
+  };
+}

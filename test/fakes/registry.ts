@@ -136,7 +136,11 @@ function answerRead(registry: FakeRegistry, request: IncomingMessage, response: 
   const blob = kind === 'blobs' ? registry.blobs.get(target) : undefined;
   if (manifest !== undefined)
     response
-      .writeHead(200, { 'content-type': manifest.type, 'docker-content-digest': sha256(manifest.body) })
+      .writeHead(200, {
+        'content-type': manifest.type,
+        'content-length': manifest.body.length,
+        'docker-content-digest': sha256(manifest.body),
+      })
       .end(manifest.body);
   else if (blob !== undefined) {
     const from = Number(/^bytes=(\d+)-/.exec(request.headers.range ?? '')?.[1] ?? 0);

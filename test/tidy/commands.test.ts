@@ -90,9 +90,12 @@ async function check(words: readonly string[]): Promise<string | null> {
       verbs.includes(verb)
     )
       return flagMissing(ownWords(name, rest), page);
-    return new RegExp(`^  ${verb} `, 'm').test(page)
-      ? flagMissing(rest.slice(1), await help(name, verb))
-      : `no command ${name} ${verb}`;
+    if (!new RegExp(`^  ${verb} `, 'm').test(page)) return `no command ${name} ${verb}`;
+    const own = await help(name, verb);
+    const [, inner = ''] = rest;
+    const isNested =
+      own.startsWith(`Usage: flotilla ${name} ${verb} COMMAND\n`) && namesIn(own).includes(inner);
+    return flagMissing(rest.slice(1), isNested ? await help(name, verb, inner) : own);
   }
   const at = rest.findIndex((word) => /^[a-z][a-z-]*$/.test(word) && !isValue(rest, word));
   const verb = rest[at];

@@ -13,6 +13,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
   raft: ['base'],
   os: ['base'],
   trust: ['base'],
+  signing: ['base', 'model'],
   spec: ['base', 'model'],
   graph: ['base', 'model'],
   dockerfile: ['base', 'model'],
@@ -41,6 +42,8 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'manager',
     'agent',
     'membership',
+    'signing',
+    'cluster/state/records',
   ],
   server: ['base', 'model', 'api', 'docker', 'os', 'trust', 'wire', 'membership', 'actions'],
   daemon: [
@@ -60,7 +63,19 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'server',
   ],
   deploy: ['base', 'model', 'api', 'spec', 'graph', 'dockerfile', 'os'],
-  cli: ['base', 'model', 'api', 'spec', 'graph', 'dockerfile', 'os', 'wire', 'docker', 'deploy'],
+  cli: [
+    'base',
+    'model',
+    'api',
+    'spec',
+    'graph',
+    'dockerfile',
+    'os',
+    'wire',
+    'docker',
+    'deploy',
+    'signing',
+  ],
   ui: ['base', 'model', 'api', 'spec/print'],
 };
 
@@ -72,6 +87,8 @@ export const packageOwner: Readonly<Record<string, string>> = {
   commander: 'cli',
   koffi: 'os',
   croner: 'manager',
+  '@sigstore': 'signing',
+  '@noble': 'signing',
   'openid-client': 'server',
   ...Object.fromEntries(
     '@codemirror @dagrejs @lezer @tanstack @xterm codemirror diff lucide-react react react-dom uplot wouter'

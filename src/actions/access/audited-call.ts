@@ -73,15 +73,21 @@ export class AuditedCall {
   }
 
   fail(error: unknown): void {
-    const known = isAppError(error) ? [...error.reasons, error] : [];
-    const refusal = known.find((one) => refusalCodes.includes(one.code));
+    const refusal = refusalIn(error);
     if (refusal === undefined && this.#caller.signal.aborted && this.#state !== 'checking')
       return this.leave();
     if (!this.#end()) return;
     if (refusal !== undefined) this.#note('refused', refusal.message);
     else if (this.found.isRefused === true) this.#note('refused', "it is not of the user's projects");
     // NOTE: other messages may quote the request.
-    else if (isAudited(this.#operation)) this.#note('failed', known.at(-1)?.code ?? 'BASE_INTERNAL');
+    else if (isAudited(this.#operation))
+      this.#note('failed', isAppError(error) ? error.code : 'BASE_INTERNAL');
+  }
+
+  /** Adds a second entry to that of a connection, if the error is a refusal. */
+  refuseLater(error: unknown): void {
+    const refusal = refusalIn(error);
+    if (refusal !== undefined) this.#note('refused', refusal.message);
   }
 
   /** Another node records it. */
@@ -120,6 +126,11 @@ export class AuditedCall {
   }
 }
 
+function refusalIn(error: unknown): { readonly message: string } | undefined {
+  const known = isAppError(error) ? [...error.reasons, error] : [];
+  return known.find((one) => refusalCodes.includes(one.code));
+}
+
 function isOfContainer({ path }: Operation): boolean {
   return path.startsWith(inspectContainer.path);
 }
@@ -154,14 +165,14 @@ function subjectOf(input: Input): Pick<AuditEntry, 'project' | 'target' | 'detai
   return {
     project: first(input, ['project']),
     target:
-      first(input, ['name', 'service', 'node', 'names']) ??
-      first(body, ['name', 'names', 'services', 'references']) ??
+      first(input, ['name', 'service', 'node', 'names', 'pattern']) ??
+      first(body, ['name', 'names', 'services', 'references', 'pattern']) ??
       first(container, ['name']) ??
       id,
     detail:
       typeof program === 'string'
         ? program.split(/\s/)[0]
         : (first(input, ['path', 'target']) ??
-          ([role, projects].filter(Boolean).join(': ') || undefined)),
+          ([role, projects, first(body, ['id'])].filter(Boolean).join(': ') || undefined)),
   };
 }

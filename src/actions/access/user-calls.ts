@@ -71,7 +71,12 @@ export async function runForUser(
     caller.signal.addEventListener('abort', release, { once: true });
     const signal = watch === null ? caller.signal : AbortSignal.any([caller.signal, watch.revoked]);
     entry.begin();
-    const result = await route(input, { ...caller, user, signal });
+    const result = await route(input, {
+      ...caller,
+      user,
+      signal,
+      noteRefusal: (error) => entry.refuseLater(error),
+    });
     const open = { context, entry, screen, release, revoked: watch?.revoked ?? null };
     if (operation.response.kind === 'message') {
       const shown = await screen.show(result);

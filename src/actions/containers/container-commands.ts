@@ -31,6 +31,7 @@ import type { ContainerResources } from '../../model/container-spec.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { signalNumber } from '../../os/spawn.ts';
+import { admitStart } from '../policy/admit.ts';
 import { checkFreeName } from './create-container.ts';
 import { releaseContainer } from './release-container.ts';
 import { startStandalone } from './start-standalone.ts';
@@ -120,7 +121,10 @@ async function start(context: ManagerContext, container: KnownContainer, caller:
   // Otherwise, the store could still take it for running.
   await exitReported(context, container.id);
   const task = standaloneTask(context, container);
-  if (task !== null) return startStandalone(context, task);
+  if (task !== null) {
+    await admitStart(context, caller, { projectName: task.projectName, services: [task.serviceName] });
+    return startStandalone(context, task);
+  }
   await reach(context, caller, { ...container, action: 'start', options: stopOptionsOf({}) }, (scope) =>
     startConfirmed(context, { ...scope, isAlone: true }, caller.signal),
   );
@@ -244,6 +248,7 @@ async function reach(
       hint: `flotilla rm -f ${name}`,
     });
   const { projectName, replicas } = service;
+  if (action !== 'stop') await admitStart(context, caller, { projectName, services: [service.name] });
   const change = async (): Promise<ControlResponse> =>
     replicas <= 1
       ? await changeService({ projectName, services: [service.name] })

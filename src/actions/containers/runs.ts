@@ -109,6 +109,7 @@ async function runOne(run: Run, { deployment, late, report }: Running): Promise<
       await removed(context, deployment, { containerId, taskId, signal });
     return exitCode;
   } catch (error) {
+    run.noteRefusal?.(error);
     await rollBack(context, deployment);
     throw error;
   } finally {
@@ -132,6 +133,7 @@ async function runElsewhere(
     if (isAttached && task !== undefined) await attachAndStart(context, run, { task, ...client });
     else endSession(client.socket.resume(), { exitCode: 0 });
   } catch (error) {
+    run.noteRefusal?.(error);
     await rollBack(context, deployment);
     throw error;
   }

@@ -15,6 +15,7 @@ import { share } from '../images/shared-images.ts';
 import { missingFilesOf } from './missing-files.ts';
 import { trafficWarnings } from '../networks/traffic.ts';
 import { preflight, startedServices } from './preflight.ts';
+import { admitRollback, admitStart, imageGateOf } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { storedLogins } from '../images/image-transfers.ts';
 
@@ -83,10 +84,14 @@ export async function* up(
   // A pull may have taken minutes, in which containers have written to the paths that were compared.
   const relocated =
     located.missingFiles?.length === 0 ? located : await locate(context, deployment, caller);
-  const isSame = relocated === located && JSON.stringify(fetched) === JSON.stringify(images);
+  const pinned = { ...relocated, images: fetched };
+  const admitted =
+    (isDryRun ? null : await (await imageGateOf(context, caller))?.admit(pinned)) ?? pinned;
+  const isSame =
+    relocated === located && admitted === pinned && JSON.stringify(fetched) === JSON.stringify(images);
   const { name } = deployment.project;
   const change = async (): ReturnType<typeof control.deploy> => {
-    const result = await control.deploy({ ...relocated, images: fetched }, isSame ? checked : undefined);
+    const result = await control.deploy(admitted, isSame ? checked : undefined);
     if (!isDryRun && deployment.run === undefined) choice.renewTags();
     return result;
   };
@@ -128,6 +133,12 @@ async function* check(
   );
   // An image that is missing everywhere is an error, which needs no warning before it.
   const warnings = await choice.fromRegistries(checked);
+  const gate = await imageGateOf(context, options);
+  await gate?.checkEarly({ ...deployment, images: choice.pins() }, options.isDryRun === true);
+  if (gate !== null && deployment.options.noRecreate) {
+    const services = startedServices(deployment).map(([name]) => name);
+    await admitStart(context, options, { projectName: deployment.project.name, services });
+  }
   yield* preflight(context, deployment, {
     ...options,
     checked,
@@ -195,6 +206,7 @@ async function* rollback(
   const control = isDryRun ? context.dryRun(new Map(), caller.signal).control : context.control;
   const wanted = { projectName, number: revision ?? null };
   const deployment = context.queries.rollbackDeployment(wanted);
+  await admitRollback(context, caller, deployment);
   const missingFiles =
     deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);
   const result = await control.rollback({ ...wanted, missingFiles });

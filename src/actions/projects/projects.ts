@@ -19,6 +19,7 @@ import { rangeOf } from '../logs/container-output.ts';
 import { explain } from './explain-services.ts';
 import { projectLogs as readProjectLogs } from '../logs/project-logs.ts';
 import { imagesToRemove } from './project-images.ts';
+import { admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { startConfirmed, warningOfUnstopped } from './lost-nodes.ts';
 
@@ -53,28 +54,30 @@ export const projectActions: readonly Action[] = [
       projectName,
       body.wait === true ? 'healthy' : 'started',
       body.timeoutMs ?? null,
-      (parts) =>
-        startConfirmed(
-          parts,
-          {
-            projectName,
-            services: body.services ?? [],
-            fileServices: body.knownServices ?? null,
-          },
-          caller.signal,
-        ),
+      async (parts) => {
+        const scope = {
+          projectName,
+          services: body.services ?? [],
+          fileServices: body.knownServices ?? null,
+        };
+        await admitStart(context, caller, { projectName, services: (control) => control.start(scope) });
+        return startConfirmed(parts, scope, caller.signal);
+      },
     ),
   ),
   managerAction(restartProject, (context, { project: projectName, body }, caller) =>
-    follow(dryIfAsked(context, body), caller, projectName, 'restarted', null, ({ control }) =>
-      control.restart({
-        projectName,
-        services: body.services ?? [],
-        fileServices: body.knownServices ?? null,
-        stopGraceMs: body.graceMs ?? null,
-        withDependents: body.noDeps !== true,
-      }),
-    ),
+    follow(dryIfAsked(context, body), caller, projectName, 'restarted', null, async (parts) => {
+      const restart = (control: typeof parts.control): ReturnType<typeof control.restart> =>
+        control.restart({
+          projectName,
+          services: body.services ?? [],
+          fileServices: body.knownServices ?? null,
+          stopGraceMs: body.graceMs ?? null,
+          withDependents: body.noDeps !== true,
+        });
+      await admitStart(context, caller, { projectName, services: restart });
+      return restart(parts.control);
+    }),
   ),
   managerAction(downProject, (context, { project, body }, caller) =>
     down(dryIfAsked(context, body), caller, project, body),

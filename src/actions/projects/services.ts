@@ -20,6 +20,7 @@ import { isNodeDown } from '../containers/summaries.ts';
 import { up } from './deploy.ts';
 import { storedLogins } from '../images/image-transfers.ts';
 import { missingFilesOf } from './missing-files.ts';
+import { admitRollback, admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 
 /** Operations on single services of applications. */
@@ -85,14 +86,17 @@ export const serviceActions: readonly Action[] = [
   managerAction(rollbackService, (context, { project: projectName, service: serviceName }, caller) =>
     follow(context, caller, projectName, 'started', null, async () => {
       const deployment = context.queries.serviceRollback({ projectName, serviceName });
+      await admitRollback(context, caller, deployment);
       const missingFiles = await missingFilesOf(context, deployment, caller.signal);
       return context.control.rollbackService({ projectName, serviceName, missingFiles });
     }),
   ),
   managerAction(scaleProject, (context, { project: projectName, body }, caller) =>
-    follow(context, caller, projectName, 'started', null, () =>
-      context.control.scale({ projectName, replicas: body.replicas }),
-    ),
+    follow(context, caller, projectName, 'started', null, async () => {
+      const services = Object.keys(body.replicas).filter((name) => body.replicas[name] !== 0);
+      await admitStart(context, caller, { projectName, services });
+      return context.control.scale({ projectName, replicas: body.replicas });
+    }),
   ),
 ];
 

@@ -7,15 +7,17 @@ import {
   runJob,
 } from '../../api/schedules.ts';
 import { type Action, managerAction } from '../action.ts';
+import { admitStart } from '../policy/admit.ts';
 
 /** Jobs and scheduled backups. Their code is loaded by the first call. */
 export const scheduleActions: readonly Action[] = [
   managerAction(listJobs, async ({ schedules }, { project }) =>
     (await schedules.jobs()).list(project ?? null),
   ),
-  managerAction(runJob, async ({ schedules }, { project, job }) =>
-    (await schedules.jobs()).run({ projectName: project, name: job }),
-  ),
+  managerAction(runJob, async (context, { project, job }, caller) => {
+    await admitStart(context, caller, { projectName: project, services: [job] });
+    return (await context.schedules.jobs()).run({ projectName: project, name: job });
+  }),
   managerAction(listBackupSchedules, async ({ schedules }) =>
     (await schedules.backups()).list().map((await import('./backup-plans.ts')).listed),
   ),

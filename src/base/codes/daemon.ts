@@ -38,6 +38,12 @@ export const daemonCodes = {
     'An image that was built here could not be copied to another manager, so it may be lost with this node (warning).',
   DAEMON_IMAGE_NOT_RESOLVED:
     "A deployment doesn't use the image that its name may refer to: the registry didn't answer, or this node's image is older than the deployed one (warning).",
+  DAEMON_IMAGE_UNSIGNED: "A policy demands a signature that an image lacks, or that can't be checked.",
+  DAEMON_IMAGE_VULNERABLE: 'An image has vulnerabilities that a policy or `--fail-on` does not accept.',
+  DAEMON_IMAGE_NOT_SCANNED: "A policy demands a scan of an image, which can't be made.",
+  DAEMON_POLICY_NOT_FOUND: 'There is no such policy for images, or no such exception.',
+  DAEMON_SCAN_DATABASE: 'The database of vulnerabilities is missing, damaged or outdated.',
+  DAEMON_SCAN_FAILED: 'An image could not be scanned.',
   DAEMON_NOT_MANAGER: 'This node is a worker; the command needs a manager.',
   DAEMON_HAS_APPLICATIONS:
     "This node has applications or containers, which can't be moved into a cluster.",

@@ -8,7 +8,7 @@ import { formatRows, type Row } from '../print/rows.ts';
 export const auditCommand: Definition = defineCommand('audit', runAudit, (command) =>
   command
     .description(
-      'Show who did or was refused what, when and from where. The log begins with the first user',
+      'Show who did or was refused what, when and from where. The log begins with the first user or policy for images',
     )
     .option('--user <name>', 'Only entries of this user')
     .option('--project <name>', 'Only entries of this project')

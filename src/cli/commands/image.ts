@@ -27,6 +27,10 @@ export const imageCommand: Definition = defineGroup({
       load: async () => (await import('./load.ts')).loadCommand,
     },
     ls: { summary: 'List images', load: async () => (await import('./images.ts')).imagesCommand },
+    policy: {
+      summary: 'Decide which images may be deployed',
+      load: async () => (await import('./image-policy.ts')).imagePolicyCommand,
+    },
     prune: {
       summary: 'Remove unused images',
       load: async () => (await import('./image-prune.ts')).imagePruneCommand,
@@ -47,9 +51,21 @@ export const imageCommand: Definition = defineGroup({
       summary: 'Save one or more images to a tar archive',
       load: async () => (await import('./save.ts')).saveCommand,
     },
+    sbom: {
+      summary: 'Print the packages of an image as a software bill of materials',
+      load: async () => (await import('./scan.ts')).sbomCommand,
+    },
+    sign: {
+      summary: 'Sign images in their registries',
+      load: async () => (await import('./image-signatures.ts')).signCommand,
+    },
     tag: {
       summary: 'Create a tag TARGET_IMAGE that refers to SOURCE_IMAGE',
       load: async () => (await import('./tag.ts')).tagCommand,
+    },
+    verify: {
+      summary: 'Verify the signatures of images',
+      load: async () => (await import('./image-signatures.ts')).verifyCommand,
     },
   },
   aliases: { list: 'ls', remove: 'rm' },

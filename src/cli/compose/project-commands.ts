@@ -3,6 +3,7 @@ import { declareAttestations, noContainers } from '../build/other-flags.ts';
 import type { CliContext } from '../context.ts';
 import { collectText as collect } from '../filters.ts';
 import { declareIgnored, declareRefused, declareUnlisted } from '../refuse-flags.ts';
+import { declareScanFlags } from '../scan-flags.ts';
 import { addContainerCommands } from './container-commands.ts';
 import type { ComposeFlags } from './flags.ts';
 
@@ -225,6 +226,11 @@ export function addLifecycle(program: Command, flags: () => ComposeFlags, contex
     .option('-q, --quiet', 'Push without printing progress information')
     .action(async (services: string[], options: Record<string, unknown>) =>
       (await import('./push.ts')).push(context, flags(), services, options),
+    );
+  declareScanFlags(program.command('scan [services...]'))
+    .description('List the known vulnerabilities of service images')
+    .action(async (services: string[], options: Record<string, unknown>) =>
+      (await import('./scan.ts')).scan(context, flags(), services, options),
     );
 }
 

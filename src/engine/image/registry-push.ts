@@ -9,8 +9,11 @@ import type { RegistryResponse, RegistryRequest } from './registry-http.ts';
 import { openRegistryRequests, reachableEndpoint } from './registry-requests.ts';
 import type { RequestOptions } from './registry-requests.ts';
 
-/** A blob on this node. */
-export type StoredBlob = { readonly digest: string; readonly sizeBytes: number; readonly path: string };
+/** A blob on this node, in a file or in memory. */
+export type StoredBlob = { readonly digest: string; readonly sizeBytes: number } & (
+  | { readonly path: string }
+  | { readonly body: Uint8Array }
+);
 export type BlobOutcome = 'exists' | 'mounted' | 'pushed';
 
 /** Pushes to one repository. Errors: ENGINE_PUSH_*, ENGINE_REGISTRY_*. */
@@ -197,7 +200,9 @@ async function sendBlob(
       sizeBytes: blob.sizeBytes - offset,
       open: () =>
         counted(
-          readPieces(blob.path, { offset, sizeBytes: blob.sizeBytes - offset }),
+          'body' in blob
+            ? [blob.body.subarray(offset)]
+            : readPieces(blob.path, { offset, sizeBytes: blob.sizeBytes - offset }),
           offset,
           options.onProgress,
         ),
@@ -230,7 +235,7 @@ async function sendBlob(
 }
 
 async function* counted(
-  pieces: AsyncIterable<Uint8Array>,
+  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   offset: number,
   onProgress: (sentBytes: number) => void,
 ): AsyncGenerator<Uint8Array, void, undefined> {

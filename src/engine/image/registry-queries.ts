@@ -3,11 +3,13 @@ import { familiarName, familiarText } from '../../base/image-reference.ts';
 import { limits } from '../../base/limits.ts';
 import { isRecord, listIn, numberIn, parseJson, textIn, textsIn } from '../../base/record.ts';
 import type { FoundRepository, RemoteImage } from '../../model/image-facts.ts';
+import type { Signature } from '../../model/signature.ts';
 import { type CredentialSource, firstOf } from '../../os/registry-credentials.ts';
 import { sha256 } from './fetch-blob.ts';
 import { parseImageDocument } from './image-config.ts';
 import { parseManifest } from './manifest.ts';
 import { readPullReference } from './pull.ts';
+import type { Subject } from './read-signatures.ts';
 import { openRegistryClient, type RegistryClient, type RegistryOptions } from './registry-client.ts';
 import { endpointsOf } from './registry-endpoints.ts';
 import { readBody, readReason, withReason } from './registry-http.ts';
@@ -16,13 +18,19 @@ import { openRegistryRequests } from './registry-requests.ts';
 /** `credentials` are tried before the node's own. */
 type Access = { readonly credentials: CredentialSource | undefined; readonly signal: AbortSignal };
 
-/** Questions to registries that store nothing. Errors: ENGINE_PULL_*, ENGINE_REGISTRY_*. */
+/** Requests to registries that store nothing on this node. Errors: ENGINE_PULL_*, ENGINE_REGISTRY_*. */
 export type RegistryQueries = {
   readonly inspectRemote: (reference: string, access: Access) => Promise<RemoteImage>;
   /** All tags of a repository. */
   readonly remoteTags: (repository: string, access: Access) => Promise<readonly string[]>;
   /** `term` may start with a registry; the default is Docker Hub. */
   readonly search: (term: string, limit: number, access: Access) => Promise<readonly FoundRepository[]>;
+  /** Nothing in them is verified. The references of these three have a digest. */
+  readonly signaturesOf: (reference: string, access: Access) => Promise<readonly Signature[]>;
+  /** Errors: also ENGINE_PUSH_*. */
+  readonly attachSignature: (reference: string, signature: Signature, access: Access) => Promise<void>;
+  /** Whether the digest is that of the image with this ID, or of an index that lists it. */
+  readonly containsImage: (reference: string, imageId: string, access: Access) => Promise<boolean>;
 };
 
 const tagPagesMax = 1000;
@@ -35,8 +43,9 @@ export function registryQueries(registry: RegistryOptions): RegistryQueries {
   const withClient = async <T>(
     access: Access,
     work: (client: RegistryClient) => Promise<T>,
+    settings: RegistryOptions['settings'] = registry.settings,
   ): Promise<T> => {
-    const client = openRegistryClient(optionsFor(access));
+    const client = openRegistryClient({ ...optionsFor(access), settings });
     try {
       return await work(client);
     } finally {
@@ -48,7 +57,29 @@ export function registryQueries(registry: RegistryOptions): RegistryQueries {
       withClient(access, (client) => inspect(client, name, access.signal)),
     remoteTags: (name, access) => withClient(access, (client) => tagsOf(client, name, access.signal)),
     search: (term, limit, access) => search(optionsFor(access), { term, limit }, access.signal),
+    signaturesOf: (name, access) =>
+      withClient(access, async (client) =>
+        (await import('./read-signatures.ts')).readSignatures(subjectOf(client, name, access)),
+      ),
+    containsImage: (name, id, access) =>
+      withClient(access, async (client) =>
+        (await import('./read-signatures.ts')).containsImage(subjectOf(client, name, access), id),
+      ),
+    attachSignature: async (name, signature, access) => {
+      const { pushSignature } = await import('./push-signature.ts');
+      const push = (client: RegistryClient): Promise<void> =>
+        pushSignature(optionsFor(access), subjectOf(client, name, access), signature);
+      // NOTE: a mirror's list of signatures may be outdated, and would replace the registry's.
+      await withClient(access, push, { ...registry.settings, mirrors: {} });
+    },
   };
+}
+
+function subjectOf(client: RegistryClient, name: string, { signal }: Access): Subject {
+  const reference = readPullReference(name);
+  if (reference.digest?.startsWith('sha256:') !== true)
+    throw new AppError({ code: 'ENGINE_IMAGE_NAME', message: `${name} has no SHA-256 digest` });
+  return { client, reference, digest: reference.digest, signal };
 }
 
 async function inspect(client: RegistryClient, text: string, signal: AbortSignal): Promise<RemoteImage> {

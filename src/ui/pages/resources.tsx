@@ -2,6 +2,7 @@ import { Layers, Network } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { listImages, removeImage } from '../../api/images.ts';
 import { listNetworks, removeNetwork } from '../../api/networks.ts';
+import { listImageChecks } from '../../api/scans.ts';
 import { listedSize } from '../../base/units.ts';
 import type { ImageInfo } from '../../model/container.ts';
 import { startChange } from '../data/changes.ts';
@@ -12,9 +13,12 @@ import { RemoveButton } from '../parts/dialog.tsx';
 import { Ago, ApplicationLink, ImageName } from '../parts/marks.tsx';
 import { Empty, Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
+import { ScanButton, ScanMark, SignatureMark } from './image-checks.tsx';
 
 export function ImagesPage(): ReactNode {
   const canChange = useCan('change');
+  const checks = useQuery(listImageChecks, {}, { kinds: ['service'], everyMs: 30_000 }).data;
+  const checksOf = (image: ImageInfo) => checks?.find((one) => one.id === image.id);
   const rowsOf = (image: ImageInfo) =>
     (image.tags.length > 0 ? image.tags : [image.id]).map((name) => ({ name, image }));
   return (
@@ -34,29 +38,46 @@ export function ImagesPage(): ReactNode {
               rows={images.flatMap(rowsOf).sort((a, b) => a.name.localeCompare(b.name))}
               keyOf={(one) => one.name}
               columns={[
-                { title: 'Name', cell: ({ name }) => <ImageName name={name} /> },
+                {
+                  title: 'Name',
+                  cell: ({ name, image }) => (
+                    <>
+                      <ImageName name={name} /> <SignatureMark name={name} checks={checksOf(image)} />
+                    </>
+                  ),
+                },
                 {
                   title: 'ID',
                   kind: 'wide',
                   cell: ({ image }) => <span className="mono">{image.id.slice(7, 19)}</span>,
                 },
                 { title: 'Size', cell: ({ image }) => listedSize(image.sizeBytes) },
+                {
+                  title: 'Vulnerabilities',
+                  kind: 'wide',
+                  cell: ({ image }) => <ScanMark scan={checksOf(image)?.scan} />,
+                },
                 { title: 'Built', kind: 'wide', cell: ({ image }) => <Ago timeMs={image.createdMs} /> },
                 canChange && {
                   title: 'Actions',
                   kind: 'actions',
                   cell: ({ name, image }) => (
-                    <RemoveButton
-                      what={`image ${name}`}
-                      onConfirm={() => startChange(`Remove ${name}`, client.call(removeImage, { name }))}
-                    >
-                      <p>
-                        {image.tags.length > 1
-                          ? 'This only removes the name: the image has others.'
-                          : `This deletes up to ${listedSize(image.sizeBytes)} of layers from this node. `}
-                        {image.repoDigests.length === 0 && 'No registry is known to have this image.'}
-                      </p>
-                    </RemoveButton>
+                    <>
+                      <ScanButton name={name} />
+                      <RemoveButton
+                        what={`image ${name}`}
+                        onConfirm={() =>
+                          startChange(`Remove ${name}`, client.call(removeImage, { name }))
+                        }
+                      >
+                        <p>
+                          {image.tags.length > 1
+                            ? 'This only removes the name: the image has others.'
+                            : `This deletes up to ${listedSize(image.sizeBytes)} of layers from this node. `}
+                          {image.repoDigests.length === 0 && 'No registry is known to have this image.'}
+                        </p>
+                      </RemoveButton>
+                    </>
                   ),
                 },
               ]}

@@ -63,7 +63,15 @@ async function isAllowed(
 }
 
 /** Their body names the object. */
-const byBody = ['createNetwork', 'createVolume', 'createData', 'shareImages'];
+const byBody = [
+  'attachSignature',
+  'imageSbom',
+  'scanImage',
+  'createNetwork',
+  'createVolume',
+  'createData',
+  'shareImages',
+];
 /** They have a parameter `name` or `project` that their rule leaves to `confine`, or to their action. */
 const checkedLater = ['importImage'];
 

@@ -44,6 +44,7 @@ export function team(actions: Actions = allActions) {
     status: { state: 'running' },
     refs: { networks: {} },
     tags: [`${projectName}_thing:latest`],
+    repoDigests: [],
     config: { labels: { 'com.docker.compose.project': projectName } },
   }));
   const projects = Object.keys(containerIds).map((name) => ({ id: name, name }));

@@ -1,5 +1,6 @@
 import type { Rule } from '../rule.ts';
 import { containerRules } from './containers.ts';
+import { imagePolicyRules } from './image-policies.ts';
 import { imageRules } from './images.ts';
 import { nodeRules } from './node.ts';
 import { projectRules } from './projects.ts';
@@ -8,6 +9,7 @@ import { resourceRules } from './resources.ts';
 /** A rule for every operation that users can call without the permission `admin`. */
 export const allRules: readonly Rule[] = [
   ...containerRules,
+  ...imagePolicyRules,
   ...imageRules,
   ...nodeRules,
   ...projectRules,

@@ -82,7 +82,7 @@ export function ownImages(scope: Scope): (image: ImageInfo) => boolean {
 }
 
 /** By its name, a deployer also finds an image of nobody, such as one that they have just pulled. */
-function isUsable(image: ImageInfo, scope: Scope): boolean {
+export function isUsable(image: ImageInfo, scope: Scope): boolean {
   const { labelled, users } = projectsOfImages(scope)(image);
   return ownImages(scope)(image) || (!scope.isViewer && labelled === undefined && users.length === 0);
 }
