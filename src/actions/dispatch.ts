@@ -11,7 +11,7 @@ import type { Caller } from './caller.ts';
 import { checkInput, type GivenInput } from './check-input.ts';
 import { requireContainer } from './containers/rejected-containers.ts';
 import type { Context, NodeParts } from './context.ts';
-import { destinationOf } from './destination.ts';
+import { type Destination, destinationOf } from './destination.ts';
 import { createNode } from './node.ts';
 import { permit } from './permit.ts';
 
@@ -56,8 +56,10 @@ export function createDispatch(parts: NodeParts, actions: Actions): Dispatch {
   };
   const context: Context = { ...parts, node, access: new Access(parts) };
 
-  const send = async (operation: Operation, input: Input, caller: Caller): Promise<unknown> => {
-    const destination = destinationOf(parts, operation, input, caller);
+  const send = async (
+    { operation, input, caller }: Call,
+    destination: Destination,
+  ): Promise<unknown> => {
     if (typeof destination === 'object') {
       // NOTE: the call has been checked, and an older worker would reject the user.
       const user = caller.onNode === null ? undefined : caller.user;
@@ -76,8 +78,9 @@ export function createDispatch(parts: NodeParts, actions: Actions): Dispatch {
         await links?.requireLeadership();
       await parts.lateRemovals?.finished();
     };
-    const route = async (input: Input, checked: Caller): Promise<unknown> => {
-      const result = await send(operation, input, checked);
+    const route = async (input: Input, checked: Caller, chosen?: Destination): Promise<unknown> => {
+      const destination = chosen ?? destinationOf(parts, operation, input, checked);
+      const result = await send({ operation, input, caller: checked }, destination);
       // NOTE: the warning asks for `swarm join`.
       const split =
         caller.via === 'socket' && operation !== joinSwarm ? manager?.splits?.warning() : null;

@@ -1,6 +1,7 @@
 import { storedRights } from '../actions/access/access.ts';
 import type { DaemonControls, NodeParts } from '../actions/context.ts';
 import type { Dispatch } from '../actions/dispatch.ts';
+import { holderOf } from '../manager/users.ts';
 import { pathExists } from '../os/files.ts';
 import type { WebServer } from '../server/web/web-server.ts';
 import type { DaemonConfig } from './config.ts';
@@ -33,6 +34,8 @@ export function webOnDemand(
         log,
         audit: parts.audit,
         rightsOf: (token) => storedRights(parts, token),
+        userOfTokenId: (id) =>
+          (parts.manager && holderOf(parts.manager.records.read(), id, clock.nowMs()))?.user ?? null,
         acceptsTokens: () => parts.links !== null || parts.audit.isOn(),
       }),
     ));

@@ -37,11 +37,20 @@ export function hasUsers(view: View): boolean {
 
 /** null if the token is invalid, has expired or was revoked. */
 export function userOfToken(view: View, token: Secret, nowMs: number): User | null {
-  const id = userTokenId(token);
+  const found = holderOf(view, userTokenId(token) ?? '', nowMs);
+  return found !== null && isUserToken(found.known, token) ? found.user : null;
+}
+
+/** The token with this ID, unless it has expired or was revoked. */
+export function holderOf(
+  view: View,
+  id: string,
+  nowMs: number,
+): { readonly user: User; readonly known: KnownUserToken } | null {
   for (const { key, value } of recordsOf(view, users)) {
     const known = value.tokens.find((one) => one.id === id);
-    if (known !== undefined && known.expiresMs > nowMs && isUserToken(known, token))
-      return { name: key, role: value.role, projects: value.projects };
+    if (known !== undefined && known.expiresMs > nowMs)
+      return { user: { name: key, role: value.role, projects: value.projects }, known };
   }
   return null;
 }

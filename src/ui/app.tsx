@@ -7,7 +7,9 @@ import {
   LayoutDashboard,
   ListChecks,
   Network,
+  ScrollText,
   Server,
+  Users,
 } from 'lucide-react';
 import { lazy, type ReactNode, Suspense, useEffect } from 'react';
 import { Route, Switch, useLocation } from 'wouter';
@@ -32,6 +34,9 @@ const containers = () => import('./pages/containers.tsx');
 const ContainersPage = lazy(async () => ({ default: (await containers()).ContainersPage }));
 const ContainerPage = lazy(async () => ({ default: (await containers()).ContainerPage }));
 
+const UsersPage = lazy(async () => ({ default: (await import('./pages/users.tsx')).UsersPage }));
+const AuditPage = lazy(async () => ({ default: (await import('./pages/audit.tsx')).AuditPage }));
+
 /** The menu. To add a page, add a line. */
 const sections: readonly Section[] = [
   { path: '/', title: 'Overview', icon: LayoutDashboard, page: OverviewPage },
@@ -43,6 +48,8 @@ const sections: readonly Section[] = [
   { path: '/volumes', title: 'Volumes', icon: HardDrive, page: VolumesPage },
   { path: '/networks', title: 'Networks', icon: Network, page: NetworksPage },
   { path: '/secrets', title: 'Secrets', icon: KeyRound, page: SecretsPage },
+  { path: '/users', title: 'Users', icon: Users, page: UsersPage, startsGroup: true, needs: 'admin' },
+  { path: '/audit', title: 'Audit log', icon: ScrollText, page: AuditPage, needs: 'admin' },
 ];
 
 export function App(): ReactNode {
@@ -52,12 +59,14 @@ export function App(): ReactNode {
   useEffect(() => (isSignedIn ? followChanges() : undefined), [isSignedIn]);
   if (known === null) return null;
   if (known.user === null) return <SignInPage session={known} />;
+  const { permission } = known.user;
+  const shown = sections.filter(({ needs = permission }) => needs === permission);
   return (
-    <Shell sections={sections} user={known.user}>
+    <Shell sections={shown} user={known.user}>
       <Boundary place={location}>
         <Suspense fallback={<Loading />}>
           <Switch>
-            {sections.map(({ path, page: SectionPage }) => (
+            {shown.map(({ path, page: SectionPage }) => (
               <Route key={path} path={path}>
                 <SectionPage />
               </Route>

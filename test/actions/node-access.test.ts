@@ -25,7 +25,7 @@ const queries = {
   get: (_kind: string, id: string) => (id in roles ? { id, role: roles[id] } : null),
   onCommit: () => () => undefined,
   all: () => [],
-  tasks: () => [],
+  taskOfContainer: () => null,
   assignedImages: (node: string) => new Set(node === 'gone' ? [] : ['x', `of-${node}`]),
 } as unknown as Queries;
 

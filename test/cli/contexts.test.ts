@@ -125,6 +125,15 @@ test('a context is created, used, changed and removed, and the rest of the confi
   await expect(run('create prod --docker host=ssh://two')).rejects.toThrow('exists already');
   await expect(run('create ../x --docker host=ssh://two')).rejects.toThrow('not a valid name');
   await expect(run('create old --docker host=tcp://two')).rejects.toThrow('only ssh');
+  for (const [endpoint, message] of [
+    ['host=https://me:secret@two', 'https://two: it must only have a host and a port'],
+    ['host=https://two/path', 'only have a host and a port'],
+    ['host=https://two,ca=/nowhere.pem', '/nowhere.pem does not exist'],
+    [`host=https://two,ca=${import.meta.filename}`, 'is not a certificate'],
+    ['host=ssh://two,ca=ca.pem', 'only applies to'],
+    ['host=https://two,skip-tls-verify=true', '--docker takes'],
+  ])
+    await expect(run(`create tls --docker ${endpoint}`)).rejects.toThrow(message);
   await expect(run('use gone')).rejects.toThrow('does not exist');
   await run('use prod');
   await run('update prod --docker host=ssh://two');

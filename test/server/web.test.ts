@@ -12,6 +12,9 @@ import { checkOrigin } from '../../src/server/web/browser-rules.ts';
 import { type WebOptions, WebServer } from '../../src/server/web/web-server.ts';
 import { ManualClock } from '../fakes/manual-clock.ts';
 
+const userToken = `FLTKU-1-0123456789-${'s'.repeat(25)}`;
+const ci = { name: 'ci', role: 'deployer', projects: ['shop'] } as const;
+
 let dir: string;
 let clock: ManualClock;
 let web: WebServer;
@@ -32,6 +35,7 @@ async function open(more: Partial<WebOptions> = {}): Promise<void> {
       const permission = tokens[token.reveal()];
       return permission === undefined ? null : { permission };
     },
+    userOfTokenId: (id) => (userToken.includes(id) && userToken in tokens ? ci : null),
     acceptsTokens: () => true,
     audit: { note: () => undefined },
     dispatch: async (operation, _read, caller) => {
@@ -175,6 +179,19 @@ test('a token decides at each request, and its streams end when it is revoked', 
   expect(await stream).toBe('ended');
 });
 
+test('the session of a user has their role without their token, and ends with it', async () => {
+  tokens[userToken] = 'read';
+  const session = await signIn({ token: userToken });
+  expect(readFileSync(join(dir, 'ui.json'), 'utf8')).not.toContain('sssss');
+  const stream = send('/v1/changes', session).catch(() => 'ended');
+  await expect
+    .poll(() => callers)
+    .toMatchObject([{ user: ci, permissionMax: 'change', address: '127.0.0.1' }]);
+  tokens = {};
+  await clock.advance(1000);
+  expect([await stream, await status(session)]).toEqual(['ended', 401]);
+});
+
 test('without its certificate, nothing is served to the network, and links say why', async () => {
   web.close();
   const network = {
@@ -241,4 +258,22 @@ test.for([
     );
   if (permission === null) expect(find).toThrow('ann is in no group');
   else expect(find()).toEqual({ kind: 'user', name: 'ann', permission });
+});
+
+test.for([
+  [['shop', 'blog'], 'deployer', ['blog', 'shop']],
+  [['shop', 'everybody'], 'deployer', ['shop']],
+  [['audit', 'everybody'], 'viewer', null],
+  [['audit'], 'viewer', ['bank']],
+] as const)('the groups %j give the role %s in %j', ([own, role, projects]) => {
+  const groups = {
+    shop: { role: 'deployer', projects: ['shop'] },
+    blog: { role: 'deployer', projects: ['blog'] },
+    audit: { role: 'viewer', projects: ['bank'] },
+    everybody: 'viewer',
+  } as const;
+  expect(identityOf({ sub: 'ann', own }, { groupsClaim: 'own', groups })).toEqual({
+    kind: 'account',
+    user: { name: 'ann', role, projects },
+  });
 });

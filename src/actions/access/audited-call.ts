@@ -136,9 +136,10 @@ function isOfContainer({ path }: Operation): boolean {
 }
 
 function taskOf(queries: Parts['queries'], reference: string) {
-  return queries
-    .tasks(null)
-    .find((one) => one.containerName === reference || one.containerId === reference);
+  return (
+    queries.taskOfContainer(reference) ??
+    queries.all('task').find((one) => one.containerName === reference)
+  );
 }
 
 /** `execInContainer` is `exec in container`. */

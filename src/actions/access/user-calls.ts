@@ -10,7 +10,7 @@ import type { Input } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import { checkInput, type GivenInput } from '../check-input.ts';
 import type { Context } from '../context.ts';
-import { destinationOf } from '../destination.ts';
+import { type Destination, destinationOf } from '../destination.ts';
 import type { Serve } from '../node.ts';
 import { permit } from '../permit.ts';
 import { invalidToken, type Rights, rightsOfUser } from './access.ts';
@@ -26,7 +26,7 @@ export type Call = {
 type Steps = {
   /** Waits until this node can answer the caller. */
   readonly ready: () => Promise<void>;
-  readonly route: (input: Input, caller: Caller) => Promise<unknown>;
+  readonly route: (input: Input, caller: Caller, destination?: Destination) => Promise<unknown>;
 };
 
 const unscreened: Screen = { show: (value) => value, explain: (error) => error };
@@ -57,7 +57,7 @@ export async function runForUser(
     const admitted = await admit(context, call, entry);
     if (admitted.rights === null) {
       entry.drop();
-      return await route(admitted.input, caller);
+      return await route(admitted.input, caller, admitted.destination);
     }
     const { rights } = admitted;
     const { user } = rights;
@@ -101,13 +101,17 @@ async function admit(
   context: Context,
   { operation, read, caller }: Call,
   entry: AuditedCall,
-): Promise<{ readonly input: Input; readonly rights: Rights | null }> {
+): Promise<{
+  readonly input: Input;
+  readonly rights: Rights | null;
+  readonly destination?: Destination;
+}> {
   const { token, user } = caller;
   const readInput = async (): Promise<Input> => (entry.input = checkInput(operation, await read()));
   // A worker needs the input to know whether the leader gets the call, and checks it.
   const early = context.manager === null && token !== null ? await readInput() : null;
   if (early !== null && destinationOf(context, operation, early, caller) !== 'here')
-    return { input: early, rights: null };
+    return { input: early, rights: null, destination: 'leader' };
   const own = user === undefined ? ({ permission: 'admin' } as const) : rightsOfUser(user);
   const rights = token === null ? own : await context.access.rightsOf(token);
   entry.rights = rights;

@@ -8,7 +8,9 @@ import type { User } from '../../model/user.ts';
 export type Identity =
   | { readonly kind: 'user'; readonly name: string; readonly permission: Permission }
   | { readonly kind: 'account'; readonly user: User }
-  | { readonly kind: 'token'; readonly token: string };
+  | { readonly kind: 'token'; readonly token: string }
+  /** Sessions are saved, so that of a user only keeps the ID of their token. */
+  | { readonly kind: 'tokenId'; readonly id: string };
 
 /** `id`: a hash of the session's two secrets, so it can be stored. */
 export type StoredSession = {

@@ -9,6 +9,7 @@ import { isRecord } from '../../base/record.ts';
 import { Secret } from '../../base/secret.ts';
 import { unnamed } from '../../model/audit.ts';
 import { isLimited, type User } from '../../model/user.ts';
+import { userTokenId } from '../../trust/access-token.ts';
 import { atMost, readJsonBody } from '../../wire/request-body.ts';
 import { Attempts } from './attempts.ts';
 import { cookieHeader, cookiesOf } from './browser-rules.ts';
@@ -21,6 +22,7 @@ export type SignInOptions = {
   readonly save: () => Promise<void>;
   /** What an access token permits. null: it is not valid. */
   readonly rightsOf: (token: Secret) => Rights | null;
+  readonly userOfTokenId: (id: string) => User | null;
   /** False on a single node without users. */
   readonly acceptsTokens: () => boolean;
   readonly audit: Pick<Audit, 'note'>;
@@ -77,6 +79,7 @@ export class SignIn {
     const { session, token } = visitor;
     const { sessions, rightsOf } = this.#options;
     if (session !== null && !sessions.all().includes(session)) return false;
+    if (session !== null) return isSameRights(this.#visitorOf(session.identity, session), visitor);
     return token === null || isSameRights(rightsOf(token), visitor);
   }
 
@@ -100,7 +103,8 @@ export class SignIn {
         : sessions.redeem(typeof code === 'string' ? code : ''),
     );
     if (present?.session != null) sessions.end(present.session.id);
-    const { cookie, key } = sessions.start(identity);
+    const id = visitor.token === null ? undefined : userTokenId(visitor.token);
+    const { cookie, key } = sessions.start(id === undefined ? identity : { kind: 'tokenId', id });
     await save();
     log.info('ui.signed-in', {
       name: visitor.name,
@@ -174,6 +178,10 @@ export class SignIn {
       const token = new Secret(identity.token);
       const rights = this.#options.rightsOf(token);
       return rights && { ...rights, name: rights.user?.name ?? 'Access token', token, session };
+    }
+    if (identity.kind === 'tokenId') {
+      const user = this.#options.userOfTokenId(identity.id);
+      return user && { ...rightsOfUser(user), name: user.name, token: null, session };
     }
     if (identity.kind === 'account')
       return {

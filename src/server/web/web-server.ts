@@ -12,7 +12,15 @@ import { serveSite, type SiteOptions } from './site.ts';
 
 export type WebOptions = Pick<
   SiteOptions,
-  'dispatch' | 'nodeId' | 'isLimited' | 'rightsOf' | 'acceptsTokens' | 'audit' | 'clock' | 'log'
+  | 'dispatch'
+  | 'nodeId'
+  | 'isLimited'
+  | 'rightsOf'
+  | 'userOfTokenId'
+  | 'acceptsTokens'
+  | 'audit'
+  | 'clock'
+  | 'log'
 > & {
   readonly settings: WebSettings;
   /** In the run directory, which only root can read: pages that are open survive a restart of the daemon. */

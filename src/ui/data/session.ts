@@ -70,6 +70,11 @@ export function useCan(needed: Exclude<Permission, 'read'>): boolean {
   return permission === 'admin' || permission === needed;
 }
 
+/** Whether the user is a viewer or a deployer, who only changes what belongs to their projects. */
+export function useIsLimited(): boolean {
+  return useStore(session)?.user?.role !== undefined;
+}
+
 async function request(method: string, body?: object): Promise<Session> {
   const response = await fetch(signIn.sessionPath, {
     method,

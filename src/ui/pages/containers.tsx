@@ -13,7 +13,7 @@ import { isStandalone } from '../../model/standalone.ts';
 import { startChange } from '../data/changes.ts';
 import { client } from '../data/client.ts';
 import { useReplicas } from '../data/cluster.ts';
-import { useCan } from '../data/session.ts';
+import { useCan, useIsLimited } from '../data/session.ts';
 import type { Replica } from '../data/status.ts';
 import { Charts, Logs, Settings, Terminal } from '../inspect/views.ts';
 import { DialogButton } from '../parts/dialog.tsx';
@@ -124,11 +124,13 @@ export function ContainerPage({
   readonly tab: string;
 }): ReactNode {
   const canChange = useCan('change');
+  const isLimited = useIsLimited();
   const view = (all: readonly Replica[]): ReactNode => {
     const named = all.filter((one) => one.containerName === name);
     const task = named.find((one) => one.desired !== 'removed') ?? named[0];
     if (task === undefined) return <NotFound what="container" />;
     const { projectName, serviceName, containerId, hostname, error } = task;
+    const mayChange = canChange && !(isLimited && isStandalone(projectName));
     return (
       <Page
         title={name}
@@ -146,7 +148,7 @@ export function ContainerPage({
             <ImageName name={task.image} /> {hostname && <span>on {hostname}</span>}
           </>
         }
-        actions={canChange && <ContainerActions task={task} />}
+        actions={mayChange && <ContainerActions task={task} />}
       >
         {error !== null && <ProblemNote problem={error} />}
         <Tabs
@@ -154,7 +156,7 @@ export function ContainerPage({
           current={tab}
           tabs={[
             { path: '', title: 'Logs', view: <Logs source={{ container: containerId }} /> },
-            canChange && { path: 'terminal', title: 'Terminal', view: <Terminal tasks={[task]} /> },
+            mayChange && { path: 'terminal', title: 'Terminal', view: <Terminal tasks={[task]} /> },
             { path: 'usage', title: 'Usage', view: <Charts tasks={[task]} /> },
             {
               path: 'settings',

@@ -4,11 +4,12 @@ import { listImages, removeImage } from '../../api/images.ts';
 import { listNetworks, removeNetwork } from '../../api/networks.ts';
 import { listImageChecks } from '../../api/scans.ts';
 import { listedSize } from '../../base/units.ts';
+import { projectLabel } from '../../model/compose-labels.ts';
 import type { ImageInfo } from '../../model/container.ts';
 import { startChange } from '../data/changes.ts';
 import { client } from '../data/client.ts';
 import { useQuery } from '../data/query.ts';
-import { useCan } from '../data/session.ts';
+import { useCan, useIsLimited } from '../data/session.ts';
 import { RemoveButton } from '../parts/dialog.tsx';
 import { Ago, ApplicationLink, ImageName } from '../parts/marks.tsx';
 import { Empty, Loaded, Page } from '../parts/page.tsx';
@@ -19,6 +20,7 @@ export function ImagesPage(): ReactNode {
   const canChange = useCan('change');
   const checks = useQuery(listImageChecks, {}, { kinds: ['service'], everyMs: 30_000 }).data;
   const checksOf = (image: ImageInfo) => checks?.find((one) => one.id === image.id);
+  const isLimited = useIsLimited();
   const rowsOf = (image: ImageInfo) =>
     (image.tags.length > 0 ? image.tags : [image.id]).map((name) => ({ name, image }));
   return (
@@ -64,19 +66,22 @@ export function ImagesPage(): ReactNode {
                   cell: ({ name, image }) => (
                     <>
                       <ScanButton name={name} />
-                      <RemoveButton
-                        what={`image ${name}`}
-                        onConfirm={() =>
-                          startChange(`Remove ${name}`, client.call(removeImage, { name }))
-                        }
-                      >
-                        <p>
-                          {image.tags.length > 1
-                            ? 'This only removes the name: the image has others.'
-                            : `This deletes up to ${listedSize(image.sizeBytes)} of layers from this node. `}
-                          {image.repoDigests.length === 0 && 'No registry is known to have this image.'}
-                        </p>
-                      </RemoveButton>
+                      {(!isLimited || projectLabel in image.config.labels) && (
+                        <RemoveButton
+                          what={`image ${name}`}
+                          onConfirm={() =>
+                            startChange(`Remove ${name}`, client.call(removeImage, { name }))
+                          }
+                        >
+                          <p>
+                            {image.tags.length > 1
+                              ? 'This only removes the name: the image has others.'
+                              : `This deletes up to ${listedSize(image.sizeBytes)} of layers from this node. `}
+                            {image.repoDigests.length === 0 &&
+                              'No registry is known to have this image.'}
+                          </p>
+                        </RemoveButton>
+                      )}
                     </>
                   ),
                 },

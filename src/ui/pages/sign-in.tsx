@@ -32,7 +32,7 @@ export function SignInPage({
           >
             <label>
               Access token
-              <input name="token" type="password" autoComplete="off" placeholder="FLTKA-1-…" required />
+              <input name="token" type="password" autoComplete="off" placeholder="FLTK…" required />
             </label>
             <button className={hasOidc ? '' : 'primary'}>Sign in with a token</button>
           </form>

@@ -5,7 +5,7 @@ import { type ListedVolume, listVolumes, removeVolume } from '../../api/volumes.
 import { startChange } from '../data/changes.ts';
 import { client } from '../data/client.ts';
 import { useRead } from '../data/query.ts';
-import { useCan } from '../data/session.ts';
+import { useCan, useIsLimited } from '../data/session.ts';
 import { RemoveButton } from '../parts/dialog.tsx';
 import { Ago, Badge } from '../parts/marks.tsx';
 import { Empty, Loaded, Page } from '../parts/page.tsx';
@@ -101,9 +101,10 @@ export function VolumesPage(): ReactNode {
 
 function VolumeActions({ volume: { name, node, local } }: { readonly volume: Volume }): ReactNode {
   const isAdmin = useCan('admin');
+  const isLimited = useIsLimited();
   return (
     <>
-      <MoveButton name={name} from={node?.id} />
+      {!isLimited && <MoveButton name={name} from={node?.id} />}
       {isAdmin && <BackupButtons name={name} />}
       {local?.isInUse !== true && (
         <RemoveButton

@@ -16,6 +16,7 @@ export type Section = {
   readonly icon: LucideIcon;
   readonly page: ComponentType;
   readonly startsGroup?: boolean;
+  readonly needs?: 'admin';
 };
 
 type Props = {
@@ -68,7 +69,7 @@ export function Shell({ sections, user, children }: Props): ReactNode {
         <div className="account">
           <div>
             <strong title={user.name}>{user.name}</strong>
-            <small>{roles[user.permission]}</small>
+            <small title={user.projects?.join(', ')}>{roles[user.permission]}</small>
           </div>
           <button className="quiet" aria-label="Switch theme" title="Switch theme" onClick={switchTheme}>
             <SunMoon />

@@ -121,6 +121,19 @@ test('a deployer builds and deploys their project, and learns nothing about anot
   expect(clash.stderr).not.toMatch(/application bank|-p bank/);
 });
 
+test('the text of compose files is deployed with the rights of its sender', async () => {
+  const deploy = (path: string) => {
+    const body = { mode: 'plan', files: [{ path, text: 'services: {job: {image: busybox}}' }] };
+    const from = `--unix-socket ${first.dir}/run/flotilla.sock -H 'Authorization: Bearer ${tokens['ci']}'`;
+    return first.shell(
+      `curl -sS ${from} -d '${JSON.stringify(body)}' http://daemon/v1/projects/shop/source`,
+    );
+  };
+  expect(deploy(join(first.dir, 'root/projects/shop/compose.yaml'))).toContain('"kind":"plan"');
+  expect((await audit(first, '--action plan')).at(-1)).toMatchObject({ User: 'ci' });
+  expect(deploy(join(first.dir, 'shop/compose.yaml'))).toContain('DAEMON_BAD_REQUEST');
+});
+
 test("neither API shows a viewer another project or a value, and Docker's refuses changes", async () => {
   const events = `events?sinceMs=0&untilMs=${Date.now()}`;
   const native = words(
@@ -188,6 +201,17 @@ test.skipIf(!hasMicromamba)(
     expect(await docker('eve', 'ps --format {{.Names}}')).toMatchObject({ stdout: 'shop-web-1\n' });
     expect(await docker('ci', 'exec shop-web-1 echo far')).toMatchObject({ code: 0, stdout: 'far\n' });
     expect((await docker('eve', 'exec shop-web-1 true')).stderr).toContain('eve is a viewer');
+    const brief = (await first.ok(words('user token create ci -q'))).trim();
+    const env = {
+      DOCKER_CUSTOM_HEADERS: `Authorization=Bearer ${brief}`,
+      DOCKER_HOST: `unix://${first.dir}/run/docker.sock`,
+    };
+    const streams = await Promise.all([
+      follow(first, [program, ...words('exec shop-web-1 sh -c'), 'echo in; sleep 600'], { env }),
+      follow(first, [program, ...words('logs -f shop-web-1')], { env }),
+    ]);
+    await first.ok(['user', 'token', 'rm', brief]);
+    for (const { ended } of streams) expect((await ended).code).not.toBe(0);
   },
   400_000,
 );

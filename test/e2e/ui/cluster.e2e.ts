@@ -54,7 +54,7 @@ beforeAll(async () => {
     issuer: 'http://127.0.0.1:9000',
     clientId: 'flotilla',
     clientSecretFile,
-    groups: { ops: 'change', support: 'read' },
+    groups: { ops: 'change', support: 'read', shop: { role: 'deployer', projects: ['shop'] } },
   };
   const config = JSON.parse(readFileSync(configFile, 'utf8'));
   writeFileSync(configFile, JSON.stringify({ ...config, ui: { url, certificateFile, keyFile, oidc } }));
@@ -200,11 +200,44 @@ test('users of an OpenID provider get the permission of their group, or none', a
     'DAEMON_NOT_PERMITTED',
   );
   await ops.context().close();
+  const shop = await signInAs('shop');
+  await see(shop, 'Can deploy');
+  expect(await callFrom(shop, 'GET', '/v1/services')).toBe('[]');
+  expect(await callFrom(shop, 'POST', '/v1/projects/app/stop', {})).toContain(
+    'no access to the project app',
+  );
+  await shop.context().close();
   const stranger = await signInAs('sales');
   await see(stranger, 'sales@example.com is in no group');
   await stranger.goto('/auth/oidc/callback?code=1&state=2');
   await see(stranger, /Signing in with \S+ has failed/);
   await stranger.context().close();
+});
+
+test('an admin creates a user, who only sees what their role permits, and reads the audit log', async () => {
+  await page.goto('/users');
+  await press(page, 'New user');
+  await page.getByLabel('Name').fill('eve');
+  await page.getByLabel('Role').selectOption('viewer');
+  await page.getByLabel('Projects').fill('app');
+  await press(page, 'Create');
+  const token = /FLTKU\S+/.exec(await page.getByText(/FLTKU-1-/).innerText())?.[0] ?? '';
+  await look('users');
+  const viewer = (await visit(browser, `${url}/applications/app`)).page;
+  await viewer.getByLabel('Access token').fill(token);
+  await press(viewer, 'Sign in with a token');
+  await see(viewer, '3/3');
+  expect(await viewer.getByRole('link', { name: /^\s*(Users|Audit log)$/ }).count()).toBe(0);
+  expect(await callFrom(viewer, 'GET', '/v1/projects/app/services/web')).toContain('"VERSION":"***"');
+  await press(page, 'Remove user eve');
+  await press(page, 'Remove');
+  await see(viewer, 'Your session has ended');
+  await viewer.context().close();
+  await press(page, 'Audit log');
+  await page.getByRole('row', { name: /remove user/ }).waitFor();
+  await page.getByLabel('Outcome').selectOption('refused');
+  await page.getByRole('row', { name: /oidc:shop@example.com.*stop project/ }).waitFor();
+  await look('audit');
 });
 
 test('the same listener serves the API to the bearer of a token on another machine', async () => {

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { hideChanges, hideInProject } from '../../../src/actions/access/hidden-values.ts';
+import { withoutOthers } from '../../../src/actions/access/other-names.ts';
+import type { Scope } from '../../../src/actions/access/scope.ts';
+import { changedFields } from '../../../src/cluster/decide/changed-fields.ts';
+import { userNames } from '../../../src/cluster/decide/users.ts';
+import type { ServiceObject } from '../../../src/model/objects.ts';
+import type { Service } from '../../../src/model/project.ts';
+import { endCommand, ownerText } from '../../../src/model/standalone.ts';
+
+const serviceWith = (value: string) =>
+  ({
+    image: 'web:1',
+    entrypoint: ['run', value],
+    command: [value],
+    environment: { MODE: value, UNSET: null },
+    healthcheck: { test: ['CMD-SHELL', `check ${value}`] },
+    logging: { driver: 'syslog', options: { tag: value } },
+    build: { context: `https://me:${value}@git/repo`, args: { A: value }, dockerfile_inline: value },
+    post_start: [{ command: ['sh', '-c', value], environment: { A: value } }],
+    'x-notes': value,
+  }) as unknown as Service;
+
+test('a viewer sees the names in a project, but no values', () => {
+  const shown = hideInProject({
+    services: { environment: serviceWith('hunter2') },
+    volumes: { data: { driver_opts: { o: 'password=hunter2' } } },
+    configs: { settings: { content: 'hunter2' } },
+    'x-common': { PASSWORD: 'hunter2' },
+  });
+  expect(JSON.stringify(shown)).not.toContain('hunter2');
+  expect(shown.services.environment).toMatchObject({
+    image: 'web:1',
+    entrypoint: ['run', '***'],
+    environment: { MODE: '***', UNSET: null },
+  });
+});
+
+test('nor in what has changed', () => {
+  const changes = changedFields(serviceWith('hunter2'), { ...serviceWith('hunter3'), image: 'web:2' });
+  for (const sentence of [...changes.map((one) => `web: ${one}`), `Updated: ${changes.join('; ')}`])
+    expect(hideChanges(sentence)).not.toContain('hunter');
+  expect(changes.map(hideChanges)).toContain('image: web:1 → web:2');
+});
+
+const owners = [
+  { projectName: 'shop', serviceName: 'web', containerName: 'shop-web-1' },
+  { projectName: 'bank', serviceName: 'vault', containerName: 'bank-vault-1' },
+  { projectName: 'container:1', serviceName: 'secret-job', containerName: 'secret-job' },
+];
+const queries = {
+  tasks: () => owners,
+  get: (_: string, name: string) => owners.find((one) => one.projectName === name) ?? null,
+};
+const scope = { has: (name: string) => name === 'shop', context: { queries } } as unknown as Scope;
+
+test.for([
+  owners.map((one) => `port 80 is published by ${ownerText(one)}`).join('; '),
+  owners.map((one) => `stop it: ${endCommand(one, 'stop')}, or: ${endCommand(one, 'down')}`).join('; '),
+  `volume data is in use by ${userNames(owners.map((one) => ({ ...one, name: one.serviceName })) as unknown as ServiceObject[])}`,
+  `volume data is in use by ${owners.map((one) => one.containerName).join(', ')}`,
+])('a message only names what the user has: %s', (message) => {
+  const shown = JSON.stringify(withoutOthers({ reasons: [{ message }] }, scope));
+  expect(shown).toMatch(/shop.*web|web.*shop/);
+  expect(shown).not.toMatch(/bank|vault|secret-job/);
+});
