@@ -31,14 +31,20 @@ const opaqueKeys = new Set([
 export function withoutOthers(value: unknown, scope: Scope, isSentence: boolean = false): unknown {
   if (typeof value === 'string' && isSentence)
     return sentenceWithoutOthers(scope.isViewer ? hideChanges(value) : value, scope);
-  if (Array.isArray(value)) return value.map((one) => withoutOthers(one, scope, isSentence));
+  if (Array.isArray(value)) {
+    const items = value.map((one) => withoutOthers(one, scope, isSentence));
+    return items.every((one, index) => one === value[index]) ? value : items;
+  }
   if (!isRecord(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([key, one]) => [
-      key,
-      opaqueKeys.has(key) ? one : withoutOthers(one, scope, sentenceKeys.has(key)),
-    ]),
-  );
+  // Most responses have no sentence, and are not copied.
+  let shown = value;
+  for (const key in value) {
+    const one = opaqueKeys.has(key)
+      ? value[key]
+      : withoutOthers(value[key], scope, sentenceKeys.has(key));
+    if (one !== value[key]) shown = { ...shown, [key]: one };
+  }
+  return shown;
 }
 
 export function errorWithoutOthers(error: unknown, scope: Scope): unknown {

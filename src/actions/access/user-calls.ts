@@ -15,7 +15,7 @@ import type { Serve } from '../node.ts';
 import { permit } from '../permit.ts';
 import { invalidToken, type Rights, rightsOfUser } from './access.ts';
 import { AuditedCall, isAudited } from './audited-call.ts';
-import type { Screen } from './enforce.ts';
+import type { enforce as Enforce, Screen } from './enforce.ts';
 
 export type Call = {
   readonly operation: Operation;
@@ -28,6 +28,9 @@ type Steps = {
   readonly ready: () => Promise<void>;
   readonly route: (input: Input, caller: Caller, destination?: Destination) => Promise<unknown>;
 };
+
+/** Loaded for the first viewer or deployer. */
+let enforce: typeof Enforce | undefined;
 
 const unscreened: Screen = { show: (value) => value, explain: (error) => error };
 
@@ -62,10 +65,10 @@ export async function runForUser(
     const { rights } = admitted;
     const { user } = rights;
     let { input } = admitted;
-    if (isLimited(user))
-      ({ input, screen } = await (
-        await import('./enforce.ts')
-      ).enforce(context, { operation, input, user }, entry));
+    if (isLimited(user)) {
+      enforce ??= (await import('./enforce.ts')).enforce;
+      ({ input, screen } = await enforce(context, { operation, input, user }, entry));
+    }
     const watch = caller.token === null ? null : context.access.watch(caller.token, rights);
     release = watch?.release ?? release;
     caller.signal.addEventListener('abort', release, { once: true });
