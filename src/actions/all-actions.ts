@@ -42,6 +42,9 @@ import { preparedExecActions } from './containers/prepared-execs.ts';
 import { watchActions } from './containers/watch-container.ts';
 import { eventActions } from './events/watch-events.ts';
 import { webActions } from './web.ts';
+import { permitActions } from './confine/permit-actions.ts';
+import { gitActions } from './git/actions.ts';
+import { loadImagesAction } from './images/load-images.ts';
 
 /** An action for every operation of src/api. */
 export const allActions: Actions = {
@@ -62,9 +65,12 @@ export const allActions: Actions = {
     ...dataActions,
     ...deployActions,
     execAction,
+    ...gitActions,
+    ...permitActions,
     ...imageActions,
     ...imagePolicyActions,
     ...imageTransferActions,
+    loadImagesAction,
     listPathAction,
     ...logActions,
     ...networkActions,

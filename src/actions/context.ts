@@ -26,6 +26,7 @@ import type { LateRemovals } from './containers/late-removals.ts';
 import type { UsageSample } from '../api/usage-samples.ts';
 import type { EventLog } from './events/event-log.ts';
 import type { Node } from './node.ts';
+import type { GitRuns } from './git/run-log.ts';
 
 /** The parts of this node, as the daemon has connected them. */
 export type NodeParts = {
@@ -81,6 +82,12 @@ export type ManagerParts = Pick<
 /** What actions need of the daemon itself. */
 export type DaemonControls = {
   readonly rootDir: string;
+  readonly runDir: string;
+  readonly git: {
+    readonly runner: () => Promise<GitRuns>;
+    /** Opens the port. Errors: DAEMON_GIT_FAILED. */
+    readonly webhookUrl: (projectName: string) => Promise<string>;
+  };
   /** The environment of a child process that calls this daemon as a user would. */
   readonly clientEnv: Readonly<Record<string, string | undefined>>;
   /** What syft and grype get of the daemon's environment. */

@@ -32,7 +32,11 @@ export type Actions = {
   readonly direct: readonly Action[];
 };
 
-export function createDispatch(parts: NodeParts, actions: Actions): Dispatch {
+/** `context`: for what the daemon does by itself. */
+export function createDispatch(
+  parts: NodeParts,
+  actions: Actions,
+): Dispatch & { readonly context: Context } {
   const { links, manager, nodeId } = parts;
   const [all, direct] = [byOperation(actions.all), byOperation(actions.direct)];
   const run = async (operation: Operation, input: Input, caller: Caller): Promise<unknown> => {
@@ -71,7 +75,7 @@ export function createDispatch(parts: NodeParts, actions: Actions): Dispatch {
     return here();
   };
 
-  return async (operation, read, caller) => {
+  const dispatch: Dispatch = async (operation, read, caller) => {
     const ready = async (): Promise<void> => {
       // The other node may have noticed an election later, or not at all.
       if (caller.via === 'peer' && (operation.runsOn !== 'thisManager' || caller.onNode !== null))
@@ -93,6 +97,7 @@ export function createDispatch(parts: NodeParts, actions: Actions): Dispatch {
     await ready();
     return route(checkInput(operation, await read()), caller);
   };
+  return Object.assign(dispatch, { context });
 }
 
 function byOperation(actions: readonly Action[]): ReadonlyMap<Operation, Action> {

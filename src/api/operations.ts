@@ -6,6 +6,7 @@ import * as data from './data.ts';
 import * as deploy from './deploy.ts';
 import * as events from './events.ts';
 import * as imagePolicies from './image-policies.ts';
+import * as git from './git.ts';
 import * as imageTransfers from './image-transfers.ts';
 import * as images from './images.ts';
 import * as membership from './membership.ts';
@@ -13,6 +14,7 @@ import * as networks from './networks.ts';
 import * as needs from './needs.ts';
 import * as nodes from './nodes.ts';
 import type { Operation } from './operation.ts';
+import * as permits from './permits.ts';
 import * as ping from './ping.ts';
 import * as portForward from './port-forward.ts';
 import * as projects from './projects.ts';
@@ -49,6 +51,8 @@ export const operations: Readonly<Record<string, Named>> = {
   'Signatures and scans': operationsIn(imagePolicies, scans),
   'Networks and volumes': operationsIn(networks, volumes, volumeData),
   'Secrets and configs': operationsIn(data),
+  'Deploy on push': operationsIn(git),
+  Permits: operationsIn(permits),
   Node: operationsIn(ping, system, events, web),
   'Users and audit': operationsIn(users),
   Cluster: operationsIn(swarm),

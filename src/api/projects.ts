@@ -91,7 +91,13 @@ export type Revision = ValueOf<typeof revision>;
 const revision = named(
   'Revision',
   'An application as it was deployed, and what was changed then.',
-  object({ number: integer, deployedMs: number, isPresent: flag, changes: texts }),
+  object({
+    number: integer,
+    deployedMs: number,
+    isPresent: flag,
+    commit: optional(text),
+    changes: texts,
+  }),
 );
 
 export const listRevisions = operation({

@@ -58,6 +58,8 @@ class DeployPrinter {
         return warn(context, event);
       case 'warning':
         return context.err.write(`warning: ${event.message}\n`);
+      case 'output':
+        return context.out.write(`${event.text}\n`);
       case 'plan': {
         const { printPlan } = await import('./print/plan.ts');
         return printPlan(context.out, event.plan, { isJson: modes.progress === 'json' });

@@ -1,5 +1,5 @@
-// The process that the daemon starts to load and deploy the text of compose files: actions/projects/sources.ts.
-import { createClient } from '../api/client.ts';
+// The process that the daemon starts to deploy the text of compose files, or a commit: actions/projects/source-process.ts.
+import { type Client, createClient } from '../api/client.ts';
 import { isAppError } from '../base/app-error.ts';
 import { socketPathOf } from '../base/daemon-dirs.ts';
 import { deploySourceJob, type SourceJob } from '../deploy/deploy-source.ts';
@@ -7,19 +7,67 @@ import { serveParent } from '../os/node-child.ts';
 import { httpTransport } from '../wire/http-client.ts';
 import { asUser } from './daemon-client.ts';
 import { loginsOf } from './registry-logins.ts';
+import type { RegistryLogin } from '../api/image-transfers.ts';
+import { parseImageName } from '../base/image-reference.ts';
+import type { Logins } from '../deploy/access.ts';
+import { deployCommit } from '../deploy/commit/deploy-commit.ts';
+import { linesOf, placeLines } from '../deploy/commit/log-lines.ts';
+import type { CommitEvent, CommitJob } from '../model/git.ts';
+import { enterJail, jailSocket } from '../os/jail.ts';
+
+type Commit = CommitJob & {
+  readonly jail: string;
+  readonly token: string;
+  readonly logins: readonly RegistryLogin[];
+};
+
+const stop = new AbortController();
 
 // NOTE: the daemon has checked the job.
-const send = serveParent((job) => void run(job as SourceJob));
+const send = serveParent((message) => {
+  if ('isToStop' in Object(message)) stop.abort();
+  else void run(message as SourceJob | Commit);
+});
 
-async function run(job: SourceJob): Promise<void> {
-  const client = createClient(
-    asUser(httpTransport({ socketPath: socketPathOf(job.env) }), job.env, () => undefined),
-  );
+async function run(job: SourceJob | Commit): Promise<void> {
+  if (job.jail !== undefined) enterJail(job.jail);
   try {
-    for await (const event of deploySourceJob(job, client, loginsOf(job.env))) send(event);
+    if ('commit' in job) await runCommit(job);
+    else {
+      const logins: Logins = job.jail === undefined ? loginsOf(job.env) : async () => [];
+      const client = clientOf(job.jail === undefined ? socketPathOf(job.env) : jailSocket, job.env);
+      for await (const event of deploySourceJob(job, client, logins)) send(event);
+    }
     send({ isLast: true });
   } catch (error) {
     if (!isAppError(error)) throw error;
     send({ error });
   }
+}
+
+async function runCommit(job: Commit): Promise<void> {
+  const client = clientOf(jailSocket, { FLOTILLA_ACCESS_TOKEN: job.token });
+  const logins: Logins = async (references) => {
+    const registries = references
+      .map(parseImageName)
+      .flatMap((name) => (name.ok ? name.value.domain : []));
+    return job.logins.filter((one) => registries.includes(one.registry));
+  };
+  const print = (lines: readonly string[]): void => {
+    for (const line of lines)
+      send({ kind: 'line', text: line.replaceAll(`${job.dir}/`, '') } satisfies CommitEvent);
+  };
+  try {
+    for await (const event of deployCommit(job, { client, logins, signal: stop.signal }))
+      print(linesOf(event));
+    send({ kind: 'deployed' } satisfies CommitEvent);
+  } catch (error) {
+    if (error === stop.signal.reason) return;
+    print(placeLines(error));
+    throw error;
+  }
+}
+
+function clientOf(socketPath: string, env: SourceJob['env']): Client<unknown> {
+  return createClient(asUser(httpTransport({ socketPath }), env, () => undefined));
 }

@@ -201,6 +201,14 @@ export const commands: Subcommands = {
     summary: 'Manage volumes',
     load: async () => (await import('./commands/volume.ts')).volumeCommand,
   },
+  git: {
+    summary: 'Deploy applications from git repositories',
+    load: async () => (await import('./commands/git.ts')).gitCommand,
+  },
+  permit: {
+    summary: 'Manage what deployers may use of the host',
+    load: async () => (await import('./commands/permit.ts')).permitCommand,
+  },
   secret: {
     summary: 'Manage secrets',
     load: async () => (await import('./commands/data.ts')).secretCommand,

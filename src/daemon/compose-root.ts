@@ -34,6 +34,7 @@ import { nodePartsOf } from './node-parts.ts';
 import { openNet, openProxy } from './open-net.ts';
 import { openMember, type OwnMember } from './own-member.ts';
 import { type Web, webOnDemand } from './web.ts';
+import { type Git, gitOnDemand } from './git.ts';
 
 /**
  * It no longer answers commands when it is closed: see `LocalListener`. `withContainers`: also stops the
@@ -140,13 +141,15 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     log,
     restart,
     env,
+    git: { runner: () => git.runner(), webhookUrl: (name) => git.webhookUrl(name) },
     createUiLink: (token, warn) => web.createLink(token, warn),
   });
   const { queries } = parts;
   const dispatch = createDispatch(parts, allActions);
   const isLimited = (): boolean =>
     queries.all('node').filter((one) => one.role === 'manager').length > 1;
-  const web: Web = webOnDemand(config, parts, { dispatch, isLimited });
+  const git: Git = gitOnDemand(config, dispatch.context, dispatch);
+  const web: Web = webOnDemand(config, parts, { dispatch, isLimited, serveWebhook: git.serveWebhook });
   listener?.serve(nativeRoutes(dispatch, { via: 'peer', nodeId }));
   const agent = await starting;
   callServer.replaceRoutes(nativeRoutes(dispatch, { via: 'direct', nodeId }));
@@ -161,6 +164,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     nativeRoutes(dispatch, { via: 'socket', nodeId, isLimited }),
   );
   await web.resume();
+  await git.start();
   await writeFileDurable(`${config.runDir}/daemon.pid`, `${process.pid}\n`, 0o644);
   // NOTE: last, because a waiting request may ask for the next restart.
   localListener.serveDocker(dispatch, nodeId);
@@ -169,6 +173,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     close: async ({ withContainers }) => {
       stopKeys();
       stopCleaning();
+      await git.close();
       await web.close();
       await Promise.race([
         parts.audit.flush(),

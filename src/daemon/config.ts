@@ -41,6 +41,8 @@ export type DaemonConfig = {
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
   readonly ui: WebSettings;
   readonly ingress: IngressSettings;
+  /** Where a manager receives the webhooks of git servers; null: only with the web UI. */
+  readonly webhookListen: { readonly host: string; readonly port: number } | null;
 };
 
 export async function readConfig(
@@ -61,6 +63,7 @@ export async function readConfig(
     logLevel: given.logLevel,
     ui: given.ui,
     ingress: withIngressVariables(given.ingress, env),
+    webhookListen: given.webhookListen,
   };
 }
 
@@ -74,6 +77,7 @@ type Given = Pick<
   | 'logLevel'
   | 'ui'
   | 'ingress'
+  | 'webhookListen'
 > & {
   readonly registries: Omit<DaemonConfig['registries'], 'proxies'>;
   readonly proxies: Partial<ProxySettings>;
@@ -97,6 +101,7 @@ export function parseConfig(text: string | null, file: string): Given {
       'logLevel',
       'ui',
       'ingress',
+      'webhookListen',
     ],
     '',
     errors,
@@ -131,6 +136,7 @@ export function parseConfig(text: string | null, file: string): Given {
   if (!isLevel) errors.push('logLevel must be debug, info, warn or error');
   const ui = webSettingsOf(root['ui'], errors);
   const ingress = ingressSettingsOf(root['ingress'], errors);
+  const webhookListen = webhookListenOf(root['webhookListen'] ?? ':7381', errors);
   if (errors.length > 0)
     throw new AppError({
       code: 'DAEMON_BAD_CONFIG',
@@ -148,7 +154,18 @@ export function parseConfig(text: string | null, file: string): Given {
     logLevel: isLevel ? logLevel : 'info',
     ui,
     ingress,
+    webhookListen,
   };
+}
+
+function webhookListenOf(value: unknown, errors: string[]): DaemonConfig['webhookListen'] {
+  if (value === 'off') return null;
+  const [, host6, host, port] =
+    /^(?:\[([\da-f:]+)\]|([\d.]*)):(\d{1,5})$/i.exec(typeof value === 'string' ? value : '') ?? [];
+  if (Number(port) >= 1 && Number(port) <= 65_535)
+    return { host: host6 ?? host ?? '', port: Number(port) };
+  errors.push('webhookListen must be ADDRESS:PORT, :PORT or off');
+  return null;
 }
 
 /** Docker's names for these settings. Values may contain passwords, so errors don't include them. */

@@ -32,6 +32,7 @@ type Wiring = Pick<NodeParts, 'net' | 'proxy' | 'isolated' | 'facts' | 'clock' |
   readonly agent: Promise<Agent>;
   readonly restart: () => void;
   readonly env: Readonly<Record<string, string | undefined>>;
+  readonly git: NodeParts['daemon']['git'];
   readonly createUiLink: NodeParts['daemon']['createUiLink'];
 };
 
@@ -77,6 +78,8 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     networkApplied: async (revision) => (await agent).whenApplied(revision),
     daemon: {
       rootDir: config.rootDir,
+      runDir: config.runDir,
+      git: wiring.git,
       clientEnv: { HOME, PATH, DOCKER_CONFIG, FLOTILLA_SOCKET: config.socketPath },
       scanEnv: Object.fromEntries(
         Object.entries(wiring.env).flatMap(([name, value]) =>

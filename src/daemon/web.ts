@@ -3,7 +3,7 @@ import type { DaemonControls, NodeParts } from '../actions/context.ts';
 import type { Dispatch } from '../actions/dispatch.ts';
 import { holderOf } from '../manager/users.ts';
 import { pathExists } from '../os/files.ts';
-import type { WebServer } from '../server/web/web-server.ts';
+import type { WebOptions, WebServer } from '../server/web/web-server.ts';
 import type { DaemonConfig } from './config.ts';
 
 export type Web = {
@@ -17,7 +17,10 @@ export type Web = {
 export function webOnDemand(
   { ui: settings, runDir }: DaemonConfig,
   parts: NodeParts,
-  api: { readonly dispatch: Dispatch; readonly isLimited: () => boolean },
+  api: { readonly dispatch: Dispatch; readonly isLimited: () => boolean } & Pick<
+    WebOptions,
+    'serveWebhook'
+  >,
 ): Web {
   const { nodeId, clock, random, log } = parts;
   const stateFile = `${runDir}/ui.json`;

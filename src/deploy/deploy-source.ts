@@ -15,6 +15,8 @@ export type SourceJob = SourceRequest & {
   /** These two are as it was deployed before. */
   readonly isStack: boolean;
   readonly profiles: readonly string[];
+  /** The root directory for the files of a deployer. */
+  readonly jail?: string;
   readonly env: Readonly<Record<string, string | undefined>>;
 };
 
@@ -50,6 +52,7 @@ function eventsOf(job: SourceJob, client: Client<unknown>, logins: Logins): Asyn
   const source: ProjectSource = {
     cwd: job.dir,
     env: { HOME: job.env['HOME'] },
+    isJailed: job.jail !== undefined,
     projectDirectory: job.dir,
     projectName: job.projectName,
     profile: job.profiles,

@@ -7,7 +7,7 @@ import type { Access } from './access.ts';
 import { asStack } from './as-stack.ts';
 import type { Reporting } from './events.ts';
 import { refuseManualJobs } from './job-runs.ts';
-import { loadProject, type ProjectSource } from './load-project.ts';
+import { type LoadedProject, loadProject, type ProjectSource } from './load-project.ts';
 import { prepare, type Prepared, type PrepareOptions } from './prepare.ts';
 import { locatedError } from './project-error.ts';
 
@@ -31,16 +31,22 @@ export async function* deploy(
   options: DeployOptions,
   client: Client<unknown>,
 ): Reporting {
-  const deployment = {
-    ...plainDeploymentOptions,
-    noStart: options.goal === 'created',
-    ...options.deployment,
-  };
+  const deployment = optionsOf(options);
   const loaded = yield* loadProject(source, {
     ...deployment,
     isStack: options.isStack,
     contents: { withDependencies: !deployment.noDeps },
   });
+  yield* deployLoaded(loaded, options, client);
+}
+
+/** The same for a project that has been loaded. */
+export async function* deployLoaded(
+  loaded: LoadedProject,
+  options: DeployOptions,
+  client: Client<unknown>,
+): Reporting {
+  const deployment = optionsOf(options);
   const { project, disabledServices = [] } = loaded.deployment;
   // NOTE: `create` without services succeeds, as in Docker Compose.
   if (Object.keys(project.services).length === 0 && options.goal !== 'created')
@@ -56,6 +62,10 @@ export async function* deploy(
   } catch (error) {
     throw locatedError(error, loaded.files);
   }
+}
+
+function optionsOf({ goal, deployment }: DeployOptions): DeploymentOptions {
+  return { ...plainDeploymentOptions, noStart: goal === 'created', ...deployment };
 }
 
 async function* send(

@@ -19,6 +19,8 @@ export type DeployEvent =
       readonly step: 'provide' | 'push' | 'share' | 'change';
       readonly event: ChangeEvent;
     }
+  /** A line of a test's container. */
+  | { readonly kind: 'output'; readonly service: string; readonly text: string }
   | { readonly kind: 'plan'; readonly plan: Plan }
   /** The application is still unchanged. The change begins when the caller asks for the next event. */
   | { readonly kind: 'ready' };

@@ -33,6 +33,8 @@ export type ProjectSource = ReadContext &
     readonly proxyVariables?: Readonly<Record<string, string>>;
     /** Path → text, for files that are not read from the disk. */
     readonly texts?: ReadonlyMap<string, string>;
+    /** The files are not trusted, and this process is in a jail: os/jail.ts. */
+    readonly isJailed?: boolean;
   };
 
 export type LoadedProject = {
@@ -94,7 +96,11 @@ export async function* loadProject(
     started.map(([, service]) => service),
     loaded,
   );
-  const problems = [...profiles.problems, ...contents.problems];
+  const problems = [
+    ...profiles.problems,
+    ...contents.problems,
+    ...(source.isJailed === true ? programsIn(loaded) : []),
+  ];
   if (problems.length > 0) throw invalidProject(problems, reader);
   return {
     source,
@@ -112,6 +118,26 @@ export async function* loadProject(
     environment: Object.fromEntries(loaded.environment),
     files: { project, locate: loaded.locate, reader },
   };
+}
+
+/** The keys that make the client run a program. */
+function programsIn({ project, locate }: Loaded): Diagnostic[] {
+  const paths = Object.entries(project.services).flatMap(([name, { provider, build }]) => [
+    ...(provider === undefined ? [] : [['services', name, 'provider']]),
+    ...((build?.ssh ?? []).length === 0 ? [] : [['services', name, 'build', 'ssh']]),
+    ...(build?.cache_to?.some((one) => one.includes('type=local'))
+      ? [['services', name, 'build', 'cache_to']]
+      : []),
+  ]);
+  return paths.map((path) => ({
+    severity: 'error',
+    code: 'DAEMON_NOT_PERMITTED',
+    message: `${path.join('.')}: the daemon runs no programs on the host for a deployer`,
+    hint: 'remove the key, or deploy with flotilla compose up',
+    line: 0,
+    column: 0,
+    ...locate(path),
+  }));
 }
 
 /** Throws if the known services lack any of these, and names all that are missing. null: they are unknown. */

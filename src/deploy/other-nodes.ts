@@ -1,6 +1,7 @@
 import type { Client } from '../api/client.ts';
 import { listNodes } from '../api/nodes.ts';
-import { swarmStatus } from '../api/swarm.ts';
+import { inspectAccess, swarmStatus } from '../api/swarm.ts';
+import { isAppError } from '../base/app-error.ts';
 
 /** Whether other nodes may run what is deployed here. */
 export async function hasOtherNodes(client: Client<unknown>): Promise<boolean> {
@@ -8,4 +9,14 @@ export async function hasOtherNodes(client: Client<unknown>): Promise<boolean> {
   if (role === null) return false;
   // NOTE: a worker refuses this without an access token, like the deployment itself.
   return (await client.call(listNodes, {})).length > 1;
+}
+
+export async function isDeployer(client: Client<unknown>): Promise<boolean> {
+  try {
+    return (await client.call(inspectAccess, {})).user?.role === 'deployer';
+  } catch (error) {
+    // An older daemon has no users.
+    if (isAppError(error)) return false;
+    throw error;
+  }
 }

@@ -3,13 +3,13 @@ import type { RegistryLogin } from '../api/image-transfers.ts';
 import { selectedServices } from '../graph/selection.ts';
 import { furtherImagesOf } from '../model/borrowed.ts';
 import type { Deployment, DeploymentOptions } from '../model/deployment.ts';
-import type { Service } from '../model/project.ts';
+import type { Project, Service } from '../model/project.ts';
 import { pullPolicyOf } from '../model/pull-policy.ts';
 import type { Access } from './access.ts';
 import type { Reporting } from './events.ts';
 import { imageNameOf, isToBuild, withBuiltNames } from './images.ts';
 import type { LoadedProject } from './load-project.ts';
-import { hasOtherNodes } from './other-nodes.ts';
+import { hasOtherNodes, isDeployer } from './other-nodes.ts';
 
 export type PrepareOptions = {
   readonly deployment: DeploymentOptions;
@@ -42,7 +42,10 @@ export async function* prepare(
   const isCluster = await hasOtherNodes(client);
   // Loading it takes milliseconds, and a single node packs nothing.
   const isRemote = client.remoteHost !== undefined;
-  const packing = isCluster || isRemote ? await import('./project-files.ts') : null;
+  const packing =
+    isCluster || isRemote || (await isKeptFromHost(project, client))
+      ? await import('./project-files.ts')
+      : null;
   const whole: Deployment = {
     ...loaded.deployment,
     project: withBuiltNames(project),
@@ -98,4 +101,10 @@ export async function* prepare(
     builtImages: buildable.map(([name]) => imageNameOf(project, name)),
     logins: async () => access.logins?.(images, isCluster ? 'cluster' : 'pull'),
   };
+}
+
+/** A deployer can't mount the files where they are, but gets a copy. */
+async function isKeptFromHost({ services }: Project, client: Access['client']): Promise<boolean> {
+  const mounts = Object.values(services).flatMap(({ volumes = [] }) => volumes);
+  return mounts.some((one) => one.type === 'bind' && one.read_only === true) && isDeployer(client);
 }

@@ -93,6 +93,8 @@ type ImportOptions = {
 export type LoadOptions = {
   /** The images get the names `as`-0, `as`-1 and so on; null: those in the archive. */
   readonly as: string | null;
+  /** Gets all names before anything is stored, and may throw. */
+  readonly checkNames?: ((names: readonly string[]) => void) | undefined;
   /** Accepts only the image with this ID, and gives it these names instead. */
   readonly only?: { readonly id: string; readonly names: readonly string[] } | undefined;
   readonly signal: AbortSignal;
@@ -109,6 +111,8 @@ export type ImageStore = RegistryQueries & {
    * not pull the image. Errors: as `pull`.
    */
   readonly pin: (options: {
+    /** Only `credentials` are used. */
+    readonly withoutNodeLogins?: boolean;
     readonly reference: string;
     readonly credentials?: CredentialSource | undefined;
     readonly signal: AbortSignal;

@@ -52,6 +52,8 @@ import type { CheckedDeployment } from './control.ts';
 import type { ClusterStore } from './store/store.ts';
 import { derived } from '../base/derived.ts';
 import { guestsOf } from '../cluster/decide/guests.ts';
+import { recordOf, recordsOf } from '../cluster/state/records.ts';
+import type { Collection, RecordObject } from '../model/record.ts';
 
 /**
  * Queries on the local state. The daemon may not import the functions of the room `cluster`, so it calls them
@@ -62,6 +64,9 @@ export type Queries = {
   readonly get: <Kind extends ObjectKind>(kind: Kind, id: string) => ObjectOfKind<Kind> | null;
   /** All objects of a kind, sorted by ID. */
   readonly all: <Kind extends ObjectKind>(kind: Kind) => readonly ObjectOfKind<Kind>[];
+  /** A worker has no records. */
+  readonly record: <Value>(of: Collection<Value>, key: string) => RecordObject<Value> | null;
+  readonly records: <Value>(of: Collection<Value>) => readonly RecordObject<Value>[];
   readonly services: (projectName: string) => readonly ServiceObject[];
   /** The tasks of one project, or all (null). Sorted by project, service and slot. */
   readonly tasks: (projectName: string | null) => readonly TaskObject[];
@@ -145,6 +150,8 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
   const queries: Queries = {
     get: (kind, id) => get(store.view(), kind, id) ?? null,
     all: (kind) => allOf(store.view(), kind),
+    record: (of, key) => recordOf(store.view(), of, key),
+    records: (of) => recordsOf(store.view(), of),
     services: (projectName) => servicesOfProject(store.view(), projectName),
     tasks: (projectName) => {
       const view = store.view();

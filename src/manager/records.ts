@@ -1,7 +1,9 @@
 import type { View } from '../cluster/state/view.ts';
-import { recordsLevel } from '../model/record.ts';
+import { type Collection, recordsLevel } from '../model/record.ts';
 import type { Decision, Planner } from './planner.ts';
 import type { ClusterStore } from './store/store.ts';
+import { putRecord, recordOf, removeRecord } from '../cluster/state/records.ts';
+import type { Change } from '../model/transaction.ts';
 
 /** Reads and writes records (cluster/state/records.ts). */
 export type Records = {
@@ -12,19 +14,39 @@ export type Records = {
    * same entry. Errors: those of `prepare`, and of `Planner.submit`.
    */
   readonly write: <T>(decide: Decision<T>) => Promise<T>;
+  /** The same for modules that don't know the view. */
+  readonly edit: <T>(change: (table: RecordTable) => T) => Promise<T>;
   /** Call it before any other decision that writes a record. Errors: MANAGER_FEATURE_LEVEL. */
   readonly prepare: () => Promise<void>;
 };
 
+/** `get` doesn't see what the same edit has written. */
+export type RecordTable = {
+  readonly get: <Value>(of: Collection<Value>, key: string) => Value | null;
+  readonly put: <Value>(of: Collection<Value>, key: string, value: NoInfer<Value>) => void;
+  readonly remove: (of: Collection<unknown>, key: string) => void;
+};
+
+export function editing<T>(change: (table: RecordTable) => T): Decision<T> {
+  return (view) => {
+    const changes: Change[] = [];
+    const result = change({
+      get: (of, key) => recordOf(view, of, key)?.value ?? null,
+      put: (of, key, value) => void changes.push(putRecord(of, key, value)),
+      remove: (of, key) => {
+        if (recordOf(view, of, key) !== null) changes.push(removeRecord(of, key));
+      },
+    });
+    return { changes, result };
+  };
+}
+
 export function createRecords(store: ClusterStore, planner: Planner): Records {
   const prepare = async (): Promise<void> => store.requireLevel?.(recordsLevel);
-  return {
-    read: () => store.view(),
-    write: async (decide) => {
-      // NOTE: the store would reject the whole entry, with the decisions of others in it.
-      await prepare();
-      return (await planner.submit(decide)).result;
-    },
-    prepare,
+  const write: Records['write'] = async (decide) => {
+    // NOTE: the store would reject the whole entry, with the decisions of others in it.
+    await prepare();
+    return (await planner.submit(decide)).result;
   };
+  return { read: () => store.view(), write, edit: (change) => write(editing(change)), prepare };
 }

@@ -40,6 +40,7 @@ export const unnamed = { socket: '(root)', swarmToken: '(swarm token)', unknown:
 /** Errors that count as `refused`, also among the reasons of another error. Their messages are recorded. */
 export const refusalCodes: readonly ErrorCode[] = [
   'DAEMON_NOT_PERMITTED',
+  'DAEMON_WEBHOOK_REPLAYED',
   'DAEMON_IMAGE_UNSIGNED',
   'DAEMON_IMAGE_VULNERABLE',
   'DAEMON_IMAGE_NOT_SCANNED',

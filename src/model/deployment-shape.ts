@@ -74,6 +74,7 @@ export const deploymentShape: Shape<Deployment> = named(
       struct<NonNullable<Deployment['run']>>({ ...serviceRunFields, of: nullable(text), service: text }),
     ),
     source: optional(listOf(struct<SourceFile>({ path: text, text }))),
+    commit: optional(textLike('the hash of a commit', /^[0-9a-f]{40,64}$/)),
     baseRevision: optional(number),
     options,
   }),

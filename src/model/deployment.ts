@@ -25,6 +25,8 @@ export type Deployment = {
   readonly run?: ServiceRun & { readonly service: string };
   /** The text of compose files that exist nowhere else, to keep with the revision. */
   readonly source?: readonly SourceFile[];
+  /** The commit that the files are from, to keep with the revision. */
+  readonly commit?: string;
   /** It is refused unless this is the number of the newest revision, or 0 and there is none. */
   readonly baseRevision?: number;
   readonly options: DeploymentOptions;

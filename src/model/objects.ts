@@ -236,6 +236,8 @@ export type RevisionObject = ObjectBase<'revision'> & {
   readonly configFiles: readonly string[];
   /** When it was deployed, if the update of a service then failed: this state was never reached. */
   readonly failedDeployMs?: number;
+  /** The last commit that has led to this content. */
+  readonly commit?: string;
   /** Its compose files, if they were deployed as text and not saved. */
   readonly source?: readonly SourceFile[];
   readonly services: Readonly<

@@ -5,6 +5,7 @@ import { encodeTarHeader, tarEnd, tarPadding } from './tar-header.ts';
 import type { TarEntry } from './tar-header.ts';
 import { treeFacts } from './tree-facts.ts';
 import type { NodeFacts } from './tree-facts.ts';
+import { hasDescriptorPaths } from './descriptor-paths.ts';
 
 /** The size of a chunk, unless one entry needs more. */
 const chunkBytes = 256 * 1024;
@@ -96,11 +97,9 @@ class FolderPacker {
   ): Generator<Uint8Array, void, undefined> {
     const fd = this.#read(dir, (at) => treeFacts.openDir(at, { followsLink }));
     try {
-      // A client may run on another system, where a descriptor is no start for paths.
-      const inside =
-        process.platform === 'linux'
-          ? Buffer.from(`/proc/self/fd/${fd}/`)
-          : Buffer.concat([dir.at, slash]);
+      const inside = hasDescriptorPaths()
+        ? Buffer.from(`/proc/self/fd/${fd}/`)
+        : Buffer.concat([dir.at, slash]);
       for (const { name, isFile } of treeFacts.entries(inside)) {
         const path = dir.path.length === 0 ? name : Buffer.concat([dir.path, slash, name]);
         const place = { path, at: Buffer.concat([inside, name]) };

@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { gunzip, gzipSync } from 'node:zlib';
-import { pathExists, removeTree } from './files.ts';
+import { fileFacts, pathExists, removeTree } from './files.ts';
 import { packNamed } from './pack-folder.ts';
 import { tarBlockBytes } from './tar-header.ts';
 import { unpackInto } from './unpack-into.ts';
@@ -54,6 +54,9 @@ export async function unpackFiles(
   if (digestOf(tar) !== digest) throw new Error(`the files don't have the digest ${digest}`);
   const problem = await unpackInto(partial, [tar], { hasOwners: true });
   if (problem !== null) throw new Error(problem);
+  // It becomes the source of a bind mount, which would follow a link to anywhere on the host.
+  const kind = (await fileFacts(unpackedPath(partial)))?.kind;
+  if (kind !== 'file' && kind !== 'dir') throw new Error('the files are neither a file nor a directory');
   await rename(partial, dir);
 }
 

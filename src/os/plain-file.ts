@@ -1,6 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, readSync, type Stats, statSync } from 'node:fs';
 import { openFlags } from './fd-ops.ts';
 import { errorName } from './libc.ts';
+import { hasDescriptorPaths } from './descriptor-paths.ts';
 
 /** What exists at a path from an untrusted source. */
 export type FoundFile =
@@ -23,8 +24,7 @@ export type ReadOptions = {
  */
 export function readPlainFile(path: string, options: ReadOptions): FoundFile {
   try {
-    // A client may run on another system, which can't open a path without opening the file.
-    if (process.platform !== 'linux') return readFound(path, statSync(path), options);
+    if (!hasDescriptorPaths()) return readFound(path, statSync(path), options);
     const pathFd = openSync(path, openFlags.path);
     try {
       return readFound(`/proc/self/fd/${pathFd}`, fstatSync(pathFd), options);

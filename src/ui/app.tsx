@@ -2,6 +2,7 @@ import {
   Box,
   Boxes,
   HardDrive,
+  GitBranch,
   KeyRound,
   Layers,
   LayoutDashboard,
@@ -23,6 +24,7 @@ import { ClusterPage } from './pages/cluster.tsx';
 import { JobsPage } from './pages/jobs.tsx';
 import { OverviewPage } from './pages/overview.tsx';
 import { ImagesPage, NetworksPage } from './pages/resources.tsx';
+import { RepositoriesPage } from './pages/repositories.tsx';
 import { SecretsPage } from './pages/secrets.tsx';
 import { SignInPage } from './pages/sign-in.tsx';
 import { VolumesPage } from './pages/volumes.tsx';
@@ -47,6 +49,7 @@ const sections: readonly Section[] = [
   { path: '/images', title: 'Images', icon: Layers, page: ImagesPage, startsGroup: true },
   { path: '/volumes', title: 'Volumes', icon: HardDrive, page: VolumesPage },
   { path: '/networks', title: 'Networks', icon: Network, page: NetworksPage },
+  { path: '/repositories', title: 'Repositories', icon: GitBranch, page: RepositoriesPage },
   { path: '/secrets', title: 'Secrets', icon: KeyRound, page: SecretsPage },
   { path: '/users', title: 'Users', icon: Users, page: UsersPage, startsGroup: true, needs: 'admin' },
   { path: '/audit', title: 'Audit log', icon: ScrollText, page: AuditPage, needs: 'admin' },

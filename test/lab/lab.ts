@@ -16,6 +16,8 @@ export type Lab = {
   readonly delay: (name: string, delayMs: number) => Promise<void>;
   /** Moves a machine behind a router that translates its address (NAT). Each router has a number. */
   readonly moveBehind: (name: string, router: number) => Promise<void>;
+  /** Lets the machines reach a port on this host's loopback. Returns its address for them, as host:port. */
+  readonly relay: (port: number) => string;
   /** Removes all network faults. */
   readonly heal: () => void;
   /** Stops all machines and removes their files. */
@@ -83,6 +85,7 @@ export async function openLab(options: {
       await lan.addRouter(router);
       machines.find((one) => one.name === name)?.replug((pid) => lan.plugBehind(router, name, pid));
     },
+    relay: (port) => lan.relay(port),
     heal: () => {
       lan.setFaults([]);
       lan.endDelays();

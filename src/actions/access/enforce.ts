@@ -4,7 +4,7 @@ import type { User } from '../../model/user.ts';
 import type { Input } from '../action.ts';
 import type { Context } from '../context.ts';
 import type { AuditedCall } from './audited-call.ts';
-import { confine } from './confine.ts';
+import { confine } from '../confine/requests.ts';
 import { errorWithoutOthers, withoutOthers } from './other-names.ts';
 import { allRules } from './rules/all.ts';
 import { Scope } from './scope.ts';

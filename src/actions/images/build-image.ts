@@ -37,7 +37,15 @@ export type BuildWatch = {
   readonly credentials: CredentialSource | undefined;
   /** For inputs that the order lacks; missing: it is complete. */
   readonly ask?: Ask;
+  readonly guard?: BuildGuard;
   readonly signal: AbortSignal;
+};
+
+/** What limits the build of a deployer. Its checks throw. */
+export type BuildGuard = {
+  readonly cacheScope: string;
+  readonly checkImage: (reference: string, line: number) => Promise<void>;
+  readonly checkPlan: (plan: BuildPlan) => void;
 };
 
 export type BuildDependencies = { readonly builder: Builder; readonly images: ImageStore };
@@ -61,6 +69,7 @@ export async function buildImage(
     const plan = await planned(dependencies, { order, text, watch }, imageIds);
     if (order.check === true) return null;
     refuseHostNetwork(plan, order);
+    watch.guard?.checkPlan(plan);
     await hideIgnoredInputs(dependencies, order);
     const inputs = {
       context: contexts,
@@ -92,6 +101,7 @@ export async function buildImage(
       resources: resourcesOf(order.resources),
       network: order.network ?? 'default',
       epochSeconds: epoch === undefined || !/^\d{1,12}$/.test(epoch) ? null : Number(epoch),
+      cacheScope: watch.guard?.cacheScope,
       onEvent: watch.onEvent,
       signal: watch.signal,
     });
@@ -346,8 +356,10 @@ async function baseImage(
 ): Promise<{ readonly id: string; readonly base: BaseImage }> {
   const name = parseImageName(reference);
   const shown = name.ok ? familiarText(name.value) : reference;
+  const built = builtImage(order, reference);
+  for (const one of new Set([reference, built ?? reference]))
+    await watch.guard?.checkImage(one, at.line);
   try {
-    const built = builtImage(order, reference);
     const here = await images.get(built ?? reference);
     const fits = ({ os, architecture }: Omit<Platform, 'variant'>): boolean =>
       platformName(plainPlatform({ os, architecture, variant: '' })) ===

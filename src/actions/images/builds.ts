@@ -12,11 +12,13 @@ import { AppError } from '../../base/app-error.ts';
 import { type Action, action } from '../action.ts';
 import type { Context } from '../context.ts';
 import { imageEvent } from '../events/image-events.ts';
-import { askOver } from './build-dialogue.ts';
+import { type Ask, askOver } from './build-dialogue.ts';
 import { buildImage as build, type BuildWatch } from './build-image.ts';
 import { EventQueue } from '../event-queue.ts';
 import { credentialsOf, secretsOf } from './image-transfers.ts';
 import { layerEvents } from './images.ts';
+import { isLimited } from '../../model/user.ts';
+import type { Caller } from '../caller.ts';
 
 export const buildActions: readonly Action[] = [
   action(sendBuildContext, async ({ builder }, { body }) => ({
@@ -24,21 +26,25 @@ export const buildActions: readonly Action[] = [
   })),
   action(exportImageFiles, ({ builder }, { name }) => builder.files(name)),
   action(pruneBuildCache, async ({ builder }, { body }) => await builder.prune(body)),
-  action(buildImage, (context, { body }, { signal }) =>
+  action(buildImage, (context, { body }, { signal, user }) =>
     runBuild(context, body, {
       queue: new EventQueue<BuildProgress>(1000),
       credentials: credentialsOf(body.logins ?? []),
       signal,
+      user,
     }),
   ),
-  action(buildInDialogue, async function* (context, { body }, { signal }) {
+  action(buildInDialogue, async function* (context, { body }, { signal, user }) {
     const messages = body[Symbol.asyncIterator]();
     const first = await messages.next();
     if (first.done === true || first.value.kind !== 'order')
       throw new AppError({ code: 'DAEMON_BAD_REQUEST', message: 'the first message must be the order' });
     const { order } = first.value;
     const queue = new EventQueue<BuildProgress | BuildQuestion>(1000);
-    const ask = askOver(messages, (question) => void queue.push(question));
+    const askClient = askOver(messages, (question) => void queue.push(question));
+    // The answer would be the path of a socket on this host.
+    const ask: Ask = async (question) =>
+      question.about === 'ssh' && isLimited(user) ? { kind: 'answer' } : askClient(question);
     yield* runBuild(context, order, {
       queue,
       ask,
@@ -49,23 +55,32 @@ export const buildActions: readonly Action[] = [
         return login === undefined ? null : secretsOf(login);
       },
       signal,
+      user,
     });
   }),
 ];
 
 type Running<T> = Pick<BuildWatch, 'credentials' | 'ask' | 'signal'> & {
+  readonly user: Caller['user'];
   readonly queue: EventQueue<BuildProgress | T>;
 };
 
 async function* runBuild<T = never>(
-  { builder, engine, eventLog, clock }: Context,
+  context: Context,
   order: ImageBuildRequest,
-  { queue, signal, ...inputs }: Running<T>,
+  { queue, signal, user, ...inputs }: Running<T>,
 ): AsyncGenerator<BuildProgress | T, void, undefined> {
+  const { builder, engine, eventLog, clock } = context;
+  const guard = isLimited(user)
+    ? await import('../confine/builds.ts').then(({ confineBuild }) =>
+        confineBuild(context, order, user, { credentials: inputs.credentials, signal }),
+      )
+    : null;
   const push = (event: BuildProgress): void => void queue.push(event);
   const disconnected = new AbortController();
   const work = build({ builder, images: engine.images }, order, {
     ...inputs,
+    ...(guard === null ? {} : { guard }),
     onEvent: push,
     onPull: (reference, progress) =>
       layerEvents(reference, progress).forEach((event) => push({ kind: 'pull', event })),

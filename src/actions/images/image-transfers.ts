@@ -4,7 +4,6 @@ import {
   importImage,
   inspectRemoteImage,
   listImageTags,
-  loadImages,
   pruneImages,
   pushImage,
   type RegistryLogin,
@@ -33,9 +32,6 @@ export const imageTransferActions: readonly Action[] = [
     push(engine, name, accessOf(body, signal)),
   ),
   action(saveImages, ({ engine }, { names }, { signal }) => engine.images.save(names, signal)),
-  action(loadImages, ({ engine }, { body, as = null }, { signal }) =>
-    engine.images.load(body, { as, signal }),
-  ),
   action(importImage, async ({ engine, proxies }, input, { signal }) => {
     const { name, platform, comment, changes, url, body } = input;
     const archive = url === undefined ? body : readUrl(url, { proxies, signal });

@@ -18,6 +18,7 @@ import { preflight, startedServices } from './preflight.ts';
 import { admitRollback, admitStart, imageGateOf } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { storedLogins } from '../images/image-transfers.ts';
+import { isLimited } from '../../model/user.ts';
 
 /** `compose up`, its plan, and `compose rollback`. */
 export const deployActions: readonly Action[] = [
@@ -44,7 +45,7 @@ export const deployActions: readonly Action[] = [
 export async function* up(
   context: ManagerContext,
   caller: Caller & Pick<CheckOptions, 'logins'>,
-  deployment: Deployment & Pick<PreparedDeployment, 'logins'>,
+  given: Deployment & Pick<PreparedDeployment, 'logins'>,
   {
     goal,
     timeoutMs = null,
@@ -58,6 +59,7 @@ export async function* up(
     readonly imagesOn?: string;
   },
 ): AsyncGenerator<ChangeEvent, void, undefined> {
+  const deployment = await confined(context, given, caller);
   if (!isDryRun) context.engine.containers.expectStart();
   // Only a new network needs a subnet.
   if (hasOwnNetworks(deployment)) await context.refreshHost();
@@ -114,6 +116,16 @@ export async function* up(
     yield* await warnings();
     throw error;
   }
+}
+
+/** Every way to deploy passes here. Errors: DAEMON_NOT_PERMITTED if it is more than a deployer may have. */
+export async function confined<Given extends Deployment>(
+  context: ManagerContext,
+  deployment: Given,
+  caller: Caller & Pick<CheckOptions, 'logins'> & { readonly isPlan?: boolean },
+): Promise<Given> {
+  if (!isLimited(caller.user)) return deployment;
+  return (await import('../confine/deployments.ts')).confineDeployment(context, deployment, caller);
 }
 
 /** Checks a deployment, and chooses its images. Returns the decision, and the images that it is based on. */
@@ -176,7 +188,8 @@ function hasOwnNetworks({ project }: Deployment): boolean {
 }
 
 /** Rejects everything that `up` would reject. */
-async function plan(context: ManagerContext, deployment: Deployment, caller: Caller): Promise<Plan> {
+async function plan(context: ManagerContext, given: Deployment, caller: Caller): Promise<Plan> {
+  const deployment = await confined(context, given, { ...caller, isPlan: true });
   await context.refreshHost();
   const dryRun = context.dryRun(await imageFacts(context.engine, deployment), caller.signal);
   const located = await locate(context, deployment, caller);
@@ -206,6 +219,7 @@ async function* rollback(
   const control = isDryRun ? context.dryRun(new Map(), caller.signal).control : context.control;
   const wanted = { projectName, number: revision ?? null };
   const deployment = context.queries.rollbackDeployment(wanted);
+  if (deployment !== null) await confined(context, deployment, caller);
   await admitRollback(context, caller, deployment);
   const missingFiles =
     deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);

@@ -22,6 +22,7 @@ import { imagesToRemove } from './project-images.ts';
 import { admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { startConfirmed, warningOfUnstopped } from './lost-nodes.ts';
+import { isLimited } from '../../model/user.ts';
 
 export const projectActions: readonly Action[] = [
   managerAction(listProjects, async (context) =>
@@ -146,7 +147,22 @@ async function* down(
     named,
     services: services.length > 0 ? services : known,
   });
-  yield* removeImages(context, images, body.dryRun === true);
+  const { user } = caller;
+  const deployer = isLimited(user)
+    ? new (await import('../confine/deployer.ts')).Deployer(context, user)
+    : null;
+  const kept = images.filter((one) => deployer?.mayName(one) === false);
+  for (const name of kept)
+    yield {
+      kind: 'warning',
+      code: 'DAEMON_NOT_PERMITTED',
+      message: `the image ${name} stays: it is not the project's own`,
+    };
+  yield* removeImages(
+    context,
+    images.filter((one) => !kept.includes(one)),
+    body.dryRun === true,
+  );
 }
 
 function imagesOf(

@@ -17,7 +17,7 @@ import { isAlone } from '../../model/standalone.ts';
 import { hasTriggers } from '../../model/service-kinds.ts';
 import { type Action, managerAction } from '../action.ts';
 import { isNodeDown } from '../containers/summaries.ts';
-import { up } from './deploy.ts';
+import { confined, up } from './deploy.ts';
 import { storedLogins } from '../images/image-transfers.ts';
 import { missingFilesOf } from './missing-files.ts';
 import { admitRollback, admitStart } from '../policy/admit.ts';
@@ -86,6 +86,7 @@ export const serviceActions: readonly Action[] = [
   managerAction(rollbackService, (context, { project: projectName, service: serviceName }, caller) =>
     follow(context, caller, projectName, 'started', null, async () => {
       const deployment = context.queries.serviceRollback({ projectName, serviceName });
+      await confined(context, deployment, caller);
       await admitRollback(context, caller, deployment);
       const missingFiles = await missingFilesOf(context, deployment, caller.signal);
       return context.control.rollbackService({ projectName, serviceName, missingFiles });

@@ -7,19 +7,15 @@ import {
   type SourceRequest,
 } from '../../api/sources.ts';
 import { AppError } from '../../base/app-error.ts';
-import { errorFromEnvelope, isErrorEnvelope } from '../../base/error-envelope.ts';
 import { limits } from '../../base/limits.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import { isOfStack } from '../../model/service-kinds.ts';
 import { isLimited } from '../../model/user.ts';
-import { withOomScoreAdj } from '../../os/oom-score.ts';
-import { startNodeChild } from '../../os/node-child.ts';
 import { readPlainFile } from '../../os/plain-file.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import type { Context } from '../context.ts';
-import { EventQueue } from '../event-queue.ts';
 import type { Node } from '../node.ts';
 
 /** Compose files as text, for clients that don't have them. */
@@ -56,6 +52,16 @@ function homeOf({ queries, node }: Context, projectName: string, { via, user }: 
   );
 }
 
+/** Errors: DAEMON_BAD_REQUEST. */
+export function checkProjectName(projectName: string): void {
+  if (!/^[a-z0-9][a-z0-9_-]{0,254}$/.test(projectName))
+    throw new AppError({
+      code: 'DAEMON_BAD_REQUEST',
+      message: `${JSON.stringify(projectName)} is not a valid name for an application`,
+      hint: 'use lowercase letters, digits, hyphens and underscores, and begin with a letter or digit',
+    });
+}
+
 type Location = { readonly dir: string; readonly paths: readonly string[]; readonly isHere: boolean };
 
 /** The directory and the files of a project are whatever its last client has said, so only admins get there. */
@@ -64,12 +70,7 @@ function locationOf(
   projectName: string,
   { user }: Caller,
 ): Location {
-  if (!/^[a-z0-9][a-z0-9_-]*$/.test(projectName))
-    throw new AppError({
-      code: 'DAEMON_BAD_REQUEST',
-      message: `${JSON.stringify(projectName)} is not a valid name for an application`,
-      hint: 'use lowercase letters, digits, hyphens and underscores, and begin with a letter or digit',
-    });
+  checkProjectName(projectName);
   const project = isLimited(user) ? null : queries.get('project', projectName);
   const dir = project?.workingDir || `${daemon.rootDir}/projects/${projectName}`;
   const named = project?.configFiles ?? [];
@@ -119,26 +120,24 @@ async function* runWorker(
     profiles: specs.flatMap((one) => one.profiles ?? []),
     isStack: specs.some(isOfStack),
   };
-  const queue = new EventQueue<SourceEvent>(1);
-  const child = withOomScoreAdj(0, () => startNodeChild(workerFile()));
   workers += 1;
-  child.onMessage((message) => {
-    if (isErrorEnvelope(message)) queue.end(errorFromEnvelope(message));
-    else if ('isLast' in Object(message)) queue.end();
-    // NOTE: the worker is part of this program.
-    else void queue.push(message as SourceEvent);
-  });
-  child.onEnd((why) => queue.end(new Error(`the process that loads compose files has ended: ${why}`)));
-  signal.addEventListener('abort', () => queue.end(), { once: true });
   const lent = isLimited(user) ? context.access.lend(user) : null;
-  const env = { ...context.daemon.clientEnv, FLOTILLA_ACCESS_TOKEN: lent?.token.reveal() };
-  child.send({ ...request, ...deployed, projectName, dir, env });
+  let jail = null;
   try {
-    yield* queue;
+    const { openJail, startSourceProcess } = await import('./source-process.ts');
+    jail = lent === null ? null : await openJail(context, dir);
+    const place =
+      lent === null
+        ? { env: context.daemon.clientEnv }
+        : { env: { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() }, jail: jail?.root };
+    yield* startSourceProcess<SourceEvent>(
+      { ...request, ...deployed, ...place, projectName, dir },
+      signal,
+    ).events;
   } finally {
     workers -= 1;
     lent?.end();
-    child.kill();
+    await jail?.close();
   }
 }
 
@@ -161,10 +160,4 @@ function checkRequest({ files }: SourceRequest, paths: readonly string[]): void 
       message: `this node is already loading ${workersMax} applications`,
       hint: 'try again in a moment',
     });
-}
-
-function workerFile(): URL {
-  const here = import.meta.url;
-  if (here.endsWith('.ts')) return new URL('../../cli/source-worker.ts', here);
-  return new URL(/\/chunks\/[^/]*$/.test(here) ? '../source-worker.js' : './source-worker.js', here);
 }

@@ -33,6 +33,13 @@ export const daemonCodes = {
     'A request to the web UI names another host, or comes from the page of another site.',
   DAEMON_UI_NOT_SERVED: "A listener of the web UI can't be opened.",
   DAEMON_FILE_CHANGED: 'A compose file was not saved, because it has changed since the editor read it.',
+  DAEMON_PERMIT_NOT_FOUND: 'The project has no such permit.',
+  DAEMON_GIT_NOT_FOUND: 'No repository deploys this application, or it has no such run.',
+  DAEMON_GIT_FAILED:
+    "A repository can't be fetched, its webhooks can't be received, or a run has failed.",
+  DAEMON_GIT_TEST_FAILED: 'The test service of a commit has not exited with 0, so nothing was deployed.',
+  DAEMON_WEBHOOK_REFUSED: 'A webhook has a wrong signature or time, or is for no repository.',
+  DAEMON_WEBHOOK_REPLAYED: 'A webhook has been delivered before.',
   DAEMON_NODE_UNREACHABLE: "The node with the container can't be reached.",
   DAEMON_IMAGES_NOT_SHARED:
     'An image that was built here could not be copied to another manager, so it may be lost with this node (warning).',

@@ -21,13 +21,20 @@ export async function history(
 }
 
 export function historyText(revisions: readonly Revision[], nowMs: number): string {
-  const rows = revisions.flatMap(({ number, deployedMs, isPresent, changes }) => {
+  const hasCommits = revisions.some((one) => one.commit !== undefined);
+  const column = (text: string = ''): string[] => (hasCommits ? [text.slice(0, 12)] : []);
+  const rows = revisions.flatMap(({ number, deployedMs, isPresent, commit, changes }) => {
     // Earlier revisions are removed after a while, and a rollback gives its revision a new number.
     const [first = number === 1 ? 'first deployment' : 'oldest revision', ...others] = changes;
     return [
-      [`${number}${isPresent ? ' *' : ''}`, `${spanText(nowMs - deployedMs)} ago`, first],
-      ...others.map((change) => ['', '', change]),
+      [
+        `${number}${isPresent ? ' *' : ''}`,
+        `${spanText(nowMs - deployedMs)} ago`,
+        ...column(commit),
+        first,
+      ],
+      ...others.map((change) => ['', '', ...column(), change]),
     ];
   });
-  return formatTable(['REVISION', 'DEPLOYED', 'CHANGES'], rows);
+  return formatTable(['REVISION', 'DEPLOYED', ...column('COMMIT'), 'CHANGES'], rows);
 }

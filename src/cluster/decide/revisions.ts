@@ -33,7 +33,7 @@ type Content = Pick<RevisionObject, 'workingDir' | 'configFiles' | 'services' | 
  */
 export function recordRevision(
   view: View,
-  { project, workingDir, configFiles, run, source }: PreparedDeployment,
+  { project, workingDir, configFiles, run, source, commit: given }: PreparedDeployment,
   changes: readonly Change[],
   idGenerator: IdGenerator,
 ): Change[] {
@@ -71,7 +71,14 @@ export function recordRevision(
   const same = revisions.find((one) => isSameContent(one, content));
   const isRepeated = same !== undefined && same === last;
   const kept = source ?? same?.source ?? [];
-  if (isRepeated && !hasFailed(same) && stableText(kept) === stableText(same.source ?? [])) return [];
+  const commit = given ?? same?.commit;
+  if (
+    isRepeated &&
+    commit === same.commit &&
+    !hasFailed(same) &&
+    stableText(kept) === stableText(same.source ?? [])
+  )
+    return [];
   const number = (last?.number ?? 0) + (isRepeated ? 0 : 1);
   const revision: RevisionObject = {
     kind: 'revision',
@@ -80,6 +87,7 @@ export function recordRevision(
     projectName: project.name,
     number,
     ...content,
+    ...(commit === undefined ? {} : { commit }),
     ...(kept.length === 0 ? {} : { source: kept }),
   };
   return [...added.map(put), put(revision)];

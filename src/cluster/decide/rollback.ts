@@ -147,6 +147,7 @@ export type RevisionSummary = {
   readonly number: number;
   readonly deployedMs: number;
   readonly isPresent: boolean;
+  readonly commit?: string;
   /** The differences from the previous revision: `web: image: web:1 → web:2`. */
   readonly changes: readonly string[];
 };
@@ -159,6 +160,7 @@ export function summarizeRevisions(view: View, projectName: string): RevisionSum
     number: revision.number,
     deployedMs: revision.failedDeployMs ?? revision.updatedMs,
     isPresent: revision === present,
+    ...(revision.commit === undefined ? {} : { commit: revision.commit }),
     changes: [
       ...changesBetween(view, revisions[index + 1], revision),
       ...(hasFailed(revision) ? ['its update failed'] : []),

@@ -8,6 +8,7 @@ import { usage } from './build-values.ts';
 import { daemonPlatform } from './host-platform.ts';
 import { runBuild } from './run-build.ts';
 import { type BuildFlags, buildInputOf } from './service-build.ts';
+import { locatedError } from '../project-error.ts';
 
 const noFlags: BuildFlags = { args: [], ssh: [], noCache: false, pull: false, check: false };
 
@@ -16,7 +17,12 @@ const noFlags: BuildFlags = { args: [], ssh: [], noCache: false, pull: false, ch
  * one fails, the others are finished. A caller that stops reading ends them all.
  */
 export async function* buildServices(
-  { source: { cwd, env, buildsMax = Infinity }, deployment: { project }, environment }: LoadedProject,
+  {
+    source: { cwd, env, buildsMax = Infinity },
+    deployment: { project },
+    environment,
+    files,
+  }: LoadedProject,
   { names, flags = noFlags }: { readonly names: readonly string[]; readonly flags?: BuildFlags },
   access: Access,
 ): Reporting {
@@ -65,7 +71,7 @@ export async function* buildServices(
     await results;
   }
   const failed = (await results).find((one) => one.status === 'rejected');
-  if (failed !== undefined) throw failed.reason;
+  if (failed !== undefined) throw locatedError(failed.reason, files);
   if (!flags.check) yield { kind: 'built', images: all.map(imageOf) };
 }
 

@@ -65,6 +65,8 @@ export type BuildRequest = {
   readonly network: 'default' | 'none' | 'host';
   /** SOURCE_DATE_EPOCH: the latest time in the image. */
   readonly epochSeconds: number | null;
+  /** Builds only share cached steps and cache mounts within a scope. Missing: that of admins. */
+  readonly cacheScope?: string | undefined;
   /** The names of the new image. */
   readonly references: readonly string[];
   /** Whether the image carries the cached steps that led to it. */

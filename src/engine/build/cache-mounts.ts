@@ -11,6 +11,7 @@ export type CacheMounts = {
   readonly take: (
     mount: CacheMount,
     signal: AbortSignal,
+    scope?: string,
   ) => Promise<{ readonly path: string; readonly isNew: boolean; readonly release: () => void }>;
   readonly list: () => Promise<readonly { readonly name: string; readonly usedMs: number }[]>;
   /** Returns false if a step is using it. */
@@ -20,9 +21,16 @@ export type CacheMounts = {
 export function createCacheMounts(store: BuildStore): CacheMounts {
   const users = new Map<string, number>();
   const waiting = new Map<string, (() => void)[]>();
-  const nameOf = ({ id, from, source }: CacheMount, count: number): string =>
+  const nameOf = ({ id, from, source }: CacheMount, count: number, scope?: string): string =>
     `${createHash('sha256')
-      .update(JSON.stringify([id, from.kind === 'scratch' ? '' : from, source]))
+      .update(
+        JSON.stringify([
+          id,
+          from.kind === 'scratch' ? '' : from,
+          source,
+          ...(scope === undefined ? [] : [scope]),
+        ]),
+      )
       .digest('hex')
       .slice(0, 32)}-${count}`;
 
@@ -56,13 +64,13 @@ export function createCacheMounts(store: BuildStore): CacheMounts {
       await store.removeCache(name);
       return true;
     },
-    take: async (mount, signal) => {
+    take: async (mount, signal, scope) => {
       if (mount.sharing === 'private') {
         let count = 0;
-        while ((users.get(nameOf(mount, count)) ?? 0) > 0) count += 1;
-        return take(mount, nameOf(mount, count));
+        while ((users.get(nameOf(mount, count, scope)) ?? 0) > 0) count += 1;
+        return take(mount, nameOf(mount, count, scope));
       }
-      const name = nameOf(mount, 0);
+      const name = nameOf(mount, 0, scope);
       while (mount.sharing === 'locked' && (users.get(name) ?? 0) > 0) {
         signal.throwIfAborted();
         await new Promise<void>((resolve) => {

@@ -12,7 +12,7 @@ import { parseGit } from './git-source.ts';
  * Ignores this host's configuration, never asks for a password, and prevents a repository from referring to
  * programs or files on the host.
  */
-const settings = [
+export const gitSettings: readonly string[] = [
   '-c',
   'protocol.allow=never',
   ...['http', 'https', 'git', 'ssh'].flatMap((name) => ['-c', `protocol.${name}.allow=always`]),
@@ -31,7 +31,7 @@ const ssh = [
   ...['-o', "'GlobalKnownHostsFile=/etc/ssh/ssh_known_hosts /root/.ssh/known_hosts'"],
   ...['-o', 'LogLevel=ERROR'],
 ].join(' ');
-const environment = {
+export const gitEnvironment: Readonly<Record<string, string>> = {
   ...plainEnvironment,
   GIT_CONFIG_NOSYSTEM: '1',
   GIT_CONFIG_GLOBAL: '/dev/null',
@@ -60,11 +60,11 @@ export async function fetchGit(
   const checksum = source.checksum ?? parsed.value.checksum;
   const keepsGitDir = source.keepGitDir || parsed.value.keepGitDir === true;
   const git = async (...words: readonly string[]): Promise<string> => {
-    const done = await run(['git', ...settings, ...login.settings, ...words], {
+    const done = await run(['git', ...gitSettings, ...login.settings, ...words], {
       cwd: dir,
       signal,
       environment: {
-        ...environment,
+        ...gitEnvironment,
         ...login.environment,
         ...(sshSocket === null ? {} : { SSH_AUTH_SOCK: sshSocket }),
       },

@@ -115,7 +115,8 @@ export class Solver {
   async #base(source: TreeSource): Promise<Chain> {
     const { images, request } = this.#options;
     // NOTE: SOURCE_DATE_EPOCH changes the times of files, so such builds have a separate cache.
-    const epoch = request.epochSeconds;
+    const { epochSeconds, cacheScope } = request;
+    const epoch = cacheScope === undefined ? epochSeconds : [epochSeconds, cacheScope];
     if (source.kind === 'stage') return await this.#stage(source.index);
     if (source.kind === 'scratch')
       return { key: keyOf('scratch', epoch), below: [], steps: [], timesMs: [] };

@@ -86,7 +86,11 @@ async function open(
       return { target: mount.target, mounts: [bind(path, mount.target, mount.readOnly)], close };
     }
     case 'cache': {
-      const { path, isNew, release } = await options.caches.take(mount, signal);
+      const { path, isNew, release } = await options.caches.take(
+        mount,
+        signal,
+        options.request.cacheScope,
+      );
       if (isNew && mount.from.kind !== 'scratch') await fill(mount, path, options);
       return {
         target: mount.target,

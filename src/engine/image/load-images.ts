@@ -45,7 +45,7 @@ type ArchivedImage = {
 export async function* loadImages(
   core: ImageCore,
   stream: AsyncIterable<Uint8Array>,
-  { as, only, signal }: LoadOptions,
+  { as, only, checkNames, signal }: LoadOptions,
 ): AsyncGenerator<LoadedImage, void, undefined> {
   const path = temporaryPath(core, 'archive');
   const release = await core.hold();
@@ -58,8 +58,11 @@ export async function* loadImages(
     const id = only?.id ?? null;
     // NOTE: from a node that is not trusted, the manifest could name blobs that belong to other images.
     const manifests = only === undefined ? await manifestsOf(archive) : new Map<string, Buffer>();
+    const namesOf = (image: (typeof images)[number], index: number): readonly string[] =>
+      only?.names ?? (as === null ? image.names : [`${as}-${index}`]);
+    checkNames?.(images.flatMap(namesOf));
     for (const [index, image] of images.entries()) {
-      const names = only?.names ?? (as === null ? image.names : [`${as}-${index}`]);
+      const names = namesOf(image, index);
       yield await loadImage(core, archive, { image: { ...image, names }, id, manifests, signal });
     }
   } finally {

@@ -54,9 +54,16 @@ export class Pulls {
   }
 
   /** Resolves a name to its current digest. */
-  async pin({ reference, credentials, signal }: Parameters<ImageStore['pin']>[0]): Promise<string> {
-    return await this.#withCredentials(credentials, ({ client }) =>
-      pinReference(client, readPullReference(reference), signal),
+  async pin({
+    reference,
+    credentials,
+    signal,
+    withoutNodeLogins,
+  }: Parameters<ImageStore['pin']>[0]): Promise<string> {
+    return await this.#withCredentials(
+      credentials,
+      ({ client }) => pinReference(client, readPullReference(reference), signal),
+      withoutNodeLogins,
     );
   }
 
@@ -117,12 +124,13 @@ export class Pulls {
   async #withCredentials<T>(
     credentials: CredentialSource | undefined,
     work: (context: PullContext) => Promise<T>,
+    withoutNodeLogins: boolean = false,
   ): Promise<T> {
     const { context, registry } = this.#parts;
+    const own: CredentialSource = withoutNodeLogins ? async () => null : registry.credentials;
     const client = openRegistryClient({
       ...registry,
-      credentials:
-        credentials === undefined ? registry.credentials : firstOf(credentials, registry.credentials),
+      credentials: credentials === undefined ? own : firstOf(credentials, own),
     });
     try {
       return await work({ ...context, client });

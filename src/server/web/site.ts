@@ -11,6 +11,7 @@ import { checkOrigin, securityHeaders } from './browser-rules.ts';
 import { sendPageFile } from './page-files.ts';
 import { addressOf, SignIn, type SignInOptions, type Visitor } from './sign-in.ts';
 import { serveTerminal } from './terminal.ts';
+import { webhookPath } from '../../api/git.ts';
 
 export type SiteOptions = SignInOptions & {
   /** null on loopback. */
@@ -18,6 +19,7 @@ export type SiteOptions = SignInOptions & {
   readonly dispatch: Dispatch;
   readonly nodeId: string;
   readonly isLimited: () => boolean;
+  readonly serveWebhook?: (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 };
 
 const statuses: Readonly<Record<string, number>> = {
@@ -76,7 +78,9 @@ class Site {
     if (url.pathname.startsWith(apiPrefix) || this.isDocker(request)) {
       this.#admit(request, request.headers[signIn.keyHeader], response);
       (await this.#apiFor(request)).emit('request', request, response);
-    } else if (url.pathname === signIn.sessionPath) {
+    } else if (url.pathname.startsWith(webhookPath) && this.#options.serveWebhook !== undefined)
+      await this.#options.serveWebhook(request, response);
+    else if (url.pathname === signIn.sessionPath) {
       const session = await this.#signIn.serveSession(request, response);
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(session));
     } else if (url.pathname === signIn.oidcPath || url.pathname === signIn.oidcCallbackPath)

@@ -13,6 +13,7 @@ import { serveSite, type SiteOptions } from './site.ts';
 export type WebOptions = Pick<
   SiteOptions,
   | 'dispatch'
+  | 'serveWebhook'
   | 'nodeId'
   | 'isLimited'
   | 'rightsOf'

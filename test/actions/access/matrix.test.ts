@@ -18,7 +18,7 @@ vi.mock('../../../src/actions/check-input.ts', () => ({
     body,
   }),
 }));
-vi.mock('../../../src/actions/access/confine.ts', () => ({ confine: () => undefined }));
+vi.mock('../../../src/actions/confine/requests.ts', () => ({ confine: () => undefined }));
 
 const forUsers = Object.values(operations)
   .flatMap((group) => Object.entries(group))

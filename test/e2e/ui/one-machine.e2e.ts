@@ -278,6 +278,7 @@ test('every other page has a URL', async () => {
   await world.ok(['volume', 'create', 'spare']);
   const pages = {
     secrets: 'api_key',
+    repositories: 'No repositories',
     containers: 'blog-app-2',
     'containers/blog-app-2': 'No output yet',
     'applications/blog/services/app': 'has been running',

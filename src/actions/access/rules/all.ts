@@ -5,6 +5,7 @@ import { imageRules } from './images.ts';
 import { nodeRules } from './node.ts';
 import { projectRules } from './projects.ts';
 import { resourceRules } from './resources.ts';
+import { pipelineRules } from './pipelines.ts';
 
 /** A rule for every operation that users can call without the permission `admin`. */
 export const allRules: readonly Rule[] = [
@@ -12,6 +13,7 @@ export const allRules: readonly Rule[] = [
   ...imagePolicyRules,
   ...imageRules,
   ...nodeRules,
+  ...pipelineRules,
   ...projectRules,
   ...resourceRules,
 ];

@@ -1,0 +1,196 @@
+import { homeProjectOf, ownerOfName, ownerOfObject } from '../../model/confine/names.ts';
+import { type Need, needsOf } from '../../model/confine/needs.ts';
+import { isPermitted, type Permit, type PermitKind } from '../../model/confine/permits.ts';
+import {
+  need,
+  networkDriverNeeds,
+  routesRule,
+  volumeOptionNeeds,
+  type Wanted,
+} from '../../model/confine/values.ts';
+import type { NetworkObject, ServiceObject, ServiceVersion, VolumeObject } from '../../model/objects.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import { type Holdings, knownProjects, permitsOf, projectOfService } from './holdings.ts';
+
+/** A permit that a request lacks, and the path of the value that needs it. */
+export type Missing = Permit & { readonly path: string };
+
+/** A process in the container gains nothing from these. */
+const outward: readonly PermitKind[] = ['port', 'domain', 'label', 'subnet', 'log', 'image'];
+
+/** What one project may reach: what is its own in the store, and what its permits name. */
+export class Reach {
+  readonly #queries: Holdings['queries'];
+  readonly #projectName: string;
+  readonly #permits: readonly Permit[];
+  readonly #projects: readonly string[];
+  /** The definitions that one question has passed: services can refer to each other. */
+  #seen: Set<ServiceVersion['spec']> | null = null;
+  #domains: readonly string[] | null = null;
+
+  constructor(holdings: Holdings, projectName: string) {
+    this.#queries = holdings.queries;
+    this.#projectName = projectName;
+    this.#permits = permitsOf(holdings, projectName);
+    this.#projects = [projectName, ...knownProjects(holdings)];
+  }
+
+  /** Images are left to images.ts. */
+  missing(needs: readonly Need[]): Missing[] {
+    return needs.flatMap(({ path, ...wanted }) =>
+      wanted.kind === 'image' ? [] : this.#lacking(wanted).map((one) => ({ ...one, path })),
+    );
+  }
+
+  /** What the containers of a service have beyond the project's permits, because an admin has deployed them. */
+  excessOfService(service: ServiceObject): Permit[] {
+    return [service, ...(service.versions ?? [])].flatMap((one) => this.#excessOf(service, one));
+  }
+
+  excessOfTask({ serviceId, specHash }: TaskObject): Permit[] {
+    const service = this.#queries.get('service', serviceId);
+    if (service === null) return need('key', 'unknown');
+    const all = [service, service.previous ?? [], service.versions ?? []].flat();
+    const same = all.filter((one) => one.specHash === specHash);
+    return (same.length > 0 ? same : all).flatMap((one) => this.#excessOf(service, one));
+  }
+
+  /** Of the services that share the processes of this one, whose mounts are visible below /proc. */
+  excessOfJoined(serviceName: string, except: readonly string[] = []): Permit[] {
+    return this.#queries
+      .services(this.#projectName)
+      .filter((one) => one.spec.pid === `service:${serviceName}` && !except.includes(one.name))
+      .flatMap((one) => this.excessOfService(one));
+  }
+
+  /** What a stored definition needs, by the objects that it refers to. */
+  needsOfVersion(name: string, { spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>): Need[] {
+    const objects = (kind: 'network' | 'volume' | 'secret' | 'config') =>
+      Object.fromEntries(
+        Object.entries(refs[`${kind}s`]).flatMap(([key, id]) => {
+          const found = this.#queries.get(kind, id);
+          if (found === null) return [];
+          const isExternal = found.projectName === null || kind === 'network' || kind === 'volume';
+          return [[key, { name: found.name, external: isExternal }]];
+        }),
+      );
+    const project = {
+      name: this.#projectName,
+      services: { [name]: spec },
+      networks: Object.fromEntries(
+        Object.entries(objects('network')).map(([key, one]) => [key, { ...one, ipam: {} }]),
+      ),
+      volumes: objects('volume'),
+      secrets: objects('secret'),
+      configs: objects('config'),
+    };
+    const paths = Object.keys(refs.configs).flatMap((key) => /^(\/.*)#0$/s.exec(key)?.[1] ?? []);
+    return needsOf(project, new Set(paths));
+  }
+
+  #excessOf({ name }: ServiceObject, version: ServiceVersion): readonly Permit[] {
+    const outer = this.#seen;
+    if (outer?.has(version.spec) === true) return [];
+    this.#seen = (outer ?? new Set()).add(version.spec);
+    const needs = this.needsOfVersion(name, version).filter((one) => one.kind !== 'name');
+    const excess = [...this.missing(needs), ...this.excessOfJoined(name)];
+    this.#seen = outer;
+    return excess.filter(({ kind }) => !outward.includes(kind));
+  }
+
+  #lacking({ kind, value }: Wanted): readonly Permit[] {
+    if (kind === 'service') {
+      const named = this.#queries.services(this.#projectName).filter((one) => one.name === value);
+      return named.flatMap((one) => this.excessOfService(one));
+    }
+    if (kind === 'name') {
+      // Nor may it look like an ID, which others use to find their containers.
+      const isFree =
+        !/^[\da-f]{12,}$/.test(value) &&
+        this.#isOwn(ownerOfName(value, this.#projects) ?? this.#projectName);
+      return isFree ? [] : this.#unpermitted(need('container', value));
+    }
+    const permit = { kind, value };
+    return isPermitted(this.#permits, permit) ? [] : this.#unpermitted(this.#ifOwn(permit) ?? [permit]);
+  }
+
+  /** What it still needs if it is the project's own; null: it is not. */
+  #ifOwn({ kind, value }: Permit): readonly Permit[] | null {
+    switch (kind) {
+      case 'volume': {
+        // Other templates can produce any name.
+        if (value.replace(/\{\{\s*\.(?:Task\.Slot|Node\.ID)\s*\}\}/g, '').includes('{{')) return null;
+        // NOTE: a volume keeps its options, whatever the deployment says.
+        return (
+          this.#ownObjects(this.#queries.all('volume'), value)?.flatMap((one) =>
+            volumeOptionNeeds(one.options),
+          ) ?? null
+        );
+      }
+      case 'network':
+        return (
+          this.#ownObjects(this.#queries.all('network'), value)?.flatMap(({ driver, options }) =>
+            networkDriverNeeds({ driver, driver_opts: options }),
+          ) ?? null
+        );
+      case 'secret':
+      case 'config':
+        return ownerOfObject(value, this.#projects) === homeProjectOf(this.#projectName) ? [] : null;
+      case 'container':
+        return this.#ifOwnContainer(value);
+      case 'domain':
+        return this.#otherDomains().some((one) => overlaps(one, value)) ? null : [];
+      default:
+        return null;
+    }
+  }
+
+  #ownObjects<One extends VolumeObject | NetworkObject>(
+    all: readonly One[],
+    name: string,
+  ): One[] | null {
+    const found = all.filter((one) => one.name === name);
+    const byName = ownerOfObject(name, this.#projects);
+    const owners = found.length === 0 ? [byName] : found.map((one) => one.projectName ?? byName);
+    return owners.every((one) => this.#isOwn(one)) ? found : null;
+  }
+
+  /** Every container that a node could take the reference for has to be the project's. */
+  #ifOwnContainer(reference: string): readonly Permit[] | null {
+    const tasks = this.#queries
+      .tasks(null)
+      .filter((one) => one.containerName === reference || one.containerId.startsWith(reference));
+    const isOwn = ({ serviceId }: TaskObject): boolean => {
+      const service = this.#queries.get('service', serviceId);
+      return service !== null && this.#isOwn(projectOfService(service));
+    };
+    // The name is looked up at each start, when another project could have it.
+    const isLasting =
+      /^[\da-f]{12,}$/.test(reference) || this.#isOwn(ownerOfName(reference, this.#projects));
+    return tasks.length > 0 && tasks.every(isOwn) && isLasting
+      ? tasks.flatMap((one) => this.excessOfTask(one))
+      : null;
+  }
+
+  #otherDomains(): readonly string[] {
+    const place = { projectName: this.#projectName, deployedPaths: new Set<string>() };
+    return (this.#domains ??= this.#queries
+      .all('service')
+      .filter((one) => one.projectName !== this.#projectName)
+      .flatMap((one) => routesRule(one.spec['x-ingress'], place).map(({ value }) => value)));
+  }
+
+  #isOwn(projectName: string | null): boolean {
+    return projectName === this.#projectName;
+  }
+
+  #unpermitted(needed: readonly Permit[]): Permit[] {
+    return needed.filter((one) => !isPermitted(this.#permits, one));
+  }
+}
+
+function overlaps(a: string, b: string): boolean {
+  const covers = (wide: string, host: string): boolean =>
+    wide.startsWith('*') && host.endsWith(wide.slice(1));
+  return a === b || covers(a, b) || covers(b, a);
+}

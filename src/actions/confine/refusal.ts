@@ -1,0 +1,80 @@
+import { AppError, type Place } from '../../base/app-error.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
+import { refusalOf } from '../../base/refusal.ts';
+import { homeProjectOf } from '../../model/confine/names.ts';
+import { type Permit, permitText } from '../../model/confine/permits.ts';
+import type { Missing } from './reach.ts';
+
+/** Rejects a deployment with all that it lacks. The client turns the paths into files and lines. */
+export function refuseMissing(projectName: string, missing: readonly Missing[]): void {
+  const distinct = new Map(missing.map((one) => [`${one.path} ${permitText(one)}`, one]));
+  const reasons = [...distinct.values()].map((one): Diagnostic => {
+    const { code, message, hint = '' } = notPermitted(projectName, one, one.path);
+    return { severity: 'error', code, message, hint, line: 0, column: 0, path: one.path };
+  });
+  if (reasons.length === 0) return;
+  const { message, hint, at } = refusalOf(reasons);
+  throw new AppError({ code: 'DAEMON_NOT_PERMITTED', message, hint, reasons, ...(at && { at }) });
+}
+
+/** `subject`: what needs the permit. */
+export function notPermitted(
+  projectName: string,
+  permit: Permit,
+  subject: string,
+  at?: Place,
+): AppError {
+  const project = homeProjectOf(projectName);
+  const text = permitText(permit);
+  const word = /^[\w=./:,@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  const advice = adviceFor(permit, project);
+  return new AppError({
+    code: 'DAEMON_NOT_PERMITTED',
+    message: `${subject}: a deployer of ${project} may not ${actionOf(permit)}`,
+    hint: `${advice === null ? '' : `${advice}, or `}ask an admin to run: flotilla permit add ${project} ${word}`,
+    ...(at && { at }),
+  });
+}
+
+function actionOf({ kind, value }: Permit): string {
+  switch (kind) {
+    case 'privileged':
+      return 'run privileged processes';
+    case 'api-socket':
+      return "use the daemon's socket";
+    case 'namespace':
+      return `use the host's ${value} namespace`;
+    case 'path':
+    case 'path-ro':
+      return `use the host's path ${value}`;
+    case 'storage':
+      return `mount the storage ${value}`;
+    case 'port':
+      return `publish the port ${value}`;
+    case 'log':
+      return `send logs to ${value}`;
+    case 'download':
+      return `make the daemon download from ${value}`;
+    case 'tag':
+      return `change the image name ${value}`;
+    case 'volume':
+    case 'network':
+    case 'secret':
+    case 'config':
+    case 'container':
+    case 'image':
+    case 'domain':
+      return `use the ${kind} ${value}, which is not the project's own`;
+    default:
+      return `use the ${kind} ${value}`;
+  }
+}
+
+function adviceFor({ kind }: Permit, project: string): string | null {
+  if (kind === 'path' || kind === 'path-ro')
+    return 'use a volume, or mount files of the project read-only';
+  if (kind === 'tag') return `use a name such as ${project}-web that no other project runs`;
+  return ['volume', 'network', 'secret', 'config'].includes(kind)
+    ? `use a name that begins with ${project}_`
+    : null;
+}

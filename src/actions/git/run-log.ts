@@ -1,0 +1,53 @@
+import type { GitSettings } from '../../api/git.ts';
+
+/** What only the leader's memory has. */
+export type GitRuns = {
+  readonly logOf: (project: string, number: number) => RunLog | undefined;
+  /** Why polling fails. */
+  readonly problemOf: (project: string) => string | undefined;
+};
+
+const lineCharsMax = 2000;
+const liveLinesMax = 5000;
+const storedCharsMax = 32_000;
+
+/** The output of a run that is in progress, without its secrets. */
+export class RunLog {
+  readonly #secrets: readonly string[];
+  readonly #lines: string[] = [];
+  #dropped = 0;
+
+  constructor({ secrets = {}, logins = [], token, sshKey, webhookSecret }: GitSettings) {
+    const all = [...Object.values(secrets), token, sshKey, webhookSecret];
+    this.#secrets = [...all, ...logins.flatMap((one) => [one.password, one.identityToken])]
+      .flatMap((one) => one?.split('\n').map((line) => line.trim()) ?? [])
+      .filter((one) => one.length >= 4)
+      .sort((a, b) => b.length - a.length);
+  }
+
+  hide(text: string): string {
+    return this.#secrets.reduce((shown, secret) => shown.replaceAll(secret, '***'), text);
+  }
+
+  add(text: string): void {
+    for (const line of this.hide(text).split('\n')) this.#lines.push(line.slice(0, lineCharsMax));
+    if (this.#lines.length > 2 * liveLinesMax)
+      this.#dropped += this.#lines.splice(0, this.#lines.length - liveLinesMax).length;
+  }
+
+  /** The lines from this position on, and the position after them. */
+  from(position: number): { readonly lines: readonly string[]; readonly next: number } {
+    return {
+      lines: this.#lines.slice(Math.max(0, position - this.#dropped)),
+      next: this.#dropped + this.#lines.length,
+    };
+  }
+
+  /** Its end, for the store. */
+  tail(): string {
+    const text = this.#lines.join('\n');
+    return text.length <= storedCharsMax
+      ? text
+      : text.slice(-storedCharsMax).replace(/^.*/, '(earlier lines are not kept)');
+  }
+}

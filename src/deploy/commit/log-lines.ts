@@ -1,0 +1,52 @@
+import { isAppError } from '../../base/app-error.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
+import type { DeployEvent } from '../events.ts';
+
+/** An event as lines of a log. */
+export function linesOf(event: DeployEvent): readonly string[] {
+  switch (event.kind) {
+    case 'diagnostics':
+      return event.diagnostics.map(diagnosticText);
+    case 'warning':
+      return [`warning: ${event.message}`];
+    case 'progress':
+      return changeLines(event.event);
+    case 'output':
+      return [`${event.service} | ${event.text}`];
+    case 'build-progress': {
+      const { service, event: step } = event;
+      if (step.kind === 'output')
+        return step.text
+          .trimEnd()
+          .split('\n')
+          .map((line) => `${service} | ${line}`);
+      if (step.kind === 'finding')
+        return [`${service}: line ${step.line}: ${step.severity}: ${step.message}`];
+      const isShown = step.kind === 'step' && step.state !== 'done' && step.state !== 'canceled';
+      return isShown
+        ? [`${service} ${step.title}${step.state === 'started' ? '' : `: ${step.state}`}`]
+        : [];
+    }
+    default:
+      return [];
+  }
+}
+
+/** The places of an error in the files. */
+export function placeLines(error: unknown): readonly string[] {
+  if (!isAppError(error)) return [];
+  if (error.reasons.length > 0) return error.reasons.map(diagnosticText);
+  return error.at?.kind === 'file' ? [`at ${error.at.file}:${error.at.line}`] : [];
+}
+
+function changeLines(event: ChangeEvent): readonly string[] {
+  if (event.kind === 'warning') return [`warning: ${event.message}`];
+  if (event.kind === 'done' || event.parentId !== undefined) return [];
+  return [`${event.id} ${event.text} ${event.details ?? ''}`.trimEnd()];
+}
+
+function diagnosticText({ file, line, column, severity, code, message, hint }: Diagnostic): string {
+  const place = file === undefined ? '' : `${file}${line === 0 ? '' : `:${line}:${column}`}: `;
+  return `${place}${severity} ${code}: ${message}${hint === undefined ? '' : `\n  hint: ${hint}`}`;
+}

@@ -1,0 +1,43 @@
+import { containerLogs, listContainers, waitForContainer } from '../../api/containers.ts';
+import { downProject } from '../../api/projects.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
+import type { Access } from '../access.ts';
+import { deployLoaded } from '../deploy.ts';
+import type { Reporting } from '../events.ts';
+import type { LoadedProject } from '../load-project.ts';
+import { testProject } from './test-project.ts';
+
+/** Runs a service to its end in an application of its own. Errors: DAEMON_GIT_TEST_FAILED; those of `deploy`. */
+export async function* runTest(loaded: LoadedProject, service: string, access: Access): Reporting {
+  const { client, signal } = access;
+  const project = testProject(loaded.deployment.project, service);
+  const deployment = { ...loaded.deployment, project, serviceHashes: {} };
+  // An interrupted run may have left it.
+  await remove(project.name, access);
+  try {
+    yield* deployLoaded({ ...loaded, deployment }, { ...access, build: false }, client);
+    const containers = await client.call(listContainers, { project: project.name, all: true }, signal);
+    const name = containers.find((one) => one.serviceName === service)?.id ?? service;
+    for await (const { text } of client.events(containerLogs, { name, follow: true }, signal))
+      yield { kind: 'output', service, text };
+    let exitCode = null;
+    for await (const event of client.events(waitForContainer, { name }, signal))
+      exitCode = event.exitCode;
+    if (exitCode !== 0)
+      throw new AppError({
+        code: 'DAEMON_GIT_TEST_FAILED',
+        message: `the test ${service} has exited with ${exitCode}`,
+      });
+  } finally {
+    await remove(project.name, access);
+  }
+}
+
+async function remove(project: string, { client }: Access): Promise<void> {
+  try {
+    const body = { graceMs: 0, volumes: true, removeOrphans: true };
+    for await (const _ of client.events(downProject, { project, body }));
+  } catch (error) {
+    if (!isAppError(error, 'CLUSTER_PROJECT_NOT_FOUND')) throw error;
+  }
+}

@@ -1,0 +1,138 @@
+import { createHmac } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { RunLog } from '../../../src/actions/git/run-log.ts';
+import { newWebhookSecret, pushOf, verifyWebhook } from '../../../src/actions/git/webhooks.ts';
+import {
+  type GitRun,
+  gitRunsMax,
+  parseGitUrl,
+  submoduleUrl,
+  withRequest,
+} from '../../../src/model/git.ts';
+import { fc } from '../../property.ts';
+
+const nowMs = 1_700_000_000_000;
+const secret = newWebhookSecret();
+const commit = 'a'.repeat(40);
+const event = { ref: 'refs/heads/a/b', after: commit, repository: { default_branch: 'main' } };
+const body = Buffer.from(JSON.stringify(event));
+const hex = (key: string) => createHmac('sha256', key).update(body).digest('hex');
+
+function standard(key: string, seconds = nowMs / 1000) {
+  const signed = createHmac('sha256', Buffer.from(key.slice(6), 'base64')).update(
+    `id.${seconds}.${body.toString()}`,
+  );
+  const signature = `v1,older v1,${signed.digest('base64')}`;
+  return { 'webhook-id': 'id', 'webhook-timestamp': String(seconds), 'webhook-signature': signature };
+}
+
+const signers: [string, (key: string) => Record<string, string>][] = [
+  ['GitHub', (key) => ({ 'x-hub-signature-256': `sha256=${hex(key)}` })],
+  ['Gitea', (key) => ({ 'x-gitea-signature': hex(key) })],
+  ['GitLab with a signing token', (key) => standard(key)],
+  ['GitLab with a secret token', (key) => ({ 'x-gitlab-token': key })],
+];
+
+test.for(signers)(
+  'a webhook of %s needs the secret, and is the same delivery whatever else it claims',
+  ([, sign]) => {
+    const delivery = verifyWebhook({ headers: sign(secret), body }, secret, nowMs);
+    const renamed = { ...sign(secret), 'x-github-delivery': 'new', 'x-gitea-delivery': 'new' };
+    expect(verifyWebhook({ headers: renamed, body }, secret, nowMs)).toBe(delivery);
+    expect(() => verifyWebhook({ headers: sign(newWebhookSecret()), body }, secret, nowMs)).toThrow(
+      'signature is wrong',
+    );
+  },
+);
+
+test("the example in GitHub's documentation is accepted", () => {
+  const headers = {
+    'x-hub-signature-256': 'sha256=757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17',
+  };
+  expect(
+    verifyWebhook({ headers, body: Buffer.from('Hello, World!') }, "It's a Secret to Everybody", 0),
+  ).toHaveLength(16);
+});
+
+test('a changed body, no signature and an old time are refused', () => {
+  for (const headers of [{}, ...signers.slice(0, 3).map(([, sign]) => sign(secret))])
+    expect(() => verifyWebhook({ headers, body: Buffer.from('{}') }, secret, nowMs)).toThrow(
+      'signature is wrong',
+    );
+  expect(() =>
+    verifyWebhook({ headers: standard(secret, nowMs / 1000 - 301), body }, secret, nowMs),
+  ).toThrow('five minutes');
+});
+
+test('only a new commit on a branch is a push, as JSON or as a form', () => {
+  const push = { branch: 'a/b', commit, defaultBranch: 'main' };
+  expect(pushOf(body)).toEqual(push);
+  expect(pushOf(Buffer.from(new URLSearchParams({ payload: body.toString() }).toString()))).toEqual(
+    push,
+  );
+  for (const other of [
+    { zen: 'ping' },
+    { ...event, ref: 'refs/tags/v1' },
+    { ...event, after: '0'.repeat(40) },
+    null,
+  ])
+    expect(pushOf(Buffer.from(JSON.stringify(other)))).toBe(null);
+});
+
+test('only the URL of a server is a repository', () => {
+  const good = [
+    'https://a.example/t/r.git',
+    'ssh://git@a.example:22/r',
+    'git@a.example:t/r.git',
+    'git://a.example/r',
+  ];
+  expect(good.map(parseGitUrl)).toMatchObject(good.map(() => ({ value: { host: 'a.example' } })));
+  const bad = [
+    'file:///srv/r',
+    '/srv/r',
+    '../r',
+    'ext::sh',
+    '-u@a:b',
+    'ssh://-oX/r',
+    'https://u:p@a.example/r',
+  ];
+  expect(
+    [...bad, 'https://a.example\\@b.example/r', 'https://a.example/r x'].filter(
+      (one) => parseGitUrl(one).ok,
+    ),
+  ).toEqual([]);
+});
+
+test('a relative submodule stays on the server', () => {
+  expect(submoduleUrl('https://a.example/t/r.git', '../l.git')).toBe('https://a.example/t/l.git');
+  expect(submoduleUrl('git@a.example:t/r.git', '../../../../l.git')).toBe('git@a.example:l.git');
+});
+
+test('at most one run waits, for the newest commit, and it stays forced', () => {
+  const step = fc.constantFrom('push', 'poll', 'sync', 'begin');
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
+      let runs: GitRun[] = [];
+      let isSynced = false;
+      for (const [index, trigger] of steps.entries()) {
+        isSynced = trigger === 'sync' || (isSynced && trigger !== 'begin');
+        if (trigger === 'begin') runs = runs.map((one) => ({ ...one, state: 'running' }));
+        else {
+          runs = withRequest(runs, { trigger, commit: `${index}`, createdMs: 0 });
+          expect(runs.filter((one) => one.state === 'waiting')).toMatchObject([{ commit: `${index}` }]);
+          expect(runs[0]?.trigger === 'sync').toBe(isSynced);
+        }
+        expect(runs.length).toBeLessThanOrEqual(gitRunsMax);
+      }
+    }),
+  );
+});
+
+test('a log hides secrets, and only keeps its end', () => {
+  const log = new RunLog({ token: 'a-token', secrets: { KEY: 'first line\nsecond line' } });
+  for (let count = 0; count < 20_000; count += 1) log.add(`line ${count}`);
+  log.add('a-token and second line');
+  expect(log.from(20_000)).toEqual({ lines: ['*** and ***'], next: 20_001 });
+  expect(log.from(0).lines.length).toBeLessThanOrEqual(10_000);
+  expect(log.tail()).toMatch(/^\(earlier lines are not kept\)\nline \d+\n/);
+});

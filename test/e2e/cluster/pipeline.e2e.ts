@@ -1,0 +1,272 @@
+import { once } from 'node:events';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { type Lab, openLab } from '../../lab/lab.ts';
+import type { Machine } from '../../lab/machine.ts';
+import { type Gitea, startGitea } from '../gitea.ts';
+import { eventually } from '../product/world.ts';
+import { hasMicromamba, needDebian, noMicromamba } from '../programs.ts';
+
+// Three managers deploy from a Gitea. The tests build on each other.
+let lab: Lab;
+let first: Machine;
+let second: Machine;
+let third: Machine;
+let gitea: Gitea;
+let shop: Awaited<ReturnType<Gitea['repository']>>;
+let forwarder: Server;
+let server = '';
+/** The requests that Gitea has sent. */
+const webhooks: string[] = [];
+
+const fileOf = (more = '', top = '') => `services:
+  web:
+    build: .
+    volumes: ["data:/data", "./settings.txt:/settings.txt:ro"]
+    environment: {GREETING: "\${GREETING}", DAEMON: "\${FLOTILLA_ROOT:-unset}"}
+    secrets: [password]
+    stop_signal: KILL
+    deploy: {placement: {constraints: [node.hostname==node2]}}
+    ${more}
+  test:
+    build: .
+    command: [sh, /test.sh]
+    volumes: ["data:/data"]
+    secrets: [password]
+volumes: {data: {}}
+secrets: {password: {environment: PASSWORD}}
+${top}`;
+const dockerfile = 'FROM busybox\nCOPY version test.sh /\nCMD ["sleep", "600"]\n';
+const passing = 'echo tested > /data/mark; echo "the password is $(cat /run/secrets/password)"';
+
+const words = (line: string) => line.split(' ');
+const inWeb = async (script: string) =>
+  second.ok([...words('compose -p shop exec -T web sh -c'), script]);
+const lines = (text: string): Record<string, string>[] =>
+  text.split('\n').flatMap((one) => (one ? [JSON.parse(one)] : []));
+
+async function runs(name = 'shop'): Promise<Record<string, string>[]> {
+  return lines((await second.run(words(`git runs ${name} --format json`))).stdout);
+}
+
+/** Waits until the run for a commit has ended, and returns its state and its log. */
+async function runOf(commit: string, name = 'shop'): Promise<{ state: string; log: string }> {
+  const ended = async () =>
+    (await runs(name)).findLast(
+      (one) => commit.startsWith(one['Commit'] || '-') && /deployed|failed/.test(one['State'] ?? ''),
+    );
+  const run = await eventually(ended, Boolean, 120_000);
+  return {
+    state: run?.['State'] ?? '',
+    log: await second.ok(words(`git logs ${name} ${run?.['Run']}`)),
+  };
+}
+
+async function failure(files: Record<string, string>): Promise<string> {
+  const { state, log } = await runOf(await shop.push(files));
+  expect(state, log).toBe('failed');
+  return log;
+}
+
+async function deployed(files: Record<string, string>): Promise<string> {
+  const { state, log } = await runOf(await shop.push(files));
+  expect(state, log).toBe('deployed');
+  return log;
+}
+
+async function untilLogHas(text: string): Promise<void> {
+  await eventually(
+    async () => (await second.run(words('git logs shop'))).stdout,
+    (log) => log.includes(text),
+    120_000,
+  );
+}
+
+/** Gitea only reaches this host's loopback. From there, its webhooks go to a manager that doesn't lead. */
+async function forwardWebhooks(): Promise<number> {
+  forwarder = createServer({ allowHalfOpen: true }, (socket) => {
+    const pipe = second.start([
+      'bash',
+      '-c',
+      'exec 3<>/dev/tcp/127.0.0.1/7381 4<&0; cat <&4 >&3 & cat <&3; kill $!',
+    ]);
+    const index = webhooks.push('') - 1;
+    socket.on('error', () => undefined).on('data', (chunk) => (webhooks[index] += chunk.toString()));
+    if (pipe.stdin !== null)
+      socket.pipe(
+        pipe.stdin.on('error', () => undefined),
+        { end: false },
+      );
+    pipe.stdout?.pipe(socket);
+  });
+  await once(forwarder.listen(0, '127.0.0.1'), 'listening');
+  return (forwarder.address() as AddressInfo).port;
+}
+
+async function resend(request: string): Promise<string> {
+  const socket = connect((forwarder.address() as AddressInfo).port, '127.0.0.1');
+  socket.write(request);
+  return Buffer.concat(await socket.toArray()).toString();
+}
+
+beforeAll(async () => {
+  if (!hasMicromamba) return;
+  await needDebian('git=git', 'ssh=openssh-client');
+  [lab, gitea] = await Promise.all([
+    openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null }),
+    startGitea(),
+  ]);
+  [first, second, third] = lab.machines as [Machine, Machine, Machine];
+  server = lab.relay(gitea.port);
+  await first.ok(words('swarm init'));
+  const join =
+    /flotilla (swarm join .*)/.exec(await first.ok(words('swarm join-token manager')))?.[1] ?? '';
+  for (const one of [second, third]) await one.ok(words(join));
+  shop = await gitea.repository('shop');
+}, 600_000);
+beforeEach(({ skip }) => skip(!hasMicromamba, noMicromamba));
+
+afterAll(async () => {
+  forwarder?.close();
+  await Promise.all([lab?.close(), gitea?.close()]);
+}, 60_000);
+
+test('a private repository is deployed with its token, variables and secrets, after its test', async () => {
+  const files = {
+    'compose.yaml': fileOf(),
+    Dockerfile: dockerfile,
+    version: '1',
+    'test.sh': passing,
+    'settings.txt': 's',
+  };
+  const commit = await shop.push(files);
+  writeFileSync(join(first.dir, 'password'), 'hunter22\n');
+  const flags = '--test test --poll 0 --webhook -e GREETING=hello --secret PASSWORD=password';
+  const printed = await first.ok(words(`git add shop http://${server}/team/shop.git ${flags}`));
+  expect(await first.run(words('git logs -f shop'))).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('needs --token-file'),
+  });
+  await first.ok(words('git update shop --token-file -'), { input: gitea.token });
+  const { state, log } = await runOf(commit);
+  expect(state, log).toBe('deployed');
+  expect(log).toContain('test | the password is ***');
+  const found = await inWeb(
+    'echo $(cat /version /settings.txt /run/secrets/password; ls /data) $GREETING $DAEMON',
+  );
+  expect(found).toBe('1shunter22 hello unset\n');
+  expect(await third.ok(words('compose -p shop history'))).toContain(commit.slice(0, 12));
+  expect(await third.ok(words('git ls'))).toMatch(
+    /shop +http:\S+ +\(default\) +webhook +\w{12} +deployed\n/,
+  );
+  expect(await first.ok(words('service ls --format {{.Name}}'))).toBe('shop_web\n');
+  const secret = /Webhook secret: (\S+)/.exec(printed)?.[1] ?? '';
+  await shop.addWebhook(`http://127.0.0.1:${await forwardWebhooks()}/hooks/git/shop`, secret);
+}, 240_000);
+
+test('a push is deployed; its webhook is refused a second time, and with another body', async () => {
+  await deployed({ version: '2' });
+  expect(await inWeb('cat /version')).toBe('2');
+  const [request = ''] = webhooks;
+  const before = await runs();
+  expect(await resend(request.replace(/(Delivery: )\w/gi, '$1z'))).toMatch(/^HTTP\/1.1 409/);
+  expect(await resend(request.replace('Change version', 'Change VERSION'))).toMatch(/^HTTP\/1.1 401/);
+  expect((await runs()).length).toBe(before.length);
+}, 240_000);
+
+test('a failed build and a failed test change nothing', async () => {
+  const state = () =>
+    Promise.all([
+      first.ok(words('images --no-trunc --format {{.Repository}}:{{.Tag}}={{.ID}} shop*')),
+      first.ok(words('compose -p shop history --format json')),
+      first.ok(words('volume ls -q')),
+      inWeb('hostname; cat /version; ls /data'),
+    ]);
+  const before = await state();
+  expect(await failure({ version: '3', Dockerfile: `${dockerfile}RUN echo broken; false\n` })).toContain(
+    '| broken',
+  );
+  expect(await failure({ Dockerfile: dockerfile, 'test.sh': 'touch /data/mark; exit 3' })).toContain(
+    'exited with 3',
+  );
+  expect(await state()).toEqual(before);
+}, 240_000);
+
+test('of pushes in quick succession, the newest wins', async () => {
+  const slow = await shop.push({ version: '4', 'test.sh': 'echo slow test; sleep 600' });
+  await untilLogHas('slow test');
+  await shop.push({ version: '5' });
+  await deployed({ version: '6', 'test.sh': passing });
+  expect(await inWeb('cat /version')).toBe('6');
+  expect((await runs()).find((one) => slow.startsWith(one['Commit'] ?? '-'))).toMatchObject({
+    State: 'superseded',
+  });
+}, 240_000);
+
+test('a run reads nothing outside its checkout', async () => {
+  const outside = join(first.dir, 'outside.yaml');
+  writeFileSync(outside, 'services: {base: {image: busybox}}\n');
+  symlinkSync(outside, join(shop.dir, 'link'));
+  const climbed = `${'../'.repeat(12)}${outside}`;
+  for (const text of [
+    fileOf('extends: {file: link, service: base}'),
+    fileOf('', `include: [${climbed}]`),
+    fileOf(`env_file: ${outside}`),
+  ])
+    expect(await failure({ 'compose.yaml': text })).toMatch(
+      /compose\.yaml:\d+:\d+: error .*(does not exist|not found)/,
+    );
+  expect(
+    await failure({ 'compose.yaml': fileOf().replace('build: .', `build: ${first.dir}/run`) }),
+  ).toContain('not found');
+  rmSync(join(shop.dir, 'link'));
+  expect((await first.run(words(`git add other file://${shop.dir}`))).stderr).toContain(
+    'not the URL of a repository',
+  );
+}, 240_000);
+
+test('a deploy key and polling deploy a repository with a submodule, which must be on the same server', async () => {
+  const [blog, library] = [await gitea.repository('blog'), await gitea.repository('library')];
+  await library.push({
+    'compose.yaml': 'services: {web: {image: busybox, command: [sleep, "600"], init: true}}',
+  });
+  await blog.git('clone', '-q', library.dir, 'library');
+  const modules = (url: string) => ({
+    '.gitmodules': `[submodule "library"]\npath = library\nurl = ${url}\n`,
+  });
+  const local = await blog.push({
+    ...modules(`file://${library.dir}`),
+    'deploy/app.yaml': 'include: [../library/compose.yaml]',
+  });
+  const url = `ssh://git@${lab.relay(gitea.sshPort)}/team/blog.git`;
+  const printed = await third.ok(
+    words(`git add blog ${url} --branch main --file deploy/app.yaml --poll 1s`),
+  );
+  for (const one of [blog, library])
+    await one.addDeployKey(/Deploy key: +(.*)/.exec(printed)?.[1] ?? '');
+  expect((await runOf(local, 'blog')).log).toContain('the submodule library is not on the server');
+  expect(await runOf(await blog.push(modules('../library.git')), 'blog')).toMatchObject({
+    state: 'deployed',
+  });
+  await third.ok(words('git rm blog'));
+  expect(await third.ok(words('git ls --format {{.Name}}'))).toBe('shop\n');
+  expect(await third.ok(words('compose -p blog ps --services'))).toBe('web\n');
+}, 240_000);
+
+test('the next leader finishes a run that was interrupted', async () => {
+  const waiting = 'echo on $(hostname); test -z "$SLOW" || sleep 600';
+  const text = fileOf().replace('command: [sh, /test.sh]', '$&\n    environment: [SLOW]');
+  await first.ok(words('git update shop -e SLOW=1'));
+  await first.run(words('git logs --follow shop'));
+  const commit = await shop.push({ 'compose.yaml': text, version: '7', 'test.sh': waiting });
+  await untilLogHas('test | on ');
+  // The run has its variables already, so only the next attempt is quick.
+  await first.ok(words('git update shop --env-rm SLOW'));
+  await first.powerOff();
+  const { state, log } = await runOf(commit);
+  expect(state, log).toBe('deployed');
+  expect(log).toContain('the last attempt was interrupted');
+  expect(await inWeb('cat /version')).toBe('7');
+}, 300_000);
