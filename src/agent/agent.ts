@@ -100,14 +100,17 @@ export class Agent {
     // can't.
     const defer = (callback: () => void): void => options.defer(() => void yieldTurn().then(callback));
     this.#otherNodes = new OtherNodes(options);
-    this.#traffic = new Traffic({ ...options, tasks: () => this.#objects.tasks });
     this.#arrivals = new Arrivals(options.clock);
     this.ingress = new NodeIngress({
       proxy: options.proxy ?? null,
       nodeId: options.facts.nodeId,
       defer: options.defer,
       factsOf: (taskId) => this.#resources.factsOf(taskId),
+      hasClosedPort: (taskId) => this.#drivers.get(taskId)?.hasClosedPort === true,
     });
+    const { ingress } = this;
+    const isIsolated = (): boolean => this.#fence.isIsolated;
+    this.#traffic = new Traffic({ ...options, ingress, objects: () => this.#objects, isIsolated });
     this.#resources = new TaskResources({
       engine,
       net,
@@ -200,6 +203,7 @@ export class Agent {
     this.#unsubscribe();
     this.#cancelHostCheck();
     this.#fence.close();
+    this.#traffic.close();
     for (const driver of this.#drivers.values()) driver.close();
     await Promise.all([...this.#drivers.values()].map((driver) => driver.whenIdle()));
     await this.#resources.whenIdle();
@@ -418,6 +422,8 @@ export class Agent {
       log,
       random,
       resources: this.#resources,
+      traffic: this.#traffic,
+      onListening: () => this.#resources.noteListening(assigned.task.containerId),
       memory: this.#memory,
       reporter: this.#reporter,
       onGone,

@@ -1,48 +1,21 @@
 import { type AppError, isAppError } from '../base/app-error.ts';
 import { unreachable } from '../base/assert.ts';
-import type { Clock } from '../base/clock.ts';
-import type { Log } from '../base/log.ts';
-import type { Random } from '../base/random.ts';
 import { decideRestart, freshHistory, restartPolicyOf } from '../cluster/restart.ts';
-import type { Engine } from '../engine/engine.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
 import type { TaskImage, TaskState, TaskStatus } from '../model/task-object.ts';
 import { hasOtherLogins, hasOtherPolicy } from './changed-assignment.ts';
+import type { DriverParts } from './driver-parts.ts';
 import { EmptyVolumes } from './empty-volumes.ts';
 import { EvidenceReader } from './failure-evidence.ts';
 import { TaskHooks } from './task-hooks.ts';
-import type { AgentMemory } from './memory.ts';
-import type { Reporter } from './report.ts';
 import { judgeHealth } from './judge-health.ts';
 import { isRetried, Retry } from './retry.ts';
+import { RoutedPorts } from './routed-ports.ts';
 import { startWithSecrets } from './start-with-secrets.ts';
 import { nextStep, type Step, type TaskMemory } from './step.ts';
 import { stepError } from './step-error.ts';
-import type { TaskResources } from './task-resources.ts';
 import { exitCodeOf, taskStatusOf } from './task-status.ts';
-
-export type DriverParts = {
-  readonly engine: Engine;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly random: Random;
-  readonly resources: Pick<
-    TaskResources,
-    | 'fetch'
-    | 'prepare'
-    | 'adjust'
-    | 'connect'
-    | 'withdraw'
-    | 'release'
-    | 'networkChanged'
-    | 'isWarmingUp'
-  >;
-  readonly memory: Pick<AgentMemory, 'task' | 'setTask'>;
-  readonly reporter: Pick<Reporter, 'report'>;
-  /** Nothing of the task is left on this node. */
-  readonly onGone: () => void;
-};
 
 /**
  * Brings the container of one task to its desired state, one operation at a time. `setDesired` may be
@@ -63,6 +36,7 @@ export class TaskDriver {
   readonly #evidence: EvidenceReader;
   readonly #volumes: EmptyVolumes;
   readonly #hooks: TaskHooks;
+  readonly #ports: RoutedPorts;
   #preparing: AbortController | null = null;
   /**
    * Counts changes of the desired state: a failure under an earlier one is not a failure of the current one.
@@ -75,6 +49,7 @@ export class TaskDriver {
     this.#parts = parts;
     this.#assigned = assigned;
     this.#hooks = new TaskHooks(parts, () => this.#assigned);
+    this.#ports = new RoutedPorts(parts, () => this.kick());
     this.#retry = new Retry(parts, () => this.kick());
     this.#evidence = new EvidenceReader(parts.engine.containers, () => this.#report());
     this.#volumes = new EmptyVolumes(parts.engine, () => this.kick());
@@ -87,6 +62,10 @@ export class TaskDriver {
   /** The restart policy will start the container again after a delay. */
   get isRestartPending(): boolean {
     return this.#cancelRestart !== null;
+  }
+
+  get hasClosedPort(): boolean {
+    return this.#ports.closedPortOf(this.#assigned) !== null;
   }
 
   setDesired(assigned: AssignedTask): void {
@@ -308,13 +287,14 @@ export class TaskDriver {
   /** `signal`: null for the container's own. */
   async #stop(signal: string | null = null): Promise<void> {
     this.#begin('stopping');
-    const { engine, resources } = this.#parts;
+    const { engine, resources, traffic } = this.#parts;
     const graceMs = this.#assigned.task.stopGraceMs ?? undefined;
-    await resources.withdraw(this.#assigned, () =>
-      this.#hooks.aroundStop(() =>
+    await resources.withdraw(this.#assigned, async () => {
+      await traffic.whenDrained(this.#assigned);
+      await this.#hooks.aroundStop(() =>
         engine.containers.stop(this.#id(), { graceMs, signal: signal ?? undefined }),
-      ),
-    );
+      );
+    });
   }
 
   #considerRestart(): void {
@@ -457,6 +437,7 @@ export class TaskDriver {
       failure: this.#failure,
       image: this.#image,
       isRestartPending: this.isRestartPending,
+      closedPort: this.#ports.closedPortOf(this.#assigned),
       isWarmingUp: resources.isWarmingUp(this.#id()),
     });
   }

@@ -31,6 +31,10 @@ export class Fence {
     this.#heardMs = parts.clock.monotonicMs();
   }
 
+  get isIsolated(): boolean {
+    return this.#isIsolated;
+  }
+
   /** An assignment has arrived. */
   heard(): void {
     this.#heardMs = this.#parts.clock.monotonicMs();

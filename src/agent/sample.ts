@@ -16,7 +16,7 @@ export async function takeSample(
   { clock, containers, tasks, traffic }: SampleParts,
   serviceIds: readonly string[] | null,
 ): Promise<NodeSample> {
-  const counted = await traffic();
+  const { epoch, traffic: requests } = await traffic();
   const monotonicMs = clock.monotonicMs();
   const pace = createPacer(clock);
   const wanted = new Set(serviceIds);
@@ -28,5 +28,5 @@ export async function takeSample(
     const { cpuMs, memoryBytes, memoryLimitBytes } = used;
     usage.push({ taskId: task.id, cpuMs, memoryBytes, memoryLimitBytes });
   }
-  return { ...counted, monotonicMs, usage };
+  return { epoch, monotonicMs, traffic: requests, usage };
 }

@@ -320,6 +320,12 @@ export class TaskResources {
     return this.#warmUps.has(containerId) && (this.#objects.nodes?.length ?? 0) > 1;
   }
 
+  /** It listens on the ports of its routes. */
+  noteListening(containerId: string): void {
+    this.#warmUps.end(containerId);
+    this.networkChanged();
+  }
+
   /** Removes the namespace and its links. */
   async release(assigned: AssignedTask): Promise<void> {
     const { containerId } = assigned.task;

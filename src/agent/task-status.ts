@@ -1,6 +1,6 @@
 import type { AppError } from '../base/app-error.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
-import type { TaskDesired, TaskImage, TaskState, TaskStatus } from '../model/task-object.ts';
+import type { ClosedPort, TaskDesired, TaskImage, TaskState, TaskStatus } from '../model/task-object.ts';
 import type { TaskMemory } from './step.ts';
 
 export type TaskFacts = {
@@ -13,6 +13,7 @@ export type TaskFacts = {
   readonly image: TaskImage | null;
   readonly isRestartPending: boolean;
   readonly isWarmingUp: boolean;
+  readonly closedPort?: ClosedPort | null;
 };
 
 /** What the manager learns about a task. */
@@ -34,6 +35,7 @@ export function taskStatusOf(facts: TaskFacts): TaskStatus {
         : { code: failure.code, message: cut(failure.message), hint: failure.hint ?? null },
     ...(image === null ? {} : { image }),
     ...(facts.isWarmingUp ? { isWarmingUp: true } : {}),
+    ...(facts.closedPort == null ? {} : { closedPort: facts.closedPort }),
   };
 }
 

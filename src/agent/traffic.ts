@@ -1,8 +1,14 @@
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
+import { durationMs } from '../cluster/lower/container.ts';
 import type { Engine } from '../engine/engine.ts';
-import type { AssignedTask } from '../model/assignment.ts';
+import type { ProxyTraffic } from '../ingress/traffic.ts';
+import type { AssignedTask, NodeObjects } from '../model/assignment.ts';
+import { isUp } from '../model/container.ts';
+import { routesOf } from '../model/routes.ts';
 import type { AgentEnd, TrafficMessage } from '../wire/session.ts';
+import { IdleWatch } from './idle-watch.ts';
+import type { NodeIngress } from './ingress.ts';
 import { takeSample } from './sample.ts';
 
 type TrafficParts = {
@@ -10,24 +16,136 @@ type TrafficParts = {
   readonly log: Log;
   readonly engine: Engine;
   readonly session: Pick<AgentEnd, 'send'>;
-  readonly tasks: () => readonly AssignedTask[];
+  readonly ingress: Pick<NodeIngress, 'whenApplied' | 'command'>;
+  readonly objects: () => NodeObjects;
+  /** The sole writers of shared storage have to stop, because they are going to be started elsewhere. */
+  readonly isIsolated: () => boolean;
 };
 
-/** Answers the leader's questions about what this node's containers and proxy are doing. */
+/** How long a container's requests may take, unless its `stop_grace_period` is longer. */
+const drainMsMax = {
+  /** Other containers take the new requests. */
+  beside: 30_000,
+  /** New requests wait, or the service stops. */
+  alone: 10_000,
+};
+/** A question is repeated, because it is lost with a session or a leader. */
+const repeatMs = 1_000;
+const checkMs = 20;
+
+/** One stop of a container. `round` tells its answers from those about an earlier stop. */
+type Drain = { readonly round: number; isIdleHere: boolean; isIdleElsewhere: boolean };
+
+/** Keeps containers running while any proxy has requests for them, and answers the leader's questions about requests. */
 export class Traffic {
   readonly #parts: TrafficParts;
+  readonly #idle: IdleWatch;
+  /** By task ID. */
+  readonly #drains = new Map<string, Drain>();
+  #isClosed = false;
 
   constructor(parts: TrafficParts) {
     this.#parts = parts;
+    const busy = (): Promise<ReadonlySet<string> | null> =>
+      this.#read().then(
+        (one) => one.busy,
+        () => null,
+      );
+    this.#idle = new IdleWatch({ clock: parts.clock, busy });
+  }
+
+  /**
+   * Resolves when no proxy has a request in flight on a container that is withdrawn, or when its time is up.
+   * Errors: if the agent is closed meanwhile; the next one waits again.
+   */
+  async whenDrained(assigned: AssignedTask): Promise<void> {
+    const { clock, log, objects } = this.#parts;
+    const { task, spec, service } = assigned;
+    if (routesOf(spec).length === 0 || service.run !== undefined) return;
+    const msMax = drainMsOf(assigned);
+    const endMs = clock.monotonicMs() + msMax;
+    const isAlone = (objects().nodes?.length ?? 0) <= 1;
+    const drain = { round: Math.round(clock.nowMs()), isIdleHere: false, isIdleElsewhere: isAlone };
+    this.#drains.set(task.id, drain);
+    try {
+      for (let askedMs = -Infinity; this.#mayWait(assigned); await clock.sleep(checkMs)) {
+        const { isIdleHere, isIdleElsewhere } = drain;
+        const nowMs = clock.monotonicMs();
+        if ((isIdleHere && isIdleElsewhere) || msMax === 0) return;
+        if (nowMs >= endMs)
+          return log.warn('agent.not-drained', {
+            container: task.containerName,
+            msMax,
+            isIdleHere,
+            isIdleElsewhere,
+          });
+        if (nowMs < askedMs + repeatMs) continue;
+        askedMs = nowMs;
+        this.#ask(task.id, drain);
+      }
+    } finally {
+      this.#drains.delete(task.id);
+    }
   }
 
   receive(message: TrafficMessage): void {
-    const { clock, engine, log, session, tasks } = this.#parts;
-    if (message.kind === 'ask-idle') return session.send({ ...message, kind: 'idle' });
-    if (message.kind !== 'ask-sample') return;
-    const traffic = async (): Promise<{ epoch: string; traffic: [] }> => ({ epoch: '', traffic: [] });
-    takeSample({ clock, containers: engine.containers, tasks: tasks(), traffic }, message.serviceIds)
-      .then((sample) => session.send({ kind: 'sample', round: message.round, sample }))
-      .catch((error: unknown) => log.warn('agent.sample-not-taken', { error: String(error) }));
+    const { clock, engine, log, session, objects } = this.#parts;
+    switch (message.kind) {
+      case 'drained': {
+        const drain = this.#drains.get(message.taskId);
+        if (drain?.round === message.round) drain.isIdleElsewhere = true;
+        return;
+      }
+      case 'ask-idle':
+        return this.#onIdle(message.taskId, () => session.send({ ...message, kind: 'idle' }));
+      case 'ask-sample': {
+        const parts = {
+          clock,
+          containers: engine.containers,
+          tasks: objects().tasks,
+          traffic: () => this.#read(),
+        };
+        takeSample(parts, message.serviceIds)
+          .then((sample) => session.send({ kind: 'sample', round: message.round, sample }))
+          .catch((error: unknown) => log.warn('agent.sample-not-taken', { error: String(error) }));
+      }
+    }
   }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #mayWait({ task }: AssignedTask): boolean {
+    if (this.#isClosed) throw new Error('the agent was closed before the requests had finished');
+    const container = this.#parts.engine.containers.get(task.containerId);
+    return (
+      container !== null && isUp(container) && !(task.isSoleWriter === true && this.#parts.isIsolated())
+    );
+  }
+
+  /** This node's own proxy is asked directly, which also works without a leader. */
+  #ask(taskId: string, drain: Drain): void {
+    if (!drain.isIdleHere) this.#onIdle(taskId, () => (drain.isIdleHere = true));
+    if (!drain.isIdleElsewhere)
+      this.#parts.session.send({ kind: 'ask-drained', taskId, round: drain.round });
+  }
+
+  #onIdle(taskId: string, answer: () => void): void {
+    void this.#idle.whenIdle(taskId, repeatMs).then((isIdle) => isIdle && answer());
+  }
+
+  async #read(): Promise<ProxyTraffic> {
+    const { ingress } = this.#parts;
+    const { readTraffic } = await import('../ingress/traffic.ts');
+    await ingress.whenApplied();
+    return readTraffic((line) => ingress.command(line));
+  }
+}
+
+/** The timeout of a command, such as `stop -t 0`, also applies to the requests, unless other containers serve. */
+function drainMsOf({ task, spec }: AssignedTask): number {
+  const graceMs = durationMs(spec?.stop_grace_period) ?? 0;
+  if (task.isDraining === true) return Math.max(drainMsMax.beside, graceMs);
+  return task.stopGraceMs ?? Math.max(drainMsMax.alone, graceMs);
 }

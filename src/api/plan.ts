@@ -17,6 +17,7 @@ const service = struct<PlannedService>({
     }),
   ),
   onFailure: optional(text),
+  canary: optional(text),
   connections: nullable(text),
   data: optional(listOf(text)),
   obstacle: optional(text),

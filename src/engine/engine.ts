@@ -240,8 +240,8 @@ export type Containers = {
   /** null: it is not running. */
   readonly usage: (id: string) => ContainerUsage | null;
   readonly counters: (id: string) => ContainerCounters | null;
-  /** Whether it is running and accepts TCP connections from other hosts. */
-  readonly isListening: (id: string) => boolean;
+  /** Whether it is running and accepts TCP connections from other hosts, on any port or on this one. */
+  readonly isListening: (id: string, port?: number) => boolean;
   /** Whether it is running and accepts TCP connections or UDP packets from other hosts. */
   readonly isServing: (id: string) => boolean;
   /** Whether it has connections that it has not accepted yet, or requests that it has not read. */

@@ -2,8 +2,10 @@ import { sha256Hex } from '../base/sha256.ts';
 import type { AssignedRoute, IngressSettings, RoutedService } from '../model/ingress.ts';
 import { backendLines, backendOf, redirectorLines, redirectorOf } from './backend-config.ts';
 import { quoted, section, subnetAcl, word } from './config-words.ts';
+import { handoverBackendLines, handoverLines } from './handover.ts';
 import { type RouteMaps, routeMaps, servedRoutes } from './route-maps.ts';
 import { serverLine, serversOf, type WantedServer } from './servers.ts';
+import { waitingBackends, waitingFiles, waitingGlobalLine, waitingRule } from './waiting.ts';
 
 /** What the configuration depends on besides routes and certificates. */
 export type ProxyHost = {
@@ -28,6 +30,8 @@ export type ProxyConfig = {
   /** A hash of all but the servers: if a running HAProxy has another one, it has to be reloaded. */
   readonly structure: string;
   readonly servers: readonly WantedServer[];
+  /** The backends whose requests wait for a server; not part of `structure` either. */
+  readonly waiting: readonly string[];
 };
 
 export const configFile = 'haproxy.cfg';
@@ -61,14 +65,17 @@ export function buildConfig(
     section('backend unknown', [
       'http-request return status 404 content-type text/plain string "No route has this host and path.\\n"',
     ]),
+    section('backend handover', handoverBackendLines),
     ...routes.flatMap((route) => routeSections(route, host.settings, withServers)),
   ];
   // NOTE: the protocol is an option of each server, which no command changes.
   const protocols = routes.map((one) => one.protocol);
   const structure = sha256Hex(JSON.stringify([globalLines(host), sections(false), lists, protocols]));
   const global = section('global', [...globalLines(host), `description ${structure}`]);
+  const waiting = waitingBackends(services);
   return {
-    files: { ...lists, [configFile]: [global, ...sections(true)].join('\n') },
+    waiting,
+    files: { ...lists, ...waitingFiles(waiting), [configFile]: [global, ...sections(true)].join('\n') },
     structure,
     servers: routes.flatMap(serversOf),
   };
@@ -92,6 +99,7 @@ function globalLines({ dir, user, threads }: ProxyHost): string[] {
     'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
     // Its HTTP client is unused, but would load all of the system's CAs.
     'httpclient.ssl.verify none',
+    waitingGlobalLine,
   ];
 }
 
@@ -119,6 +127,7 @@ function defaultLines({ syslog }: IngressSettings): string[] {
 function frontendLines(host: ProxyHost, maps: RouteMaps, acmeThumbprint: string | null): string[] {
   const { dir, settings, addresses } = host;
   const tls = `ssl crt-list ${quoted(`${dir}/certificates.list`)} strict-sni alpn h2,http/1.1`;
+  const handover = handoverLines(host.user);
   return [
     ...addresses.flatMap((address) => {
       const only = address === '::' ? ' v6only' : '';
@@ -127,18 +136,21 @@ function frontendLines(host: ProxyHost, maps: RouteMaps, acmeThumbprint: string 
         `bind ${address}:${settings.httpsPort}${only} ${tls}`,
       ];
     }),
+    handover.bind,
     `log-format "${logFormat}"`,
-    ...clientLines(settings),
+    ...clientLines(settings, handover.scheme),
     `http-request set-var(txn.host) 'req.fhdr(host),regsub("[.]?(:[0-9]+)?$",""),lower'`,
     ...(acmeThumbprint === null ? [] : challengeLines(acmeThumbprint)),
     ...lookupLines(maps),
+    waitingRule,
+    handover.rule,
     'use_backend %[var(txn.route)]',
     'default_backend unknown',
   ];
 }
 
 /** What a client says about itself is removed, also with underscores, which CGI and WSGI read as dashes. */
-function clientLines({ trustedProxies }: IngressSettings): string[] {
+function clientLines({ trustedProxies }: IngressSettings, handedScheme: string): string[] {
   const trusting = [
     ...subnetAcl('trusted', trustedProxies),
     'http-request set-var(txn.scheme) str(https) if trusted { req.hdr(x-forwarded-proto,-1) -i https }',
@@ -146,6 +158,7 @@ function clientLines({ trustedProxies }: IngressSettings): string[] {
   ];
   return [
     'http-request set-var(txn.scheme) ssl_fc,iif(https,http)',
+    handedScheme,
     ...(trustedProxies.length === 0 ? [] : trusting),
     `http-request del-header '^(x[-_]forwarded[-_].*|x[-_]real[-_]ip|forwarded|proxy)$' -m reg`,
     'http-request add-header X-Forwarded-For %[src]',

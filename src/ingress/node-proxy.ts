@@ -9,6 +9,7 @@ import { ProxyFiles } from './proxy-files.ts';
 import type { Proxy, ProxyOptions, ProxyStatus } from './proxy.ts';
 import { listenAddresses, portError, workerUser } from './requirements.ts';
 import { parseServers, serverCommands } from './servers.ts';
+import { aroundServerCommands, showWaiting } from './waiting.ts';
 
 const checkMs = 250;
 const retryMsMax = 5_000;
@@ -113,7 +114,7 @@ export class NodeProxy implements Proxy {
     await this.#files.create();
     const certificates = await this.#files.certificates(tls);
     const config = buildConfig(services, certificates, (this.#host ??= await this.#readHost()));
-    const text = JSON.stringify([config.structure, config.servers]);
+    const text = JSON.stringify([config.structure, config.servers, config.waiting]);
     const isRunning = await this.#haproxy.isRunning();
     if (isRunning && text === this.#matched) return;
     this.#matched = null;
@@ -145,14 +146,16 @@ export class NodeProxy implements Proxy {
   }
 
   /** Returns false if servers remain that can't be deleted yet. */
-  async #matchServers({ servers }: ProxyConfig): Promise<boolean> {
-    const missing = async (): Promise<string[]> =>
-      serverCommands(parseServers(await this.#haproxy.tell(['show servers state'])), servers);
+  async #matchServers({ servers, waiting }: ProxyConfig): Promise<boolean> {
+    const missing = async (): Promise<string[]> => {
+      const shown = await this.#haproxy.tell(['show servers state', showWaiting]);
+      return aroundServerCommands(shown, waiting, serverCommands(parseServers(shown), servers));
+    };
     const commands = await missing();
     if (commands.length === 0) return true;
     const answers = await this.#haproxy.tell(commands);
     const left = await missing();
-    const refused = left.find((one) => !one.startsWith('del '));
+    const refused = left.find((one) => !one.startsWith('del server '));
     if (refused === undefined) return left.length === 0;
     throw new AppError({
       code: 'INGRESS_PROXY_FAILED',

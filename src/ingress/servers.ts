@@ -40,8 +40,9 @@ export function serverLine(server: WantedServer): string {
   return `server ${server.name} ${definitionOf(server)}${server.isEnabled ? '' : ' disabled'}`;
 }
 
+/** Unused connections are closed before a server would: a request that crosses its close is lost. */
 function definitionOf({ ip, port, weight, protocol }: WantedServer): string {
-  return `${ip}:${port} weight ${weight}${protocolOptions[protocol]}`;
+  return `${ip}:${port} weight ${weight} pool-purge-delay 1s${protocolOptions[protocol]}`;
 }
 
 /** In: the answer to `show servers state`. Out: the servers of routes. */

@@ -236,8 +236,8 @@ export class AgentSession {
           follows: held?.authority,
         });
       this.#isIntroduced = true;
-      this.pushWhole();
       this.#options.onIntroduced();
+      this.pushWhole();
     }
     if (statuses.size + removedVolumes.size + Object.keys(news).length === 0) return;
     const tasks = [...statuses].map(([taskId, status]) => ({ taskId, status }));

@@ -145,7 +145,7 @@ export class Dispatch {
       case 'sample':
         return this.#sampler.receive(session.nodeId, message.round, message.sample);
       case 'ask-drained':
-        return this.#drains.begin(session.nodeId, message.taskId);
+        return this.#drains.ask(session.nodeId, message.taskId, message.round);
       case 'idle':
         return this.#drains.idle(session.nodeId, message.taskId, message.round);
     }
@@ -165,10 +165,7 @@ export class Dispatch {
       follows: held?.authority ?? null,
       outbox: this.#outbox,
       hasSamples,
-      onIntroduced: () => {
-        this.#watch.check();
-        this.#drains.connected(nodeId);
-      },
+      onIntroduced: () => this.#watch.check(),
     });
     this.#sessions.set(nodeId, session);
     this.#contactMs.delete(nodeId);

@@ -19,32 +19,33 @@ export class Drains {
   readonly #parts: DrainsParts;
   /** By task ID. */
   readonly #open = new Map<string, Drain>();
-  #lastRound = 0;
 
   constructor(parts: DrainsParts) {
     this.#parts = parts;
   }
 
-  begin(askedBy: string, taskId: string): void {
-    const view = this.#parts.view();
-    const others = get(view, 'task', taskId)?.nodeId === askedBy ? allOf(view, 'node') : [];
-    const asked = others.filter(({ id, status }) => id !== askedBy && status !== 'down');
-    if (asked.length === 0) return void this.#parts.ask(askedBy, { kind: 'drained', taskId });
-    const drain = { askedBy, round: ++this.#lastRound, missing: new Set(asked.map(({ id }) => id)) };
+  /** The node repeats its question, with the same round, until it has an answer; so do the questions to the others. */
+  ask(askedBy: string, taskId: string, round: number): void {
+    const { view, ask, hasSession } = this.#parts;
+    const isOwn = get(view(), 'task', taskId)?.nodeId === askedBy;
+    const others = allOf(view(), 'node').filter(
+      ({ id, status }) => isOwn && id !== askedBy && status !== 'down',
+    );
+    if (others.length === 0) return void ask(askedBy, { kind: 'drained', taskId, round });
+    const known = this.#open.get(taskId);
+    const drain =
+      known?.round === round ? known : { askedBy, round, missing: new Set(others.map(({ id }) => id)) };
     this.#open.set(taskId, drain);
-    for (const { id } of asked) this.#ask(id, taskId, drain);
+    // A node that does not understand the question has no proxy.
+    for (const nodeId of drain.missing)
+      if (hasSession(nodeId) && !ask(nodeId, { kind: 'ask-idle', taskId, round }))
+        this.#strike(nodeId, taskId, drain);
   }
 
   /** A node's answer. One from an earlier round concerns an earlier stop of the same container. */
   idle(nodeId: string, taskId: string, round: number): void {
     const drain = this.#open.get(taskId);
     if (drain?.round === round) this.#strike(nodeId, taskId, drain);
-  }
-
-  /** The node has a new session, and its assignment: questions in the previous one are lost. */
-  connected(nodeId: string): void {
-    for (const [taskId, drain] of this.#open)
-      if (drain.missing.has(nodeId)) this.#ask(nodeId, taskId, drain);
   }
 
   /** Nobody waits for the node any more, because it is down or was removed. */
@@ -57,16 +58,9 @@ export class Drains {
     this.#open.delete(taskId);
   }
 
-  /** A node that does not understand the question has no proxy. */
-  #ask(nodeId: string, taskId: string, drain: Drain): void {
-    const { ask, hasSession } = this.#parts;
-    if (hasSession(nodeId) && !ask(nodeId, { kind: 'ask-idle', taskId, round: drain.round }))
-      this.#strike(nodeId, taskId, drain);
-  }
-
-  #strike(nodeId: string, taskId: string, { askedBy, missing }: Drain): void {
+  #strike(nodeId: string, taskId: string, { askedBy, round, missing }: Drain): void {
     if (!missing.delete(nodeId) || missing.size > 0) return;
     this.#open.delete(taskId);
-    this.#parts.ask(askedBy, { kind: 'drained', taskId });
+    this.#parts.ask(askedBy, { kind: 'drained', taskId, round });
   }
 }

@@ -13,6 +13,7 @@ import { counted } from '../base/units.ts';
 import { hasEnded, isAlive } from '../cluster/state/node-use.ts';
 import { isOutOfReach } from '../cluster/decide/relocate.ts';
 import { updateError } from '../cluster/decide/update-text.ts';
+import { reasonOfClosedPort } from '../cluster/decide/update-failure.ts';
 import { isHalted, isSteady, presentUpdate } from '../cluster/decide/update.ts';
 import { dependencyError, healthHint, verdictOf } from '../cluster/decide/verdict.ts';
 import {
@@ -278,7 +279,7 @@ function isRunningAsDesired({ desired, status }: TaskObject): boolean {
 
 /** Also true without a health check. */
 function isHealthy({ status }: TaskObject): boolean {
-  return status.health === 'none' || status.health === 'healthy';
+  return status.closedPort === undefined && (status.health === 'none' || status.health === 'healthy');
 }
 
 function hasRestarted(service: ServiceObject, task: TaskObject): boolean {
@@ -367,7 +368,13 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
       message: `container ${task.containerName} is unhealthy`,
       hint: healthHint(task.containerName),
     };
-  return null;
+  const deafness = isRunningAsDesired(task) ? reasonOfClosedPort(task) : null;
+  if (deafness === null) return null;
+  return {
+    code: 'CLUSTER_TASK_FAILED',
+    message: `container ${task.containerName} ${deafness}`,
+    hint: 'check the port in x-ingress, and that the program listens on 0.0.0.0',
+  };
 }
 
 /** The IDs of jobs with a container that has a node, and is going to leave its place there to the next one. */
@@ -425,6 +432,7 @@ export function obstaclesOf(view: View, scope: GoalScope): string[] {
 
 function situationOf({ status }: TaskObject): string {
   if (status.state === 'restarting') return `keeps exiting (${status.exitCode ?? '?'})`;
+  if (status.closedPort !== undefined) return `does not listen on port ${status.closedPort.port}`;
   if (status.state === 'running' && status.health !== 'none')
     return status.health === 'starting' ? 'has not passed its health check yet' : `is ${status.health}`;
   return `is ${status.state}`;

@@ -13,6 +13,7 @@ import type { StoreEvent } from '../model/transaction.ts';
 import type { NetworkObject, VolumeObject } from '../model/objects.ts';
 import type { ObjectError, TaskObject } from '../model/task-object.ts';
 import type { ChangeEvent, Goal, ProgressEvent } from '../model/progress.ts';
+import { canaryProgress } from './canary-progress.ts';
 import {
   failureOf,
   type GoalVerdict,
@@ -254,6 +255,12 @@ class ProgressReporter {
         yield* this.#object(`Network ${object.name}`, event, object);
       else if (object.kind === 'volume' && object.projectName === this.#scope.projectName)
         yield* this.#object(`Volume ${object.name}`, event, object);
+      else if (
+        object.kind === 'service' &&
+        object.projectName === this.#scope.projectName &&
+        this.#scope.services.includes(object.name)
+      )
+        yield* canaryProgress(event, object);
       else if (
         object.kind === 'task' &&
         object.projectName === this.#scope.projectName &&

@@ -168,6 +168,9 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
   ),
   evidence: optional(struct<TaskEvidence>({ log: texts, health: nullable(text) })),
   isWarmingUp: optional(flag),
+  closedPort: optional(
+    struct<NonNullable<TaskStatus['closedPort']>>({ port: integer, isOverdue: flag }),
+  ),
   areVolumesEmpty: optional(flag),
 });
 

@@ -238,6 +238,8 @@ export type RevisionObject = ObjectBase<'revision'> & {
   readonly failedDeployMs?: number;
   /** The last commit that has led to this content. */
   readonly commit?: string;
+  /** Says why, if a canary was rejected. */
+  readonly rejection?: string;
   /** Its compose files, if they were deployed as text and not saved. */
   readonly source?: readonly SourceFile[];
   readonly services: Readonly<
@@ -269,6 +271,8 @@ export type ServiceObject = ObjectBase<'service'> & {
   readonly isScaledByHand?: boolean;
   /** The last changes of `replicas` by the autoscaler, oldest first. */
   readonly scalings?: readonly Scaling[];
+  /** A rollback has restored its version, so that is not tried as a canary. */
+  readonly isRestored?: boolean;
   /** Slots whose containers another tool has taken over or removed. They stay empty until the next deployment. */
   readonly vacantSlots?: readonly number[];
   /** What `compose config --hash` prints for `spec`; missing if no compose file has defined it. */

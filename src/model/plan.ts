@@ -36,6 +36,8 @@ export type PlannedService = {
   readonly order: { readonly order: 'start-first' | 'stop-first'; readonly reason: string } | null;
   /** What happens if the new version fails; absent if no running container is replaced. */
   readonly onFailure?: string;
+  /** What the new version gets as a canary; absent without one. */
+  readonly canary?: string;
   /** The effect on connections; null if there is none. */
   readonly connections: string | null;
   /** On a cluster, where its data is: `volume shop_data on node2`. Absent if it has none. */

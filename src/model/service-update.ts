@@ -31,12 +31,20 @@ export type ServiceUpdate = {
   readonly kept?: readonly KeptFailure[];
   /** Why it was paused instead of rolled back: a new version has opened the data. */
   readonly heldBecause?: string;
+  readonly canary?: CanaryTrial;
   /** Why the containers are replaced. */
   readonly reasons?: readonly string[];
   /** Why it was paused or rolled back. */
   readonly message: string | null;
   /** The output of the containers whose failure paused the update or rolled it back, by container name. */
   readonly evidence?: Readonly<Record<string, TaskEvidence>>;
+};
+
+/** The trial of the new version with a share of the requests (`x-canary`). `skipped`: it has ended without a result. */
+export type CanaryTrial = {
+  readonly state: 'testing' | 'passed' | 'rejected' | 'skipped';
+  /** What it gets while it is tested, and afterwards the reason for the result. */
+  readonly reason: string;
 };
 
 export type UpdateVersion = { readonly specHash: string; readonly forceCount: number };

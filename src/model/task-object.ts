@@ -67,9 +67,16 @@ export type TaskStatus = {
   readonly evidence?: TaskEvidence;
   /** It replaces another container, and does not listen yet: new connections have to wait. */
   readonly isWarmingUp?: boolean;
+  /** It is running, but has not listened on this port of a route since its start. */
+  readonly closedPort?: ClosedPort;
   /** It has exited with 0, and has anonymous volumes, which are all empty. */
   readonly areVolumesEmpty?: boolean;
 };
+
+/** `isOverdue`: for longer than `listenMsMax`. */
+export type ClosedPort = { readonly port: number; readonly isOverdue: boolean };
+
+export const listenMsMax = 60_000;
 
 export type TaskImage = {
   readonly id: string;

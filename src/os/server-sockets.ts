@@ -15,8 +15,8 @@ type ServerSocket = {
 };
 
 /** Whether a TCP socket in a process's network namespace accepts connections from other hosts. */
-export function isListening(pid: number): boolean {
-  return listenersOf(pid).some((one) => !isLoopback(one.address));
+export function isListening(pid: number, port?: number): boolean {
+  return listenersOf(pid).some((one) => one.port === (port ?? one.port) && !isLoopback(one.address));
 }
 
 /** The addresses at which a process's network namespace accepts connections to a TCP port. */

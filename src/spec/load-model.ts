@@ -194,7 +194,7 @@ function plainOf(value: Value, report: Report, path: string): unknown {
   if (!isDict(value)) return value;
   let copy: Record<string, unknown> | undefined;
   for (const key of Object.keys(value)) {
-    if (key.startsWith('x-') && key !== 'x-autoscale') continue;
+    if (key.startsWith('x-') && key !== 'x-autoscale' && key !== 'x-canary') continue;
     const child = value[key] ?? null;
     const plain = checked(value, key, child, report, path === '' ? key : `${path}.${key}`);
     if (plain === child) continue;

@@ -75,7 +75,7 @@ const agentMessages = {
   applied: object({ kind: oneOf('applied'), revision: integer }),
   'ask-applied': object({ kind: oneOf('ask-applied'), revision: integer }),
   sample: object({ kind: oneOf('sample'), round: integer, sample }),
-  'ask-drained': object({ kind: oneOf('ask-drained'), taskId: text }),
+  'ask-drained': object({ kind: oneOf('ask-drained'), taskId: text, round: integer }),
   idle: object({ kind: oneOf('idle'), taskId: text, round: integer }),
 };
 export const agentMessageShape: Shape<AgentMessage> = variants('kind', agentMessages);
@@ -117,5 +117,5 @@ export const linkMessageShape: Shape<LinkMessage> = variants('kind', {
     serviceIds: nullable(listOf(text)),
   }),
   'ask-idle': object({ kind: oneOf('ask-idle'), taskId: text, round: integer }),
-  drained: object({ kind: oneOf('drained'), taskId: text }),
+  drained: object({ kind: oneOf('drained'), taskId: text, round: integer }),
 });

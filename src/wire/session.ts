@@ -37,7 +37,7 @@ export type TrafficMessage =
   /** Requests an answer once the node's proxy has withdrawn this container, and finished its requests to it. */
   | { readonly kind: 'ask-idle'; readonly taskId: string; readonly round: number }
   /** The answer to `ask-drained`. */
-  | { readonly kind: 'drained'; readonly taskId: string };
+  | { readonly kind: 'drained'; readonly taskId: string; readonly round: number };
 export type AgentMessage =
   /** `held`: null if the node has nothing yet. */
   | {
@@ -55,7 +55,7 @@ export type AgentMessage =
   | { readonly kind: 'ask-applied'; readonly revision: number }
   | { readonly kind: 'sample'; readonly round: number; readonly sample: NodeSample }
   /** Requests an answer once all other nodes have answered `ask-idle` for this container of its own. */
-  | { readonly kind: 'ask-drained'; readonly taskId: string }
+  | { readonly kind: 'ask-drained'; readonly taskId: string; readonly round: number }
   | { readonly kind: 'idle'; readonly taskId: string; readonly round: number };
 
 /**

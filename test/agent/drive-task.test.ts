@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { AppError } from '../../src/base/app-error.ts';
 import { silentLog } from '../../src/base/log.ts';
-import { type DriverParts, TaskDriver } from '../../src/agent/drive-task.ts';
+import { TaskDriver } from '../../src/agent/drive-task.ts';
+import type { DriverParts } from '../../src/agent/driver-parts.ts';
 import { freshMemory, type TaskMemory } from '../../src/agent/step.ts';
 import type { AssignedTask } from '../../src/model/assignment.ts';
 import type { SecretObject } from '../../src/model/objects.ts';
@@ -63,6 +64,7 @@ function driven(engine: FakeEngine = fakeEngine({ clock: { nowMs: () => 1 } })):
         return () => undefined;
       },
     },
+    traffic: { whenDrained: async () => undefined },
     memory: { task: () => memory, setTask: (_id, next) => void (memory = next) },
     reporter: { report: (_id, status) => void told.push(status) },
     onGone: () => void (gone = true),
@@ -259,6 +261,7 @@ describe('a failed start by the restart policy', () => {
             return () => (timer.isDue = false);
           },
         },
+        traffic: { whenDrained: async () => undefined },
         memory: { task: () => memory, setTask: (_id, next) => void (memory = next) },
         reporter: { report: (_id, status) => void told.push(status) },
         random: { ...seededRandom(1), float: () => 0 },

@@ -12,16 +12,17 @@ export type LoadResult = {
   readonly answers: readonly string[];
 };
 
-/** Sends requests from a machine until `end` is called; see load.ts. */
+/** Sends requests from a machine until `end` is called; see load.ts, or another `program` with its output. */
 export function startLoad(
   machine: Machine,
   urls: readonly string[],
+  program = 'load.ts',
 ): { readonly end: () => Promise<readonly LoadResult[]> } {
-  const child = machine.start([process.execPath, join(import.meta.dirname, 'load.ts'), ...urls]);
+  const child = machine.start([process.execPath, join(import.meta.dirname, program), ...urls]);
   const input = child.stdin;
   // Its input stays open until `end`.
   const ran: Promise<Ran> = runProcess(() => Object.assign(child, { stdin: null }), {
-    timeoutMs: 600_000,
+    timeoutMs: 1_800_000,
   });
   return {
     end: async () => {

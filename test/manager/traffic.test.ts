@@ -53,11 +53,11 @@ test('a node that does not answer is missing after two seconds', async () => {
 test('a container is drained when every proxy is idle, also that of a node that connects later', () => {
   const parts = cluster();
   const drains = new Drains(parts);
-  drains.begin('a', 't');
+  drains.ask('a', 't', 1);
   drains.idle('b', 't', 1);
   expect(parts.sent).toEqual(['ask-idle b']);
   parts.sessions.add('late');
-  drains.connected('late');
+  drains.ask('a', 't', 1);
   drains.idle('late', 't', 1);
   expect(parts.sent).toEqual(['ask-idle b', 'ask-idle late', 'drained a']);
 });
@@ -65,8 +65,8 @@ test('a container is drained when every proxy is idle, also that of a node that 
 test('an answer about an earlier stop does not count, and nobody waits for a node that goes down', () => {
   const parts = cluster();
   const drains = new Drains(parts);
-  drains.begin('a', 't');
-  drains.begin('a', 't');
+  drains.ask('a', 't', 1);
+  drains.ask('a', 't', 2);
   drains.gone('late');
   drains.idle('b', 't', 1);
   expect(parts.sent).not.toContain('drained a');
@@ -76,6 +76,6 @@ test('an answer about an earlier stop does not count, and nobody waits for a nod
 
 test('a node can only have its own containers drained', () => {
   const parts = cluster();
-  new Drains(parts).begin('b', 't');
+  new Drains(parts).ask('b', 't', 1);
   expect(parts.sent).toEqual(['drained b']);
 });

@@ -68,6 +68,7 @@ function serviceLines(service: PlannedService): string[] {
       `${actions.join('; ')}`,
     ...service.reasons.map((reason) => `    ${reason}`),
     ...(service.order === null ? [] : [`    ${service.order.order}: ${service.order.reason}`]),
+    ...(service.canary === undefined ? [] : [`    canary: ${service.canary}`]),
     ...(service.onFailure === undefined ? [] : [`    if it fails: ${service.onFailure}`]),
     ...(service.connections === null ? [] : [`    connections: ${service.connections}`]),
     ...(service.data ?? []).map((place) => `    data: ${place}`),

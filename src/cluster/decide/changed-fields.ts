@@ -90,7 +90,7 @@ function deliveryChanges(before: ServiceVersion, after: ServiceVersion): string[
 }
 
 function differences(path: string, before: unknown, after: unknown): string[] {
-  const isForeign = path.startsWith('x-') && path !== 'x-reload' && !path.startsWith('x-autoscale');
+  const isForeign = path.startsWith('x-') && !/^x-(reload$|autoscale|canary)/.test(path);
   if (unrelated.has(path) || isForeign || isSame(before ?? null, after ?? null)) return [];
   if (isFields(before) && isFields(after)) {
     const keys = [...new Set([...Object.keys(before ?? {}), ...Object.keys(after ?? {})])].sort();

@@ -2,6 +2,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
 import { allOf } from '../state/view.ts';
+import { isUnproven } from './canary.ts';
 import { patch, put, unstored } from './draft.ts';
 import { freshStatus, isCurrent, isLeaving, isQuiet, versionInSlot } from './facts.ts';
 import { avoidedAfter } from './failures.ts';
@@ -137,7 +138,8 @@ function advanceSuccessor(
     successor.desired === 'fetched' || (rollout.isSideBySide && successor.status.health === 'starting');
   if (isUnchecked && rollout.isHealthIgnored !== true && isAllUnhealthy(context, slot))
     return { ...successor, rollout: { ...rollout, isHealthIgnored: true } };
-  if (rollout.readyMs === null && isReady(successor, service))
+  const isCanary = rollout.isSideBySide && slot.isOutdated && !slot.isMoving && isUnproven(service);
+  if (rollout.readyMs === null && !isCanary && isReady(successor, service))
     return { ...successor, rollout: { ...rollout, readyMs: nowMs } };
   // A container that failed while it was monitored has to prove itself again.
   const hasFailed = presentUpdate(service)?.kept?.some((one) => one.slot === slot.slot) === true;

@@ -109,7 +109,11 @@ function keep(context: ServiceContext): Orchestration {
 
 /** Keeps the last revision informed about an update that fails, or recovers. */
 function noteResult({ view, project, service }: ServiceContext, next: Partial<ServiceObject>): Change[] {
-  if (hasFailure(next)) return hasFailure(service) ? [] : noteFailure(view, service.projectName);
+  const canary = next.update?.canary;
+  const rejection =
+    canary?.state === 'rejected' ? `${service.name}: rejected as a canary: ${canary.reason}` : null;
+  if (hasFailure(next))
+    return hasFailure(service) ? [] : noteFailure(view, service.projectName, rejection);
   const isLast = [...project.services.values()].every((one) => one === service || !hasFailure(one));
   return isPaused(service) && isLast ? noteRecovery(view, service) : [];
 }

@@ -1,6 +1,8 @@
+import { canaryOf, canaryText } from '../../model/canary.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Plan, PlannedObject, PlannedService, PlannedStep } from '../../model/plan.ts';
+import { routesOf } from '../../model/routes.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
 import { isJobRun } from '../../model/service-kinds.ts';
 import { planJobs } from '../schedules/job-deployment.ts';
@@ -147,10 +149,18 @@ function planService(context: Context): PlannedService {
       : {
           onFailure: failureOutlook(after, service, { image: replaced.to?.status.image, former: old }),
         }),
+    ...(service === undefined || !isServing ? {} : canaryPlanOf(service)),
     connections: connectionsOf({ spec: (service ?? old)?.spec, order, pairs }),
     ...(data.length === 0 ? {} : { data }),
     ...(stuck === undefined ? {} : { obstacle: hint === null ? message : `${message}: ${hint}` }),
   };
+}
+
+function canaryPlanOf({ spec, update }: ServiceObject): Pick<PlannedService, 'canary'> {
+  const canary = canaryOf(spec);
+  if (canary === null || update?.canary === undefined) return {};
+  const { state, reason } = update.canary;
+  return { canary: state === 'skipped' ? `none, because ${reason}` : canaryText(canary) };
 }
 
 /** The remaining task of each slot; if there are two, the running one. */
@@ -210,7 +220,10 @@ function connectionsOf({
   const running = pairs.filter(({ from }) => from !== undefined && isAlive(from));
   const touched = running.filter(({ from, to }) => actionOf(from, to) !== null);
   if (spec === undefined || touched.length === 0 || networkKindOf(spec) === 'none') return null;
-  const progress = `those in progress have ${spec.stop_grace_period ?? defaultGrace} to finish`;
+  const progress =
+    routesOf(spec).length > 0
+      ? 'a container only stops when its requests through the proxy have finished'
+      : `those in progress have ${spec.stop_grace_period ?? defaultGrace} to finish`;
   if (order?.order === 'start-first') return `new ones are never refused; ${progress}`;
   if (touched.every(({ to }) => to === undefined || !isAlive(to)))
     return touched.length === running.length

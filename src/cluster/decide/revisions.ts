@@ -128,11 +128,16 @@ function definitionText({ spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>): 
 }
 
 /** Notes that the last deployment has failed. */
-export function noteFailure(view: View, projectName: string): Change[] {
+export function noteFailure(view: View, projectName: string, rejection: string | null): Change[] {
   const [last] = revisionsOfProject(view, projectName);
   return last === undefined || hasFailed(last)
     ? []
-    : [patch<'revision'>(last, { failedDeployMs: last.updatedMs })];
+    : [
+        patch<'revision'>(last, {
+          failedDeployMs: last.updatedMs,
+          ...(rejection === null ? {} : { rejection }),
+        }),
+      ];
 }
 
 /** The update of this service has succeeded after all, so a rollback must not skip its revision. */

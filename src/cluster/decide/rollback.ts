@@ -163,7 +163,7 @@ export function summarizeRevisions(view: View, projectName: string): RevisionSum
     ...(revision.commit === undefined ? {} : { commit: revision.commit }),
     changes: [
       ...changesBetween(view, revisions[index + 1], revision),
-      ...(hasFailed(revision) ? ['its update failed'] : []),
+      ...(hasFailed(revision) ? [revision.rejection ?? [], 'its update failed'].flat() : []),
     ],
   }));
 }

@@ -6,6 +6,7 @@ import type { TaskImage, TaskObject, TaskStatus } from '../../model/task-object.
 import { applyChanges } from '../state/apply.ts';
 import { isAlive } from '../state/node-use.ts';
 import { allOf, get, servicesOfProject, tasksOfNode, type View } from '../state/view.ts';
+import { endTrial, isOnTrial } from './canary.ts';
 import { convergeInSteps } from './converge.ts';
 import { Draft, type IdGenerator } from './draft.ts';
 import { decideReport } from './report.ts';
@@ -62,6 +63,14 @@ export function* simulate(
         yield* commit((now) => decideReport(now, report), []);
     }
     if (view !== before) continue;
+    const trials = allOf(view, 'service').filter(isOnTrial);
+    if (trials.length > 0) {
+      yield* commit(
+        () => trials.flatMap((one) => endTrial(one, { state: 'passed', reason: 'this is a dry run' })),
+        [],
+      );
+      continue;
+    }
     const next = Math.min(...[...wakes.values()].map((atMs) => atMs ?? Infinity));
     if (next === Infinity) break;
     nowMs = Math.max(nowMs, next);
@@ -92,10 +101,12 @@ function reportOf(view: View, nodeId: string, known: Knowledge): Parameters<type
  * reported.
  */
 function statusAfter(view: View, task: TaskObject, known: Knowledge): TaskStatus | null {
-  const { status, desired } = task;
+  const { desired } = task;
+  const { closedPort, ...status } = task.status;
   const isRestarted = desired === 'running' && status.restartCountDone < task.restartCount;
   const isAnswered = status.desired === desired && !isRestarted;
-  const isOnItsWay = status.state === 'starting' || status.health === 'starting';
+  const isOnItsWay =
+    status.state === 'starting' || status.health === 'starting' || closedPort?.isOverdue === false;
   if (isAnswered && !isOnItsWay) return null;
   const image = imageOf(view, task, known.images);
   const base: TaskStatus = {

@@ -26,6 +26,7 @@ import { checkSource, recordRevision } from './revisions.ts';
 import { isGrowing, sparing } from './spared-slots.ts';
 import { stableText } from './stable-text.ts';
 import { checkShared, withSharing } from './locations/shared-storage.ts';
+import { checkCanaries } from './stack-canaries.ts';
 import { checkNetworks, checkPorts, checkPreferLocal, checkReloads } from './stack-checks.ts';
 import { resolveFiles } from './stack-files.ts';
 import { withStackPorts } from './stack-ports.ts';
@@ -144,6 +145,7 @@ export function decideStack(
     ...checkReloads(chosen),
     ...checkAutoscale(deployment, chosen),
     ...checkTriggers(chosen),
+    ...checkCanaries(chosen),
     ...checkShared(deployment.project),
     ...checkPathChanges(view, deployment),
     ...[networks, volumes, secrets, configs].flatMap((one) => one.diagnostics),
@@ -254,6 +256,7 @@ function serviceChanges(
     // The number of containers of a global service depends on the nodes: see global.ts.
     replicas: places?.length ?? replicasOf(name, spec, options),
     ...(isScaledByHand === true && !namesReplicas(spec) ? { isScaledByHand } : {}),
+    ...(versions?.[name] !== undefined && spec['x-canary'] !== undefined ? { isRestored: true } : {}),
     ...(places === undefined ? {} : { places }),
     ...(existing?.scalings === undefined || autoscaleOf(spec) === null
       ? {}

@@ -103,7 +103,8 @@ function hasNeverRun(task: TaskObject): boolean {
 export function removal(task: TaskObject, service: ServiceObject, isDraining = false): Change {
   return patch<'task'>(task, {
     desired: 'removed',
-    stopGraceMs: service.stopGraceMs ?? task.stopGraceMs,
+    // A running container may still have the timeout of an earlier restart.
+    stopGraceMs: service.stopGraceMs ?? (task.desired === 'running' ? null : task.stopGraceMs),
     // `up --renew-anon-volumes` only concerns the containers that it replaces.
     removeVolumes: service.removeVolumes && (service.desired === 'removed' || !isCurrent(task, service)),
     ...(service.desired === 'removed' ? {} : endOf(task)),

@@ -3,6 +3,7 @@ import { nanosToMs, parseDuration } from '../../base/duration.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskImage } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
+import { routesOf } from '../../model/routes.ts';
 import type { ProjectGraph } from './facts.ts';
 import { namespaceServices, networkKindOf } from './namespaces.ts';
 
@@ -58,24 +59,31 @@ function durationMs(text: string | undefined, fallback: number): number {
  */
 export function updateOrderOf(
   project: Pick<ProjectGraph, 'services'>,
-  service: ServiceObject,
+  service: Pick<ServiceObject, 'name' | 'spec'>,
   image: TaskImage | undefined,
   isRollback: boolean,
 ): { readonly order: UpdateOrder; readonly reason: string } {
   const { deploy } = service.spec;
-  const asked = (isRollback ? deploy?.rollback_config : deploy?.update_config)?.order;
+  const forUpdates = deploy?.update_config?.order;
+  // Two copies that must not overlap in an update must not in its rollback either.
+  const asked = isRollback
+    ? (deploy?.rollback_config?.order ?? (forUpdates === 'stop-first' ? forUpdates : undefined))
+    : forUpdates;
   if (asked === 'start-first' || asked === 'stop-first')
     return { order: asked, reason: 'set in the compose file' };
   const reason = reasonForStopFirst(project, service, image);
+  const sign = hasHealthcheck(service.spec, image)
+    ? 'it has a health check'
+    : 'the port of its route shows when it is ready';
   return reason === null
-    ? { order: 'start-first', reason: 'it has a health check, and two copies can run at once' }
+    ? { order: 'start-first', reason: `${sign}, and two copies can run at once` }
     : { order: 'stop-first', reason };
 }
 
 /** Why two containers can't run side by side; null if they can. */
 function reasonForStopFirst(
   project: Pick<ProjectGraph, 'services'>,
-  { name, spec }: ServiceObject,
+  { name, spec }: Pick<ServiceObject, 'name' | 'spec'>,
   image: TaskImage | undefined,
 ): string | null {
   if (image === undefined) return 'its image is not known yet';
@@ -97,7 +105,7 @@ function reasonForStopFirst(
   );
   if (sharing !== undefined)
     return `service ${sharing.name} shares its ${sharing.spec.volumes_from === undefined ? 'namespaces' : 'volumes'}`;
-  if (!hasHealthcheck(spec, image))
+  if (!hasHealthcheck(spec, image) && routesOf(spec).length === 0)
     return 'without a health check, it is unknown when a new replica is ready';
   return null;
 }

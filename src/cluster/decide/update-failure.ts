@@ -5,7 +5,7 @@ import type {
   TaskEvidence,
   UpdateFailure,
 } from '../../model/service-update.ts';
-import type { TaskObject } from '../../model/task-object.ts';
+import { listenMsMax, type TaskObject } from '../../model/task-object.ts';
 import { hasEnded } from '../state/node-use.ts';
 import type { ProjectGraph } from './facts.ts';
 import { mayBeConverting, reasonAgainstRollback, withSuperseded } from './opened-data.ts';
@@ -30,8 +30,18 @@ export function reasonOfFailure(task: TaskObject, policy: UpdatePolicy, nowMs: n
   if (status.desired !== 'running' || task.desired !== 'running') return null;
   if (hasEnded(task) && !task.isDone) return `exited (${code})`;
   if (status.restarts >= policy.restartsMax) return `keeps exiting (${code})`;
-  if (rollout.isHealthIgnored === true) return null;
+  const deafness = reasonOfClosedPort(task);
+  if (deafness !== null || rollout.isHealthIgnored === true) return deafness;
   return status.state === 'running' && status.health === 'unhealthy' ? 'is unhealthy' : null;
+}
+
+/** A container has failed if it still does not listen for a route, unless its health check gives it more time. */
+export function reasonOfClosedPort({
+  status: { closedPort, state, health },
+}: TaskObject): string | null {
+  return closedPort?.isOverdue === true && state === 'running' && health !== 'starting'
+    ? `does not accept connections from other hosts on port ${closedPort.port} after ${listenMsMax / 1000} s`
+    : null;
 }
 
 /** The failures so far, in the order of their slots. */

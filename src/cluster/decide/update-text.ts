@@ -4,6 +4,7 @@ import type { ServiceUpdate, TaskEvidence } from '../../model/service-update.ts'
 import { isAlone } from '../../model/standalone.ts';
 import type { ObjectError, TaskImage } from '../../model/task-object.ts';
 import { get, type View } from '../state/view.ts';
+import { trialLines } from './canary.ts';
 import { versionChanges } from './changed-fields.ts';
 import type { ProjectGraph } from './facts.ts';
 import { newWriters, writtenData } from './opened-data.ts';
@@ -53,8 +54,10 @@ export function updateLines(
   if (state === 'updating')
     return [
       `an update of ${counted(total, 'container')} has been running for ${since(startedMs)}${what}`,
+      ...trialLines(service, update),
     ];
-  if (message === null) return [`its containers were replaced ${ago}${what}`];
+  if (message === null)
+    return [`its containers were replaced ${ago}${what}`, ...trialLines(service, update)];
   if (state === 'rollback_started')
     return [`it is being rolled back to the previous version: ${message}`];
   if (state === 'rollback_completed')

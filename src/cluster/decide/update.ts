@@ -1,6 +1,13 @@
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { ServiceUpdate, UpdateVersion } from '../../model/service-update.ts';
+import {
+  beginTrial,
+  isOnTrial,
+  isUnproven,
+  policyAfterRejection,
+  reasonAgainstTrial,
+} from './canary.ts';
 import { versionChanges } from './changed-fields.ts';
 import { isCurrent, isLeaving, isSettled, type ProjectGraph, wantedSlots } from './facts.ts';
 import { isAlive } from '../state/node-use.ts';
@@ -76,7 +83,34 @@ export function stepUpdate(
   // A paused update starts no further replacements, but finishes those in progress.
   if (update.endedMs !== null)
     return { ...idle, turns: new Set(begun.map((one) => one.slot)), wakeAtMs: recoveredMs };
-  return advance({ update, policy, slots, begun, outdated, nowMs });
+  const state = { update, policy, slots, begun, outdated, nowMs };
+  const tried = stepTrial(project, service, state);
+  return tried === null ? advance(state) : { ...idle, service: tried };
+}
+
+/** Ends a trial that can't take place, and fails the update of a rejected version; null if neither is due. */
+function stepTrial(
+  project: ProjectGraph,
+  service: ServiceObject,
+  state: UpdateState,
+): Partial<ServiceObject> | null {
+  const { update, policy, begun, outdated, nowMs } = state;
+  if (isOnTrial(service)) {
+    const reason = reasonAgainstTrial(
+      project,
+      service,
+      outdated.map((one) => one.successor),
+    );
+    return reason === null ? null : { update: { ...update, canary: { state: 'skipped', reason } } };
+  }
+  if (!isUnproven(service)) return null;
+  const reason = `was rejected as a canary: ${update.canary?.reason ?? ''}`;
+  const failures = begun.flatMap(({ successor: task, former }) =>
+    task === undefined ? [] : { task, former, reason },
+  );
+  return failures.length === 0
+    ? null
+    : fail(project, service, { update, failures, policy: policyAfterRejection(service, policy), nowMs });
 }
 
 /** The update in progress, or the one that led to the current version; null if it has not begun. */
@@ -175,6 +209,7 @@ function begin(
     failures: [],
     message: null,
     ...reasonsOf(service, tasks),
+    ...beginTrial(service, tasks),
   };
 }
 
@@ -255,12 +290,13 @@ function earliest(times: readonly number[], nowMs: number): number | null {
   return later.length === 0 ? null : Math.min(...later);
 }
 
-/** Whether a container accepts requests: it is running, and its health check, if it has one, has passed. */
+/** Whether a container accepts requests: it runs, listens on the ports of its routes, and has passed its health check. */
 export function isReady(task: TaskObject, service: ServiceObject): boolean {
   const { status } = task;
   if (task.isDone) return true;
   if (task.desired !== 'running' || status.desired !== 'running' || status.state !== 'running')
     return false;
+  if (status.closedPort !== undefined) return false;
   return (
     task.rollout?.isHealthIgnored === true ||
     status.health === 'healthy' ||

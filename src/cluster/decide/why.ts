@@ -119,11 +119,15 @@ function runningText({ project, service, task, since }: Context): string {
     healthy: ', and is healthy',
     unhealthy: ', and its health check fails',
   }[status.health];
+  const port =
+    status.closedPort === undefined
+      ? ''
+      : `; it gets no requests, because it does not accept connections from other hosts on port ${status.closedPort.port}`;
   const restarts =
     status.restarts === 0 ? '' : `; it was restarted ${times(status.restarts)} after it had exited`;
   const cause = updatedDependency(project, task);
   const because = cause === null ? '' : `; it was restarted because ${cause} was updated`;
-  return `has been running for ${since(status.startedMs)}${health}${restarts}${because}`;
+  return `has been running for ${since(status.startedMs)}${health}${port}${restarts}${because}`;
 }
 
 /**

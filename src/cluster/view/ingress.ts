@@ -1,9 +1,12 @@
 import { derived } from '../../base/derived.ts';
 import { sha256Hex } from '../../base/sha256.ts';
+import type { RemoteTaskState } from '../../model/assignment.ts';
 import type { Route, RoutedService, RouteServer } from '../../model/ingress.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { isRouted, routesOf } from '../../model/routes.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { trialWeights } from '../decide/canary.ts';
+import { isCurrent } from '../decide/facts.ts';
 import { isOutdated } from '../decide/node-versions.ts';
 import { versionOf } from '../decide/versions.ts';
 import { isMacvlan } from '../lower/network-options.ts';
@@ -47,6 +50,12 @@ export function routedServiceOf(view: View, service: ServiceObject): RoutedServi
 
 function build(view: View, service: ServiceObject): RoutedService {
   const tasks = tasksOfService(view, service.id);
+  const weights = trialWeights(
+    service,
+    tasks.filter((task) => routeStateOf(view, task) === 'serving'),
+  );
+  const weightOf = (task: TaskObject): number =>
+    weights?.[isCurrent(task, service) ? 'canary' : 'previous'] ?? 100;
   return {
     id: routedIdOf(service.id),
     serviceId: service.id,
@@ -55,11 +64,16 @@ function build(view: View, service: ServiceObject): RoutedService {
     routes: routesOf(service.spec).map((route) => ({
       ...route,
       id: sha256Hex(`${service.id} ${route.host} ${route.path}`).slice(0, 16),
-      servers: tasks.flatMap((task) => serverOf(view, { service, route, task }) ?? []),
+      servers: tasks.flatMap(
+        (task) => serverOf(view, { service, route, task, weight: weightOf(task) }) ?? [],
+      ),
     })),
     isAwaited: isAwaited(
       [],
-      tasks.map((task) => ({ state: stateOf(view, task), isSuccessor: isSuccessor(task) })),
+      tasks.map((task) => ({
+        state: routeStateOf(view, task),
+        isSuccessor: isSuccessor(task) || task.status.closedPort !== undefined,
+      })),
     ),
     isRemoved: service.desired === 'removed',
   };
@@ -71,7 +85,13 @@ function serverOf(
     service,
     route,
     task,
-  }: { readonly service: ServiceObject; readonly route: Route; readonly task: TaskObject },
+    weight,
+  }: {
+    readonly service: ServiceObject;
+    readonly route: Route;
+    readonly task: TaskObject;
+    readonly weight: number;
+  },
 ): RouteServer | null {
   const { id: taskId, nodeId, containerName, specHash } = task;
   const { gateway, network } = gatewayOf(view, service, task);
@@ -84,11 +104,20 @@ function serverOf(
     containerName,
     ip: gateway.ip,
     port,
-    ...(network?.blocks === undefined ? { isLocalOnly: true } : {}),
     specHash,
-    state: stateOf(view, task),
-    weight: 100,
+    ...(network?.blocks === undefined ? { isLocalOnly: true } : {}),
+    state: routeStateOf(view, task),
+    weight,
   };
+}
+
+/** Requests rather wait for a container that does not listen yet, or replaces another one and is not healthy yet. */
+function routeStateOf(view: View, task: TaskObject): RemoteTaskState {
+  const state = stateOf(view, task);
+  if (state !== 'serving' && state !== 'running') return state;
+  const { closedPort, health } = task.status;
+  if (closedPort !== undefined) return closedPort.isOverdue && health !== 'starting' ? 'idle' : 'coming';
+  return health === 'starting' && task.rollout?.readyMs === null ? 'coming' : state;
 }
 
 /**

@@ -234,9 +234,9 @@ export class NodeContainers implements Containers {
       : { timeMs: clock.nowMs(), ...readCounters(cgroups, layout.cgroup(id), pid) };
   };
 
-  readonly isListening: Containers['isListening'] = (id) => {
+  readonly isListening: Containers['isListening'] = (id, port) => {
     const pid = this.get(id)?.pid ?? null;
-    return pid !== null && isListening(pid);
+    return pid !== null && isListening(pid, port);
   };
 
   readonly isServing: Containers['isServing'] = (id) => {

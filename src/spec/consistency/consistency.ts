@@ -1,5 +1,6 @@
 import { cycleText, findCycles } from '../../base/cycles.ts';
 import { limits } from '../../base/limits.ts';
+import { canaryProblems } from '../../model/canary.ts';
 import type { Project, Service } from '../../model/project.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { hasTriggers } from '../../model/service-kinds.ts';
@@ -41,6 +42,8 @@ export function findContradictions(project: Project, disabled: Services): Contra
     checkMounts(service, add);
     checkRest(service, add);
     for (const one of workloadProblems(project, service)) add(one.path, one.message, one.hint);
+    for (const { key, message, hint } of canaryProblems(service))
+      add(['x-canary', ...(key === null ? [] : [key])], message, hint, 'SPEC_BAD_VALUE');
   }
   for (const { path, isUndefined, ...problem } of routeProblems(
     Object.entries(project.services),

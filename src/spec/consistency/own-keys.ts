@@ -24,7 +24,7 @@ export function workloadProblems({ services }: Project, service: Service): KeyPr
   ];
 }
 
-/** What a project no longer shows: a job with the name of a service, and an `x-autoscale` that would be ignored. */
+/** What a project no longer shows: a job with the name of a service, and keys of ours that would be ignored. */
 export function checkOwnKeys(model: Dict, report: Report): void {
   const [services, jobs] = [sectionOf(model, 'services'), sectionOf(model, 'jobs')];
   for (const key of Object.keys(jobs).filter((name) => name in services))
@@ -38,6 +38,7 @@ export function checkOwnKeys(model: Dict, report: Report): void {
     );
   for (const [name, service] of Object.entries(services)) {
     if (!isDict(service)) continue;
+    checkCanaryPlace(name, service, report);
     for (const container of [service, sectionOf(service, 'deploy')]) {
       const key = Object.keys(container).find(
         (one) => one.startsWith('x-auto') && nearestWord(one, [autoscaleKey]) !== undefined,
@@ -52,5 +53,24 @@ export function checkOwnKeys(model: Dict, report: Report): void {
         },
       );
     }
+  }
+}
+
+function checkCanaryPlace(name: string, service: Dict, report: Report): void {
+  if ('x-canary' in service) return;
+  const deploy = sectionOf(service, 'deploy');
+  for (const container of [service, deploy, sectionOf(deploy, 'update_config')]) {
+    const key = Object.keys(container).find(
+      (one) => one.startsWith('x-can') && nearestWord(one, ['x-canary']) !== undefined,
+    );
+    if (key === undefined) continue;
+    report.warnAt(
+      { container, key, part: 'key' },
+      {
+        code: 'SPEC_UNKNOWN_KEY',
+        message: `service \`${name}\`: \`${key}\` has no effect here`,
+        hint: 'to test new versions, write `x-canary` directly below the service',
+      },
+    );
   }
 }

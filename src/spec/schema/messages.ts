@@ -171,6 +171,7 @@ function unknownKeyHint({
     return 'a schedule belongs to one of the top-level `jobs`: `triggers: {schedule: ["0 3 * * *"]}`';
   if (isServicePath(path) && key === 'autoscale') return 'did you mean `x-autoscale`?';
   if (nearest !== undefined) return `did you mean \`${nearest}\`?`;
+  if (isServicePath(path) && key === 'canary') return 'did you mean `x-canary`?';
   if (path.length === 0 && service !== undefined && schemaOfKey(service, key) !== undefined) {
     return `\`${key}\` belongs to a service: put it under \`services:\`, below the service's name`;
   }

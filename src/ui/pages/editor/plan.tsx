@@ -41,6 +41,7 @@ function ServicePlan({ service }: { readonly service: PlannedService }): ReactNo
   const lines = [
     ...reasons.map((one) => hideSecrets(one)),
     order && `${order.order}: ${order.reason}`,
+    service.canary && `canary: ${service.canary}`,
     onFailure && `if it fails: ${onFailure}`,
     connections && `connections: ${connections}`,
     ...data.map((place) => `data: ${place}`),

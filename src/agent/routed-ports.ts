@@ -1,0 +1,60 @@
+import type { Clock } from '../base/clock.ts';
+import type { Engine } from '../engine/engine.ts';
+import type { AssignedTask } from '../model/assignment.ts';
+import { routesOf } from '../model/routes.ts';
+import { type ClosedPort, listenMsMax } from '../model/task-object.ts';
+
+/** The kernel does not report when a program starts to listen, so this polls, at increasing intervals. */
+const pollMs = { least: 10, most: 1_000, shareOfWait: 0.1 };
+
+type PortParts = {
+  readonly clock: Clock;
+  readonly engine: Engine;
+  /** The container has begun to listen. */
+  readonly onListening: () => void;
+};
+
+/** Finds out when a container accepts connections on the ports of its routes. Until then, it gets no requests. */
+export class RoutedPorts {
+  readonly #parts: PortParts;
+  readonly #onDue: () => void;
+  #run: { readonly startedMs: number | null; readonly sinceMs: number; isOpen: boolean } | null = null;
+  #isDue = false;
+
+  /** `onDue`: it is time to call `closedPortOf` again. */
+  constructor(parts: PortParts, onDue: () => void) {
+    this.#parts = parts;
+    this.#onDue = onDue;
+  }
+
+  /** null if it is not running, or has listened on all of them since its start. */
+  closedPortOf({ task: { containerId }, spec, service }: AssignedTask): ClosedPort | null {
+    const { clock, engine, onListening } = this.#parts;
+    const ports = service.run === undefined ? routesOf(spec).map((one) => one.port) : [];
+    const container = ports.length === 0 ? null : engine.containers.get(containerId);
+    if (container?.state !== 'running') return null;
+    const { startedMs } = container;
+    if (this.#run?.startedMs !== startedMs)
+      this.#run = { startedMs, sinceMs: clock.monotonicMs(), isOpen: false };
+    if (this.#run.isOpen) return null;
+    const port = ports.find((one) => !engine.containers.isListening(containerId, one));
+    if (port === undefined) {
+      this.#run.isOpen = true;
+      onListening();
+      return null;
+    }
+    const waitedMs = clock.monotonicMs() - this.#run.sinceMs;
+    this.#checkAfter(Math.min(pollMs.most, pollMs.least + waitedMs * pollMs.shareOfWait));
+    return { port, isOverdue: waitedMs >= listenMsMax };
+  }
+
+  #checkAfter(ms: number): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    const check = (): void => {
+      this.#isDue = false;
+      this.#onDue();
+    };
+    this.#parts.clock.after(ms, check, true);
+  }
+}
