@@ -4,6 +4,7 @@ import { problemAt, refusalOf } from '../../base/refusal.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { type ImagePolicy, policyFor } from '../../model/image-policy.ts';
 import type { PinnedImage, ServiceVersion } from '../../model/objects.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
 import { isPullDue, pullPolicyOf } from '../../model/pull-policy.ts';
 import type { ManagerContext } from '../context.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
@@ -18,6 +19,7 @@ import {
   usesOf,
   withFixedReference,
 } from './image-uses.ts';
+import { keepOnManagers } from './keep-on-managers.ts';
 import { checkScan, type ScanRule } from './scan-check.ts';
 import { firstSuccess, SignatureCheck } from './signature-check.ts';
 
@@ -36,6 +38,8 @@ export class ImageGate {
   readonly #policies: readonly ImagePolicy[];
   readonly #caller: GateCaller;
   readonly #signatures: SignatureCheck;
+  /** The services' own images that `admit` has passed, and that are new to their services. */
+  readonly #arriving: (ImageUse & { readonly pin: PinnedImage })[] = [];
 
   constructor(context: ManagerContext, policies: readonly ImagePolicy[], caller: GateCaller) {
     this.#context = context;
@@ -70,6 +74,9 @@ export class ImageGate {
       { ...deployment.project.services },
       { ...deployment.serviceHashes },
     ];
+    const deployed = new Map(
+      this.#context.queries.services(deployment.project.name).map((one) => [one.name, one.image?.id]),
+    );
     let isChanged = false;
     await this.#each(await this.#usesOf(deployment), async (use) => {
       const { serviceName: name } = use;
@@ -78,6 +85,7 @@ export class ImageGate {
       if (use.key === 'image') {
         isChanged ||= pin.id !== use.pin?.id || pin.digest !== use.pin.digest;
         images[name] = pin;
+        if (pin.digest !== null && pin.id !== deployed.get(name)) this.#arriving.push({ ...use, pin });
         return;
       }
       const fixed = withFixedReference(services[name] ?? use.spec, use, pin);
@@ -88,6 +96,12 @@ export class ImageGate {
     });
     const project = { ...deployment.project, services };
     return isChanged ? { ...deployment, project, serviceHashes, images } : deployment;
+  }
+
+  /** Call it once the admitted deployment is stored. Returns the function that waits for its warnings. */
+  keepImages(): () => Promise<ChangeEvent[]> {
+    const isAlone = this.#context.queries.all('node').length < 2;
+    return keepOnManagers(this.#context, isAlone ? [] : this.#arriving, this.#caller);
   }
 
   /** For services that are restored or started as they were deployed. */

@@ -87,14 +87,16 @@ export async function* up(
   const relocated =
     located.missingFiles?.length === 0 ? located : await locate(context, deployment, caller);
   const pinned = { ...relocated, images: fetched };
-  const admitted =
-    (isDryRun ? null : await (await imageGateOf(context, caller))?.admit(pinned)) ?? pinned;
+  const gate = isDryRun ? null : await imageGateOf(context, caller);
+  const admitted = (await gate?.admit(pinned)) ?? pinned;
   const isSame =
     relocated === located && admitted === pinned && JSON.stringify(fetched) === JSON.stringify(images);
   const { name } = deployment.project;
+  let whenKept: (() => Promise<ChangeEvent[]>) | undefined;
   const change = async (): ReturnType<typeof control.deploy> => {
     const result = await control.deploy(admitted, isSame ? checked : undefined);
     if (!isDryRun && deployment.run === undefined) choice.renewTags();
+    if (deployment.run === undefined) whenKept = gate?.keepImages();
     return result;
   };
   const services = new Set(startedServices(deployment).map(([serviceName]) => serviceName));
@@ -108,7 +110,7 @@ export async function* up(
         );
   try {
     for await (const event of follow({ ...context, control }, caller, name, goal, timeoutMs, change)) {
-      if (event.kind === 'done') yield* await warnings();
+      if (event.kind === 'done') yield* [...((await whenKept?.()) ?? []), ...(await warnings())];
       yield event;
     }
   } catch (error) {

@@ -42,7 +42,7 @@ export const daemonCodes = {
   DAEMON_WEBHOOK_REPLAYED: 'A webhook has been delivered before.',
   DAEMON_NODE_UNREACHABLE: "The node with the container can't be reached.",
   DAEMON_IMAGES_NOT_SHARED:
-    'An image that was built here could not be copied to another manager, so it may be lost with this node (warning).',
+    'An image that was built here, or that has a policy, could not be copied to another manager, so it may be lost with a node (warning).',
   DAEMON_IMAGE_NOT_RESOLVED:
     "A deployment doesn't use the image that its name may refer to: the registry didn't answer, or this node's image is older than the deployed one (warning).",
   DAEMON_IMAGE_UNSIGNED: "A policy demands a signature that an image lacks, or that can't be checked.",

@@ -15,7 +15,7 @@ let lab: Lab;
 let images: OwnImages;
 let scanners: Scanners | null = null;
 let [leader, follower, worker]: Machine[] = [];
-let [signed, unsigned] = ['', ''];
+let [signed, unsigned, next] = ['', '', ''];
 
 beforeAll(async () => {
   images = await ownImages();
@@ -27,13 +27,13 @@ beforeAll(async () => {
     images.make('team/app', { tag, more, config: { Cmd: ['sh', '-c', `echo ${tag}; exec sleep 600`] } });
     return `${registry}/team/app:${tag}`;
   };
-  [signed, unsigned] = [make('good', [packageLayer()]), make('evil', [])];
+  [signed, unsigned, next] = [make('good', [packageLayer()]), make('evil', []), make('next', [])];
   if (hasMicromamba) scanners = await scannersIn(dir);
   await leader?.ok(['swarm', 'init'], { env: scanners?.env ?? {} });
   await admit(leader, follower, 'manager');
   await admit(leader, worker, 'worker');
   const { key, pub } = makeKeyPair(dir, 'team');
-  await worker?.ok(['image', 'sign', '--key', key, signed]);
+  await worker?.ok(['image', 'sign', '--key', key, signed, next]);
   await follower?.ok(['image', 'policy', 'set', `${registry}/team/*`, '--key', pub]);
 }, 300_000);
 afterAll(async () => {
@@ -95,7 +95,7 @@ test('the verified digest runs on a node that has another image with its name', 
 test('a manager finds a vulnerability in an image that only other nodes have', async ({ skip }) => {
   skip(scanners === null, noMicromamba);
   await scanners?.setDatabase();
-  await leader?.run(['rmi', signed]);
+  await leader?.ok(['rmi', '-f', (await leader.ok(['images', '-aq'])).trim()]);
   expect(await leader?.ok(['scan', '--cve', 'CVE-2021-23337'])).toMatch(
     /\nshop_web +node3 +\S+:good +lodash/,
   );
@@ -104,15 +104,12 @@ test('a manager finds a vulnerability in an image that only other nodes have', a
   await leader?.ok(['image', 'policy', 'set', '*', '--fail-on', 'none']);
 });
 
-test('a service is changed and moves to another node without its registry', async () => {
+test('a service starts on another node when its own and its registry are lost', async () => {
+  expect(await up(leader, next, 'node3')).toMatchObject({ code: 0 });
   images.registry.fault = (_, response) => response.writeHead(404).end() !== undefined;
-  await leader?.ok(['service', 'update', '--constraint-rm', 'node.hostname==node3', 'shop_web']);
-  const nodeOf = async () =>
-    (await leader?.ok(['service', 'ps', '--format', '{{.Node}} {{.CurrentState}}', 'shop_web']))?.match(
-      /^(\w+) Running/m,
-    )?.[1];
-  const before = (await eventually(nodeOf, Boolean)) ?? '';
-  await leader?.ok(['node', 'update', '--availability', 'drain', before]);
-  await eventually(nodeOf, (node) => node !== undefined && node !== before);
-  expect(await printedOn(leader)).toBe('good\n');
+  await worker?.powerOff();
+  const move = ['--constraint-rm', 'node.hostname==node3', '--constraint-add', 'node.hostname==node2'];
+  await leader?.ok(['service', 'update', '-d', ...move, 'shop_web']);
+  const printed = async () => (await follower?.run(['logs', 'shop-web-1']))?.stdout;
+  await eventually(printed, (text) => text === 'next\n', 90_000);
 });
