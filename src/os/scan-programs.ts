@@ -1,4 +1,4 @@
-import { accessSync, constants, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { AppError } from '../base/app-error.ts';
 import { type ProgramEnd, runPiped } from './program-pipe.ts';
@@ -70,8 +70,8 @@ export async function runScanProgram(
 
 function isProgram(path: string): boolean {
   try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
+    const facts = statSync(path, { throwIfNoEntry: false });
+    return facts?.isFile() === true && (facts.mode & 0o111) !== 0;
   } catch {
     return false;
   }

@@ -1,7 +1,7 @@
 import { makeKeyPair, packageLayer, scannersIn } from '../e2e/images/supply-chain.ts';
 import { ownImages } from '../e2e/product/own-images.ts';
 import { makeWorld } from '../e2e/product/world.ts';
-import { type Bench, line, median } from './harness.ts';
+import { type Bench, line, median, processCpuMs } from './harness.ts';
 
 const serviceCount = 10;
 
@@ -35,18 +35,33 @@ const knownImages: Bench = {
       });
       const { key, pub } = makeKeyPair(world.dir, 'team');
       await world.ok(['image', 'sign', '--key', key, ...names]);
-      const upMs = async (): Promise<number> => {
-        const times: number[] = [];
-        // The first one makes the images known.
-        for (let run = 0; run <= 4 * runs; run += 1)
-          times.push((await world.ok(['compose', 'up', '-d'], { cwd })).wallMs);
-        return median(times.slice(1));
+      const pid = await world.daemonPid();
+      const up = async () =>
+        (await world.ok(['compose', 'up', '-d'], { cwd, timeoutMs: 400_000 })).wallMs;
+      const measure = async (): Promise<{ wallMs: number; cpuMs: number }> => {
+        // The images become known, and the daemon's code is compiled.
+        for (let run = 0; run < 5; run += 1) await up();
+        const [times, before] = [[] as number[], processCpuMs(pid)];
+        for (let run = 0; run < 4 * runs; run += 1) times.push(await up());
+        return { wallMs: median(times), cpuMs: (processCpuMs(pid) - before) / times.length };
       };
-      const without = await upMs();
+      const without = await measure();
       await world.ok(['image', 'policy', 'set', '*', '--key', pub, '--fail-on', 'critical']);
-      const withPolicy = await upMs();
-      note(`${without.toFixed(0)} ms without a policy, ${withPolicy.toFixed(0)} ms with one`);
-      return [line({ name: 'policy/up10 added', unit: 'ms', ours: withPolicy - without, bar: '<= 50' })];
+      const withPolicy = await measure();
+      note(`without a policy ${JSON.stringify(without)}, with one ${JSON.stringify(withPolicy)}`);
+      return [
+        line({
+          name: 'policy/up10 added',
+          unit: 'ms',
+          ours: withPolicy.wallMs - without.wallMs,
+          bar: '<= 50',
+        }),
+        line({
+          name: 'policy/up10 added daemon CPU',
+          unit: 'ms',
+          ours: withPolicy.cpuMs - without.cpuMs,
+        }),
+      ];
     } finally {
       await world.close();
       await images.close();

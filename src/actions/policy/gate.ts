@@ -67,8 +67,25 @@ export class ImageGate {
     });
   }
 
-  /** Returns the deployment with each image that has a policy pinned to what was checked; the same one if they are. */
-  async admit(deployment: PreparedDeployment): Promise<PreparedDeployment> {
+  /**
+   * Returns the deployment with each image that has a policy pinned to what was checked; the same one if they are.
+   * Reports progress if that takes long, as a first scan does.
+   */
+  async *admit(
+    deployment: PreparedDeployment,
+  ): AsyncGenerator<ChangeEvent, PreparedDeployment, undefined> {
+    const admitted = this.#admit(deployment);
+    const slow = Promise.withResolvers<null>();
+    const cancel = this.#context.clock.after(1_000, () => slow.resolve(null));
+    if ((await Promise.race([admitted, slow.promise]).finally(cancel)) !== null) return admitted;
+    const step = { kind: 'progress', id: 'Images' } as const;
+    yield { ...step, status: 'working', text: 'Checking' };
+    const result = await admitted;
+    yield { ...step, status: 'done', text: 'Checked' };
+    return result;
+  }
+
+  async #admit(deployment: PreparedDeployment): Promise<PreparedDeployment> {
     const images = { ...deployment.images };
     const [services, serviceHashes] = [
       { ...deployment.project.services },

@@ -88,7 +88,7 @@ export async function* up(
     located.missingFiles?.length === 0 ? located : await locate(context, deployment, caller);
   const pinned = { ...relocated, images: fetched };
   const gate = isDryRun ? null : await imageGateOf(context, caller);
-  const admitted = (await gate?.admit(pinned)) ?? pinned;
+  const admitted = gate === null ? pinned : yield* gate.admit(pinned);
   const isSame =
     relocated === located && admitted === pinned && JSON.stringify(fetched) === JSON.stringify(images);
   const { name } = deployment.project;
