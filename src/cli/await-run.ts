@@ -8,7 +8,7 @@ const pauseMs = { first: 100, max: 2_000 };
 export async function awaitRun(
   { id }: Run,
   read: () => Promise<readonly Run[] | undefined>,
-  { what, hint }: { readonly what: string; readonly hint?: string },
+  what: string,
 ): Promise<Run> {
   for (let ms = pauseMs.first; ; ms = Math.min(pauseMs.max, ms * 1.5)) {
     await setTimeout(ms);
@@ -16,6 +16,7 @@ export async function awaitRun(
     if (run?.state === 'succeeded') return run;
     if (run === undefined)
       throw new AppError({ code: 'CLUSTER_RUN_FAILED', message: `${what} was removed` });
+    const hint = run.exitCode === undefined ? undefined : `flotilla logs ${run.container}`;
     if (!isOpen(run))
       throw new AppError({ code: 'CLUSTER_RUN_FAILED', message: `${what} ${runText(run)}`, hint });
   }

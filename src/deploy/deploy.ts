@@ -6,7 +6,7 @@ import { type DeploymentOptions, plainDeploymentOptions } from '../model/deploym
 import type { Access } from './access.ts';
 import { asStack } from './as-stack.ts';
 import type { Reporting } from './events.ts';
-import { refuseManualJobs } from './job-runs.ts';
+import { deployedJobs, refuseManualJobs } from './job-runs.ts';
 import { type LoadedProject, loadProject, type ProjectSource } from './load-project.ts';
 import { prepare, type Prepared, type PrepareOptions } from './prepare.ts';
 import { locatedError } from './project-error.ts';
@@ -92,7 +92,8 @@ async function* send(
   };
   yield { kind: 'ready' };
   for await (const event of client.events(upProject, { project, body }, signal))
-    yield { kind: 'progress', step: 'change', event };
+    for (const one of event.kind === 'done' ? [...deployedJobs(deployment), event] : [event])
+      yield { kind: 'progress', step: 'change', event: one };
 }
 
 function nothingSelected(disabled: readonly string[]): AppError {

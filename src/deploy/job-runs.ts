@@ -1,4 +1,7 @@
 import { AppError } from '../base/app-error.ts';
+import { selectedServices } from '../graph/selection.ts';
+import type { Deployment } from '../model/deployment.ts';
+import type { ProgressEvent } from '../model/progress.ts';
 import type { Project, Service } from '../model/project.ts';
 import { hasTriggers, jobRunKey } from '../model/service-kinds.ts';
 
@@ -44,5 +47,23 @@ export function refuseManualJobs({ services }: Project, named: readonly string[]
     code: 'CLUSTER_JOB_REFUSED',
     message: `${name} is a job, which this command doesn't run`,
     hint: `flotilla compose run ${name}`,
+  });
+}
+
+/** A line for each job of a deployment, since no container shows that it has been deployed. */
+export function deployedJobs({ project, options }: Deployment): ProgressEvent[] {
+  const chosen = selectedServices(project, {
+    services: options.services,
+    withDependencies: !options.noDeps,
+  });
+  return chosen.flatMap(([name, { triggers }]) => {
+    if (triggers === undefined) return [];
+    const isScheduled = (triggers.schedule ?? []).length > 0 && !options.noStart;
+    return {
+      kind: 'progress',
+      id: `Job ${project.name}_${name}`,
+      status: 'done',
+      text: isScheduled ? 'Scheduled' : 'Created',
+    };
   });
 }

@@ -15,7 +15,12 @@ const requestsPerSecond = 26;
 const enough = 9;
 
 /** Sends requests at a rate that doesn't depend on the responses, and notes when each container first answers. */
-function startLoad(): { rate: number; readonly firstMs: Map<string, number>; readonly end: () => void } {
+function startLoad(): {
+  rate: number;
+  answered: number;
+  readonly firstMs: Map<string, number>;
+  readonly end: () => void;
+} {
   let [owed, lastMs] = [0, performance.now()];
   const timer = setInterval(() => {
     owed += (load.rate * (performance.now() - lastMs)) / 1000;
@@ -23,6 +28,7 @@ function startLoad(): { rate: number; readonly firstMs: Map<string, number>; rea
     for (; owed >= 1; owed -= 1)
       get({ host: '127.0.0.1', port, agent: false }, (response) =>
         response.on('data', (name: Buffer) => {
+          load.answered += 1;
           if (response.statusCode === 200 && !load.firstMs.has(name.toString()))
             load.firstMs.set(name.toString(), performance.now());
         }),
@@ -30,6 +36,7 @@ function startLoad(): { rate: number; readonly firstMs: Map<string, number>; rea
   }, 5);
   const load = {
     rate: requestsPerSecond,
+    answered: 0,
     firstMs: new Map<string, number>(),
     end: () => clearInterval(timer),
   };
@@ -73,6 +80,7 @@ function fivefold(name: string, resources: object): Bench {
         const risenMs = performance.now();
         load.rate *= 5;
         await setTimeout(runs * 72_000);
+        note(`${(load.answered / (runs * 72 + 10)).toFixed(0)} responses a second on average`);
         const { stdout } = await ours.compose(folder, ['why']);
         note(
           `${before} containers before the rise\n${stdout

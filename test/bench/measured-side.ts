@@ -8,7 +8,10 @@ export type Side = {
   readonly name: string;
   /** The directory as seen from this machine, in which `compose` runs. */
   readonly folder: (name: string) => string;
-  readonly compose: (folder: string, args: readonly string[]) => Promise<Spent>;
+  readonly compose: (
+    folder: string,
+    args: readonly string[],
+  ) => Promise<Spent & { readonly stdout: string }>;
   /** The same for `build`, `push` … */
   readonly command: (folder: string, args: readonly string[]) => Promise<Spent>;
   /** With Docker's API, as seen from this machine. */
@@ -28,8 +31,8 @@ export async function spend(
   group: CpuGroup,
   argv: readonly string[],
   options: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>> },
-): Promise<Spent> {
+): Promise<Spent & { readonly stdout: string }> {
   const before = group.usedMs();
-  const { wallMs, cpuMs } = await timed(argv, options);
-  return { wallMs, cpuMs: cpuMs + group.usedMs() - before };
+  const { wallMs, cpuMs, stdout } = await timed(argv, options);
+  return { wallMs, cpuMs: cpuMs + group.usedMs() - before, stdout };
 }

@@ -73,6 +73,16 @@ describe('a scheduled job', () => {
     expect(tasks(world)).toHaveLength(runsMax + 1);
   });
 
+  test('a run that could not start has failed, and leaves no container', () => {
+    const world = deployed();
+    world.behaviours['busybox'] = { rejects: true };
+    at(world, 1);
+    expect([history(world), tasks(world)]).toEqual([
+      [expect.stringMatching(/^1 failed: it could not be started/)],
+      [],
+    ]);
+  });
+
   test('skips its times while a run is in progress', () => {
     const world = deployed(report(), null);
     at(world, 1, 2, 3);

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Engine, LogCursor, LogOptions } from '../../engine/engine.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { type LogLine, isUp } from '../../model/container.ts';
+import { isJobRun } from '../../model/service-kinds.ts';
 import { finalNameOf } from '../../model/final-name.ts';
 import type { TaskObject, TaskState } from '../../model/task-object.ts';
 import type { Context } from '../context.ts';
@@ -307,11 +308,15 @@ class Follower {
 
   #tasks(): readonly TaskObject[] {
     const { queries, projectName, services, index } = this.#options;
+    const isOfNamedJob = (task: TaskObject): boolean => {
+      const service = queries.get('service', task.serviceId);
+      return service !== null && isJobRun(service) && services.includes(service.run?.of ?? '');
+    };
     return queries
       .tasksWithGuests(projectName)
       .filter(
         (task) =>
-          (services.length === 0 || services.includes(task.serviceName)) &&
+          (services.length === 0 || services.includes(task.serviceName) || isOfNamedJob(task)) &&
           (index === null || task.slot === index),
       );
   }

@@ -135,9 +135,7 @@ async function runHistory({ args: [name = ''], options }: Parsed, context: CliCo
 
 async function runNow({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {
   const queued: Run = await (await context.daemon()).call(runBackupSchedule, { name });
-  const { message = '' } = await awaitRun(queued, () => runsOf(context, name), {
-    what: `backup ${name}`,
-  });
+  const { message = '' } = await awaitRun(queued, () => runsOf(context, name), `backup ${name}`);
   await context.out.write(`${plainText(message)}\n`);
 }
 

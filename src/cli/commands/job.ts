@@ -84,10 +84,7 @@ async function runNow({ args: [name = ''], options }: Parsed, context: CliContex
   if (options['detach'] === true) return;
   const read = async (): Promise<ListedJob['runs'] | undefined> =>
     (await client.call(listJobs, { project })).find((one) => one.name === job.name)?.runs;
-  await awaitRun(started, read, {
-    what: `job ${nameOf(job)}`,
-    hint: `flotilla logs ${started.container}`,
-  });
+  await awaitRun(started, read, `job ${nameOf(job)}`);
 }
 
 function nameOf({ projectName, name }: ListedJob): string {

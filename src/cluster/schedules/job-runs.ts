@@ -69,8 +69,9 @@ export function presentRun(
   });
   if (task !== undefined && hasResult(task)) {
     const { state, exitCode, finishedMs, oomKilled, error } = task.status;
+    // It has no output to keep, and would count as unfinished for whoever waits for its data.
     if (state === 'rejected' || exitCode === null)
-      return failed(`it could not be started: ${error?.message ?? 'no reason was given'}`);
+      return failed(`it could not be started: ${error?.message ?? 'no reason was given'}`, true);
     const result = {
       state: exitCode === 0 ? 'succeeded' : 'failed',
       exitCode,

@@ -95,7 +95,9 @@ function LastRun({ run }: { readonly run: Run }): ReactNode {
   return (
     <span title={runText(run)}>
       <Badge status={{ tone: tones[run.state], label: run.state }} /> <Ago timeMs={run.timeMs} />{' '}
-      {run.container !== undefined && <Link href={containerPath(run.container)}>Logs</Link>}
+      {run.container !== undefined && run.startedMs !== undefined && (
+        <Link href={containerPath(run.container)}>Logs</Link>
+      )}
     </span>
   );
 }

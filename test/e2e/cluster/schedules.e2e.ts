@@ -84,7 +84,10 @@ beforeAll(async () => {
   const plan = await compose(first, 'up', '-d', '--plan');
   expect(plan.stdout, plan.stderr).toContain('+ job tick: create\n    schedule: * * * * * (UTC)\n');
   const up = await compose(first, 'up', '-d');
-  expect(up, up.stderr).toMatchObject({ code: 0 });
+  expect(up, up.stderr).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('Job app_tick Scheduled'),
+  });
 }, 300_000);
 afterAll(() => lab.close());
 
@@ -101,6 +104,7 @@ test(
     const again = await second.run(['job', 'run', 'app_report']);
     expect([again.code, again.stderr]).toEqual([1, expect.stringContaining('failed (exit code 3)')]);
     expect(await third.ok(['job', 'logs', 'report'])).toBe('reported\n');
+    expect((await compose(first, 'logs', '--no-log-prefix', 'report')).stdout).toBe('reported\n');
     expect(await history(first, 'job', 'migrate')).toEqual(['succeeded']);
     expect((await compose(first, 'run', 'tick')).stderr).toContain('manual: false');
     expect((await lines(first, 'service', 'ls', '--format', '{{.Name}}')).sort()).toEqual([
