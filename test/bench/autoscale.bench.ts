@@ -9,6 +9,7 @@ import { startOurs } from './ours.ts';
 import { image, serveImage } from './pair.ts';
 
 const port = 28_490;
+const host = 'autoscale.localhost';
 const folder = 'autoscale';
 /** At 5 ms each, these are 65% of two containers with 0.1 CPUs. Five times as many need nine, within the tolerance. */
 const requestsPerSecond = 26;
@@ -26,7 +27,7 @@ function startLoad(): {
     owed += (load.rate * (performance.now() - lastMs)) / 1000;
     lastMs = performance.now();
     for (; owed >= 1; owed -= 1)
-      get({ host: '127.0.0.1', port, agent: false }, (response) =>
+      get({ host: '127.0.0.1', port, headers: { host }, agent: false }, (response) =>
         response.on('data', (name: Buffer) => {
           load.answered += 1;
           if (response.statusCode === 200 && !load.firstMs.has(name.toString()))
@@ -43,37 +44,41 @@ function startLoad(): {
   return load;
 }
 
-async function deploy(ours: Side, resources: object): Promise<void> {
+async function deploy(ours: Side, fields: object): Promise<void> {
   mkdirSync(ours.folder(folder), { recursive: true });
   copyPrograms(join(ours.folder(folder), 'srv'), ['autoscale-server.ts']);
   const web = {
     image,
     command: [...node, '/srv/autoscale-server.ts'],
     volumes: ['./srv:/srv:ro'],
-    ports: [`127.0.0.1:${port}:80`],
     stop_signal: 'SIGKILL',
     healthcheck: {
       test: ['CMD', 'wget', '-qO-', 'http://127.0.0.1/ready'],
       start_period: '30s',
       start_interval: '250ms',
     },
-    deploy: { resources },
-    'x-autoscale': { min: 2, max: 20, cpu: 70 },
+    ...fields,
   };
   writeFileSync(join(ours.folder(folder), 'compose.yaml'), JSON.stringify({ services: { web } }));
   await ours.compose(folder, ['up', '-d', '--wait']);
 }
 
+const proxy = {
+  FLOTILLA_INGRESS_ADDRESS: '127.0.0.1',
+  FLOTILLA_INGRESS_HTTP_PORT: `${port}`,
+  FLOTILLA_INGRESS_HTTPS_PORT: `${port + 1}`,
+};
+
 /** With the usual number of runs, the load stays for six minutes: longer than `scale_down_after`. */
-function fivefold(name: string, resources: object): Bench {
+function fivefold(name: string, fields: object): Bench {
   return {
     name,
     needsRoot: true,
     run: async ({ runs, note }) => {
-      const ours = await startOurs({ mirror: await serveImage(), image });
+      const ours = await startOurs({ mirror: await serveImage(), image, env: proxy });
       let load: ReturnType<typeof startLoad> | null = null;
       try {
-        await deploy(ours, resources);
+        await deploy(ours, fields);
         load = startLoad();
         await setTimeout(10_000);
         const before = load.firstMs.size;
@@ -110,8 +115,14 @@ function fivefold(name: string, resources: object): Bench {
   };
 }
 
+const byCpu = { ports: [`127.0.0.1:${port}:80`], 'x-autoscale': { min: 2, max: 20, cpu: 70 } };
+
 export const benches: readonly Bench[] = [
-  fivefold('autoscale-reserved', { reservations: { cpus: '0.1' } }),
+  fivefold('autoscale-requests', {
+    'x-ingress': [{ host, port: 80, tls: 'off' }],
+    'x-autoscale': { min: 2, max: 20, requests_per_second: 14 },
+  }),
+  fivefold('autoscale-reserved', { ...byCpu, deploy: { resources: { reservations: { cpus: '0.1' } } } }),
   // The containers can't show more than 100%, so it takes several steps.
-  fivefold('autoscale-limited', { limits: { cpus: '0.1' } }),
+  fivefold('autoscale-limited', { ...byCpu, cpus: 0.1 }),
 ];

@@ -22,6 +22,7 @@ const pools = [{ cidr: `198.${18 + Math.floor(part / 16)}.${(part % 16) * 16}.0/
 export async function startOurs(options: {
   readonly mirror: string;
   readonly image: string;
+  readonly env?: Readonly<Record<string, string>>;
 }): Promise<Side> {
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
   writeFileSync(
@@ -37,6 +38,7 @@ export async function startOurs(options: {
     FLOTILLA_RUN: join(dir, 'run'),
     FLOTILLA_CONFIG: join(dir, 'config.json'),
     NO_COLOR: '1',
+    ...options.env,
   };
   const group = makeCpuGroup('ours');
   const daemon = spawn(flotilla, ['daemon'], {
