@@ -48,6 +48,8 @@ describe('the number of containers', () => {
     ['doubles at most if it is large', 10, cpu(900, 10), 20],
     ['stays if the containers that are starting will take the load', 4, cpu(100, 2), 4],
     ['grows if they will not', 4, cpu(150, 2), 6],
+    ['doubles if all are at their limit', 4, { ...cpu(60, 4), isAtLimit: true }, 8],
+    ['does not double again while those start', 8, { ...cpu(60, 4), isAtLimit: true }, 8],
     ['grows despite a missing value', 4, cpu(100, 3, true), 6],
     ['does not shrink with a missing value', 4, cpu(1, 3, true), 4],
     ['stays without any value', 4, cpu(0, 0), 4],

@@ -48,7 +48,7 @@ function elect(store): void {
 
 describe('the autoscaler', () => {
   const web = service({
-    cpus: 0.5,
+    deploy: { resources: { reservations: { cpus: 0.5 } }, placement: {} },
     'x-autoscale': { min: 2, max: 9, cpu: 50, scale_down_after: '30s' },
   });
 
@@ -106,6 +106,32 @@ describe('the autoscaler', () => {
     await pass(36);
     expect(stored().replicas).toBe(2);
   });
+});
+
+test('requests are summed over all proxies, and a silent node keeps the service from shrinking', async () => {
+  const routes = [{ host: 'shop.localhost', port: 80, tls: 'off' }];
+  const autoscale = { min: 2, max: 9, requests_per_second: 10, scale_down_after: '0s' };
+  const load = { rate: 0, requests: 0, missing: [] };
+  const { store, schedules } = leader(
+    { web: service({ 'x-ingress': routes, 'x-autoscale': autoscale }) },
+    async (view) => {
+      load.requests += 2 * load.rate;
+      const traffic = [
+        { taskId: allOf(view, 'task')[0].id, requests: load.requests, errors: 0, inFlight: 0 },
+      ];
+      const sample = { epoch: '', monotonicMs: clock.nowMs(), traffic, usage: [] };
+      return { nodes: new Map(['a', 'b'].map((id) => [id, sample])), missing: load.missing };
+    },
+  );
+  const stored = () => allOf(store.view(), 'service')[0];
+  await schedules.explain(stored());
+  const counts: number[] = [];
+  for (const change of [{ rate: 25 }, { rate: 0, missing: ['c'] }, { missing: [] }]) {
+    Object.assign(load, change);
+    await pass(20);
+    counts.push(stored().replicas);
+  }
+  expect(counts).toEqual([5, 5, 2]);
 });
 
 describe('jobs', () => {

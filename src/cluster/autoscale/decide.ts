@@ -9,6 +9,8 @@ export type Reading = {
   readonly measured: number;
   /** A ready container has no value, or a node has not said how many requests it got. */
   readonly isIncomplete: boolean;
+  /** All of them use what their limit allows, so the load may be any amount higher. */
+  readonly isAtLimit?: boolean;
 };
 
 export type Observation = {
@@ -113,7 +115,7 @@ function down(
 
 /** Containers without a value count as idle for an increase. A missing value rules out a decrease. */
 function recommend(
-  { metric, total, measured, isIncomplete }: Reading,
+  { metric, total, measured, isIncomplete, isAtLimit = false }: Reading,
   target: number,
   replicas: number,
 ): { readonly replicas: number; readonly reason: string } {
@@ -124,8 +126,14 @@ function recommend(
   const needed = Math.ceil(total / target);
   const asks = { replicas: needed, reason: `${said}, which needs ${needed}` };
   if (Math.abs(average - target) <= tolerance * target) return { replicas, reason: said };
+  const isShort = total / replicas - target > tolerance * target;
+  if (isShort && isAtLimit && needed < 2 * measured)
+    return {
+      replicas: 2 * measured,
+      reason: `${said}; all are at their limit, so their number doubles`,
+    };
   if (average > target)
-    return total / replicas - target > tolerance * target
+    return isShort
       ? asks
       : {
           replicas,

@@ -5,6 +5,7 @@ import type { Change } from '../../model/transaction.ts';
 import { patch } from '../decide/draft.ts';
 import { isReady, presentUpdate } from '../decide/update.ts';
 import { asVersionOf, scaled } from '../decide/versions.ts';
+import { lowerResources } from '../lower/resources.ts';
 import type { TaskRates } from '../samples.ts';
 import { tasksOfService, type View } from '../state/view.ts';
 import type { Observation, Reading } from './decide.ts';
@@ -54,9 +55,17 @@ export function observe(
       total: sum(values),
       measured: values.length,
       isIncomplete: values.length < ready.length,
+      isAtLimit:
+        metric === 'cpu' &&
+        ready.every((task) => usesCpuLimit(asVersionOf(service, task), rates.get(task.id))),
     };
   });
   return { replicas: service.replicas, readings, isUpdating: presentUpdate(service)?.endedMs === null };
+}
+
+function usesCpuLimit({ spec }: ServiceObject, rates: TaskRates | undefined): boolean {
+  const limit = (lowerResources(spec).nanoCpus ?? Infinity) / 1e9;
+  return (rates?.cpus ?? 0) >= 0.95 * limit;
 }
 
 function sum(values: readonly number[]): number {
