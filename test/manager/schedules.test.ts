@@ -116,9 +116,8 @@ test('requests are summed over all proxies, and a silent node keeps the service 
     { web: service({ 'x-ingress': routes, 'x-autoscale': autoscale }) },
     async (view) => {
       load.requests += 2 * load.rate;
-      const traffic = [
-        { taskId: allOf(view, 'task')[0].id, requests: load.requests, errors: 0, inFlight: 0 },
-      ];
+      const first = allOf(view, 'task').find((one) => one.slot === 1);
+      const traffic = [{ taskId: first.id, requests: load.requests, errors: 0, inFlight: 0 }];
       const sample = { epoch: '', monotonicMs: clock.nowMs(), traffic, usage: [] };
       return { nodes: new Map(['a', 'b'].map((id) => [id, sample])), missing: load.missing };
     },

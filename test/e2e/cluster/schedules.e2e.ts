@@ -5,6 +5,7 @@ import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import { startSwarm } from '../../lab/start-swarm.ts';
 import { runProcess } from '../../run-process.ts';
+import { makeKeyPair } from '../images/supply-chain.ts';
 import { eventually } from '../product/world.ts';
 import { exported, scheduled, sections } from './backup-page.ts';
 
@@ -188,4 +189,12 @@ test('a scheduled job has run once for each time, and ends with `down`', { timeo
     (all) => all.length === 0,
   );
   expect(await Promise.all(lab.machines.map((one) => one.ok(['ps', '-aq'])))).toEqual(['', '', '']);
+});
+
+test('an image policy applies to jobs', { timeout }, async () => {
+  makeKeyPair(first.dir, 'own');
+  await first.ok(['image', 'policy', 'set', 'busybox', '--key', 'own.pub']);
+  const input = 'jobs: {tick: {image: busybox, triggers: {schedule: ["* * * * *"]}}}';
+  const up = await first.run(['compose', '-p', 'other', '-f', '-', 'up', '-d'], { input });
+  expect([up.code, up.stderr]).toEqual([1, expect.stringContaining('DAEMON_IMAGE_UNSIGNED')]);
 });
