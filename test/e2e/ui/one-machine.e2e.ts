@@ -300,6 +300,18 @@ test('every other page has a URL', async () => {
   await see(page, 'No volumes');
 });
 
+test('a job shows its schedule, and is run with a button', async () => {
+  const job = '{image: busybox, command: [echo, done], triggers: {schedule: ["0 0 29 2 *"]}}';
+  const cwd = world.project({ 'compose.yaml': `name: chores\njobs: {report: ${job}}` });
+  await world.ok(['compose', 'up', '-d'], { cwd });
+  await page.goto('/jobs');
+  await see(page, '0 0 29 2 * (UTC)');
+  await press(page, 'Run report');
+  await see(page, 'succeeded');
+  await look('jobs-with-run');
+  await world.ok(['compose', 'down'], { cwd });
+});
+
 test('the page says when it is stale, and recovers when the daemon is back', async () => {
   await page.goto('/applications/blog');
   await row('app').getByText('2/2').waitFor();
