@@ -20,8 +20,9 @@ if has apt-get && [ ! -d /sys/module/wireguard ] && ! modinfo wireguard >/dev/nu
   has wireguard-go || need wireguard-go
 fi
 
-# Only `volume move`, `volume backup` and `volume restore` need these, and not every distribution has restic.
+# Only routes, and moves and backups of volumes need these, and not every distribution has restic.
 optional=
+has haproxy || optional="$optional haproxy"
 has rsync || optional="$optional rsync"
 has restic || optional="$optional restic"
 has setpriv || optional="$optional util-linux"
@@ -44,5 +45,6 @@ install() {
 ! has apt-get || apt-get update -qq || true
 [ -z "$missing" ] || install $missing
 for one in $optional; do
-  install "$one" || echo "warning: $one was not installed; moves or backups of volumes need it" >&2
+  install "$one" || echo "warning: $one was not installed; flotilla doctor says what needs it" >&2
+  [ "$one" != haproxy ] || "$home/packaging/idle-haproxy.sh"
 done

@@ -19,6 +19,7 @@ import { buildActions } from './images/builds.ts';
 import { imageTransferActions } from './images/image-transfers.ts';
 import { imageActions } from './images/images.ts';
 import { sharedImageActions } from './images/shared-images.ts';
+import { ingressActions } from './ingress/actions.ts';
 import { logActions } from './logs/container-output.ts';
 import { trafficActions } from './networks/traffic.ts';
 import { networkActions } from './networks/networks.ts';
@@ -71,6 +72,7 @@ export const allActions: Actions = {
     ...imagePolicyActions,
     ...imageTransferActions,
     loadImagesAction,
+    ...ingressActions,
     listPathAction,
     ...logActions,
     ...networkActions,

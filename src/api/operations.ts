@@ -9,6 +9,7 @@ import * as imagePolicies from './image-policies.ts';
 import * as git from './git.ts';
 import * as imageTransfers from './image-transfers.ts';
 import * as images from './images.ts';
+import * as ingress from './ingress.ts';
 import * as membership from './membership.ts';
 import * as networks from './networks.ts';
 import * as needs from './needs.ts';
@@ -45,6 +46,7 @@ export const operations: Readonly<Record<string, Named>> = {
   Applications: operationsIn(deploy, projects, sources),
   Services: operationsIn(services, serviceDetails),
   'Jobs and scheduled backups': operationsIn(schedules),
+  Routes: operationsIn(ingress),
   'Nodes and tasks': operationsIn(nodes, tasks),
   Containers: operationsIn(runs, containers, sessions, portForward, usageSamples),
   Images: operationsIn(images, imageTransfers, builds),

@@ -103,6 +103,10 @@ export const commands: Subcommands = {
     summary: 'Change the limits and the restart policy of containers',
     load: async () => (await import('./commands/update.ts')).updateCommand,
   },
+  ingress: {
+    summary: 'Show the routes from host names to services',
+    load: async () => (await import('./commands/ingress.ts')).ingressCommand,
+  },
   why: {
     summary: 'Explain what a service waits for, and why it was restarted or replaced',
     load: async () => (await import('./commands/why.ts')).whyCommand,

@@ -1,10 +1,11 @@
 import type { Clock } from '../base/clock.ts';
 import { readTextIfThere, writeFileWhole } from '../os/files.ts';
-import { ask, send } from './master-socket.ts';
+import { ask } from './master-socket.ts';
 
 const earlierLengthMax = 2 * 1024 * 1024;
-const againMs = 200;
-const show = '@1 show events access';
+const againMs = 500;
+/** Several lines, because two requests in one millisecond may look the same. */
+const endLength = 1_000;
 
 /**
  * A worker logs to a ring in its own memory, which costs no system call and needs no daemon. A reload starts a new
@@ -14,6 +15,7 @@ export class AccessLog {
   readonly #path: string;
   readonly #socketPath: string;
   readonly #clock: Clock;
+  #turn: Promise<unknown> = Promise.resolve();
 
   constructor(options: { readonly dir: string; readonly socketPath: string; readonly clock: Clock }) {
     this.#path = `${options.dir}/earlier.log`;
@@ -23,62 +25,54 @@ export class AccessLog {
 
   /** Runs a reload, and keeps the lines from before it. */
   async around(reload: () => Promise<void>): Promise<void> {
-    const text = `${await this.#earlier()}${await this.#current()}`;
-    await reload();
-    const cut =
-      text.length > earlierLengthMax ? text.indexOf('\n', text.length - earlierLengthMax) + 1 : 0;
-    await writeFileWhole(this.#path, text.slice(cut));
+    await this.#inTurn(async () => {
+      const text = await this.#read();
+      await reload();
+      const cut =
+        text.length > earlierLengthMax ? text.indexOf('\n', text.length - earlierLengthMax) + 1 : 0;
+      await writeFileWhole(this.#path, text.slice(cut));
+    });
   }
 
+  /** New lines are those after the end of the last reading. If that is gone, the ring has only new ones. */
   async *lines(following: AbortSignal | null): AsyncGenerator<readonly string[]> {
-    yield linesOf(await this.#earlier());
-    if (following === null) return yield linesOf(await this.#current());
-    let last = '';
-    while (!following.aborted) {
-      for await (const lines of this.#follow(following, last)) {
-        last = lines.at(-1) ?? last;
-        yield lines;
-      }
+    let text = await this.#inTurn(() => this.#read());
+    yield linesOf(text);
+    while (following?.aborted === false) {
       await this.#clock.sleep(againMs);
+      const end = text.slice(-endLength);
+      const [earlier, current] = await this.#inTurn(() =>
+        Promise.all([this.#earlier(), this.#current()]),
+      );
+      if (current === '') continue;
+      text = `${earlier}${current}`;
+      const at = end === '' ? 0 : text.lastIndexOf(end);
+      yield linesOf(at < 0 ? current : text.slice(at + end.length));
     }
   }
 
-  /** Ends with the connection. `last`: the last line of the one before, which may have had the same ring. */
-  async *#follow(signal: AbortSignal, last: string): AsyncGenerator<readonly string[]> {
-    const socket = send(this.#socketPath, `${show} -w`, { isEnded: false });
-    const end = (): void => void socket.destroy();
-    signal.addEventListener('abort', end);
-    let rest = '';
-    let isRepeated = last !== '' && (await this.#current()).includes(last);
-    try {
-      for await (const chunk of socket) {
-        const text = `${rest}${String(chunk)}`;
-        const cut = text.lastIndexOf('\n') + 1;
-        rest = text.slice(cut);
-        const lines = linesOf(text.slice(0, cut));
-        const start = isRepeated ? lines.indexOf(last) + 1 : 0;
-        if (isRepeated && start === 0) continue;
-        isRepeated = false;
-        yield lines.slice(start);
-      }
-    } catch {
-      // The proxy is reloading, or not running.
-    } finally {
-      signal.removeEventListener('abort', end);
-      end();
-    }
+  /** During a reload, ring and file don't belong together. */
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#turn.then(work);
+    this.#turn = result.catch(() => undefined);
+    return result;
+  }
+
+  async #read(): Promise<string> {
+    return `${await this.#earlier()}${await this.#current()}`;
   }
 
   async #earlier(): Promise<string> {
     return (await readTextIfThere(this.#path)) ?? '';
   }
 
-  #current(): Promise<string> {
-    return ask(this.#socketPath, show).catch(() => '');
+  /** Without the empty line that ends every answer. */
+  async #current(): Promise<string> {
+    const text = (await ask(this.#socketPath, '@1 show events access').catch(() => '')).trimEnd();
+    return text === '' ? '' : `${text}\n`;
   }
 }
 
-/** The ring also has HAProxy's own messages. */
 function linesOf(text: string): string[] {
-  return text.split('\n').filter((line) => /^\d+\.\d+ /.test(line));
+  return text.split('\n').slice(0, -1);
 }

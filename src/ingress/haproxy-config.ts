@@ -1,5 +1,6 @@
 import { sha256Hex } from '../base/sha256.ts';
 import type { AssignedRoute, IngressSettings, RoutedService } from '../model/ingress.ts';
+import { logFormat } from './access-line.ts';
 import { backendLines, backendOf, redirectorLines, redirectorOf } from './backend-config.ts';
 import { quoted, section, subnetAcl, word } from './config-words.ts';
 import { handoverBackendLines, handoverLines } from './handover.ts';
@@ -36,8 +37,6 @@ export type ProxyConfig = {
 
 export const configFile = 'haproxy.cfg';
 
-/** The host comes last, because it is the only field in which a client can put spaces. */
-const logFormat = '%Ts.%ms %ci %b %s %ST %B %Ta %ts %HM %HPO %HV %[var(txn.host)]';
 const accessLogBytes = 2 * 1024 * 1024;
 
 /** The files for HAProxy 2.6 to 3.0. Pure. Errors: those of `word`. */

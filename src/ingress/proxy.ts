@@ -14,7 +14,7 @@ export type Proxy = {
   readonly status: () => Promise<ProxyStatus>;
   /** Sends one line to HAProxy's master socket; '' if it is not running. Errors: INGRESS_PROXY_FAILED. */
   readonly command: (line: string) => Promise<string>;
-  /** The lines of the access log, oldest first; with a signal, also new ones until it is aborted. */
+  /** The lines of the access log: all past ones together; with a signal, new ones until it is aborted. */
   readonly accessLog: (following: AbortSignal | null) => AsyncIterable<readonly string[]>;
   /** Ends it, and removes its files. */
   readonly remove: () => Promise<void>;

@@ -35,9 +35,11 @@ import {
   type View,
 } from '../cluster/state/view.ts';
 import { imagesOfNode } from '../cluster/view/assignment.ts';
+import { allRouted, hasProxy } from '../cluster/view/ingress.ts';
 import type { NodeObjects } from '../model/assignment.ts';
 import type { NodeData, PathChange } from '../model/data-record.ts';
 import type { PreparedDeployment } from '../model/deployment.ts';
+import type { RoutedService } from '../model/ingress.ts';
 import type {
   ConfigObject,
   NodeObject,
@@ -131,6 +133,9 @@ export type Queries = {
   readonly unneededImages: (images: readonly HeldImage[]) => readonly string[];
   /** How far a move by `service rebalance` is. */
   readonly moveState: (serviceId: string, move: Parameters<typeof moveStateOf>[2]) => MoveState;
+  /** The services with routes, as the proxies are told. */
+  readonly routed: () => readonly RoutedService[];
+  readonly hasProxy: (nodeId: string) => boolean;
   /** The listener gets what has changed. */
   readonly onCommit: (listener: (changes: readonly StoreEvent[]) => void) => () => void;
 };
@@ -215,6 +220,8 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     assignedImages: (nodeId) => imagesOfNode(store.view(), nodeId),
     unneededImages: (images) => unneededImages(store.view(), images),
     moveState: (serviceId, move) => moveStateOf(store.view(), serviceId, move),
+    routed: () => allRouted(store.view()),
+    hasProxy: (nodeId) => hasProxy(store.view(), nodeId),
     keptImages: () => neededImages(store.view()),
     onCommit: (listener) => store.onCommit(({ events }) => listener(events)),
   };

@@ -74,6 +74,15 @@ export function routeText(route: Route): string {
   return `${urlOf(route)} to ${route.port}${options.length === 0 ? '' : ` (${options.join(', ')})`}`;
 }
 
+/** Why a node does not serve routes. */
+export function proxyProblemText(problem: {
+  readonly node: string;
+  readonly message: string;
+  readonly hint: string | null;
+}): string {
+  return `the proxy of node ${problem.node}: ${problem.message}${problem.hint === null ? '' : `; ${problem.hint}`}`;
+}
+
 /** Notes that the value of a key is not what is `wanted`. */
 type Refuse = (path: RouteMistake['path'], value: unknown, wanted: string, hint: string) => void;
 

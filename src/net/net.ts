@@ -11,6 +11,8 @@ export type TrafficQuestion = {
   readonly networkIds: readonly string[];
   /** Published ports, as `8080/tcp`; null: all. */
   readonly ports: ReadonlySet<string> | null;
+  /** TCP ports of the host itself, such as those of the proxy. `address` null: all. */
+  readonly hostPorts?: readonly { readonly address: string | null; readonly port: number }[];
   /** Packets must be answered, too. Only for containers that have no firewall of their own. */
   readonly needsAnswers: boolean;
 };

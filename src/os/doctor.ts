@@ -61,6 +61,7 @@ export function examineMachine({
       isRequired: false,
     },
     wireguardCheck(),
+    { ...programCheck('HAProxy, for routes', ['haproxy']), isRequired: false },
     { ...programCheck('rsync, for `volume move`', ['rsync']), isRequired: false },
     { ...programCheck('restic, for `volume backup`', ['restic']), isRequired: false },
     diskCheck(root),
@@ -188,10 +189,14 @@ function programCheck(name: string, programs: readonly string[]): Check {
 function versionOf(program: string): string | null {
   const path = findProgram([program]);
   if (path === null) return null;
-  const { status, stdout } = spawnSync(path, [program === 'restic' ? 'version' : '--version'], {
-    encoding: 'utf8',
-    timeout: 5000,
-  });
+  const { status, stdout } = spawnSync(
+    path,
+    [{ restic: 'version', haproxy: '-v' }[program] ?? '--version'],
+    {
+      encoding: 'utf8',
+      timeout: 5000,
+    },
+  );
   return status === 0 ? (stdout.split('\n')[0] ?? program) : null;
 }
 

@@ -1,6 +1,7 @@
 import {
   Box,
   Boxes,
+  Globe,
   HardDrive,
   GitBranch,
   KeyRound,
@@ -25,6 +26,7 @@ import { JobsPage } from './pages/jobs.tsx';
 import { OverviewPage } from './pages/overview.tsx';
 import { ImagesPage, NetworksPage } from './pages/resources.tsx';
 import { RepositoriesPage } from './pages/repositories.tsx';
+import { RoutesPage } from './pages/routes.tsx';
 import { SecretsPage } from './pages/secrets.tsx';
 import { SignInPage } from './pages/sign-in.tsx';
 import { VolumesPage } from './pages/volumes.tsx';
@@ -44,6 +46,7 @@ const sections: readonly Section[] = [
   { path: '/', title: 'Overview', icon: LayoutDashboard, page: OverviewPage },
   { path: '/applications', title: 'Applications', icon: Boxes, page: ApplicationsPage },
   { path: '/containers', title: 'Containers', icon: Box, page: ContainersPage },
+  { path: '/routes', title: 'Routes', icon: Globe, page: RoutesPage },
   { path: '/jobs', title: 'Jobs', icon: ListChecks, page: JobsPage },
   { path: '/cluster', title: 'Cluster', icon: Server, page: ClusterPage },
   { path: '/images', title: 'Images', icon: Layers, page: ImagesPage, startsGroup: true },

@@ -12,6 +12,7 @@ import type { CheckOptions } from './check-on-nodes.ts';
 import { imageFacts, missingImages } from './deployed-images.ts';
 import { ImageChoice } from './image-choice.ts';
 import { share } from '../images/shared-images.ts';
+import { refuseProxyConflicts, routeEvents } from '../ingress/in-deployments.ts';
 import { missingFilesOf } from './missing-files.ts';
 import { trafficWarnings } from '../networks/traffic.ts';
 import { preflight, startedServices } from './preflight.ts';
@@ -111,6 +112,8 @@ export async function* up(
   try {
     for await (const event of follow({ ...context, control }, caller, name, goal, timeoutMs, change)) {
       if (event.kind === 'done') yield* [...((await whenKept?.()) ?? []), ...(await warnings())];
+      if (event.kind === 'done' && !isDryRun)
+        yield* routeEvents(context, { deployment, services: startedServices(deployment) }, caller);
       yield event;
     }
   } catch (error) {
@@ -225,6 +228,8 @@ async function* rollback(
   await admitRollback(context, caller, deployment);
   const missingFiles =
     deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);
+  const restored = deployment && { deployment, services: startedServices(deployment) };
+  if (restored !== null) await refuseProxyConflicts(context, restored, caller.signal);
   const result = await control.rollback({ ...wanted, missingFiles });
   const id = `Revision ${result.restored}`;
   yield { kind: 'progress', id, status: 'working', text: 'Restoring' };
@@ -237,6 +242,8 @@ async function* rollback(
     timeoutMs,
     async () => result,
   )) {
+    if (event.kind === 'done' && restored !== null && !isDryRun)
+      yield* routeEvents(context, restored, caller);
     if (event.kind === 'done') yield { kind: 'progress', id, status: 'done', text: 'Restored' };
     yield event;
   }

@@ -2,6 +2,7 @@ import { evidenceLinesMax, evidenceOf, shownLine } from '../../agent/failure-evi
 import type { ServiceExplanation } from '../../api/projects.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isJobRun } from '../../model/service-kinds.ts';
+import { isRouted } from '../../model/routes.ts';
 import type { TaskEvidence } from '../../model/service-update.ts';
 import type { TaskObject, TaskStatus } from '../../model/task-object.ts';
 import type { Context, ManagerContext } from '../context.ts';
@@ -38,11 +39,15 @@ export async function explain(
   const timed = new Map<string, readonly string[] | undefined>();
   for (const service of queries.services(projectName))
     if (chosen.has(service.name)) timed.set(service.name, await parts.schedules?.explain(service));
+  const routes = queries.services(projectName).some((one) => chosen.has(one.name) && isRouted(one))
+    ? await (await import('../ingress/routes.ts')).explainRoutes(parts, projectName, { signal })
+    : null;
   return [...chosen].map((serviceName) => ({
     service: serviceName,
     lines: [
       ...queries.explain({ projectName, serviceName, nowMs: clock.nowMs() }),
       ...(timed.get(serviceName) ?? []),
+      ...(routes?.get(serviceName) ?? []),
       ...(byService.get(serviceName) ?? []).flatMap((task) => outputs.get(task) ?? []),
     ],
   }));

@@ -81,7 +81,7 @@ export function heldPorts(
 }
 
 /** A stopped container that won't be started by itself has released its ports. */
-function isAtRest({ desired, status }: TaskObject): boolean {
+export function isAtRest({ desired, status }: TaskObject): boolean {
   return (
     desired === 'stopped' ||
     (desired === 'running' && status.desired === 'running' && status.state === 'exited')

@@ -15,6 +15,7 @@ import { missingContainers } from '../containers/joined-containers.ts';
 import type { Context } from '../context.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
 import { pullAll } from '../images/images.ts';
+import { refuseProxyConflicts } from '../ingress/in-deployments.ts';
 import { type CheckOptions, checkOnNodes } from './check-on-nodes.ts';
 import { heldPorts, hostNeeds, hostProblems } from './needs.ts';
 import { isStandalone } from '../../model/standalone.ts';
@@ -36,6 +37,7 @@ export async function* preflight(
     name,
     hasNoPorts ? { ...one, ports: [] } : one,
   ]);
+  await refuseProxyConflicts(on, { deployment, services }, options.signal);
   const isCluster = queries.all('node').length > 1;
   const held = heldPorts(queries, deployment.project.name);
   const found = [

@@ -9,6 +9,7 @@ import type { Check } from '../../os/doctor-disk.ts';
 import { runPackaging } from '../../os/packaging.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
+import { proxyChecks } from './doctor-ingress.ts';
 import { packetChecks } from './doctor-network.ts';
 import { scheduleChecks } from './doctor-schedules.ts';
 
@@ -32,6 +33,7 @@ async function runDoctor({ options }: Parsed, context: CliContext): Promise<void
     ...(await packetChecks(client, context)),
     ...(await scheduleChecks(client)),
     ...(client === null ? [] : [...(await subnetChecks(client)), ...(await networkChecks(client))]),
+    ...(client === null ? [] : await proxyChecks(client)),
   ];
   const missing = checks.filter((one) => !one.isOk && one.isRequired);
   if (options['format'] === 'json') context.out.write(`${JSON.stringify(checks)}\n`);

@@ -31,7 +31,10 @@ export function hasProxy(view: View, nodeId: string): boolean {
 
 /** What the proxy of a node serves, sorted by ID. */
 export function routedFor(view: View, nodeId: string): RoutedService[] {
-  if (!hasProxy(view, nodeId)) return [];
+  return hasProxy(view, nodeId) ? allRouted(view) : [];
+}
+
+export function allRouted(view: View): RoutedService[] {
   return allOf(view, 'service').flatMap((one) => (isRouted(one) ? routedServiceOf(view, one) : []));
 }
 

@@ -10,7 +10,13 @@ export type Blocker = NftChain & {
 
 export type Need =
   | { readonly kind: 'FORWARD' | 'INPUT' | 'OUTPUT' }
-  | { readonly kind: 'port'; readonly hostPort: number; readonly protocol: string };
+  | {
+      readonly kind: 'port';
+      readonly hostPort: number;
+      readonly protocol: string;
+      /** A program of the host listens on it: it is not forwarded. */
+      readonly isOfHost?: boolean;
+    };
 
 export function blockerText({ family, table, chain, program }: Blocker): string {
   return program === 'iptables-legacy'
@@ -19,6 +25,10 @@ export function blockerText({ family, table, chain, program }: Blocker): string 
 }
 
 export function commandsFor(need: Need, by: Blocker, names: KernelNames, vxlanPort: number): string[] {
+  if (by.table === 'firewalld' && need.kind === 'port' && need.isOfHost === true)
+    return ['', '--permanent '].map(
+      (when) => `sudo firewall-cmd ${when}--add-port=${need.hostPort}/${need.protocol}`,
+    );
   if (by.table === 'firewalld')
     return need.kind === 'port'
       ? [
@@ -48,6 +58,8 @@ function matchesOf(need: Need, vxlanPort: number): (readonly [string, string])[]
     `${from[0]} ${protocol} dport ${port}`,
     `${from[1]} -p ${protocol} --dport ${port}`,
   ];
+  if (need.kind === 'port' && need.isOfHost === true)
+    return [[`${need.protocol} dport ${need.hostPort}`, `-p ${need.protocol} --dport ${need.hostPort}`]];
   if (need.kind === 'port')
     return [
       [

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { formatIp } from '../../base/cidr.ts';
+import { formatIp, parseIp } from '../../base/cidr.ts';
 import type { Clock } from '../../base/clock.ts';
 import { overlayPortsDefault } from '../../model/node-network.ts';
 import { isNetworkNamespace } from '../../os/netns.ts';
@@ -35,7 +35,7 @@ export function createTrafficCheck(parts: Parts): {
       const hasRules = parts.firewall.exists();
       if (!hasRules && !question.needsAnswers) return [];
       await parts.firewall.follow(state.overlay?.ports.plain ?? null);
-      const ports = hasRules ? portsOf(state, question) : [];
+      const ports = hasRules ? [...portsOf(state, question), ...hostPortsOf(question)] : [];
       await closing;
       const outside = ports.length === 0 ? null : openOutside(parts.names, parts.links);
       // Above the ports that the kernel chooses by default.
@@ -108,18 +108,33 @@ function casesOf(
   );
 }
 
-function portsOf(state: CheckedState, { ports }: TrafficQuestion): CheckedPort[] {
+type Port = Pick<CheckedPort, 'hostIp' | 'hostPort' | 'protocol'> & { readonly isOfHost?: boolean };
+
+function isForOthers({ hostIp }: Port): boolean {
+  return hostIp.family === 4 && !formatIp(hostIp).startsWith('127.');
+}
+
+function hostPortsOf({ hostPorts = [] }: TrafficQuestion): Port[] {
+  return hostPorts
+    .flatMap(({ address, port }): Port[] => {
+      const hostIp = parseIp(address ?? '0.0.0.0');
+      return hostIp === null ? [] : [{ hostIp, hostPort: port, protocol: 'tcp', isOfHost: true }];
+    })
+    .filter(isForOthers);
+}
+
+function portsOf(state: CheckedState, { ports }: TrafficQuestion): Port[] {
   return state.ports
-    .filter(({ hostIp }) => hostIp.family === 4 && !formatIp(hostIp).startsWith('127.'))
+    .filter(isForOthers)
     .filter(({ hostPort, protocol }) => ports?.has(`${hostPort}/${protocol}`) ?? true)
     .slice(0, portsMax);
 }
 
-function portCase({ hostIp, hostPort, protocol }: CheckedPort, from: string | null): Case {
+function portCase({ hostIp, hostPort, protocol, isOfHost = false }: Port, from: string | null): Case {
   const ip = hostIp.value === 0n ? probeIps.host : hostIp;
   return {
     what: `${hostPort}/${protocol}`,
-    need: { kind: 'port', hostPort, protocol },
+    need: { kind: 'port', hostPort, protocol, isOfHost },
     probe: { from, protocol, ip, port: hostPort, needsAnswer: false },
   };
 }
@@ -152,7 +167,7 @@ function findingOf(
     by = {
       family: 'ip',
       table: 'filter',
-      chain: isPort ? 'FORWARD' : need.kind,
+      chain: isPort ? (need.isOfHost === true ? 'INPUT' : 'FORWARD') : need.kind,
       program: 'iptables-legacy',
     };
   // ufw's rules are read, because they may be for other senders or links, and the container may not be ready yet.

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Lab, openLab } from '../../lab/lab.ts';
-import type { Machine } from '../../lab/machine.ts';
+import { flotilla, type Machine } from '../../lab/machine.ts';
 import { startSwarm } from '../../lab/start-swarm.ts';
 import { runProcess } from '../../run-process.ts';
 
@@ -10,44 +10,38 @@ let manager: Machine;
 let worker: Machine;
 const patiently = { timeout: 30_000 };
 
-function site(node: string, route: string, more = ''): string {
+function site(node: string, more: string): string {
   return `
     image: busybox
     command: [sh, -c, "echo ${node} > /tmp/index.html; exec httpd -f -p 3000 -h /tmp"]
     stop_grace_period: 0s
     deploy: {placement: {constraints: [node.hostname == ${node}]}}
-    x-ingress: [{${route}, port: 3000, tls: off}]
     ${more}`;
 }
 
-const shop = (host: string): string => `
-services:
-  web: ${site('node2', `host: ${host}`)}
-  admin: ${site('node1', 'host: admin.test', 'networks: [private]')}
+const route = (host: string): string => `x-ingress: [{host: ${host}, port: 3000, tls: off}]`;
+const one = (more: string): string => `services:\n  web: ${site('node2', more)}`;
+const shop = (host: string): string => `${one(route(host))}
+  admin: ${site('node1', route('admin.test'))}
+    networks: [private]
 networks:
   private: {internal: true}
 `;
 
-const compose = (project: string, ...args: string[]) => ['compose', '-p', project, '-f', '-', ...args];
-
+const up = (project: string, input: string, ...flags: string[]) =>
+  manager.run(['compose', '-p', project, '-f', '-', 'up', '-d', ...flags], { input });
 const exec = (machine: Machine, command: string[]) => runProcess(() => machine.start(command), {});
+const proxiesOn = async (machine: Machine) => (await exec(machine, ['pgrep', '-x', 'haproxy'])).stdout;
 
 async function page(machine: Machine, host: string): Promise<string> {
-  const { stdout } = await exec(machine, [
-    'curl',
-    '-s',
-    '-m',
-    '5',
-    '--noproxy',
-    '*',
-    '-H',
-    `Host: ${host}`,
-    `http://${machine.address}/`,
-  ]);
-  return stdout.trim();
+  const curl = ['curl', '-sm5', '--noproxy', '*', '-H', `Host: ${host}`, `http://${machine.address}/`];
+  return (await exec(machine, curl)).stdout.trim();
 }
 
-const proxiesOn = async (machine: Machine) => (await exec(machine, ['pgrep', '-x', 'haproxy'])).stdout;
+async function expectRefusal(project: string, input: string, words: RegExp): Promise<void> {
+  expect(await up(project, input)).toMatchObject({ code: 1, stderr: expect.stringMatching(words) });
+  expect(await manager.ok(['compose', 'ls', '-aq'])).not.toContain(project);
+}
 
 beforeAll(async () => {
   lab = await openLab({ nodes: 2, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
@@ -56,24 +50,96 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => lab.close());
 
-test('every node serves every route, also from an internal network of another node', async () => {
+test('routes are refused while a program or a service has port 80 or 443 on any node', async () => {
+  const script =
+    'require("net").createServer().listen(443, () => console.log("up"));' +
+    'process.stdin.on("end", process.exit).resume()';
+  const program = worker.start([process.execPath, '-e', script]);
+  await new Promise((resolve) => program.stdout?.once('data', resolve));
+  await expectRefusal(
+    'blog',
+    one(route('blog.test')),
+    /INGRESS_PORT_IN_USE.*node2: routes need port 443, which is used by/,
+  );
+  await new Promise((resolve) => program.once('exit', resolve).stdin?.end());
+  expect(await up('shop', one('ports: ["80:3000"]'))).toMatchObject({ code: 0 });
+  await expectRefusal('blog', one(route('blog.test')), /port 80, which is published by .*shop/);
   for (const machine of lab.machines) expect(await proxiesOn(machine)).toBe('');
-  await manager.ok(compose('shop', 'up', '-d'), { input: shop('shop.test') });
+}, 180_000);
+
+test('a route replaces the port, and every node serves it, also from an internal network of another', async () => {
+  worker.shell(
+    "nft 'table inet mine { chain in { type filter hook input priority 0; tcp dport 443 drop; }; }'",
+  );
+  const { code, stderr } = await up('shop', shop('shop.test'));
+  expect(code, stderr).toBe(0);
+  expect(stderr).toMatch(/Route http:\/\/admin.test +Published\s+Route http:\/\/shop.test +Published/);
+  expect(stderr).toMatch(/on node node2, .* port 443\/tcp are blocked .* mine in tcp dport 443 accept/);
   for (const machine of lab.machines) {
     await expect.poll(() => page(machine, 'shop.test'), patiently).toBe('node2');
     await expect.poll(() => page(machine, 'admin.test'), patiently).toBe('node1');
   }
 }, 180_000);
 
+test("another application gets neither the host nor the proxy's ports", async () => {
+  await expectRefusal(
+    'blog',
+    one(route('shop.test')),
+    /INGRESS_HOST_TAKEN.*shop.test belongs to service web of project shop/,
+  );
+  await expectRefusal(
+    'blog',
+    one('ports: ["443:3000"]'),
+    /INGRESS_PORT_IN_USE.*443\/tcp belongs to the proxy/,
+  );
+}, 120_000);
+
+test('ls, why and logs show the routes and the requests of all nodes', async () => {
+  expect(await manager.ok(['ingress', 'ls'])).toMatch(
+    /\nhttp:\/\/shop.test +shop +web +3000 +1\/1 +off/,
+  );
+  expect(await manager.ok(['why', 'shop-web-1'])).toContain('http://shop.test leads to port 3000');
+  const following = manager.start([flotilla, 'ingress', 'logs', '-f', '-p', 'shop', 'shop.test']);
+  let text = '';
+  following.stdout?.on('data', (chunk) => void (text += chunk));
+  const served = () =>
+    [...text.matchAll(/ (node\d) \S+ GET shop.test\/ 200 .* shop-web-1\n/g)].map(([, node]) => node);
+  await expect.poll(served, patiently).toEqual(['node1', 'node2']);
+  await page(worker, 'shop.test');
+  await expect.poll(served, patiently).toEqual(['node1', 'node2', 'node2']);
+  following.kill();
+  expect(text).not.toContain('admin.test');
+  expect(JSON.parse(await manager.ok(['ingress', 'logs', '-n', '1', '--format', 'json']))).toMatchObject(
+    {
+      client: worker.address,
+      serviceName: 'web',
+    },
+  );
+}, 120_000);
+
 test('a changed route is planned, deployed and rolled back with the same containers', async () => {
   const containers = () => manager.ok(['compose', '-p', 'shop', 'ps', '-q']);
   const before = await containers();
-  await manager.ok(compose('shop', 'up', '-d'), { input: shop('store.test') });
+  expect((await up('shop', shop('store.test'), '--plan')).stdout).toContain(
+    'x-ingress: http://shop.test to 3000 → http://store.test to 3000',
+  );
+  expect(await up('shop', shop('store.test'))).toMatchObject({ code: 0 });
   await expect.poll(() => page(worker, 'store.test'), patiently).toBe('node2');
   expect(await page(worker, 'shop.test')).toMatch(/^No route/);
   await manager.ok(['compose', '-p', 'shop', 'rollback']);
   await expect.poll(() => page(worker, 'shop.test'), patiently).toBe('node2');
   expect(await containers()).toBe(before);
+}, 120_000);
+
+test('the proxy outlives its daemon, and the next one keeps it', async () => {
+  const master = () => worker.shell(`cat ${worker.dir}/run/ingress/haproxy.pid`);
+  const before = master();
+  worker.signalDaemon('SIGKILL');
+  expect(await page(worker, 'shop.test')).toBe('node2');
+  await worker.ok(['info']);
+  await expect.poll(async () => (await manager.run(['ingress', 'ls'])).stderr, patiently).toBe('');
+  await expect.poll(() => page(worker, 'admin.test'), patiently).toBe('node1');
+  expect(master()).toBe(before);
 }, 120_000);
 
 test('the proxies end with the last route', async () => {

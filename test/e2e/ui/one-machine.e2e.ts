@@ -282,6 +282,7 @@ test('every other page has a URL', async () => {
     containers: 'blog-app-2',
     'containers/blog-app-2': 'No output yet',
     'applications/blog/services/app': 'has been running',
+    routes: 'No routes',
     jobs: 'No jobs',
     cluster: 'This machine runs alone',
     images: 'busybox:latest',

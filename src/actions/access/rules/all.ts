@@ -2,6 +2,7 @@ import type { Rule } from '../rule.ts';
 import { containerRules } from './containers.ts';
 import { imagePolicyRules } from './image-policies.ts';
 import { imageRules } from './images.ts';
+import { ingressRules } from './ingress.ts';
 import { nodeRules } from './node.ts';
 import { projectRules } from './projects.ts';
 import { resourceRules } from './resources.ts';
@@ -12,6 +13,7 @@ export const allRules: readonly Rule[] = [
   ...containerRules,
   ...imagePolicyRules,
   ...imageRules,
+  ...ingressRules,
   ...nodeRules,
   ...pipelineRules,
   ...projectRules,

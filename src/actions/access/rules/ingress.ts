@@ -1,0 +1,12 @@
+import { listRoutes, readAccessLog } from '../../../api/ingress.ts';
+import { ofProject, type Rule } from '../rule.ts';
+
+export const ingressRules: readonly Rule[] = [
+  ofProject(listRoutes, {
+    show: (found, scope) => ({
+      ...found,
+      routes: found.routes.filter((one) => scope.has(one.projectName)),
+    }),
+  }),
+  ofProject(readAccessLog, { show: (entry, scope) => (scope.has(entry.projectName) ? entry : null) }),
+];

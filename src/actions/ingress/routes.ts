@@ -1,0 +1,114 @@
+import type { ProxyProblem, RouteSummary } from '../../api/ingress.ts';
+import { AppError } from '../../base/app-error.ts';
+import { compareText } from '../../base/compare-text.ts';
+import { counted } from '../../base/units.ts';
+import type { RoutedService } from '../../model/ingress.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
+import { proxyProblemText, urlOf } from '../../model/routes.ts';
+import type { Caller } from '../caller.ts';
+import { digestOf } from './own-proxy.ts';
+import { type AskedProxy, askProxies, problemsOf, type ProxyParts } from './proxies.ts';
+
+type Origin = Pick<Caller, 'signal'> & Partial<Pick<Caller, 'nodeId'>>;
+
+/** `flotilla ingress ls`. */
+export async function describeRoutes(
+  parts: ProxyParts,
+  projectName: string | null,
+  caller: Origin,
+): Promise<{ readonly routes: RouteSummary[]; readonly problems: ProxyProblem[] }> {
+  const services = servicesOf(parts, projectName);
+  const asked = services.length === 0 ? [] : await askProxies(parts, caller.signal);
+  return { routes: summariesOf(services, asked, caller), problems: problemsOf(asked) };
+}
+
+/** `flotilla why`: service name → its lines. */
+export async function explainRoutes(
+  parts: ProxyParts,
+  projectName: string,
+  caller: Origin,
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const { routes, problems } = await describeRoutes(parts, projectName, caller);
+  const lineOf = ({ url, port, ready, containers }: RouteSummary): string =>
+    ready === 0
+      ? `${url} has no container that is ready for port ${port}`
+      : `${url} leads to port ${port} of ${ready} of its ${counted(containers, 'container')}`;
+  const byService = Map.groupBy(routes, (one) => one.serviceName);
+  return new Map(
+    [...byService].map(([name, own]) => [name, [...own.map(lineOf), ...problems.map(proxyProblemText)]]),
+  );
+}
+
+/**
+ * The end of a deployment: waits until the proxies serve the routes of these services, and names their URLs.
+ * Errors: INGRESS_PROXY_FAILED if none does.
+ */
+export async function* announceRoutes(
+  parts: ProxyParts,
+  { projectName, names }: { readonly projectName: string; readonly names: ReadonlySet<string> },
+  caller: Origin,
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const services = servicesOf(parts, projectName).filter((one) => names.has(one.name));
+  if (services.length === 0) return;
+  const digest = digestOf(parts.queries.routed(), projectName);
+  const asked = await askProxies(parts, caller.signal, { project: projectName, digest });
+  const problems = problemsOf(asked);
+  const [first] = problems;
+  if (first !== undefined && asked.every((one) => (one.report?.problems.length ?? 0) > 0))
+    throw new AppError({
+      code: 'INGRESS_PROXY_FAILED',
+      message: `${projectName} is deployed, but no proxy serves its routes: ${first.message}`,
+      hint: first.hint ?? 'the daemon keeps trying; flotilla ingress ls shows whether it has succeeded',
+    });
+  for (const one of problems) yield { kind: 'warning', code: one.code, message: proxyProblemText(one) };
+  for (const { node, report } of asked)
+    for (const { code, message, commands } of report?.firewall ?? []) {
+      const place = asked.length > 1 ? `on node ${node.hostname}, ` : '';
+      yield {
+        kind: 'warning',
+        code,
+        message: `${place}${message}. To let them pass: ${commands.join(' && ')}`,
+      };
+    }
+  if (asked.length > 1) yield* services.flatMap(confinedWarning);
+  for (const { url } of summariesOf(services, asked, caller))
+    yield { kind: 'progress', id: `Route ${url}`, status: 'done', text: 'Published' };
+}
+
+function confinedWarning({ name, routes }: RoutedService): ChangeEvent[] {
+  if (!routes.some((route) => route.servers.some((one) => one.isLocalOnly === true))) return [];
+  const message = `the network of ${name} does not span nodes, so only the nodes of its containers serve its routes`;
+  return [{ kind: 'warning', code: 'CLUSTER_KEY_UNHEEDED', message }];
+}
+
+function servicesOf({ queries }: ProxyParts, projectName: string | null): RoutedService[] {
+  return queries
+    .routed()
+    .filter((one) => !one.isRemoved && (projectName ?? one.projectName) === one.projectName);
+}
+
+function summariesOf(
+  services: readonly RoutedService[],
+  asked: readonly AskedProxy[],
+  { nodeId }: Origin,
+): RouteSummary[] {
+  const ports = (asked.find((one) => one.node.id === nodeId) ?? asked[0])?.report ?? {};
+  const all = services.flatMap(({ projectName, name: serviceName, routes }) =>
+    routes.map((route): RouteSummary => {
+      const { host, path, port, tls, redirectFrom, servers } = route;
+      return {
+        url: urlOf(route, ports),
+        host,
+        path,
+        port,
+        tls: tls.kind,
+        redirectFrom,
+        projectName,
+        serviceName,
+        containers: servers.filter((one) => one.state !== 'leaving').length,
+        ready: servers.filter((one) => one.state === 'serving').length,
+      };
+    }),
+  );
+  return all.sort((a, b) => compareText(a.host, b.host) || compareText(a.path, b.path));
+}

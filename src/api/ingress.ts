@@ -1,0 +1,124 @@
+import {
+  flag,
+  integer,
+  integerFrom,
+  listOf,
+  named,
+  nullable,
+  number,
+  object,
+  oneOf,
+  optional,
+  text,
+  type ValueOf,
+} from '../base/shape.ts';
+import { events, message, operation } from './operation.ts';
+
+export type RouteSummary = ValueOf<typeof routeSummary>;
+const routeSummary = named(
+  'RouteSummary',
+  'A route of `x-ingress`. `url` has the port of the node that was asked. `ready` of its `containers` get requests.',
+  object({
+    url: text,
+    host: text,
+    path: text,
+    port: integer,
+    tls: oneOf('auto', 'internal', 'off', 'secret'),
+    redirectFrom: listOf(text),
+    projectName: text,
+    serviceName: text,
+    containers: integer,
+    ready: integer,
+  }),
+);
+
+const problemFields = { code: text, message: text, hint: nullable(text) };
+export type ProxyProblem = ValueOf<typeof proxyProblem>;
+const proxyProblem = object({ node: text, ...problemFields });
+
+export const listRoutes = operation({
+  method: 'GET',
+  path: '/v1/ingress/routes',
+  permission: 'read',
+  runsOn: 'leader',
+  summary:
+    'List the routes of all applications or of one, and the nodes whose proxy does not serve them',
+  parameters: { project: optional(text) },
+  response: message(object({ routes: listOf(routeSummary), problems: listOf(proxyProblem) })),
+});
+
+export type AccessEntry = ValueOf<typeof accessEntry>;
+const accessEntry = named(
+  'AccessEntry',
+  'A request that a proxy has answered. `path` is without the query. `end` is `--`, or says how the request was cut ' +
+    "off, in the letters of HAProxy's termination state. Names are null if the route or container is gone.",
+  object({
+    timeMs: number,
+    node: text,
+    client: text,
+    method: text,
+    host: text,
+    path: text,
+    protocol: text,
+    status: integer,
+    sizeBytes: number,
+    durationMs: number,
+    end: text,
+    projectName: nullable(text),
+    serviceName: nullable(text),
+    containerName: nullable(text),
+  }),
+);
+
+const logParameters = {
+  project: optional(text),
+  host: optional(text),
+  tail: optional(integerFrom(0, Number.MAX_SAFE_INTEGER)),
+  follow: optional(flag),
+};
+
+export const readAccessLog = operation({
+  method: 'GET',
+  path: '/v1/ingress/logs',
+  permission: 'read',
+  runsOn: 'leader',
+  summary:
+    'The latest requests through the proxies of all nodes, oldest first. `tail` is 100 unless it is given',
+  parameters: logParameters,
+  response: events(accessEntry),
+});
+
+export const readAccessLogOnNode = operation({
+  method: 'GET',
+  path: '/v1/node/proxy/logs',
+  permission: 'admin',
+  callers: 'managers',
+  runsOn: 'here',
+  summary:
+    "The latest requests through this node's proxy. null follows the last of those before the call",
+  parameters: logParameters,
+  response: events(nullable(accessEntry)),
+});
+
+export type NodeProxyReport = ValueOf<typeof nodeProxyReport>;
+const nodeProxyReport = object({
+  address: nullable(text),
+  httpPort: integer,
+  httpsPort: integer,
+  problems: listOf(object({ ...problemFields, port: nullable(integer) })),
+  firewall: listOf(object({ code: text, message: text, commands: listOf(text) })),
+});
+
+export const inspectProxyOnNode = operation({
+  method: 'POST',
+  path: '/v1/node/proxy',
+  permission: 'admin',
+  callers: 'managers',
+  runsOn: 'here',
+  isBrief: true,
+  summary:
+    "Where this node's proxy listens, and why it does not run, or could not be started. With `awaited`, first wait " +
+    'until it serves these routes of an application, and test the firewall',
+  body: message(object({ awaited: optional(object({ project: text, digest: text })) })),
+  response: message(nodeProxyReport),
+});

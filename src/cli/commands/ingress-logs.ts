@@ -1,0 +1,69 @@
+import { type AccessEntry, readAccessLog } from '../../api/ingress.ts';
+import { text, usage } from '../compose/options.ts';
+import { type CliContext, ExitWith } from '../context.ts';
+import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
+import { gatherOutput } from '../gather-output.ts';
+import { plainLine } from '../print/plain-text.ts';
+
+export const ingressLogsCommand: Definition = defineCommand('ingress logs', runIngressLogs, (command) =>
+  command
+    .description('Show the requests that the proxies of all nodes have answered')
+    .argument('[host]')
+    .option('-p, --project <name>', 'Only those of this application')
+    .option('-f, --follow', 'Also show new requests')
+    .option('-n, --tail <lines>', 'Number of past requests, or all', '100')
+    .option('--format <format>', 'pretty or json', 'pretty'),
+);
+
+async function runIngressLogs({ args: [host], options }: Parsed, context: CliContext): Promise<void> {
+  const [tail, format] = [String(options['tail']), String(options['format'])];
+  if (!/^(all|\d{1,15})$/.test(tail))
+    throw usage(`--tail takes a number of lines or all, not "${tail}"`);
+  if (format !== 'pretty' && format !== 'json')
+    throw usage(`--format takes pretty or json, not "${format}"`);
+  const wanted = {
+    host,
+    project: text(options['project']) ?? undefined,
+    follow: options['follow'] === true,
+    tail: tail === 'all' ? Number.MAX_SAFE_INTEGER : Number(tail),
+  };
+  const client = await context.daemon();
+  const end = new AbortController();
+  const unsubscribe = context.onInterrupt(() => end.abort(new ExitWith(130)));
+  const { out, flush } = gatherOutput(context);
+  try {
+    for await (const one of client.events(readAccessLog, wanted, end.signal))
+      await out.write(`${format === 'json' ? JSON.stringify(one) : plainLine(lineOf(one))}\n`);
+  } finally {
+    flush();
+    unsubscribe();
+  }
+}
+
+/** The first letter of HAProxy's termination state, where the status does not say it. */
+const endings: Readonly<Record<string, string>> = {
+  C: 'the client hung up',
+  c: 'the client timed out',
+  S: 'the container refused or hung up',
+  s: 'the container timed out',
+};
+
+function lineOf({
+  timeMs,
+  node,
+  client,
+  method,
+  host,
+  path,
+  status,
+  sizeBytes,
+  durationMs,
+  containerName,
+  end,
+}: AccessEntry): string {
+  const request = `${new Date(timeMs).toISOString()} ${node} ${client} ${method} ${host}${path}`;
+  const ending =
+    containerName === null && status === 503 ? 'no container is ready' : endings[end.charAt(0)];
+  const response = `${status} ${sizeBytes}B ${durationMs}ms ${containerName ?? '-'}`;
+  return `${request} ${response}${ending === undefined ? '' : ` (${ending})`}`;
+}

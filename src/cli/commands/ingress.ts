@@ -1,0 +1,18 @@
+import type { Definition } from '../define-command.ts';
+import { defineGroup } from '../define-group.ts';
+
+export const ingressCommand: Definition = defineGroup({
+  name: 'ingress',
+  about: 'Show the routes from host names to services',
+  commands: {
+    logs: {
+      summary: 'Show the requests that the proxies have answered',
+      load: async () => (await import('./ingress-logs.ts')).ingressLogsCommand,
+    },
+    ls: {
+      summary: 'List routes',
+      load: async () => (await import('./ingress-ls.ts')).ingressLsCommand,
+    },
+  },
+  aliases: { list: 'ls' },
+});

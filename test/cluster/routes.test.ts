@@ -1,0 +1,167 @@
+import { expect, test } from 'vitest';
+import { Inbox } from '../../src/agent/inbox.ts';
+import { decideRollback, summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
+import { allOf, type View } from '../../src/cluster/state/view.ts';
+import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { TrackedAssignment } from '../../src/cluster/view/tracked-assignment.ts';
+import { AssignmentHash } from '../../src/model/assignment-hash.ts';
+import type { Service } from '../../src/model/project.ts';
+import type { StoreEvent } from '../../src/model/transaction.ts';
+import { fc } from '../property.ts';
+import { deployment, service, World } from './world.ts';
+
+const web = (route: object, more: Partial<Service> = {}): Service =>
+  service({ 'x-ingress': [{ port: 80, tls: 'off', ...route }], ...more });
+const routesOn = (world: World, nodeId = 'node1') =>
+  (assignmentOf(world.view, nodeId).routed ?? []).flatMap((one) => one.routes);
+
+function deployed(
+  services: Record<string, Service>,
+  world = new World({ daemonVersion: '0.2.0' }),
+): World {
+  expect(world.up(deployment(services)).isRefused).toBe(false);
+  world.settle(2000);
+  return world;
+}
+
+test('a changed route keeps the containers, and is part of history and rollback', () => {
+  const world = deployed({ web: web({ host: 'a.test' }) });
+  const before = world.task('shop-web-1')?.id;
+  deployed({ web: web({ host: 'b.test', port: 81, sticky: true }) }, world);
+  expect(routesOn(world)).toMatchObject([
+    { host: 'b.test', servers: [{ taskId: before, port: 81, state: 'serving' }] },
+  ]);
+  expect(summarizeRevisions(world.view, 'shop')[0]?.changes).toEqual([
+    'web: x-ingress: http://a.test to 80 → http://b.test to 81 (sticky)',
+  ]);
+  world.decide(
+    (view) => decideRollback(view, { projectName: 'shop', number: null }, world.idGenerator).changes,
+  );
+  world.settle(2000);
+  expect(routesOn(world)).toMatchObject([{ host: 'a.test', servers: [{ taskId: before, port: 80 }] }]);
+});
+
+test('while image and port change together, each container keeps the port of its version', () => {
+  const world = deployed({ web: web({ host: 'a.test' }, { scale: 2 }) });
+  world.up(deployment({ web: web({ host: 'a.test', port: 81 }, { scale: 2, image: 'web:2' }) }));
+  const ports = new Set<string>();
+  while (world.tick())
+    for (const one of routesOn(world)[0]?.servers ?? []) ports.add(`${one.specHash} ${one.port}`);
+  expect([...ports].map((one) => one.split(' ')[1])).toEqual(['80', '81']);
+});
+
+test.for<[object, object, boolean]>([
+  [{ host: 'a.test' }, { host: 'A.test', path: '/other' }, true],
+  [{ host: 'a.test', redirect_from: ['b.test'] }, { host: 'b.test' }, true],
+  [{ host: 'a.test' }, { host: 'b.test', redirect_from: ['a.test'] }, true],
+  [{ host: '*.a.test' }, { host: 'x.a.test' }, true],
+  [{ host: 'x.a.test' }, { host: '*.a.test' }, true],
+  [{ host: 'x.a.test' }, { host: 'y.a.test' }, false],
+  [{ host: '*.a.test' }, { host: 'a.test' }, false],
+])('beside %j, the route %j of another application is refused: %s', ([first, second, isRefused]) => {
+  const decision = deployed({ web: web(first) }).up(deployment({ web: web(second) }, { name: 'blog' }));
+  expect(decision.diagnostics.map((one) => one.code)).toEqual(isRefused ? ['INGRESS_HOST_TAKEN'] : []);
+  expect(decision.changes.length === 0).toBe(isRefused);
+});
+
+test('a route moves to a renamed service only if the former one is removed', () => {
+  const world = deployed({ web: web({ host: 'a.test' }) });
+  const renamed = deployment({ site: web({ host: 'a.test' }) });
+  expect(world.up(renamed).diagnostics[0]?.hint).toContain('--remove-orphans');
+  expect(world.up({ ...renamed, options: { ...renamed.options, removeOrphans: true } }).isRefused).toBe(
+    false,
+  );
+});
+
+test.for(
+  [['a.test'], [{ host: 'a b', port: 80 }], [{ host: 'a.test', port: 80, more: 1 }]].map((one) => ({
+    one,
+  })),
+)('a manager refuses $one from a client that has not checked it', ({ one }) => {
+  expect(new World().up(deployment({ web: service({ 'x-ingress': one }) })).diagnostics).toMatchObject([
+    { code: 'CLUSTER_KEY_REFUSED', path: expect.stringContaining('services.web.x-ingress[0]') },
+  ]);
+});
+
+test('a node of version 0.1 gets neither routes nor their containers', () => {
+  const world = new World({ daemonVersion: '0.2.0' });
+  world.join('node2', { daemonVersion: '0.1.0' });
+  world.decide((view) =>
+    allOf(view, 'node').map((one) => ({
+      kind: 'put',
+      object: { ...one, role: one.id === 'node1' ? 'manager' : 'worker' },
+    })),
+  );
+  world.connectNetworks();
+  deployed({ web: web({ host: 'a.test' }, { scale: 2 }) }, world);
+  expect(routesOn(world)[0]?.servers.map((one) => one.nodeId)).toEqual(['node1', 'node1']);
+  expect(new TrackedAssignment('node2').initial(world.view)).not.toHaveProperty('routed');
+});
+
+/** What differs between two views, as the store would report it. */
+function eventsBetween(before: View, after: View): StoreEvent[] {
+  return (['node', 'network', 'service', 'task'] as const).flatMap((kind): StoreEvent[] => {
+    const old = new Map(allOf(before, kind).map((one) => [one.id, one]));
+    const now = new Map(allOf(after, kind).map((one) => [one.id, one]));
+    return [
+      ...[...now.values()].flatMap((object): StoreEvent[] =>
+        object === old.get(object.id)
+          ? []
+          : [{ kind: 'put', object, previous: old.get(object.id) ?? null }],
+      ),
+      ...[...old.values()].flatMap((object): StoreEvent[] =>
+        now.has(object.id) ? [] : [{ kind: 'remove', object }],
+      ),
+    ];
+  });
+}
+
+test('the changes that a node is sent add up to all routes, and to the ways to their containers', () => {
+  const version = fc.record({
+    host: fc.constantFrom('a.test', 'b.test', null),
+    image: fc.constantFrom('web:1', 'web:2'),
+    scale: fc.nat(2),
+  });
+  fc.assert(
+    fc.property(fc.array(version, { minLength: 2, maxLength: 4 }), (versions) => {
+      const world = new World({ daemonVersion: '0.2.0' });
+      world.join('node2', { daemonVersion: '0.2.0' });
+      world.connectNetworks();
+      const [tracked, hash, inbox] = [new TrackedAssignment('node2'), new AssignmentHash(), new Inbox()];
+      let { view } = world;
+      let known: ReturnType<Inbox['take']> = null;
+      const send = (changes: ReturnType<typeof tracked.after>, isWhole: boolean): void => {
+        if (changes === null) return;
+        const authority = { clusterId: '', incarnation: 0, term: 0, revision: world.view.revision };
+        const sum = hash.after(changes, changes.gone, authority.revision);
+        known = inbox.take({
+          ...changes,
+          nodeId: 'node2',
+          authority,
+          isWhole,
+          hash: sum,
+          succeeds: null,
+        });
+      };
+      send({ ...tracked.initial(view), gone: [] }, true);
+      const deploy = { resources: {}, placement: { constraints: ['node.id==node1'] } };
+      for (const { host, ...more } of versions) {
+        world.up(
+          deployment({
+            web: host === null ? service({ ...more, deploy }) : web({ host }, { ...more, deploy }),
+          }),
+        );
+        do {
+          send(tracked.after(world.view, eventsBetween(view, world.view)), false);
+          ({ view } = world);
+          const { routed, remoteTasks = [] } = assignmentOf(view, 'node2');
+          expect([known?.routed, known?.remoteTasks?.flat()]).toEqual([routed, remoteTasks.flat()]);
+          const addresses = remoteTasks.flat().map((one) => one.entrance?.ip);
+          for (const { ip } of routesOn(world, 'node2')[0]?.servers ?? [])
+            expect(addresses).toContain(ip);
+        } while (world.tick());
+      }
+    }),
+    { numRuns: 20 },
+  );
+});
