@@ -62,9 +62,20 @@ export const volumeActions: readonly Action[] = [
     });
     return { name };
   }),
-  managerAction(removeVolume, async (context, { name }) => {
+  managerAction(removeVolume, async (context, { name }, { warn }) => {
+    const { volumes } = context.engine;
     // NOTE: a crash may have left only the record.
     if (recordOf(context.queries, name) === undefined) await findVolume(context.engine, name);
+    // The user means the volume that `ls` shows, and may not know of the other one.
+    const elsewhere = nodeOfData(context, name);
+    if (elsewhere !== null && !isInUse(context, name) && (await volumes.get(name)) !== null) {
+      await volumes.remove(name);
+      warn(
+        `DAEMON_VOLUME_ELSEWHERE: removed volume ${name} on this node. Its data on ${elsewhere} is kept: ` +
+          'run this again to delete that, too',
+      );
+      return {};
+    }
     await remove(context, name);
     return {};
   }),
@@ -127,20 +138,20 @@ function isElsewhere({ queries, nodeId }: Context, name: string): boolean {
   return (recordOf(queries, name)?.nodeId ?? nodeId) !== nodeId;
 }
 
-/** A volume of the same name here looks like the data, and removing it removes the data, too. */
-function warnIfElsewhere(
-  { engine, queries, nodeId }: Context,
-  name: string,
-  warn: Caller['warn'],
-): void {
+/** The hostname of the other node that has the data of this volume; null if there is none. */
+function nodeOfData({ engine, queries, nodeId }: Context, name: string): string | null {
   const record = recordOf(queries, name);
-  if (record?.desired !== 'present' || record.nodeId === null || record.nodeId === nodeId) return;
+  if (record?.desired !== 'present' || record.nodeId === null || record.nodeId === nodeId) return null;
   // Each replica of a global service has its own.
-  if (record.options['device'] !== undefined || engine.volumes.usersOf(name).length > 0) return;
-  const hostname = queries.get('node', record.nodeId)?.hostname ?? record.nodeId;
-  warn(
-    `DAEMON_VOLUME_ELSEWHERE: the data of volume ${name} is on ${hostname}, not on this node; \`volume rm\` deletes it there, too`,
-  );
+  if (record.options['device'] !== undefined || engine.volumes.usersOf(name).length > 0) return null;
+  return queries.get('node', record.nodeId)?.hostname ?? record.nodeId;
+}
+
+/** A volume of the same name here looks like the data. */
+function warnIfElsewhere(context: Context, name: string, warn: Caller['warn']): void {
+  const hostname = nodeOfData(context, name);
+  if (hostname !== null)
+    warn(`DAEMON_VOLUME_ELSEWHERE: the data of volume ${name} is on ${hostname}, not on this node`);
 }
 
 /** Errors: DAEMON_VOLUME_NOT_FOUND. */

@@ -324,6 +324,20 @@ describe('jobs', () => {
 describe('data of replicas', () => {
   const volume = (name?: string) => ({ volumes: { data: { name } } });
 
+  test('`volume rm` keeps the data on another node while this one has a volume of the same name', async () => {
+    const { run, write, machines } = await published('worker');
+    const placement = { constraints: ['node.hostname == n2'] };
+    write({ web: { image, volumes: ['data:/data'], deploy: { placement } } }, volume());
+    await run(deploy);
+    await run('stack rm app');
+    await run('volume create app_data');
+    await run('volume rm app_data');
+    expect(await run('volume ls -q')).not.toContain('app_data');
+    expect(await run('volume ls -q', machines[1])).toContain('app_data');
+    await run('volume rm app_data');
+    expect(await run('volume ls -q', machines[1])).not.toContain('app_data');
+  });
+
   test('a template gives each slot a volume, which it keeps until `down -v`', async () => {
     const { run, attempt, write, mounts, release, machines } = await published('worker', 'worker');
     write(web(2, { volumes: ['data:/data'] }), volume('{{.Service.Name}}-{{.Task.Slot}}'));
