@@ -45,11 +45,15 @@ export async function bundle(): Promise<void> {
       { input: inputOf(buildWorker) },
       { dir, format: 'cjs', entryFileNames: '[name].cjs', codeSplitting: false },
     );
-    // By itself: chunks that it shared with the daemon would make that load more.
-    await write(
-      { input: inputOf({ 'source-worker': 'src/cli/source-worker.ts' }) },
-      { dir, format: 'esm', entryFileNames: '[name].js', codeSplitting: false },
-    );
+    // Each by itself: chunks that it shared with the daemon would make that load more.
+    for (const worker of [
+      { 'source-worker': 'src/cli/source-worker.ts' },
+      { 'acme-worker': 'src/manager/certificates/acme-worker.ts' },
+    ])
+      await write(
+        { input: inputOf(worker) },
+        { dir, format: 'esm', entryFileNames: '[name].js', codeSplitting: false },
+      );
     await buildUi(join(dir, 'ui'));
     replaceBuild(dir, dist);
   } finally {

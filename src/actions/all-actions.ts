@@ -1,4 +1,5 @@
 import { userActions } from './access/users.ts';
+import { certificateActions } from './certificates.ts';
 import { betweenNodeActions } from './cluster/between-nodes.ts';
 import { nodeActions } from './cluster/nodes.ts';
 import { storeActions } from './cluster/store.ts';
@@ -52,6 +53,7 @@ export const allActions: Actions = {
   all: [
     ...betweenNodeActions,
     ...buildActions,
+    ...certificateActions,
     checkNeedsAction,
     ...nodeTagActions,
     connectToPortAction,

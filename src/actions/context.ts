@@ -72,6 +72,7 @@ export type ManagerParts = Pick<
   readonly store: OpenedStore;
   readonly samples: Manager['samples'];
   readonly schedules: Manager['schedules'];
+  readonly whenAppliedElsewhere: Manager['whenAppliedElsewhere'];
   /** Both are null outside of a cluster. */
   readonly sessions: AgentSessions | null;
   readonly splits: Pick<SplitWatch, 'noteRestore' | 'warning'> | null;

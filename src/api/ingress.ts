@@ -12,6 +12,7 @@ import {
   text,
   type ValueOf,
 } from '../base/shape.ts';
+import { certificateStatus } from './certificates.ts';
 import { events, message, operation } from './operation.ts';
 
 export type RouteSummary = ValueOf<typeof routeSummary>;
@@ -25,6 +26,7 @@ const routeSummary = named(
     port: integer,
     tls: oneOf('auto', 'internal', 'off', 'secret'),
     redirectFrom: listOf(text),
+    certificates: listOf(object({ host: text, status: certificateStatus })),
     projectName: text,
     serviceName: text,
     containers: integer,

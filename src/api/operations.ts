@@ -1,6 +1,7 @@
 import { compareText } from '../base/compare-text.ts';
 import { isRecord } from '../base/record.ts';
 import * as builds from './builds.ts';
+import * as certificates from './certificates.ts';
 import * as containers from './containers.ts';
 import * as data from './data.ts';
 import * as deploy from './deploy.ts';
@@ -52,6 +53,7 @@ export const operations: Readonly<Record<string, Named>> = {
   Images: operationsIn(images, imageTransfers, builds),
   'Signatures and scans': operationsIn(imagePolicies, scans),
   'Networks and volumes': operationsIn(networks, volumes, volumeData),
+  Certificates: operationsIn(certificates),
   'Secrets and configs': operationsIn(data),
   'Deploy on push': operationsIn(git),
   Permits: operationsIn(permits),

@@ -27,6 +27,8 @@ import { keepCertificate, renewalBy } from '../membership/renewal.ts';
 import type { DaemonConfig } from './config.ts';
 import { cleanImages } from './clean-images.ts';
 import { engineOptions, keepRunFilesInMemory } from './engine-options.ts';
+import { keepHostCertificates } from './host-certificates.ts';
+import { serveMetrics } from './metrics.ts';
 import { nodeIdOf } from '../membership/identity.ts';
 import type { LocalListener } from '../server/local-listener.ts';
 import { keepMountedSockets } from './mounted-sockets.ts';
@@ -154,6 +156,8 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const agent = await starting;
   callServer.replaceRoutes(nativeRoutes(dispatch, { via: 'direct', nodeId }));
   const stopKeys = followKeys(options, { member, manager, queries });
+  const stopCertificates = keepHostCertificates(parts, config.acme);
+  const stopMetrics = await serveMetrics(parts, config.metrics);
   const stopCleaning = cleanImages(parts, config);
   manager?.schedules.performBackupsWith(async (name, plan, signal) => {
     const { performBackup } = await import('../actions/schedules/perform-backup.ts');
@@ -172,6 +176,8 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   return {
     close: async ({ withContainers }) => {
       stopKeys();
+      stopCertificates();
+      stopMetrics();
       stopCleaning();
       await git.close();
       await web.close();

@@ -7,9 +7,12 @@ import { proxiesOfEnvironment, type ProxySettings, readProxy } from '../engine/i
 import { refusedMirrors } from '../engine/image/registry-endpoints.ts';
 import { limits } from '../base/limits.ts';
 import { ramInBytes } from '../base/units.ts';
+import type { AcmeSettings } from '../model/certificate.ts';
 import type { IngressSettings } from '../model/ingress.ts';
 import { readTextIfThere } from '../os/files.ts';
 import type { WebSettings } from '../server/web/settings.ts';
+import { acmeSettingsOf } from './acme-settings.ts';
+import { type MetricsSettings, metricsSettingsOf } from './metrics.ts';
 import { ingressSettingsOf, withIngressVariables } from './ingress-settings.ts';
 import { webSettingsOf } from './web-settings.ts';
 
@@ -38,6 +41,9 @@ export type DaemonConfig = {
   readonly buildCacheBytesMax: number;
   /** In a cluster, images that nothing needs stay even if the disk runs low. */
   readonly keepImages: boolean;
+  readonly acme: AcmeSettings;
+  /** null: off. */
+  readonly metrics: MetricsSettings | null;
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
   readonly ui: WebSettings;
   readonly ingress: IngressSettings;
@@ -60,6 +66,8 @@ export async function readConfig(
     dockerSocket: given.dockerSocket,
     buildCacheBytesMax: given.buildCacheBytesMax,
     keepImages: given.keepImages,
+    acme: given.acme,
+    metrics: given.metrics,
     logLevel: given.logLevel,
     ui: given.ui,
     ingress: withIngressVariables(given.ingress, env),
@@ -74,6 +82,8 @@ type Given = Pick<
   | 'dockerSocket'
   | 'buildCacheBytesMax'
   | 'keepImages'
+  | 'acme'
+  | 'metrics'
   | 'logLevel'
   | 'ui'
   | 'ingress'
@@ -98,6 +108,8 @@ export function parseConfig(text: string | null, file: string): Given {
       'dockerSocket',
       'buildCacheMax',
       'keepImages',
+      'acme',
+      'metrics',
       'logLevel',
       'ui',
       'ingress',
@@ -130,6 +142,8 @@ export function parseConfig(text: string | null, file: string): Given {
   if (!cacheMax.ok) errors.push(`buildCacheMax must be a size such as 20GB: ${cacheMax.message}`);
   const keepImages = root['keepImages'] ?? false;
   if (typeof keepImages !== 'boolean') errors.push('keepImages must be true or false');
+  const acme = acmeSettingsOf(root['acme'], errors);
+  const metrics = metricsSettingsOf(root['metrics'], errors);
   const logLevel = root['logLevel'] ?? 'info';
   const isLevel =
     logLevel === 'debug' || logLevel === 'info' || logLevel === 'warn' || logLevel === 'error';
@@ -151,6 +165,8 @@ export function parseConfig(text: string | null, file: string): Given {
     dockerSocket: dockerSocket === 'flotilla' ? dockerSocket : 'auto',
     buildCacheBytesMax: cacheMax.ok ? cacheMax.value : 0,
     keepImages: keepImages === true,
+    acme,
+    metrics,
     logLevel: isLevel ? logLevel : 'info',
     ui,
     ingress,

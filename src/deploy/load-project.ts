@@ -3,6 +3,7 @@ import { base64FromBytes } from '../base/base64.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { nearestWord } from '../base/nearest.ts';
 import type { Deployment } from '../model/deployment.ts';
+import { secretKeysOf } from '../model/routes.ts';
 import type { ConfigSource, Project, SecretSource, Service } from '../model/project.ts';
 import { limits } from '../base/limits.ts';
 import { selectedServices } from '../graph/selection.ts';
@@ -213,8 +214,7 @@ type Contents = {
  */
 function readContents(services: readonly Service[], loaded: Loaded): Contents {
   const { project } = loaded;
-  const used = (key: 'secrets' | 'configs'): ReadonlySet<string> =>
-    new Set(services.flatMap((service) => (service[key] ?? []).map((use) => use.source ?? '')));
+  const configKeys = services.flatMap(({ configs = [] }) => configs.map((use) => use.source ?? ''));
   const problems: Diagnostic[] = [];
   let totalBytes = 0;
   const read = (
@@ -255,8 +255,8 @@ function readContents(services: readonly Service[], loaded: Loaded): Contents {
     return contents;
   };
   return {
-    secretData: read('secret', project.secrets, used('secrets')),
-    configData: read('config', project.configs, used('configs')),
+    secretData: read('secret', project.secrets, new Set(services.flatMap(secretKeysOf))),
+    configData: read('config', project.configs, new Set(configKeys)),
     problems,
   };
 }

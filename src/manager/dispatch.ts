@@ -129,6 +129,10 @@ export class Dispatch {
   readonly samples = async (request: SampleRequest): Promise<Samples> =>
     this.#options.store.leadership().isLeader ? this.#sampler.collect(request) : noSamples;
 
+  /** Resolves when all nodes but this one have applied what they have been sent, or are down. */
+  readonly whenAppliedElsewhere = (nodeId: string): Promise<void> =>
+    new Promise((resolve) => this.#confirmations.ask(nodeId, resolve));
+
   #receive(session: AgentSession, message: Exclude<AgentMessage, { readonly kind: 'hello' }>): void {
     switch (message.kind) {
       case 'report':

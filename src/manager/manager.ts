@@ -37,6 +37,7 @@ export type Manager = {
   readonly noteHeartbeat: Dispatch['noteHeartbeat'];
   /** Asks all nodes for their measurements; empty unless this manager leads. It takes two seconds at most. */
   readonly samples: Dispatch['samples'];
+  readonly whenAppliedElsewhere: Dispatch['whenAppliedElsewhere'];
   /** Stops the manager; containers and the store are not affected. */
   readonly close: () => Promise<void>;
 };
@@ -100,6 +101,7 @@ export function createManager(options: ManagerOptions): Manager {
     connectAgent: (end) => dispatch.connect(end),
     noteHeartbeat: dispatch.noteHeartbeat,
     samples: dispatch.samples,
+    whenAppliedElsewhere: dispatch.whenAppliedElsewhere,
     close: async () => {
       unsubscribe();
       stopWaiting();

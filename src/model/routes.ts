@@ -48,6 +48,16 @@ export function hostsOf(route: Pick<Route, 'host' | 'redirectFrom'>): readonly s
   return [route.host, ...route.redirectFrom];
 }
 
+/** The keys of the secrets that hold the certificates of a service's routes. */
+export function tlsSecretsOf(spec: Service): string[] {
+  return routesOf(spec).flatMap(({ tls }) => (tls.kind === 'secret' ? [tls.secret] : []));
+}
+
+/** The keys of all secrets that a service needs: those that it mounts, and those of its routes. */
+export function secretKeysOf(spec: Service): string[] {
+  return [...(spec.secrets ?? []).flatMap((one) => one.source ?? []), ...tlsSecretsOf(spec)];
+}
+
 /** `https://shop.example.com/api`; with a port unless it is the usual one. */
 export function urlOf(
   { host, path, tls }: Pick<Route, 'host' | 'path' | 'tls'>,

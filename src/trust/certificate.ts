@@ -33,7 +33,7 @@ type Validity = { readonly fromMs: number; readonly untilMs: number };
 const dayMs = 24 * 60 * 60 * 1000;
 const caMs = 20 * 365 * dayMs;
 /** So that a node whose clock is behind can use its certificate immediately. */
-const backdatedMs = 60 * 60 * 1000;
+export const backdatedMs = 60 * 60 * 1000;
 
 /** Keys of nodes and CAs use the P-256 curve. */
 export function createKeyPair(): KeyPair {
@@ -89,6 +89,18 @@ function signedCa({
     [organization, clusterId],
     [commonName, 'flotilla-ca'],
   ]);
+  return signedAsCa({ ...rest, name, nowMs });
+}
+
+/** The certificate of a CA with this name, valid for 20 years. */
+export function signedAsCa({
+  name,
+  nowMs,
+  ...rest
+}: Pick<CertificateFields, 'publicKey' | 'caKey' | 'signingKey' | 'random'> & {
+  readonly name: Buffer;
+  readonly nowMs: number;
+}): string {
   return signed({
     ...rest,
     issuer: name,
@@ -218,7 +230,7 @@ export function clusterIdOf(certificate: string): string | null {
   return /^O=(\w+)$/m.exec(new X509Certificate(certificate).subject)?.[1] ?? null;
 }
 
-function publicKeyOf(certificate: string): string {
+export function publicKeyOf(certificate: string): string {
   return new X509Certificate(certificate).publicKey.export({ type: 'spki', format: 'pem' }).toString();
 }
 
@@ -226,14 +238,16 @@ function spkiOf(publicKey: string): Buffer {
   return createPublicKey(publicKey).export({ type: 'spki', format: 'der' });
 }
 
-const [organization, organizationalUnit, commonName] = ['2.5.4.10', '2.5.4.11', '2.5.4.3'];
+export const organization = '2.5.4.10';
+export const commonName = '2.5.4.3';
+const organizationalUnit = '2.5.4.11';
 const userId = '0.9.2342.19200300.100.1.1';
 
-function nameOf(parts: readonly (readonly [type: string, value: string])[]): Buffer {
+export function nameOf(parts: readonly (readonly [type: string, value: string])[]): Buffer {
   return sequence(...parts.map(([type, value]) => set(sequence(objectId(type), utf8(value)))));
 }
 
-function extension(id: string, isCritical: boolean, value: Uint8Array): Buffer {
+export function extension(id: string, isCritical: boolean, value: Uint8Array): Buffer {
   return sequence(objectId(id), ...(isCritical ? [boolean(true)] : []), octets(value));
 }
 
@@ -252,7 +266,7 @@ type CertificateFields = {
  * X.509 version 3 (RFC 5280, 4.1), signed with ECDSA and SHA-256. `caKey`: public, to find the right one of
  * several CAs.
  */
-function signed(options: CertificateFields): string {
+export function signed(options: CertificateFields): string {
   const algorithm = sequence(objectId('1.2.840.10045.4.3.2'));
   const spki = spkiOf(options.publicKey);
   const { fromMs, untilMs } = options.validity;

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { isAppError } from '../../src/base/app-error.ts';
+import { letsEncrypt } from '../../src/model/certificate.ts';
 import { limits } from '../../src/base/limits.ts';
 import { parseConfig, readConfig } from '../../src/daemon/config.ts';
 
@@ -28,6 +29,8 @@ describe('the configuration of the daemon', () => {
       dockerSocket: 'auto',
       buildCacheBytesMax: limits.buildCacheBytesMax,
       keepImages: false,
+      acme: { directory: letsEncrypt, email: null, rootFile: null },
+      metrics: null,
       logLevel: 'info',
     });
   });
@@ -54,6 +57,12 @@ describe('the configuration of the daemon', () => {
       dockerSocket: 'flotilla',
       buildCacheMax: '2KB',
       keepImages: true,
+      acme: {
+        directory: 'https://ca.test/directory',
+        email: 'ops@shop.test',
+        rootFile: '/etc/root.pem',
+      },
+      metrics: false,
       logLevel: 'debug',
       ingress: {
         address: '::1',
@@ -73,7 +82,7 @@ describe('the configuration of the daemon', () => {
         httpsProxy: proxies.httpsProxy?.reveal(),
         noProxy: proxies.noProxy,
       },
-    }).toEqual({ ...value, ui: { port: 7380, network: null } });
+    }).toEqual({ ...value, metrics: null, ui: { port: 7380, network: null } });
   });
 
   test('a proxy in the file takes precedence over the environment, and an empty one disables it', async () => {
@@ -131,7 +140,7 @@ describe('the configuration of the daemon', () => {
     [
       'an unknown key; the error lists the known ones',
       { mirrors: {} },
-      'unknown key mirrors (known: registries, proxies, addressPools, ipForwardNoDrop, dockerSocket, buildCacheMax, keepImages, logLevel, ui, ingress)',
+      'unknown key mirrors (known: registries, proxies, addressPools, ipForwardNoDrop, dockerSocket, buildCacheMax, keepImages, acme, metrics, logLevel, ui, ingress)',
     ],
     [
       'an unknown nested key',

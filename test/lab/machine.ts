@@ -1,5 +1,5 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { instanceOf } from '../../src/membership/identity.ts';
 import { type Ran, runProcess, type RunOptions } from '../run-process.ts';
@@ -78,6 +78,12 @@ export class Machine {
     this.#space = await startSpace(kinds, [`hostname ${this.name}`, ...mounts, ...files].join('\n'));
     this.#plug(this.#space.pid);
     writeFileSync(join(this.dir, 'shell'), this.#shellScript(), { mode: 0o755 });
+  }
+
+  /** Adds settings, which apply from the next start of its daemon. */
+  configure(settings: object): void {
+    const file = join(this.dir, 'config.json');
+    writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), ...settings }));
   }
 
   /** Connects it to another network: `plug` gets its first process, also after the next boots. */

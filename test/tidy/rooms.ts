@@ -90,6 +90,8 @@ export const packageOwner: Readonly<Record<string, string>> = {
   '@sigstore': 'signing',
   '@noble': 'signing',
   'openid-client': 'server',
+  '@prometheus-io': 'server',
+  'acme-client': 'manager',
   ...Object.fromEntries(
     '@codemirror @dagrejs @lezer @tanstack @xterm codemirror diff lucide-react react react-dom uplot wouter'
       .split(' ')

@@ -6,6 +6,7 @@ import { isRouted, routesOf } from '../../model/routes.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { Caller } from '../caller.ts';
 import type { ProxyParts } from './proxies.ts';
+import type { RouteParts } from './routes.ts';
 
 type Named = readonly [name: string, service: Service];
 
@@ -26,7 +27,7 @@ export async function refuseProxyConflicts(
 
 /** See `announceRoutes`. */
 export async function* routeEvents(
-  parts: ProxyParts,
+  parts: RouteParts,
   { deployment, services }: { readonly deployment: Deployment; readonly services: readonly Named[] },
   caller: Caller,
 ): AsyncGenerator<ChangeEvent, void, undefined> {

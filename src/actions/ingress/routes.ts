@@ -2,29 +2,33 @@ import type { ProxyProblem, RouteSummary } from '../../api/ingress.ts';
 import { AppError } from '../../base/app-error.ts';
 import { compareText } from '../../base/compare-text.ts';
 import { counted } from '../../base/units.ts';
+import { certificateProblemText, certificatesOf } from '../../model/certificate-text.ts';
 import type { RoutedService } from '../../model/ingress.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
-import { proxyProblemText, urlOf } from '../../model/routes.ts';
+import { hostsOf, proxyProblemText, urlOf } from '../../model/routes.ts';
 import type { Caller } from '../caller.ts';
+import { certificatesOfHosts } from '../certificates.ts';
+import type { Context } from '../context.ts';
 import { digestOf } from './own-proxy.ts';
 import { type AskedProxy, askProxies, problemsOf, type ProxyParts } from './proxies.ts';
 
 type Origin = Pick<Caller, 'signal'> & Partial<Pick<Caller, 'nodeId'>>;
+export type RouteParts = ProxyParts & Pick<Context, 'manager'>;
 
 /** `flotilla ingress ls`. */
 export async function describeRoutes(
-  parts: ProxyParts,
+  parts: RouteParts,
   projectName: string | null,
   caller: Origin,
 ): Promise<{ readonly routes: RouteSummary[]; readonly problems: ProxyProblem[] }> {
   const services = servicesOf(parts, projectName);
   const asked = services.length === 0 ? [] : await askProxies(parts, caller.signal);
-  return { routes: summariesOf(services, asked, caller), problems: problemsOf(asked) };
+  return { routes: await summariesOf(parts, { services, asked }, caller), problems: problemsOf(asked) };
 }
 
 /** `flotilla why`: service name → its lines. */
 export async function explainRoutes(
-  parts: ProxyParts,
+  parts: RouteParts,
   projectName: string,
   caller: Origin,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
@@ -44,7 +48,7 @@ export async function explainRoutes(
  * Errors: INGRESS_PROXY_FAILED if none does.
  */
 export async function* announceRoutes(
-  parts: ProxyParts,
+  parts: RouteParts,
   { projectName, names }: { readonly projectName: string; readonly names: ReadonlySet<string> },
   caller: Origin,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
@@ -71,7 +75,16 @@ export async function* announceRoutes(
       };
     }
   if (asked.length > 1) yield* services.flatMap(confinedWarning);
-  for (const { url } of summariesOf(services, asked, caller))
+  const summaries = await summariesOf(parts, { services, asked }, caller);
+  // Those of secrets were checked before the deployment.
+  for (const { host, status } of certificatesOf(summaries))
+    if (status.source === 'acme' && status.problem !== null)
+      yield {
+        kind: 'warning',
+        code: 'TRUST_NOT_RENEWED',
+        message: certificateProblemText(host, status.problem),
+      };
+  for (const { url } of summaries)
     yield { kind: 'progress', id: `Route ${url}`, status: 'done', text: 'Published' };
 }
 
@@ -87,11 +100,15 @@ function servicesOf({ queries }: ProxyParts, projectName: string | null): Routed
     .filter((one) => !one.isRemoved && (projectName ?? one.projectName) === one.projectName);
 }
 
-function summariesOf(
-  services: readonly RoutedService[],
-  asked: readonly AskedProxy[],
+async function summariesOf(
+  parts: RouteParts,
+  {
+    services,
+    asked,
+  }: { readonly services: readonly RoutedService[]; readonly asked: readonly AskedProxy[] },
   { nodeId }: Origin,
-): RouteSummary[] {
+): Promise<RouteSummary[]> {
+  const statuses = await certificatesOfHosts(parts);
   const ports = (asked.find((one) => one.node.id === nodeId) ?? asked[0])?.report ?? {};
   const all = services.flatMap(({ projectName, name: serviceName, routes }) =>
     routes.map((route): RouteSummary => {
@@ -103,6 +120,10 @@ function summariesOf(
         port,
         tls: tls.kind,
         redirectFrom,
+        certificates: hostsOf(route).flatMap((one) => {
+          const status = statuses.get(one);
+          return status === undefined ? [] : [{ host: one, status }];
+        }),
         projectName,
         serviceName,
         containers: servers.filter((one) => one.state !== 'leaving').length,

@@ -5,10 +5,11 @@ import { isJobRun } from '../../model/service-kinds.ts';
 import { isRouted } from '../../model/routes.ts';
 import type { TaskEvidence } from '../../model/service-update.ts';
 import type { TaskObject, TaskStatus } from '../../model/task-object.ts';
+import { certificateLines } from '../certificates.ts';
 import type { Context, ManagerContext } from '../context.ts';
 import { failedProbe, readOutput } from '../logs/read-output.ts';
 
-type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock'> &
+type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock' | 'manager'> &
   Partial<Pick<ManagerContext, 'schedules'>>;
 
 /** `flotilla why`: what the manager knows about services, and the last output of their failed containers. */
@@ -42,12 +43,14 @@ export async function explain(
   const routes = queries.services(projectName).some((one) => chosen.has(one.name) && isRouted(one))
     ? await (await import('../ingress/routes.ts')).explainRoutes(parts, projectName, { signal })
     : null;
+  const certificates = await certificateLines(parts, projectName);
   return [...chosen].map((serviceName) => ({
     service: serviceName,
     lines: [
       ...queries.explain({ projectName, serviceName, nowMs: clock.nowMs() }),
       ...(timed.get(serviceName) ?? []),
       ...(routes?.get(serviceName) ?? []),
+      ...(certificates.get(serviceName) ?? []),
       ...(byService.get(serviceName) ?? []).flatMap((task) => outputs.get(task) ?? []),
     ],
   }));

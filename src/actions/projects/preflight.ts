@@ -10,6 +10,7 @@ import type { ChangeEvent } from '../../model/progress.ts';
 import type { Service } from '../../model/project.ts';
 import { isPullDue, pullPolicyOf } from '../../model/pull-policy.ts';
 import { findProgram } from '../../os/machine.ts';
+import { secretCertificateProblems } from '../certificates.ts';
 import { tooManyCpus } from '../containers/cpu-limits.ts';
 import { missingContainers } from '../containers/joined-containers.ts';
 import type { Context } from '../context.ts';
@@ -42,6 +43,7 @@ export async function* preflight(
   const held = heldPorts(queries, deployment.project.name);
   const found = [
     ...tooManyCpus(queries, services),
+    ...(await secretCertificateProblems(deployment.project, options.checked, on.clock)),
     ...services.flatMap((one) => socketsOfDocker(on, one)),
     ...(isCluster ? [] : services.flatMap((one) => missingController(on.engine, one))),
     ...missingContainers(queries, deployment.project.name, services),

@@ -2,4 +2,9 @@
 export const trustCodes = {
   TRUST_BAD_TOKEN: 'This is not a join token of this version.',
   TRUST_BAD_KEY: "The public key has a type that the cluster's certificates can't use.",
+  TRUST_BAD_CERTIFICATE:
+    'The secret that a route names has no certificate and key that can be served for its host.',
+  TRUST_CERTIFICATE_EXPIRES: 'The certificate in a secret expires soon, or has expired.',
+  TRUST_NO_CERTIFICATE: 'Flotilla has no certificate of this kind, and gets none.',
+  TRUST_NOT_RENEWED: 'The CA has not issued a certificate, or must not be asked yet.',
 } as const;

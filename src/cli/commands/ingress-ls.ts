@@ -1,4 +1,9 @@
 import { listRoutes, type RouteSummary } from '../../api/ingress.ts';
+import {
+  certificateProblemText,
+  certificatesOf,
+  certificateText,
+} from '../../model/certificate-text.ts';
 import { proxyProblemText } from '../../model/routes.ts';
 import { text } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
@@ -13,6 +18,7 @@ const columns: Columns = {
   Port: 'PORT',
   Ready: 'READY',
   TLS: 'TLS',
+  Expires: 'EXPIRES',
   Host: 'HOST',
   Path: 'PATH',
   RedirectFrom: 'REDIRECTED FROM',
@@ -36,16 +42,25 @@ async function runIngressLs({ options }: Parsed, context: CliContext): Promise<v
   await context.out.write(formatRows(format, { columns, shown, rows: routes.map(rowOf) }));
   for (const one of problems)
     await context.err.write(`WARN ${one.code}: ${plainLine(proxyProblemText(one))}\n`);
+  for (const { host, status } of certificatesOf(routes)) {
+    if (status.problem === null) continue;
+    const code = status.source === 'secret' ? 'TRUST_CERTIFICATE_EXPIRES' : 'TRUST_NOT_RENEWED';
+    await context.err.write(
+      `WARN ${code}: ${plainLine(certificateProblemText(host, status.problem))}\n`,
+    );
+  }
 }
 
 function rowOf(one: RouteSummary): Row {
+  const status = one.certificates[0]?.status;
   return {
     URL: one.url,
     Project: one.projectName,
     Service: one.serviceName,
     Port: String(one.port),
     Ready: `${one.ready}/${one.containers}`,
-    TLS: one.tls,
+    TLS: status === undefined ? one.tls : certificateText(status, Date.now()),
+    Expires: status?.expiresMs == null ? '' : new Date(status.expiresMs).toISOString(),
     Host: one.host,
     Path: one.path,
     RedirectFrom: one.redirectFrom.join(','),

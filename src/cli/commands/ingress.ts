@@ -3,7 +3,7 @@ import { defineGroup } from '../define-group.ts';
 
 export const ingressCommand: Definition = defineGroup({
   name: 'ingress',
-  about: 'Show the routes from host names to services',
+  about: 'Show the routes from host names to services, and manage their certificates',
   commands: {
     logs: {
       summary: 'Show the requests that the proxies have answered',
@@ -12,6 +12,14 @@ export const ingressCommand: Definition = defineGroup({
     ls: {
       summary: 'List routes',
       load: async () => (await import('./ingress-ls.ts')).ingressLsCommand,
+    },
+    renew: {
+      summary: 'Get a host a new certificate now',
+      load: async () => (await import('./ingress-certificates.ts')).ingressRenewCommand,
+    },
+    root: {
+      summary: 'Print the root certificate of the internal CA',
+      load: async () => (await import('./ingress-certificates.ts')).ingressRootCommand,
     },
   },
   aliases: { list: 'ls' },

@@ -1,3 +1,4 @@
+import { secretKeysOf } from '../../model/routes.ts';
 import { derived } from '../../base/derived.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { limits } from '../../base/limits.ts';
@@ -52,10 +53,7 @@ const measures: readonly Measure[] = [
   {
     what: 'secrets and configs',
     max: limits.clusterDataFilesMax,
-    of: ({ spec }) => [
-      ...sourcesOf(spec.secrets),
-      ...sourcesOf(spec.configs).map((key) => `config ${key}`),
-    ],
+    of: ({ spec }) => [...secretKeysOf(spec), ...sourcesOf(spec.configs).map((key) => `config ${key}`)],
     hint: split,
   },
   {

@@ -1,6 +1,5 @@
 import type { Service } from '../../model/project.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
-import { withoutLogins } from '../lower/logins.ts';
 import { isPartKey, withPathsOf } from '../lower/project-files.ts';
 import { reloadSignal } from '../lower/reload-signal.ts';
 import { stableText } from './stable-text.ts';
@@ -45,13 +44,14 @@ export function canUpdateInPlace(
   return textOf(withPathsOf(before, after), after.spec) === textOf(after, after.spec);
 }
 
-function textOf({ spec, refs: known }: Pick<ServiceVersion, 'spec' | 'refs'>, now: Service): string {
-  const refs = withoutLogins(known);
+function textOf({ spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>, now: Service): string {
   const { deploy, ...rest } = spec;
   const fields = Object.entries(rest).filter(
     ([key]) => !updatableKeys.has(key) && !key.startsWith('x-'),
   );
-  const { networks, volumes, secrets, configs } = refs;
+  const { networks, volumes, configs } = refs;
+  // Logins and the certificates of routes are not in the container.
+  const secrets = (spec.secrets ?? []).map(({ source = '' }) => refs.secrets[source] ?? null);
   // NOTE: the files of the project are mounted, and can't be replaced in a running container.
   const files = Object.entries(configs).filter(([key]) => isPartKey(key));
   const contents = reloadSignal(now) === null ? [secrets, configs] : files;

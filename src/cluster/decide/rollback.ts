@@ -1,3 +1,4 @@
+import { secretKeysOf } from '../../model/routes.ts';
 import { AppError } from '../../base/app-error.ts';
 import { autoscaleOf } from '../../model/autoscale.ts';
 import { plainDeploymentOptions, type PreparedDeployment } from '../../model/deployment.ts';
@@ -127,7 +128,10 @@ export function revisionProject(view: View, projectName: string, number: number)
   const sourcesOf = (kind: 'secret' | 'config'): NonNullable<Project['secrets']> =>
     Object.fromEntries(
       versions.flatMap(([, { spec, refs }]) =>
-        (spec[`${kind}s`] ?? []).map(({ source = '' }) => [
+        (kind === 'secret'
+          ? secretKeysOf(spec)
+          : (spec.configs ?? []).map(({ source = '' }) => source)
+        ).map((source) => [
           source,
           { name: get(view, kind, refs[`${kind}s`][source] ?? '')?.name ?? source, external: true },
         ]),

@@ -1,3 +1,4 @@
+import { secretKeysOf } from '../../model/routes.ts';
 import { AppError } from '../../base/app-error.ts';
 import {
   type Deployment,
@@ -146,10 +147,11 @@ function dataOf(
   spec: Service,
 ): Pick<Project, 'secrets' | 'configs'> {
   const sourcesOf = (kind: 'secret' | 'config'): Record<string, { name: string; external?: true }> => {
-    const uses = kind === 'secret' ? spec.secrets : spec.configs;
+    const keys =
+      kind === 'secret' ? secretKeysOf(spec) : (spec.configs ?? []).map(({ source = '' }) => source);
     const ids = kind === 'secret' ? refs.secrets : refs.configs;
     return Object.fromEntries(
-      (uses ?? []).map(({ source = '' }) => {
+      keys.map((source) => {
         const known = get(view, kind, ids[source] ?? '');
         const isOwn = known !== undefined && known.projectName !== null;
         return [source, { name: known?.name ?? source, ...(isOwn ? {} : { external: true as const }) }];

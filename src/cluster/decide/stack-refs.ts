@@ -1,6 +1,7 @@
 import { furtherImagesOf } from '../../model/borrowed.ts';
 import type { ServiceRefs } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
+import { secretKeysOf } from '../../model/routes.ts';
 import { loginKey } from '../lower/logins.ts';
 import { isPartKey, pathOfPart } from '../lower/project-files.ts';
 import { networkKeysOf } from './namespaces.ts';
@@ -28,7 +29,7 @@ export function refsOf(spec: Service, ids: Ids): ServiceRefs {
     networks: pick(networkKeysOf(spec), ids.networks),
     volumes: pick(volumeKeysOf(spec), ids.volumes),
     secrets: pick(
-      [...sourcesOf(spec.secrets), ...imagesOf(spec).map((one) => loginKey(registryOf(one)))],
+      [...secretKeysOf(spec), ...imagesOf(spec).map((one) => loginKey(registryOf(one)))],
       ids.secrets,
     ),
     configs: pick([...sourcesOf(spec.configs), ...partKeysOf(spec, ids.configs)], ids.configs),

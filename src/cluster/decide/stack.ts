@@ -41,6 +41,7 @@ import {
 } from './stack-objects.ts';
 import { boundPathsOf, type Ids, imagesOf, refsOf, sourcesOf, volumeKeysOf } from './stack-refs.ts';
 import { freshVolumeWarnings, orphanWarning, tiedByFiles } from './stack-warnings.ts';
+import { secretKeysOf } from '../../model/routes.ts';
 import { checkRoutes } from './stack-routes.ts';
 import { checkTakenPorts } from './taken-ports.ts';
 import { checkTemplates, keepsTemplates } from './template-checks.ts';
@@ -105,7 +106,7 @@ export function decideStack(
   const secrets = resolveData(
     context,
     'secret',
-    new Set(fresh.flatMap(([, spec]) => sourcesOf(spec.secrets))),
+    new Set(fresh.flatMap(([, spec]) => secretKeysOf(spec))),
   );
   const configs = resolveData(
     context,

@@ -2,18 +2,13 @@ import { Globe } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { listRoutes, type ProxyProblem, type RouteSummary } from '../../api/ingress.ts';
+import type { CertificateStatus } from '../../model/certificate.ts';
+import { certificatesOf, certificateText } from '../../model/certificate-text.ts';
 import { useQuery } from '../data/query.ts';
 import { ApplicationLink, Badge } from '../parts/marks.tsx';
 import { Empty, Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { servicePath } from '../paths.ts';
-
-const tlsTitles = {
-  auto: 'Automatic',
-  internal: 'Internal CA',
-  secret: 'From a secret',
-  off: 'None',
-} as const;
 
 export function RoutesPage(): ReactNode {
   return (
@@ -30,6 +25,7 @@ export function RoutesPage(): ReactNode {
           ) : (
             <>
               {problems.length > 0 && <Problems problems={problems} />}
+              <CertificateProblems routes={routes} />
               <Routes routes={routes} />
             </>
           )
@@ -66,7 +62,11 @@ function Routes({ routes }: { readonly routes: readonly RouteSummary[] }): React
           title: 'Service',
           cell: (one) => <Link href={servicePath(one)}>{`${one.serviceName}:${one.port}`}</Link>,
         },
-        { title: 'Certificate', kind: 'wide', cell: (one) => tlsTitles[one.tls] },
+        {
+          title: 'Certificate',
+          kind: 'wide',
+          cell: (one) => <Certificate status={one.certificates[0]?.status} />,
+        },
         {
           title: 'Ready',
           cell: ({ ready, containers }) => (
@@ -93,6 +93,31 @@ function Problems({ problems }: { readonly problems: readonly ProxyProblem[] }):
         { title: 'Node', cell: (one) => <Badge status={{ label: one.node, tone: 'bad' }} /> },
         { title: 'Problem', cell: (one) => one.message },
         { title: 'Fix', kind: 'wide', cell: (one) => one.hint },
+      ]}
+    />
+  );
+}
+
+function Certificate({ status }: { readonly status: CertificateStatus | undefined }): ReactNode {
+  if (status === undefined) return 'None';
+  const isBad = status.state === 'failed' || status.state === 'expired';
+  const isGood = status.state === 'valid' && status.problem === null;
+  const tone = isBad ? 'bad' : isGood ? 'good' : 'warn';
+  return <Badge status={{ label: certificateText(status, Date.now()), tone }} />;
+}
+
+function CertificateProblems({ routes }: { readonly routes: readonly RouteSummary[] }): ReactNode {
+  const rows = certificatesOf(routes).filter((one) => one.status.problem !== null);
+  if (rows.length === 0) return null;
+  return (
+    <Table
+      label="Certificates that need attention"
+      rows={rows}
+      keyOf={(one) => one.host}
+      columns={[
+        { title: 'Host', cell: (one) => one.host },
+        { title: 'Problem', cell: (one) => one.status.problem?.message },
+        { title: 'Fix', kind: 'wide', cell: (one) => one.status.problem?.hint },
       ]}
     />
   );

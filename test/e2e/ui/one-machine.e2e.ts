@@ -2,6 +2,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { freePorts } from '../free-ports.ts';
 import type { OwnImages } from '../product/own-images.ts';
 import { useOwnImages, useWorld } from '../product/use-world.ts';
 import { eventually, type World } from '../product/world.ts';
@@ -322,6 +323,29 @@ test('the page says when it is stale, and recovers when the daemon is back', asy
   await world.ok(['service', 'scale', '-d', 'blog_app=1']);
   await row('app').getByText('1/1').waitFor();
   await page.getByText('This page is stale').waitFor({ state: 'detached' });
+});
+
+test('the routes show when certificates expire, and why an order has failed', async () => {
+  const [file, port] = [join(world.dir, 'config.json'), await freePorts(3)];
+  const settings = {
+    ingress: { address: '127.0.0.1', httpPort: port, httpsPort: port + 1 },
+    acme: { directory: `https://127.0.0.1:${port + 2}/closed` },
+  };
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), ...settings }));
+  await world.killDaemon();
+  const input = `services:
+  web:
+    image: busybox
+    command: [httpd, -f]
+    stop_grace_period: 0s
+    x-ingress: [{host: site.localhost, port: 80}, {host: site.test, port: 80}]`;
+  await world.ok(['compose', '-p', 'site', '-f', '-', 'up', '-d'], { input });
+  await page.goto('/routes');
+  await see(page, 'internal, expires in 89 days');
+  await see(page, 'acme, failed');
+  await see(page, 'flotilla ingress renew site.test');
+  await look('routes-with-certificates');
+  await world.ok(['compose', '-p', 'site', 'down']);
 });
 
 test('signing out ends the session', async () => {

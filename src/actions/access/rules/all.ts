@@ -1,4 +1,5 @@
 import type { Rule } from '../rule.ts';
+import { certificateRules } from './certificates.ts';
 import { containerRules } from './containers.ts';
 import { imagePolicyRules } from './image-policies.ts';
 import { imageRules } from './images.ts';
@@ -10,6 +11,7 @@ import { pipelineRules } from './pipelines.ts';
 
 /** A rule for every operation that users can call without the permission `admin`. */
 export const allRules: readonly Rule[] = [
+  ...certificateRules,
   ...containerRules,
   ...imagePolicyRules,
   ...imageRules,

@@ -1,0 +1,162 @@
+import { X509Certificate } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { ingressCertificates } from '../../../src/cluster/view/ingress-certificates.ts';
+import { recordsOf } from '../../../src/cluster/state/records.ts';
+import { allOf, type View } from '../../../src/cluster/state/view.ts';
+import { internalRoot, renewNow } from '../../../src/manager/certificates/commands.ts';
+import { acmeHosts, internalHosts, letsEncrypt } from '../../../src/model/certificate.ts';
+import { dayMs } from '../../fakes/host-certificates.ts';
+import { leader } from './leader.ts';
+
+const host = 'shop.test';
+const served = (view: View): string => ingressCertificates(view).certificates[0]?.pem ?? '';
+const isInternal = (view: View): boolean =>
+  new X509Certificate(served(view)).verify(new X509Certificate(internalRoot(view)).publicKey);
+const never = new Promise<void>(() => undefined);
+const dns = { kind: 'dns', detail: 'no A record', notBeforeMs: null };
+
+test('routes without TLS write no record', async () => {
+  const { route, store } = leader();
+  await route({ host, tls: 'off' });
+  expect(allOf(store.view(), 'record')).toEqual([]);
+});
+
+test.for([{ host: 'shop.localhost' }, { host: '*.shop.localhost' }, { host, tls: 'internal' }])(
+  'the internal CA serves and renews %j',
+  async (entry) => {
+    const { route, store, ca, advance } = leader();
+    await route(entry);
+    const first = served(store.view());
+    await advance(59 * dayMs);
+    expect(served(store.view())).toBe(first);
+    await advance(2 * dayMs);
+    expect(served(store.view())).not.toBe(first);
+    expect(isInternal(store.view())).toBe(true);
+    expect([ca.orders, ingressCertificates(store.view()).acmeThumbprint]).toEqual([[], null]);
+  },
+);
+
+test('a host has a certificate of the internal CA while its order is pending', async () => {
+  const { route, store, ca, status } = leader();
+  ca.at = () => never;
+  await route({ host });
+  expect(status(host)).toMatchObject({ source: 'acme', state: 'pending', problem: null });
+  expect(isInternal(store.view())).toBe(true);
+  expect(ingressCertificates(store.view()).acmeThumbprint).toHaveLength(43);
+});
+
+test.for(['before the order', 'after the order', 'before the validation', 'after the certificate'])(
+  'a leader that is lost %s causes no second certificate',
+  async (step) => {
+    const { route, store, ca, advance } = leader();
+    ca.at = async (now) => (now === step ? never : undefined);
+    await route({ host });
+    ca.at = async () => undefined;
+    store.setLeader(false);
+    store.setLeader(true);
+    await advance();
+    expect(ca.issued).toHaveLength(1);
+    expect(ca.orders).toHaveLength(step === 'after the order' ? 2 : 1);
+    expect(served(store.view())).toContain(ca.issued[0]);
+  },
+);
+
+test('the back-off outlasts the leader, and a request skips it', async () => {
+  const one = leader();
+  const { route, store, ca, advance, status } = one;
+  ca.problem = dns;
+  await route({ host });
+  expect(status(host)).toMatchObject({ state: 'failed', renewsMs: one.clock.nowMs() + 60_000 });
+  expect(status(host)?.problem?.hint).toMatch(
+    /DNS records of shop.test.*flotilla ingress renew shop.test/,
+  );
+  store.setLeader(false);
+  store.setLeader(true);
+  await advance(59_000);
+  expect(ca.orders).toHaveLength(1);
+  await advance(1_000);
+  expect(ca.orders).toHaveLength(2);
+  await expect(renewNow(host, one)).rejects.toMatchObject({ code: 'TRUST_NOT_RENEWED' });
+  ca.problem = null;
+  expect(await renewNow(host, one)).toMatchObject({ state: 'valid', problem: null });
+});
+
+test("a request does not skip the CA's Retry-After", async () => {
+  const one = leader();
+  one.ca.problem = { kind: 'rateLimited', detail: '', notBeforeMs: one.clock.nowMs() + dayMs };
+  await one.route({ host });
+  one.ca.problem = null;
+  await expect(renewNow(host, one)).rejects.toThrow('allows no order before');
+  await one.advance(dayMs - 1);
+  expect(one.ca.issued).toEqual([]);
+  await one.advance(1);
+  expect(one.ca.issued).toHaveLength(1);
+});
+
+test('a certificate is served on while its renewal fails', async () => {
+  const { route, store, ca, advance, status } = leader();
+  await route({ host });
+  ca.problem = dns;
+  await advance(61 * dayMs);
+  expect(status(host)).toMatchObject({
+    state: 'valid',
+    problem: { message: expect.stringContaining('no A') },
+  });
+  await advance(30 * dayMs);
+  expect(status(host)?.state).toBe('expired');
+  expect(served(store.view())).toContain(ca.issued[0]);
+  ca.problem = null;
+  await advance(dayMs);
+  expect(served(store.view())).toContain(ca.issued[1]);
+});
+
+test('an unused certificate is not renewed, returns with its route, and is removed after 30 days', async () => {
+  const { route, store, ca, advance } = leader();
+  await route({ host });
+  await route();
+  await advance(29 * dayMs);
+  expect(ingressCertificates(store.view())).toEqual({ acmeThumbprint: null, certificates: [] });
+  await route({ host });
+  await advance(29 * dayMs);
+  expect(served(store.view())).toContain(ca.issued[0]);
+  await route();
+  await advance(29 * dayMs);
+  expect(recordsOf(store.view(), acmeHosts)).toHaveLength(1);
+  await advance(dayMs);
+  expect([...recordsOf(store.view(), acmeHosts), ...recordsOf(store.view(), internalHosts)]).toEqual([]);
+  expect(ca.orders).toHaveLength(1);
+});
+
+test('each of many hosts is ordered once', async () => {
+  const { route, ca, advance } = leader();
+  const hosts = Array.from({ length: 30 }, (_, index) => `shop${index}.test`).sort();
+  await route(...hosts.map((one) => ({ host: one })));
+  await advance();
+  expect(ca.orders.map((one) => one.host).sort()).toEqual(hosts);
+  expect(ca.issued).toHaveLength(30);
+  expect(ca.closed).toBeGreaterThan(0);
+});
+
+// The CA of these tests is in memory, whatever the directory is.
+test("Let's Encrypt is not asked for a reserved name", async () => {
+  const one = leader(letsEncrypt);
+  await one.route({ host });
+  expect(one.status(host)).toMatchObject({ state: 'failed', renewsMs: null });
+  await expect(renewNow(host, one)).rejects.toMatchObject({
+    hint: expect.stringContaining('tls: internal'),
+  });
+  expect(one.ca.orders).toEqual([]);
+  expect(isInternal(one.store.view())).toBe(true);
+});
+
+test('a deployer only renews the certificates of their own projects', async () => {
+  const one = leader();
+  await one.route({ host, tls: 'internal' });
+  const before = served(one.store.view());
+  const as = (project: string) =>
+    renewNow(host, one, { name: 'ann', role: 'deployer', projects: [project] });
+  await expect(as('bank')).rejects.toMatchObject({ code: 'DAEMON_NOT_PERMITTED' });
+  expect(served(one.store.view())).toBe(before);
+  await as('shop');
+  expect(served(one.store.view())).not.toBe(before);
+});
