@@ -297,6 +297,18 @@ test('WebSockets, streams and gRPC pass in both directions, and outlast a reload
   session.close();
 });
 
+test('a former worker passes requests on a kept connection to the current one, with their scheme', async () => {
+  const agent = new https.Agent({ keepAlive: true, maxSockets: 1 });
+  await apply(routed('web', [{ host: 'shop.test' }], [server('a', a)]));
+  expect((await get('https://shop.test/', { agent })).seen.name).toBe('a');
+  await apply(routed('web', [{ host: 'shop.test' }, ...plain], [server('b', b)]));
+  expect((await get('https://shop.test/', { agent })).seen).toMatchObject({
+    name: 'b',
+    'x-forwarded-proto': 'https',
+    'x-forwarded-for': '127.0.0.1',
+  });
+});
+
 test('the access log has no queries, and goes on across reloads', async () => {
   const lines: string[] = [];
   const end = new AbortController();
