@@ -8,11 +8,16 @@ services:
       - source: page
         target: /www/index.html
     init: true
-    deploy:
-      replicas: 2
     x-ingress:
       - host: ${DOMAIN:-shop.localhost}
         port: 3000
+    x-autoscale:
+      min: 2
+      max: 6
+      requests_per_second: 100
+    x-canary:
+      share: 10%
+      duration: 30s
 
   api:
     image: busybox

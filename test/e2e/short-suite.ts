@@ -23,7 +23,7 @@ export const shortSuite: readonly string[] = Object.entries({
     'shutdown',
   ],
   cluster: ['access', 'application', 'autolock', 'backup', 'built-images', 'data', 'join', 'managers'],
-  ingress: ['cluster', 'proxy'],
+  ingress: ['cluster', 'proxy', 'updates'],
   ui: ['one-machine'],
   docker: ['containers'],
   manual: ['tutorials'],
