@@ -72,11 +72,12 @@ async function startPeers(
     const port = firstPort + 2 + ports.size;
     ports.set(name, port);
     writeFileSync(`${dir}/${file}`, text(port));
+    // Like ours, each has its own session: the kernel divides a busy CPU between sessions first.
     peers.push(
       spawn(
         argv[0] ?? '',
         argv.slice(1).map((one) => one.replace('PORT', String(port))),
-        { cwd: dir, stdio: 'ignore' },
+        { cwd: dir, stdio: 'ignore', detached: true },
       ),
     );
   };
