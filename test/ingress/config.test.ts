@@ -82,7 +82,7 @@ test('a new server is enabled before the old one is disabled', () => {
     serversWith(server('new', 80), server('kept', 81)),
   );
   expect(commands.map((one) => one.replace(/r_\w+\//, ''))).toEqual([
-    'add server new 127.0.0.1:80 weight 100',
+    'add server new 127.0.0.1:80 weight 100 pool-purge-delay 1s',
     'set server kept addr 127.0.0.1 port 81',
     'enable server new',
     'disable server old',
