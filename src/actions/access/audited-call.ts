@@ -173,7 +173,7 @@ function subjectOf(input: Input): Pick<AuditEntry, 'project' | 'target' | 'detai
     detail:
       typeof program === 'string'
         ? program.split(/\s/)[0]
-        : (first(input, ['path', 'target']) ??
+        : (first(input, ['path', 'target', 'permits']) ??
           ([role, projects, first(body, ['id'])].filter(Boolean).join(': ') || undefined)),
   };
 }

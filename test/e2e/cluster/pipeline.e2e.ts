@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -8,6 +8,9 @@ import type { Machine } from '../../lab/machine.ts';
 import { type Gitea, startGitea } from '../gitea.ts';
 import { eventually } from '../product/world.ts';
 import { hasMicromamba, needDebian, noMicromamba } from '../programs.ts';
+import { makeKeyPair, packageLayer, scannersIn } from '../images/supply-chain.ts';
+import { type OwnImages, ownImages } from '../product/own-images.ts';
+import { runProcess } from '../../run-process.ts';
 
 // Three managers deploy from a Gitea. The tests build on each other.
 let lab: Lab;
@@ -17,7 +20,9 @@ let third: Machine;
 let gitea: Gitea;
 let shop: Awaited<ReturnType<Gitea['repository']>>;
 let forwarder: Server;
-let server = '';
+let images: OwnImages;
+/** Gitea and the registry, as the machines reach them. */
+let [server, registry] = ['', ''];
 /** The requests that Gitea has sent. */
 const webhooks: string[] = [];
 
@@ -113,14 +118,23 @@ async function resend(request: string): Promise<string> {
 
 beforeAll(async () => {
   if (!hasMicromamba) return;
-  await needDebian('git=git', 'ssh=openssh-client');
+  await needDebian('git=git', 'ssh=openssh-client', 'curl=curl');
   [lab, gitea] = await Promise.all([
     openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null }),
     startGitea(),
   ]);
   [first, second, third] = lab.machines as [Machine, Machine, Machine];
   server = lab.relay(gitea.port);
-  await first.ok(words('swarm init'));
+  images = await ownImages();
+  registry = lab.relay(Number(images.registry.host.split(':')[1]));
+  for (const { dir } of lab.machines) {
+    const config = JSON.parse(readFileSync(`${dir}/config.json`, 'utf8'));
+    config.registries.insecure.push(registry);
+    writeFileSync(`${dir}/config.json`, JSON.stringify(config));
+  }
+  const scanners = await scannersIn(first.dir);
+  await scanners.setDatabase();
+  await first.ok(words('swarm init'), { env: scanners.env });
   const join =
     /flotilla (swarm join .*)/.exec(await first.ok(words('swarm join-token manager')))?.[1] ?? '';
   for (const one of [second, third]) await one.ok(words(join));
@@ -130,7 +144,7 @@ beforeEach(({ skip }) => skip(!hasMicromamba, noMicromamba));
 
 afterAll(async () => {
   forwarder?.close();
-  await Promise.all([lab?.close(), gitea?.close()]);
+  await Promise.all([lab?.close(), gitea?.close(), images?.close()]);
 }, 60_000);
 
 test('a private repository is deployed with its token, variables and secrets, after its test', async () => {
@@ -254,6 +268,103 @@ test('a deploy key and polling deploy a repository with a submodule, which must 
   expect(await third.ok(words('git ls --format {{.Name}}'))).toBe('shop\n');
   expect(await third.ok(words('compose -p blog ps --services'))).toBe('web\n');
 }, 240_000);
+
+test('a pipeline gets one project, deploys it by a push, is refused the rest, and all is in the audit log', async () => {
+  const keys = makeKeyPair(first.dir, 'release');
+  const make = (name: string, more: Buffer[] = []) =>
+    images
+      .make(`vendor/${name}`, { config: { Cmd: ['sleep', '600'], Labels: { name } }, more })
+      .replace(images.registry.host, registry);
+  const [good, vulnerable, unsigned] = [
+    make('good'),
+    make('vulnerable', [packageLayer()]),
+    make('unsigned'),
+  ];
+  for (const one of [good, vulnerable]) await first.ok(words(`image sign --key ${keys.key} ${one}`));
+  await first.ok(words(`image policy set ${registry}/vendor/* --key ${keys.pub} --fail-on high`));
+  const token = (await first.ok(words('user create ci -q --role deployer --project store'))).trim();
+  const ci = { env: { FLOTILLA_ACCESS_TOKEN: token }, input: gitea.token };
+
+  const store = await gitea.repository('store');
+  const push = async (image: string, more = '') => {
+    const own = `app: {build: ., image: "${registry}/store/app", stop_signal: KILL}`;
+    const text = `services:\n  ${own}\n  db:\n    image: ${image}\n    stop_signal: KILL\n    ${more}\n`;
+    return runOf(
+      await store.push({ 'compose.yaml': text, Dockerfile: 'FROM busybox\nCMD ["sleep", "600"]' }),
+      'store',
+    );
+  };
+  const add = words(
+    `git add store http://${server}/team/store.git --webhook --push --poll 0 --token-file -`,
+  );
+  expect((await third.run(add, ci)).stderr).toContain('flotilla permit add store download=');
+  await first.ok(words(`permit add store download=${server.split(':')[0]}`));
+  const secret = /Webhook secret: (\S+)/.exec(await third.ok(add, ci))?.[1] ?? '';
+  await store.addWebhook(
+    `http://127.0.0.1:${(forwarder.address() as AddressInfo).port}/hooks/git/store`,
+    secret,
+  );
+  expect(await push(good)).toMatchObject({ state: 'deployed' });
+  expect(await third.ok(words('service ls --format {{.Name}}={{.Replicas}}'), ci)).toBe(
+    'store_app=1/1\nstore_db=1/1\n',
+  );
+  await first.ok(words(`manifest inspect ${registry}/store/app`));
+  const history = await third.ok(words('compose -p store history --format json'), ci);
+
+  for (const [image, more, reason] of [
+    [vulnerable, '', /compose\.yaml:4:\d+: error DAEMON_IMAGE_VULNERABLE/],
+    [unsigned, '', /compose\.yaml:4:\d+: error DAEMON_IMAGE_UNSIGNED/],
+    [good, `volumes: ["${first.dir}:/host"]`, /compose\.yaml:6:\d+: error DAEMON_NOT_PERMITTED/],
+  ] as const)
+    expect(await push(image, more)).toEqual({ state: 'failed', log: expect.stringMatching(reason) });
+  for (const line of ['compose -p shop logs', 'git logs shop'])
+    expect((await third.run(words(line), ci)).stderr).toContain('ci has no access to the project shop');
+  const create = (Name: string, Mounts: object[]) => {
+    const ContainerSpec = { Image: 'busybox', Args: ['sleep', '600'], Mounts };
+    const body = JSON.stringify({
+      Name,
+      Labels: { 'com.docker.stack.namespace': 'store' },
+      TaskTemplate: { ContainerSpec },
+    });
+    const headers = `-H 'Authorization: Bearer ${token}' -H 'content-type: application/json'`;
+    const curl = `curl -sS --unix-socket run/docker.sock ${headers} -d '${body}' http://daemon/services/create`;
+    return runProcess(() => third.start(['sh', '-c', curl]), {}).then(({ stdout }) => stdout);
+  };
+  expect(await create('store_host', [{ Type: 'bind', Source: third.dir, Target: '/host' }])).toContain(
+    "the host's path",
+  );
+  expect(await third.ok(words('compose -p store history --format json'), ci)).toBe(history);
+  expect(await create('store_plain', [])).toContain('"ID"');
+
+  const entry = (User: string, Outcome: string, Action: string, detail = '') =>
+    expect.objectContaining({
+      User,
+      Outcome,
+      Action: expect.stringContaining(Action),
+      Detail: expect.stringContaining(detail),
+    });
+  const audit = async () => lines(await second.ok(words('audit --format json')));
+  await expect
+    .poll(audit, { timeout: 30_000, interval: 500 })
+    .toEqual(
+      expect.arrayContaining([
+        entry('(root)', 'done', 'create user', 'store'),
+        entry('(root)', 'done', 'add permits', 'download='),
+        entry('ci', 'done', 'put git source'),
+        entry('git:store', 'done', 'note git push'),
+        entry('git:store', 'done', 'git run'),
+        entry('git:store', 'refused', 'project', 'vendor/vulnerable'),
+        entry('git:store', 'refused', 'project', 'vendor/unsigned'),
+        entry('git:store', 'refused', 'project', "the host's path"),
+        entry('ci', 'refused', 'project logs', 'shop'),
+        entry('(unknown)', 'refused', 'git webhook'),
+        entry('git:shop', 'refused', 'note git push', 'delivered before'),
+      ]),
+    );
+  for (const hidden of [token, secret, gitea.token, 'hunter22'])
+    expect(JSON.stringify(await audit())).not.toContain(hidden);
+  await first.ok(words(`image policy rm ${registry}/vendor/*`));
+}, 400_000);
 
 test('the next leader finishes a run that was interrupted', async () => {
   const waiting = 'echo on $(hostname); test -z "$SLOW" || sleep 600';
