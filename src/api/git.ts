@@ -45,12 +45,8 @@ export const gitSettings = named(
     'update, missing keys and variables stay, and null or "" removes one.',
   object({
     url: optional(text),
-    branch: optional(
-      textLike('the name of a branch', /^(?![-/.])(?!.*(?:\.\.|\/\/|@\{))[^\0- ~^:?*[\\]{0,255}$/),
-    ),
-    files: optional(
-      listOf(textLike('a path in the repository', /^(?!\/)(?!(?:.*\/)?\.\.(?:\/|$))[^\0\n]+$/)),
-    ),
+    branch: optional(textLike('the name of a branch', /^[^\0- ~^:?*[\\]{0,255}$/)),
+    files: optional(listOf(text)),
     profiles: optional(listOf(text)),
     testService: optional(text),
     pushesImages: optional(flag),

@@ -69,7 +69,8 @@ function digestOf(tar: Buffer): string {
   const hash = createHash('sha256');
   for (let at = 0; at < tar.length;) {
     const header = Buffer.from(tar.subarray(at, at + tarBlockBytes));
-    const sizeBytes = Number.parseInt(header.toString('latin1', 124, 135), 8) || 0;
+    // NOTE: with a negative size, this would never end.
+    const sizeBytes = Math.max(0, Number.parseInt(header.toString('latin1', 124, 135), 8) || 0);
     // The time of the last change, and the checksum of the header.
     header.fill(0, 136, 156);
     const next = at + tarBlockBytes * (1 + Math.ceil(sizeBytes / tarBlockBytes));

@@ -11,10 +11,10 @@ import type { Load } from './update-load.ts';
 
 const run = promisify(execFile);
 
-/** One line of the page, and one of the API. That has a volume, so its old container stops before the new one starts. */
+/** One line of the page, and one of the API. */
 const changes = [
-  { name: 'web', file: 'web/index.html', text: 'Short links', path: '/', isJudged: true },
-  { name: 'api', file: 'api/src/app.js', text: 'unknown link', path: '/go/nowhere', isJudged: false },
+  { name: 'web', file: 'web/index.html', text: 'Short links', path: '/' },
+  { name: 'api', file: 'api/src/app.js', text: 'unknown link', path: '/go/nowhere' },
 ];
 
 /** From the beginning of `git commit` and `git push` to the first response with the change, under load. */
@@ -48,7 +48,7 @@ async function measure({ runs, note }: BenchContext): Promise<BenchLine[]> {
   await finished();
   const url = `http://127.0.0.1:${port}`;
   const lines: BenchLine[] = [];
-  for (const { name, file, text, path, isJudged } of changes) {
+  for (const { name, file, text, path } of changes) {
     const times: number[] = [];
     const load = await underLoad([`${url}/`, `${url}/api/links`], async () => {
       const original = readFileSync(join(links.dir, file), 'utf8');
@@ -69,7 +69,7 @@ async function measure({ runs, note }: BenchContext): Promise<BenchLine[]> {
         name: `git-push: ${name} failed`,
         unit: 'requests',
         ours: load.failed,
-        ...(isJudged && { bar: '<= 0' }),
+        bar: '<= 0',
       }),
     );
   }

@@ -24,6 +24,7 @@ describe('the configuration of the daemon', () => {
       proxies: {},
       ui: { port: 7380, network: null },
       ingress: { address: null, httpPort: 80, httpsPort: 443, trustedProxies: [], syslog: null },
+      webhookListen: { host: '', port: 7381 },
       addressPools: [],
       ipForwardNoDrop: false,
       dockerSocket: 'auto',
@@ -63,6 +64,7 @@ describe('the configuration of the daemon', () => {
         rootFile: '/etc/root.pem',
       },
       metrics: false,
+      webhookListen: '[::1]:9000',
       logLevel: 'debug',
       ingress: {
         address: '::1',
@@ -82,7 +84,12 @@ describe('the configuration of the daemon', () => {
         httpsProxy: proxies.httpsProxy?.reveal(),
         noProxy: proxies.noProxy,
       },
-    }).toEqual({ ...value, metrics: null, ui: { port: 7380, network: null } });
+    }).toEqual({
+      ...value,
+      webhookListen: { host: '::1', port: 9000 },
+      metrics: null,
+      ui: { port: 7380, network: null },
+    });
   });
 
   test('a proxy in the file takes precedence over the environment, and an empty one disables it', async () => {
@@ -140,7 +147,7 @@ describe('the configuration of the daemon', () => {
     [
       'an unknown key; the error lists the known ones',
       { mirrors: {} },
-      'unknown key mirrors (known: registries, proxies, addressPools, ipForwardNoDrop, dockerSocket, buildCacheMax, keepImages, acme, metrics, logLevel, ui, ingress)',
+      'unknown key mirrors (known: registries, proxies, addressPools, ipForwardNoDrop, dockerSocket, buildCacheMax, keepImages, acme, metrics, logLevel, ui, ingress, webhookListen)',
     ],
     [
       'an unknown nested key',

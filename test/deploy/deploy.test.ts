@@ -8,7 +8,7 @@ import { shareImages } from '../../src/api/image-transfers.ts';
 import { inspectImage, pullImages } from '../../src/api/images.ts';
 import { listNodes } from '../../src/api/nodes.ts';
 import { runService } from '../../src/api/runs.ts';
-import { swarmStatus } from '../../src/api/swarm.ts';
+import { inspectAccess, swarmStatus } from '../../src/api/swarm.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { refusalOf } from '../../src/base/refusal.ts';
 import { deploy } from '../../src/deploy/deploy.ts';
@@ -17,6 +17,7 @@ import { ProjectError } from '../../src/deploy/project-error.ts';
 
 const operations = {
   buildImage,
+  inspectAccess,
   inspectImage,
   listNodes,
   planProject,
@@ -36,6 +37,7 @@ const cluster = { swarmStatus: () => ({ role: 'manager' }), listNodes: () => [{}
 function daemon(responses = {}) {
   const all = {
     swarmStatus: () => ({ role: null }),
+    inspectAccess: () => ({ permission: 'admin' }),
     inspectImage: fail('DAEMON_IMAGE_NOT_FOUND'),
     pullImages: fail('ENGINE_PULL_DENIED'),
     planProject: () => ({ services: [] }),

@@ -13,6 +13,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type PackedFiles, packFiles, unpackedPath, unpackFiles } from '../../src/os/packed-files.ts';
+import { createHash } from 'node:crypto';
+import { gzipSync } from 'node:zlib';
+import { makeTar } from '../engine/image/tar-maker.ts';
 
 let dir = '';
 beforeEach(() => {
@@ -69,4 +72,23 @@ test('an archive with another digest, or that is too large, is not unpacked', as
   await expect(unpack('to', packed, { digest: 'a'.repeat(64) })).rejects.toThrow('digest');
   await expect(unpack('to', packed, { bytesMax: 1000 })).rejects.toThrow('larger than 1000');
   expect(existsSync(join(dir, 'to'))).toBe(false);
+});
+
+test('an archive that is only a link is refused, because a mount would follow it', async () => {
+  const tar = makeTar([
+    { name: 'files', type: '2', link: dir, uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 },
+  ]);
+  const digest = createHash('sha256')
+    .update(Buffer.from(tar).fill(0, 136, 156))
+    .digest('hex');
+  await expect(unpack('to', { archive: gzipSync(tar), digest })).rejects.toThrow(
+    'neither a file nor a directory',
+  );
+  expect(existsSync(join(dir, 'to'))).toBe(false);
+});
+
+test('an archive with a negative size is refused', async () => {
+  const tar = Buffer.alloc(1024);
+  tar.write('-1000', 124);
+  await expect(unpack('to', { archive: gzipSync(tar), digest: '' })).rejects.toThrow('digest');
 });

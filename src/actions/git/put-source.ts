@@ -42,6 +42,9 @@ export async function putSource(
     !isPermitted(permitsOf(context, project), download)
   )
     throw notPermitted(project, download, 'the repository');
+  const outside = body.files?.find((one) => /^$|^\/|(?:^|\/)\.\.(?:\/|$)/.test(one));
+  if (outside !== undefined)
+    throw badRequest(`${JSON.stringify(outside)} is not a path inside the repository`);
   const isSsh = remote.value.kind === 'ssh';
   if (body.token && remote.value.kind !== 'http') throw badRequest('a token needs an http or https URL');
   if (body.sshKey && !isSsh) throw badRequest('a deploy key needs an ssh URL');

@@ -327,7 +327,7 @@ test('a pipeline gets one project, deploys it by a push, is refused the rest, an
       TaskTemplate: { ContainerSpec },
     });
     const headers = `-H 'Authorization: Bearer ${token}' -H 'content-type: application/json'`;
-    const curl = `curl -sS --unix-socket run/docker.sock ${headers} -d '${body}' http://daemon/services/create`;
+    const curl = `curl -sS --unix-socket ${third.dir}/run/docker.sock ${headers} -d '${body}' http://daemon/services/create`;
     return runProcess(() => third.start(['sh', '-c', curl]), {}).then(({ stdout }) => stdout);
   };
   expect(await create('store_host', [{ Type: 'bind', Source: third.dir, Target: '/host' }])).toContain(
