@@ -15,8 +15,6 @@ import { type Asking, askingWith, ImageReach } from './images.ts';
 import { Reach } from './reach.ts';
 import { notPermitted, refuseMissing } from './refusal.ts';
 import { networkOf } from '../networks/networks.ts';
-import type { Deployment } from '../../model/deployment.ts';
-import { confineDeployment } from './deployments.ts';
 
 const registryMsMax = 30_000;
 
@@ -43,13 +41,6 @@ export class Deployer {
     ];
     if (missing !== undefined)
       throw notPermitted(projectName, missing, `container ${task.containerName}`);
-  }
-
-  async deploy(deployment: Deployment, logins: readonly RegistryLogin[] = []): Promise<void> {
-    await confineDeployment(this.#context, deployment, {
-      logins,
-      signal: AbortSignal.timeout(registryMsMax),
-    });
   }
 
   connect(container: string, network: string): void {

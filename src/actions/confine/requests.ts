@@ -5,7 +5,6 @@ import { pullImages, removeImage } from '../../api/images.ts';
 import { connectNetwork, createNetwork } from '../../api/networks.ts';
 import type { Body, InputOf, Operation } from '../../api/operation.ts';
 import { connectToPort } from '../../api/port-forward.ts';
-import { runService } from '../../api/runs.ts';
 import { createExec, startExec } from '../../api/sessions.ts';
 import { createVolume } from '../../api/volumes.ts';
 import type { Fields } from '../../base/shape.ts';
@@ -50,8 +49,6 @@ const guards: ReadonlyMap<Operation, Guard> = new Map([
     deployer.enter(name);
     deployer.nameImages(body.reference ? [body.reference] : []);
   }),
-  // Its action would refuse it inside the connection, which the audit log doesn't see.
-  guard(runService, (deployer, { body }) => deployer.deploy(body.deployment, body.logins)),
   guard(connectNetwork, (deployer, { name, body }) => deployer.connect(body.container, name)),
 
   guard(createNetwork, (deployer, { body: { name, network } }) =>

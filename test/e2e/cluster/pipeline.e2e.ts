@@ -305,9 +305,8 @@ test('a pipeline gets one project, deploys it by a push, is refused the rest, an
     secret,
   );
   expect(await push(good)).toMatchObject({ state: 'deployed' });
-  expect(await third.ok(words('service ls --format {{.Name}}={{.Replicas}}'), ci)).toBe(
-    'store_app=1/1\nstore_db=1/1\n',
-  );
+  const services = await third.ok(words('service ls --format {{.Name}}={{.Replicas}}'), ci);
+  expect(services.trim().split('\n').sort()).toEqual(['store_app=1/1', 'store_db=1/1']);
   await first.ok(words(`manifest inspect ${registry}/store/app`));
   const history = await third.ok(words('compose -p store history --format json'), ci);
 
