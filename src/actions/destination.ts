@@ -3,6 +3,7 @@ import type { Input } from './action.ts';
 import type { Caller } from './caller.ts';
 import { isHere, taskNamed } from './containers/summaries.ts';
 import { type NodeParts, notManager } from './context.ts';
+import { userTokenId } from '../trust/access-token.ts';
 
 export type Destination = 'here' | 'leader' | { readonly nodeId: string };
 
@@ -11,7 +12,7 @@ type Parts = Pick<NodeParts, 'engine' | 'queries' | 'manager'>;
 /** Where a call runs, by the `runsOn` of its operation. Errors: DAEMON_NOT_MANAGER. */
 export function destinationOf(
   parts: Parts,
-  { runsOn }: Operation,
+  { runsOn, permission }: Operation,
   input: Input,
   caller: Caller,
 ): Destination {
@@ -36,6 +37,14 @@ export function destinationOf(
     case 'namedNode':
       return { nodeId: String(input['node']) };
     case 'containerNode': {
+      // Only managers know what a container has beyond the permits of its project.
+      if (
+        isWorker &&
+        permission !== 'read' &&
+        caller.token !== null &&
+        userTokenId(caller.token) !== undefined
+      )
+        return 'leader';
       const reference = String(input['name']);
       if (isHere(parts.engine, reference)) return 'here';
       const task = taskNamed(parts.queries, reference);
