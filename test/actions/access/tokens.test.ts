@@ -1,5 +1,5 @@
 import { duplexPair } from 'node:stream';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { userActions } from '../../../src/actions/access/users.ts';
 import type { Caller } from '../../../src/actions/caller.ts';
 import type { Serve } from '../../../src/actions/node.ts';
@@ -11,6 +11,9 @@ import { recordsOf } from '../../../src/cluster/state/records.ts';
 import { collection } from '../../../src/model/record.ts';
 import { anything } from '../../../src/base/shape.ts';
 import { containerIds, team } from './team.ts';
+
+// These containers have no definitions. What a deployer may enter has its own tests.
+vi.mock('../../../src/actions/confine/requests.ts', () => ({ confine: () => undefined }));
 
 function setUp() {
   const seen: { name: unknown; caller: Caller }[] = [];
