@@ -5,7 +5,7 @@ export type GitRun = {
   /** Starts at 1. */
   readonly number: number;
   readonly trigger: 'add' | 'update' | 'push' | 'poll' | 'sync';
-  /** superseded: a newer commit has taken its place. unchanged: its commit had been tried before. */
+  /** superseded: a newer commit has taken its place. unchanged: its commit had been deployed before. */
   readonly state: 'waiting' | 'running' | 'deployed' | 'failed' | 'superseded' | 'unchanged';
   /** What the branch had when it was fetched; until then, what it is expected to have. */
   readonly commit?: string | undefined;
@@ -44,8 +44,21 @@ export function withRequest(
 
 /** The commit of the last run that came to an end by itself. */
 export function triedCommit(runs: readonly GitRun[]): string | undefined {
-  return runs.find(({ state }) => state === 'deployed' || state === 'failed' || state === 'unchanged')
-    ?.commit;
+  return lastTried(runs)?.commit;
+}
+
+/** How a run ends that finds the commit of the last one: a failure stays a failure. null: the commit is new. */
+export function repeatedEnd(
+  runs: readonly GitRun[],
+  commit: string,
+): Pick<GitRun, 'state' | 'message'> | null {
+  const last = lastTried(runs);
+  if (last?.commit !== commit) return null;
+  return last.state === 'failed' ? { state: 'failed', message: last.message } : { state: 'unchanged' };
+}
+
+function lastTried(runs: readonly GitRun[]): GitRun | undefined {
+  return runs.find(({ state }) => state === 'deployed' || state === 'failed' || state === 'unchanged');
 }
 
 export type GitRemote = {

@@ -6,7 +6,7 @@ import {
   type CommitJob,
   type GitRun,
   isForced,
-  triedCommit,
+  repeatedEnd,
 } from '../../model/git.ts';
 import { removeTree } from '../../os/files.ts';
 import type { Context, ManagerParts } from '../context.ts';
@@ -80,7 +80,7 @@ export class CommitRun {
     });
   }
 
-  async #attempt(): Promise<Pick<GitRun, 'state'>> {
+  async #attempt(): Promise<Pick<GitRun, 'state' | 'message'>> {
     const { project, source } = this.#subject;
     const dir = `${this.#parts.daemon.rootDir}/projects/${project}`;
     const jail = await openJail(this.#parts, dir);
@@ -96,8 +96,13 @@ export class CommitRun {
       await this.#store(result, knownHosts);
       // A request may have joined this run until it began.
       const run = this.#runs().find((one) => one.number === this.number) ?? this.#subject.run;
-      if (!isForced(run) && triedCommit(this.#runs()) === commit) return { state: 'unchanged' };
+      const repeated = isForced(run) ? null : repeatedEnd(this.#runs(), commit);
       this.#commit = commit;
+      if (repeated?.state === 'failed')
+        this.log.add(
+          `error: this commit has failed before: ${repeated.message ?? ''}\n  hint: to try it again: flotilla git sync ${project}`,
+        );
+      if (repeated !== null) return repeated;
       this.reconsider();
       return {
         state: (await this.#deploy({ jail: jail.root, dir, commit })) ? 'deployed' : 'superseded',

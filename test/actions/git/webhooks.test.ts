@@ -6,6 +6,7 @@ import {
   type GitRun,
   gitRunsMax,
   parseGitUrl,
+  repeatedEnd,
   submoduleUrl,
   withRequest,
 } from '../../../src/model/git.ts';
@@ -126,6 +127,21 @@ test('at most one run waits, for the newest commit, and it stays forced', () => 
       }
     }),
   );
+});
+
+test('another push of a commit that has failed is a failure, too', () => {
+  const after = (state: GitRun['state'], found: string) =>
+    repeatedEnd(
+      [
+        { number: 2, trigger: 'push', state: 'running', commit: found, createdMs: 0 },
+        { number: 1, trigger: 'push', state, commit, createdMs: 0, message: 'no' },
+      ],
+      found,
+    );
+  expect(after('failed', commit)).toEqual({ state: 'failed', message: 'no' });
+  expect(after('deployed', commit)).toEqual({ state: 'unchanged' });
+  expect(after('unchanged', commit)).toEqual({ state: 'unchanged' });
+  expect([after('superseded', commit), after('failed', 'b'.repeat(40))]).toEqual([null, null]);
 });
 
 test('a log hides secrets, and only keeps its end', () => {
