@@ -64,9 +64,12 @@ function sentenceWithoutOthers(sentence: string, scope: Scope): string {
   return sentence
     .replace(/flotilla compose -p ([\w-]+) \w+(?: [\w.-]*\w)?/g, replacing(isProject, 'ask an admin'))
     .replace(/flotilla (?:stop|rm -f) ([\w.-]*\w)/g, replacing(isContainer, 'ask an admin'))
-    .replace(/(?:service \S+ of )?application ([\w-]+)/g, replacing(isProject, 'another application'))
+    .replace(
+      /(?:\bthe )?(?:service \S+ of )?application ([\w-]+)/g,
+      replacing(isProject, 'another application'),
+    )
     .replace(/(?<=by |, )([\w-]+) \([^)]*\)/g, replacing(isProject, 'another application'))
-    .replace(/container ([\w.-]*\w)/g, replacing(isContainer, 'another container'))
+    .replace(/(?:\bthe )?container ([\w.-]*\w)/g, replacing(isContainer, 'another container'))
     .replace(
       /(?<=in use by (?:[\w. -]+, ){0,50})([\w.-]*\w)/g,
       replacing(isContainer, 'another container'),

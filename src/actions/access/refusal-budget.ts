@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { type AuditEntry, unnamed } from '../../model/audit.ts';
 
 const windowMs = 60_000;
-/** In a window: of the same call by one user, and of all calls by one user. Unknown callers count as one user. */
+/** In a window: of the same refusal of one user, and of all refusals of one user. Unknown callers count as one user. */
 const repeatsMax = 5;
 const ofUserMax = 200;
 const ofUnknownMax = 30;
@@ -22,11 +22,11 @@ export class RefusalBudget {
   }
 
   admits(entry: AuditEntry): boolean {
-    const { user, from, action, project, target } = entry;
+    const { user, from, action, project, target, detail } = entry;
     if (this.#byUser.size === 0) this.#cancel = this.#clock.after(windowMs, () => this.close(), true);
     const spent = this.#byUser.get(user) ?? { repeats: new Map(), count: 0, skipped: 0, last: entry };
     this.#byUser.set(user, spent);
-    const call = JSON.stringify([from, action, project, target]);
+    const call = JSON.stringify([from, action, project, target, detail]);
     const repeats = spent.repeats.get(call) ?? 0;
     if (repeats >= repeatsMax || spent.count >= (user === unnamed.unknown ? ofUnknownMax : ofUserMax)) {
       spent.skipped += 1;

@@ -224,6 +224,6 @@ function notSignedIn(message: string): AppError {
   return new AppError({
     code: 'DAEMON_NOT_SIGNED_IN',
     message,
-    hint: '`flotilla ui` prints a new link; `flotilla user create` creates a token, for FLOTILLA_ACCESS_TOKEN',
+    hint: 'set FLOTILLA_ACCESS_TOKEN to a token from `flotilla user token create USER`; `flotilla ui` prints a new link',
   });
 }

@@ -61,6 +61,14 @@ test('a flood of refusals is counted, and takes no room from other users', async
   expect(of('eve').at(-1)?.detail).toContain('4995 refusals');
 });
 
+test('refusals of one call for different reasons each get an entry', async () => {
+  const { audit, stored } = setUp();
+  const reasons = Array.from({ length: 8 }, (_, index) => `the host's path /srv/${index}`);
+  for (const detail of reasons) audit.note({ ...note, outcome: 'refused', detail });
+  await audit.flush();
+  expect(stored().map((one) => one.detail)).toEqual(reasons);
+});
+
 test('each kind of entry only pushes out its own oldest ones', () => {
   const records = memoryRecords();
   let timeMs = 0;

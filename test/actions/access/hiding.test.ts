@@ -64,3 +64,11 @@ test.for([
   expect(shown).toMatch(/shop.*web|web.*shop/);
   expect(shown).not.toMatch(/bank|vault|secret-job/);
 });
+
+test.for([
+  ['the container bank-vault-1', 'another container'],
+  ['the application bank', 'another application'],
+  ['the container shop-web-1', 'the container shop-web-1'],
+])('an article goes with the name that is hidden: %s', ([named, shown]) => {
+  expect(withoutOthers({ message: `use ${named}` }, scope)).toEqual({ message: `use ${shown}` });
+});
