@@ -162,7 +162,15 @@ function subjectOf(input: Input): Pick<AuditEntry, 'project' | 'target' | 'detai
   const id = typeof input['id'] === 'string' && input['id'].length <= 12 ? input['id'] : undefined;
   const container = isRecord(body['container']) ? body['container'] : {};
   const role = first(body, ['role']);
-  const projects = first(body, ['projects', 'addedProjects']);
+  const [added, removed] = [first(body, ['addedProjects']), first(body, ['removedProjects'])];
+  const projects = [
+    body['projects'] === null && role !== 'admin' ? 'all projects' : first(body, ['projects']),
+    added && `added ${added}`,
+    removed && `removed ${removed}`,
+  ]
+    .filter(Boolean)
+    .join('; ');
+  const exception = 'pattern' in input ? first(input, ['id']) : first(body, ['id']);
   return {
     project: first(input, ['project']),
     target:
@@ -174,6 +182,6 @@ function subjectOf(input: Input): Pick<AuditEntry, 'project' | 'target' | 'detai
       typeof program === 'string'
         ? program.split(/\s/)[0]
         : (first(input, ['path', 'target', 'permits']) ??
-          ([role, projects, first(body, ['id'])].filter(Boolean).join(': ') || undefined)),
+          ([role, projects, exception].filter(Boolean).join(': ') || undefined)),
   };
 }

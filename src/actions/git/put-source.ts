@@ -48,6 +48,7 @@ export async function putSource(
   const isSsh = remote.value.kind === 'ssh';
   if (body.token && remote.value.kind !== 'http') throw badRequest('a token needs an http or https URL');
   if (body.sshKey && !isSsh) throw badRequest('a deploy key needs an ssh URL');
+  checkRemoved(project, before?.settings ?? {}, body);
   const wanted = changed(before, body);
   const key = isSsh && !wanted.settings.sshKey ? await generateKey(context, project) : null;
   const isNewHook = wanted.settings.hasWebhook === true && wanted.settings.webhookSecret === undefined;
@@ -114,6 +115,20 @@ function changed(before: StoredSource | null, body: GitSettings): Omit<StoredSou
     publicKey: isMoved || body.sshKey !== undefined ? undefined : before?.publicKey,
     settings,
   };
+}
+
+function checkRemoved(project: string, old: GitSettings, { variables, secrets }: GitSettings): void {
+  const known = Object.keys({ ...old.variables, ...old.secrets });
+  const [unknown] =
+    Object.entries({ ...variables, ...secrets }).find(
+      ([name]) => (variables?.[name] ?? secrets?.[name] ?? null) === null && !known.includes(name),
+    ) ?? [];
+  if (unknown !== undefined)
+    throw new AppError({
+      code: 'DAEMON_BAD_REQUEST',
+      message: `${project} has no variable or secret ${unknown}`,
+      hint: `it has: ${known.join(', ') || 'none'}`,
+    });
 }
 
 function checkNew(project: string, exists: boolean, count: number): void {

@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
 import { type AuditNote, createAudit } from '../../../src/actions/access/audit.ts';
+import { AuditedCall } from '../../../src/actions/access/audited-call.ts';
+import { disallowVulnerability } from '../../../src/api/image-policies.ts';
+import { updateUser } from '../../../src/api/users.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { auditChanges, auditEntries, auditRings } from '../../../src/manager/audit-pages.ts';
 import { type AuditEntry, unnamed } from '../../../src/model/audit.ts';
@@ -67,6 +70,20 @@ test('refusals of one call for different reasons each get an entry', async () =>
   for (const detail of reasons) audit.note({ ...note, outcome: 'refused', detail });
   await audit.flush();
   expect(stored().map((one) => one.detail)).toEqual(reasons);
+});
+
+test.for([
+  [updateUser, { body: { role: 'viewer', projects: ['a', 'b'] } }, 'viewer: a, b'],
+  [updateUser, { body: { projects: null } }, 'all projects'],
+  [updateUser, { body: { addedProjects: ['a'], removedProjects: ['b'] } }, 'added a; removed b'],
+  [disallowVulnerability, { id: 'CVE-2021-23337', pattern: '*' }, 'CVE-2021-23337'],
+] as const)('an entry says which rights have changed: %#', ([operation, input, detail]) => {
+  const notes: AuditNote[] = [];
+  const parts = { audit: { note: (one: AuditNote) => notes.push(one) } };
+  const call = new AuditedCall(parts as never, operation, { token: null, peer: null } as never);
+  call.input = input;
+  call.succeed();
+  expect(notes).toMatchObject([{ detail }]);
 });
 
 test('each kind of entry only pushes out its own oldest ones', () => {
