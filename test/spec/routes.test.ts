@@ -79,3 +79,28 @@ test("a service without an address of its own can't have a route", () => {
     diagnostics: [{ line: 4, hint: 'remove `network_mode`' }],
   });
 });
+
+const loadLine = (line: string) =>
+  loadFiles({ 'compose.yaml': `name: shop\nservices:\n  web:\n    image: web\n    ${line}\n` });
+
+test.for([
+  ['x-ingres: []', 'write `x-ingress` directly below the service'],
+  ['x-Ingress: []', 'write `x-ingress` directly below the service'],
+  ['deploy: {x-ingress: []}', 'write `x-ingress` directly below the service'],
+  ['ingress: []', 'did you mean `x-ingress`?'],
+  ['x_ingress: []', 'did you mean `x-ingress`?'],
+])('%s is not ignored', ([line = '', hint = '']) => {
+  expect(loadLine(line).diagnostics).toMatchObject([{ line: 5, hint: expect.stringContaining(hint) }]);
+});
+
+test.for(['x-egress: []', 'x-images: []', 'x-init: true'])('%s belongs to another tool', (line) => {
+  expect(loadLine(line).diagnostics).toEqual([]);
+});
+
+test('the example in a hint can be pasted', () => {
+  const [, ...example] = loadLine('x-ingress: {host: a.test}').diagnostics[0]?.hint?.split('\n') ?? [];
+  expect(loadLine(example.join('\n    '))).toMatchObject({
+    diagnostics: [],
+    project: { services: { web: { 'x-ingress': [{ host: 'shop.example.com', port: 3000 }] } } },
+  });
+});

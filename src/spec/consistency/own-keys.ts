@@ -36,41 +36,34 @@ export function checkOwnKeys(model: Dict, report: Report): void {
         hint: 'rename one of them',
       },
     );
-  for (const [name, service] of Object.entries(services)) {
-    if (!isDict(service)) continue;
-    checkCanaryPlace(name, service, report);
-    for (const container of [service, sectionOf(service, 'deploy')]) {
+  for (const [name, service] of Object.entries(services))
+    if (isDict(service)) checkPlaces(name, service, report);
+}
+
+/** A misspelling has the `prefix`, too: other tools have similar keys. */
+const serviceKeys = [
+  { own: autoscaleKey, prefix: 'x-auto', purpose: 'to scale with the load' },
+  { own: 'x-canary', prefix: 'x-can', purpose: 'to test new versions' },
+  { own: 'x-ingress', prefix: 'x-i', purpose: 'to give it a route' },
+];
+
+function checkPlaces(name: string, service: Dict, report: Report): void {
+  const deploy = sectionOf(service, 'deploy');
+  for (const { own, prefix, purpose } of serviceKeys) {
+    if (own in service) continue;
+    for (const container of [service, deploy, sectionOf(deploy, 'update_config')]) {
       const key = Object.keys(container).find(
-        (one) => one.startsWith('x-auto') && nearestWord(one, [autoscaleKey]) !== undefined,
+        (one) => one.toLowerCase().startsWith(prefix) && nearestWord(one, [own]) !== undefined,
       );
-      if (key === undefined || autoscaleKey in service) continue;
+      if (key === undefined) continue;
       report.warnAt(
         { container, key, part: 'key' },
         {
           code: 'SPEC_UNKNOWN_KEY',
           message: `service \`${name}\`: \`${key}\` has no effect here`,
-          hint: `to scale with the load, write \`${autoscaleKey}\` directly below the service`,
+          hint: `${purpose}, write \`${own}\` directly below the service`,
         },
       );
     }
-  }
-}
-
-function checkCanaryPlace(name: string, service: Dict, report: Report): void {
-  if ('x-canary' in service) return;
-  const deploy = sectionOf(service, 'deploy');
-  for (const container of [service, deploy, sectionOf(deploy, 'update_config')]) {
-    const key = Object.keys(container).find(
-      (one) => one.startsWith('x-can') && nearestWord(one, ['x-canary']) !== undefined,
-    );
-    if (key === undefined) continue;
-    report.warnAt(
-      { container, key, part: 'key' },
-      {
-        code: 'SPEC_UNKNOWN_KEY',
-        message: `service \`${name}\`: \`${key}\` has no effect here`,
-        hint: 'to test new versions, write `x-canary` directly below the service',
-      },
-    );
   }
 }

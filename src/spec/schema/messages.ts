@@ -169,9 +169,9 @@ function unknownKeyHint({
   }
   if (isServicePath(path) && ['triggers', 'schedule', 'cron'].includes(key))
     return 'a schedule belongs to one of the top-level `jobs`: `triggers: {schedule: ["0 3 * * *"]}`';
-  if (isServicePath(path) && key === 'autoscale') return 'did you mean `x-autoscale`?';
+  const own = isServicePath(path) ? /^(?:x_)?(autoscale|canary|ingress)$/.exec(key)?.[1] : undefined;
+  if (own !== undefined) return `did you mean \`x-${own}\`?`;
   if (nearest !== undefined) return `did you mean \`${nearest}\`?`;
-  if (isServicePath(path) && key === 'canary') return 'did you mean `x-canary`?';
   if (path.length === 0 && service !== undefined && schemaOfKey(service, key) !== undefined) {
     return `\`${key}\` belongs to a service: put it under \`services:\`, below the service's name`;
   }
@@ -260,7 +260,9 @@ function exampleHint(schema: Schema, path: ModelPath): string | undefined {
 function yamlText(key: string, value: unknown, depth: number): string {
   const pad = '  '.repeat(depth);
   if (Array.isArray(value)) {
-    const items = value.map((item) => (isRecord(item) ? flow(item) : JSON.stringify(item)));
+    const items = value.map((item) =>
+      isRecord(item) ? entryLines(item, `${pad}    `) : JSON.stringify(item),
+    );
     return [`${pad}${key}:`, ...items.map((item) => `${pad}  - ${item}`)].join('\n');
   }
   if (!isRecord(value)) {
@@ -273,10 +275,10 @@ function yamlText(key: string, value: unknown, depth: number): string {
     : `${pad}${key}:\n${inner.map(([name, one]) => yamlText(name, one, depth + 1)).join('\n')}`;
 }
 
-function flow(map: Readonly<Record<string, unknown>>): string {
+function entryLines(map: Readonly<Record<string, unknown>>, pad: string): string {
   return Object.entries(map)
     .map(([key, value]) => `${key}: ${String(value)}`)
-    .join(', ');
+    .join(`\n${pad}`);
 }
 
 function valueWords(value: unknown): string {
