@@ -1,4 +1,5 @@
 import { createSecureContext } from 'node:tls';
+import { AppError } from '../base/app-error.ts';
 import type { Log } from '../base/log.ts';
 import { sha256Hex } from '../base/sha256.ts';
 import { listOf, nullable, object, parseJsonText, text } from '../base/shape.ts';
@@ -36,10 +37,16 @@ export class ProxyFiles {
     this.#log = log;
   }
 
+  /** Errors: INGRESS_PROXY_FAILED if the directory would be on a disk. */
   async create(): Promise<void> {
     if (this.#exists) return;
     const error = makeMemoryDir(this.#dir, { mode: 0o700, sizeBytesMax, isInUse: () => false });
-    if (error !== null) this.#log.warn('ingress.files-on-disk', { dir: this.#dir, error });
+    if (error !== null)
+      throw new AppError({
+        code: 'INGRESS_PROXY_FAILED',
+        message: `the proxy keeps private keys in memory only, but no tmpfs can be mounted on ${this.#dir} (${error})`,
+        hint: 'mount a tmpfs there, or set FLOTILLA_RUN to a directory on one',
+      });
     await ensureDir(`${this.#dir}/certificates`);
     await ensureDir(`${this.#dir}/jail`, 0o555);
     this.#exists = true;
