@@ -4,17 +4,17 @@ import {
   readAccessLog,
   readAccessLogOnNode,
 } from '../../api/ingress.ts';
-import { type Action, action } from '../action.ts';
+import { type Action, action, managerAction } from '../action.ts';
 
 /** Routes and proxies. Their code is loaded by the first call. */
 export const ingressActions: readonly Action[] = [
-  action(listRoutes, async (context, { project }, caller) =>
+  managerAction(listRoutes, async (context, { project }, caller) =>
     (await import('./routes.ts')).describeRoutes(context, project ?? null, caller),
   ),
   action(inspectProxyOnNode, async (context, { body }, { signal }) =>
     (await import('./own-proxy.ts')).inspectOwnProxy(context, body.awaited ?? null, signal),
   ),
-  action(readAccessLog, async function* (context, wanted, caller) {
+  managerAction(readAccessLog, async function* (context, wanted, caller) {
     yield* (await import('./access-log.ts')).entriesOfCluster(context, wanted, caller);
   }),
   action(readAccessLogOnNode, async function* (context, wanted, { signal }) {

@@ -21,6 +21,10 @@ async function runIngressLogs({ args: [host], options }: Parsed, context: CliCon
     throw usage(`--tail takes a number of lines or all, not "${tail}"`);
   if (format !== 'pretty' && format !== 'json')
     throw usage(`--format takes pretty or json, not "${format}"`);
+  if (host !== undefined && /[/*]|:\d+$/.test(host))
+    throw usage(
+      `HOST takes one name without a scheme, port or path, such as shop.example.com, not "${host}"`,
+    );
   const wanted = {
     host,
     project: text(options['project']) ?? undefined,
