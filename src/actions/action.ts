@@ -18,7 +18,7 @@ export type ResultOf<A extends ResponseBody> =
   A extends Message<infer T>
     ? Promise<T>
     : A extends Events<infer T>
-      ? AsyncIterable<T>
+      ? AsyncIterable<T> | Promise<AsyncIterable<T>>
       : A extends Bytes
         ? AsyncIterable<Uint8Array>
         : A extends Connection

@@ -3,6 +3,7 @@ import { isAppError } from '../../base/app-error.ts';
 import { createPacer } from '../../base/pacer.ts';
 import { parseAccessLine } from '../../ingress/access-line.ts';
 import type { RoutedService } from '../../model/ingress.ts';
+import { hostsOf } from '../../model/routes.ts';
 import type { Caller } from '../caller.ts';
 import type { Context } from '../context.ts';
 import { EventQueue } from '../event-queue.ts';
@@ -17,14 +18,18 @@ type Wanted = {
 const tailDefault = 100;
 const linesPerStep = 1_000;
 
-/** The past of all nodes in the order of time, then new entries as they arrive. */
-export async function* entriesOfCluster(
+/**
+ * The past of all nodes in the order of time, then new entries as they arrive.
+ * NOTE: it resolves with the past, because only warnings from before the response's first line reach the user.
+ */
+export async function entriesOfCluster(
   { queries, node }: Context,
   wanted: Wanted,
   caller: Caller,
-): AsyncGenerator<AccessEntry, void, undefined> {
+): Promise<AsyncGenerator<AccessEntry, void, undefined>> {
+  if (!hasRoute(queries.routed(), wanted))
+    caller.warn('INGRESS_NO_ROUTE: no route matches at present; `flotilla ingress ls` lists them');
   const end = new AbortController();
-  using _ = { [Symbol.dispose]: () => end.abort() };
   const signal = AbortSignal.any([caller.signal, end.signal]);
   const tail = wanted.tail ?? tailDefault;
   const past: AccessEntry[] = [];
@@ -52,13 +57,21 @@ export async function* entriesOfCluster(
     return { hasPast: hasPast.promise, done: read().finally(hasPast.resolve) };
   });
   void Promise.all(readers.map((one) => one.done)).then(() => fresh.end());
-  try {
-    await Promise.all(readers.map((one) => one.hasPast));
+  signal.addEventListener('abort', () => fresh.end(), { once: true });
+  await Promise.all(readers.map((one) => one.hasPast));
+  return (async function* () {
+    using _ = { [Symbol.dispose]: () => end.abort() };
     yield* past.sort((a, b) => a.timeMs - b.timeMs).slice(Math.max(0, past.length - tail));
     yield* fresh;
-  } finally {
-    fresh.end();
-  }
+  })();
+}
+
+function hasRoute(services: readonly RoutedService[], { project, host }: Wanted): boolean {
+  const name = host?.toLowerCase();
+  return services
+    .filter((one) => (project ?? one.projectName) === one.projectName)
+    .flatMap((one) => one.routes.flatMap(hostsOf))
+    .some((one) => name === undefined || one === name || one === name.replace(/^[^.]+/, '*'));
 }
 
 export async function* entriesOfNode(

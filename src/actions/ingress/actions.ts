@@ -14,9 +14,9 @@ export const ingressActions: readonly Action[] = [
   action(inspectProxyOnNode, async (context, { body }, { signal }) =>
     (await import('./own-proxy.ts')).inspectOwnProxy(context, body.awaited ?? null, signal),
   ),
-  managerAction(readAccessLog, async function* (context, wanted, caller) {
-    yield* (await import('./access-log.ts')).entriesOfCluster(context, wanted, caller);
-  }),
+  managerAction(readAccessLog, async (context, wanted, caller) =>
+    (await import('./access-log.ts')).entriesOfCluster(context, wanted, caller),
+  ),
   action(readAccessLogOnNode, async function* (context, wanted, { signal }) {
     yield* (await import('./access-log.ts')).entriesOfNode(context, wanted, signal);
   }),

@@ -3,6 +3,7 @@ export const ingressCodes = {
   INGRESS_HOST_TAKEN: 'The host of a route belongs to another application.',
   INGRESS_PORT_IN_USE:
     'The proxy needs a port that another program or a service has, or the other way round.',
+  INGRESS_NO_ROUTE: 'No route has this host or application.',
   INGRESS_NO_PROGRAM: 'Routes need HAProxy 2.6 or later, which is not installed on the node.',
   INGRESS_PROXY_FAILED: 'HAProxy did not start, did not accept its configuration, or does not answer.',
 } as const;

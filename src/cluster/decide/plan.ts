@@ -2,7 +2,7 @@ import { canaryOf, canaryText } from '../../model/canary.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Plan, PlannedObject, PlannedService, PlannedStep } from '../../model/plan.ts';
-import { routesOf } from '../../model/routes.ts';
+import { routesOf, routeText } from '../../model/routes.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
 import { isJobRun } from '../../model/service-kinds.ts';
 import { planJobs } from '../schedules/job-deployment.ts';
@@ -118,6 +118,8 @@ function planService(context: Context): PlannedService {
     old === undefined || service === undefined || old.specHash !== service.specHash
       ? []
       : versionChanges(presentVersion(old), presentVersion(service));
+  const newRoutes =
+    old === undefined ? routesOf(service?.spec).map((one) => `x-ingress: ${routeText(one)}`) : [];
   // Its old container keeps running, but that is not what the deployment asks for.
   const stuck = (after.tasks.get(name) ?? []).find(
     (one) => !isLeaving(one) && one.status.error?.code === 'CLUSTER_NO_NODE',
@@ -141,7 +143,7 @@ function planService(context: Context): PlannedService {
     containers,
     reasons:
       old === undefined || service === undefined || replaced?.from === undefined
-        ? adjustments
+        ? [...adjustments, ...newRoutes]
         : reasonsOf({ old, service, from: replaced.from, to: replaced.to }),
     order,
     ...(old === undefined || service === undefined || !isServing

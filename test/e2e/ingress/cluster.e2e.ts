@@ -109,6 +109,8 @@ test('ls, why and logs show the routes and the requests of all nodes', async () 
   await expect.poll(served, patiently).toEqual(['node1', 'node2', 'node2']);
   following.kill();
   expect(text).not.toContain('admin.test');
+  expect((await manager.run(['ingress', 'logs', 'shpo.test'])).stderr).toContain('INGRESS_NO_ROUTE');
+  expect((await manager.run(['ingress', 'logs', 'shop.test'])).stderr).toBe('');
   expect(JSON.parse(await manager.ok(['ingress', 'logs', '-n', '1', '--format', 'json']))).toMatchObject(
     {
       client: worker.address,
@@ -116,6 +118,12 @@ test('ls, why and logs show the routes and the requests of all nodes', async () 
     },
   );
 }, 120_000);
+
+test('the plan of a new service names its routes', async () => {
+  expect((await up('blog', one(route('blog.test')), '--plan')).stdout).toContain(
+    'x-ingress: http://blog.test to 3000',
+  );
+});
 
 test('a changed route is planned, deployed and rolled back with the same containers', async () => {
   const containers = () => manager.ok(['compose', '-p', 'shop', 'ps', '-q']);

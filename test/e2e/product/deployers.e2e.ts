@@ -64,6 +64,13 @@ test('what reaches the host or another project is refused with file and line, an
   expect(await ok('ps -aq')).toBe('');
 });
 
+test('a scheduled job is checked like a service', async () => {
+  write(
+    fileOf('', 'jobs:\n  tidy: {image: busybox, privileged: true, triggers: {schedule: ["0 3 * * *"]}}'),
+  );
+  expect(await refusal('compose up -d')).toMatch(/compose\.yaml:9:\d+.*may not run privileged/s);
+});
+
 test("an ordinary application runs, with a copy of the project's files", async () => {
   write(fileOf('volumes: ["./settings.txt:/settings:ro", "data:/d"]', 'volumes: {data: {}}'));
   await ok('compose up -d');
