@@ -29,6 +29,7 @@ units=()
 [[ " ${packages[*]} " != *" firewalld "* ]] || units+=(firewalld.service)
 [[ " ${packages[*]} " != *" openssh-server "* ]] || units+=(ssh.service ssh.socket)
 [[ " ${packages[*]} " != *" haproxy "* ]] || units+=(haproxy.service)
+[[ " ${packages[*]} " != *" etcd-server "* ]] || units+=(etcd.service)
 [[ " ${packages[*]} " != *" prometheus "* ]] || units+=(prometheus.service)
 if [ ${#units[@]} -gt 0 ] && command -v systemctl >/dev/null; then
   systemctl mask --quiet "${units[@]}"

@@ -56,6 +56,8 @@ export type LoadOptions = {
    * without their dependencies. Absent: no contents are read.
    */
   readonly contents?: { readonly withDependencies: boolean };
+  /** A content that can't be read is a warning, and is left out. */
+  readonly areContentsOptional?: boolean;
 };
 
 /** Errors: ProjectError, CLI_NO_COMPOSE_FILE, CLI_NO_SUCH_SERVICE. */
@@ -97,9 +99,14 @@ export async function* loadProject(
     started.map(([, service]) => service),
     loaded,
   );
+  const isLenient = options.areContentsOptional === true;
+  if (isLenient && contents.problems.length > 0) {
+    const warnings = contents.problems.map((one): Diagnostic => ({ ...one, severity: 'warning' }));
+    yield { kind: 'diagnostics', ...withSources(warnings, reader) };
+  }
   const problems = [
     ...profiles.problems,
-    ...contents.problems,
+    ...(isLenient ? [] : contents.problems),
     ...(source.isJailed === true ? programsIn(loaded) : []),
   ];
   if (problems.length > 0) throw invalidProject(problems, reader);

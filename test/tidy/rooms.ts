@@ -17,6 +17,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
   spec: ['base', 'model'],
   graph: ['base', 'model'],
   dockerfile: ['base', 'model'],
+  kubernetes: ['base', 'model'],
   cluster: ['base', 'model', 'graph'],
   api: ['base', 'model'],
   docker: ['base', 'model', 'api'],
@@ -75,6 +76,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'docker',
     'deploy',
     'signing',
+    'kubernetes',
   ],
   ui: ['base', 'model', 'api', 'spec/print'],
 };
@@ -99,7 +101,14 @@ export const packageOwner: Readonly<Record<string, string>> = {
   ),
 };
 
-export const brains: readonly string[] = ['spec', 'graph', 'dockerfile', 'cluster', 'raft'];
+export const brains: readonly string[] = [
+  'spec',
+  'graph',
+  'dockerfile',
+  'cluster',
+  'raft',
+  'kubernetes',
+];
 
 export type SourceFile = {
   readonly path: string;

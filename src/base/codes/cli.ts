@@ -24,6 +24,8 @@ export const cliCodes = {
   CLI_IMAGE_MISSING: 'An image is missing, and the command may neither pull nor build it.',
   CLI_COPY_TARGET: 'Nothing can be copied to this path.',
   CLI_FILE_UNWRITABLE: 'The output file cannot be written.',
+  CLI_NOT_CONVERTED: 'A key is not carried over to the manifests for Kubernetes, or only in part.',
+  CLI_FOREIGN_FILE: 'The output directory has a file that was not written for this project.',
   CLI_INSTALL:
     'Flotilla could not be installed on a machine, or its node is not ready for that or after it.',
   CLI_INTERRUPTED: 'The command was interrupted; the operation continues in the background.',

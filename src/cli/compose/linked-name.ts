@@ -27,7 +27,9 @@ export async function linkedName(
     !isPathOf(linked?.workingDir ?? '', real?.workingDir ?? '')
   )
     return {};
-  const client = await (command === 'config' ? context.daemonIfRunning() : context.daemon());
+  const client = await (['config', 'bridge'].includes(command)
+    ? context.daemonIfRunning()
+    : context.daemon());
   if (client === null) return { defaultName };
   try {
     const [projects, volumes] = await Promise.all([

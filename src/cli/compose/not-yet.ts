@@ -3,8 +3,6 @@ import type { ComposeFlags } from './flags.ts';
 
 /** Commands of Docker Compose that are not supported yet, with alternatives. */
 export const notYetCommands: Readonly<Record<string, string>> = {
-  bridge:
-    'nothing is converted for Kubernetes: the same file runs on a cluster, see flotilla swarm init',
   publish: 'compose files are not stored in registries: flotilla compose push pushes the images',
 };
 
@@ -13,7 +11,7 @@ const dryRunCommands: readonly string[] = [
   ...['up', 'create', 'down', 'start', 'stop', 'restart', 'rm', 'rollback', 'scale', 'kill', 'pause'],
   ...['unpause', 'build', 'pull', 'push', 'cp'],
   ...['config', 'events', 'help', 'history', 'images', 'logs', 'ls', 'port', 'ps', 'stats', 'top'],
-  ...['version', 'volumes', 'why'],
+  ...['version', 'volumes', 'why', 'bridge'],
 ];
 
 /** Why a command can't take a global option; null if it can. */

@@ -6,6 +6,7 @@ import { addConfigCommand } from '../compose-config-flags.ts';
 import type { Definition } from '../define-command.ts';
 import { collectText as collect } from '../filters.ts';
 import { acceptValues } from '../switches.ts';
+import { addBridge } from './bridge-commands.ts';
 import type { ComposeFlags, Settings } from './flags.ts';
 import { addLifecycle, addReading } from './project-commands.ts';
 import {
@@ -33,7 +34,8 @@ export async function runCompose(
 ): Promise<void> {
   const program = composeProgram(context);
   program.setOptionValue('stack', stack);
-  for (const command of [program, ...program.commands]) acceptValues(command, args);
+  for (const command of [program, ...program.commands.flatMap((one) => [one, ...one.commands])])
+    acceptValues(command, args);
   try {
     await program.parseAsync(args, { from: 'user' });
   } catch (error) {
@@ -113,16 +115,18 @@ function composeProgram(context: CliContext): Command {
     if (command.opts()['TTY'] === false) command.setOptionValue('tty', false);
     if (program.opts()['ansi'] === false) program.setOptionValue('ansi', 'never');
     if (command.name() === 'help' || Object.hasOwn(notYetCommands, command.name())) return;
-    refuseGlobalFlags(flags(), command.name());
+    const name = command.parent?.name() === 'bridge' ? 'bridge' : command.name();
+    refuseGlobalFlags(flags(), name);
     refuseFlags(command);
-    settings = await resolveSettings(context, flags(), command.name());
+    settings = await resolveSettings(context, flags(), name);
     if ((context.env['PWD'] ?? context.cwd) === context.cwd) return;
     const { linkedName } = await import('./linked-name.ts');
-    settings = { ...settings, ...(await linkedName(context, flags(), command.name())) };
+    settings = { ...settings, ...(await linkedName(context, flags(), name)) };
   });
   addLifecycle(program, flags, context);
   addReading(program, flags, context);
   addConfigCommand(program, flags, context);
+  addBridge(program, flags, context);
   // Docker Compose accepts it in both places.
   for (const command of program.commands) command.option(...dryRun);
   for (const [name, reason] of Object.entries(notYetCommands))

@@ -1,0 +1,167 @@
+import { cleanPath } from '../base/clean-path.ts';
+import { sha256Hex } from '../base/sha256.ts';
+import type { JsonRecord } from '../base/record.ts';
+import type { Mount } from '../model/project.ts';
+import { byteQuantity } from './container.ts';
+import { add, type BoundFiles, type Conversion, type Path, type Workload } from './conversion.ts';
+import { contentKey, dataObjectOf, fileKeyOf, filesBody } from './data.ts';
+
+/** `content` changes with the files that the manifests hold for it. */
+type Mounted = {
+  readonly path: Path;
+  readonly target: string;
+  readonly volume: JsonRecord;
+  readonly options?: JsonRecord;
+  readonly content?: string | undefined;
+};
+
+export type Mounts = {
+  readonly volumes: readonly JsonRecord[];
+  readonly volumeMounts: readonly JsonRecord[];
+  /** For an annotation of the pod, which is then replaced when a file changes. */
+  readonly contentHash: string | undefined;
+};
+
+export function mountsOf(conversion: Conversion, workload: Workload): Mounts {
+  const { service, list } = workload;
+  const all = [
+    ...(service.volumes ?? []).flatMap((_, index) => mountOf(conversion, workload, index) ?? []),
+    ...filesOf(conversion, workload, 'configs'),
+    ...filesOf(conversion, workload, 'secrets'),
+    ...memoryOf(workload),
+  ].filter((one, index, others) => {
+    const isFirst = others.findIndex(({ target }) => target === one.target) === index;
+    if (!isFirst) list(one.path, `something else is mounted at ${one.target}`);
+    return isFirst;
+  });
+  // NOTE: a pod that has one claim as two volumes never starts.
+  const sources = all.map(({ volume }, index) =>
+    'emptyDir' in volume ? index : JSON.stringify(volume),
+  );
+  const nameAt = (index: number): string => `mount-${sources.indexOf(sources[index] ?? index) + 1}`;
+  const contents = all.flatMap((one) => one.content ?? []);
+  return {
+    volumes: all
+      .map(({ volume }, index) => ({ name: nameAt(index), ...volume }))
+      .filter(({ name }, index) => name === `mount-${index + 1}`),
+    volumeMounts: all.map((one, index) => ({
+      name: nameAt(index),
+      mountPath: one.target,
+      ...one.options,
+    })),
+    contentHash: contents.length === 0 ? undefined : sha256Hex(contents.join(' ')),
+  };
+}
+
+function mountOf(conversion: Conversion, workload: Workload, index: number): Mounted | null {
+  const mount = workload.service.volumes?.[index];
+  if (mount === undefined) return null;
+  const { type, source = '', target = '', read_only: readOnly } = mount;
+  const path = ['volumes', index];
+  const subPath = cleanPath(`/${mount.volume?.subpath ?? ''}`).slice(1) || undefined;
+  const common = { path, target, options: { readOnly, subPath } };
+  if (type === 'tmpfs') return { ...common, volume: inMemory(Number(mount.tmpfs?.size)) };
+  if (type === 'bind') return { path, target, ...bindOf(conversion, workload, { mount, path }) };
+  if (type !== 'volume') {
+    workload.list(path, `a mount of the type ${type} is left out`);
+    return null;
+  }
+  if (source === '') {
+    workload.list(
+      path,
+      "a volume without a name starts without the image's files, and ends with its pod",
+    );
+    return { ...common, volume: { emptyDir: {} } };
+  }
+  const claimName = dataObjectOf(conversion, 'volumes', source);
+  return { ...common, volume: { persistentVolumeClaim: { claimName } } };
+}
+
+type Source = Omit<Mounted, 'path' | 'target'>;
+
+function bindOf(
+  conversion: Conversion,
+  { service, list }: Workload,
+  { mount, path }: { readonly mount: Mount; readonly path: Path },
+): Source {
+  const { source = '', read_only: readOnly, bind: { propagation = '' } = {} } = mount;
+  const bound = conversion.boundFiles.get(source);
+  if (bound !== undefined && (readOnly === true || bound.files[0]?.path === '')) {
+    if (readOnly !== true) list(path, 'the container gets a copy of the file, which it cannot change');
+    return copyOf(conversion, source, bound);
+  }
+  list(path, `${source} must exist on the node; only small, read-only parts of the project are copied`);
+  const isTwoWay = propagation.endsWith('shared');
+  if (isTwoWay && service.privileged !== true)
+    list([...path, 'bind', 'propagation'], 'only a privileged container passes mounts to the node');
+  const oneWay = isTwoWay || propagation.endsWith('slave') ? 'HostToContainer' : undefined;
+  const mountPropagation = isTwoWay && service.privileged === true ? 'Bidirectional' : oneWay;
+  return { volume: { hostPath: { path: source } }, options: { readOnly, mountPropagation } };
+}
+
+function copyOf(conversion: Conversion, source: string, { files, isPrivate }: BoundFiles): Source {
+  const kind = isPrivate ? 'Secret' : 'ConfigMap';
+  const place = [...conversion.boundFiles.keys()].indexOf(source) + 1;
+  const name = conversion.names.of(kind, source.split('/').at(-1) ?? '', `files-${place}`);
+  const contents = files.map(({ path, base64 }, index) => [fileKeyOf(path, index), base64] as const);
+  add(conversion, { kind, name }, filesBody(kind, contents));
+  const items = files.map(({ path, mode }, index) => ({
+    key: fileKeyOf(path, index),
+    path: path || contentKey,
+    // The files belong to root in the pod, whoever owns them here.
+    mode: (mode & 0o100) === 0 ? 0o444 : 0o555,
+  }));
+  return {
+    volume: fileVolume(kind, name, items),
+    options: { readOnly: true, subPath: files[0]?.path === '' ? contentKey : undefined },
+    content: JSON.stringify(files),
+  };
+}
+
+function fileVolume(
+  kind: 'Secret' | 'ConfigMap',
+  name: string,
+  items: readonly JsonRecord[],
+): JsonRecord {
+  return kind === 'Secret' ? { secret: { secretName: name, items } } : { configMap: { name, items } };
+}
+
+function filesOf(
+  conversion: Conversion,
+  { service }: Workload,
+  section: 'secrets' | 'configs',
+): Mounted[] {
+  const isSecret = section === 'secrets';
+  return (service[section] ?? []).map(({ source = '', target, mode = '0444' }, index) => {
+    const name = dataObjectOf(conversion, section, source);
+    const items = [{ key: contentKey, path: contentKey, mode: Number.parseInt(mode, 8) & 0o777 }];
+    const place = target || source;
+    return {
+      path: [section, index],
+      target: place.startsWith('/') ? place : `${isSecret ? '/run/secrets' : ''}/${place}`,
+      volume: fileVolume(isSecret ? 'Secret' : 'ConfigMap', name, items),
+      options: { readOnly: true, subPath: contentKey },
+      content: (isSecret ? conversion.secretData : conversion.configData)[source],
+    };
+  });
+}
+
+function memoryOf({ service, list }: Workload): Mounted[] {
+  const mounts = (service.tmpfs ?? []).map((text, index): Mounted => {
+    const [target = '', options = ''] = text.split(':');
+    const [, count, unit = ''] = /(?:^|,)size=(\d+)([kmg]?)(?:,|$)/.exec(options.toLowerCase()) ?? [];
+    if (options !== '' && (count === undefined || options.includes(',')))
+      list(['tmpfs', index], 'of its options, only a size in bytes is carried over');
+    const volume = inMemory(Number(count) * 1024 ** ['', 'k', 'm', 'g'].indexOf(unit));
+    return { path: ['tmpfs', index], target, volume };
+  });
+  const sizeBytes = Number(service.shm_size);
+  const shared = { path: ['shm_size'], target: '/dev/shm', volume: inMemory(sizeBytes) };
+  return sizeBytes > 0 ? [...mounts, shared] : mounts;
+}
+
+function inMemory(sizeBytes: number): JsonRecord {
+  return {
+    emptyDir: { medium: 'Memory', sizeLimit: sizeBytes > 0 ? byteQuantity(sizeBytes) : undefined },
+  };
+}
