@@ -17,7 +17,9 @@ export async function* runTest(loaded: LoadedProject, service: string, access: A
   try {
     yield* deployLoaded({ ...loaded, deployment }, { ...access, build: false }, client);
     const containers = await client.call(listContainers, { project: project.name, all: true }, signal);
-    const name = containers.find((one) => one.serviceName === service)?.id ?? service;
+    // NOTE: the container of an interrupted run stays listed while its node is lost.
+    const newestFirst = containers.toSorted((a, b) => b.createdMs - a.createdMs);
+    const name = newestFirst.find((one) => one.serviceName === service)?.id ?? service;
     for await (const { text } of client.events(containerLogs, { name, follow: true }, signal))
       yield { kind: 'output', service, text };
     let exitCode = null;
