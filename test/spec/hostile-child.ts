@@ -3,8 +3,8 @@ import { parseDocument } from 'yaml';
 import { hostileCases } from './hostile-cases.ts';
 import { loadFiles } from './load-files.ts';
 
-/** The time that the same machine currently needs for a large ordinary file, to compare with. */
-const ordinary = Array.from({ length: 50_000 }, (_, at) => `key${at}: value`).join('\n');
+/** The time that the same machine currently needs for an ordinary file with as many keys as the largest case. */
+const ordinary = Array.from({ length: 100_000 }, (_, at) => `key${at}: value`).join('\n');
 const beforeOrdinary = process.cpuUsage();
 parseDocument(ordinary, { uniqueKeys: false });
 const ordinarySpent = process.cpuUsage(beforeOrdinary);
