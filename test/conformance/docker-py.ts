@@ -67,11 +67,14 @@ async function pushStandIns({ ok, project }: World): Promise<void> {
 /** Out: the tests that have passed. */
 async function runTests(world: World): Promise<ReadonlySet<string>> {
   const options = ['-v', '--tb=short', '--timeout=90', '-p', 'no:cacheprovider'];
+  // Without this file, docker-py keeps its contexts in the source, where the next run finds them.
+  writeFileSync(join(dir, 'config.json'), '{}');
   const pytest = spawn(python, ['-B', '-m', 'pytest', ...options, ...tests], {
     cwd: source,
     env: {
       PATH: process.env['PATH'],
       HOME: dir,
+      DOCKER_CONFIG: dir,
       TMPDIR: dir,
       DOCKER_HOST: `unix://${world.dir}/run/docker.sock`,
       DOCKER_TEST_API_VERSION: '1.45',
