@@ -166,9 +166,10 @@ function changedRights(): AppError {
 }
 
 function unchecked(cause: unknown): AppError {
+  const reason = isAppError(cause) ? cause.message : 'the leader does not respond';
   return new AppError({
     code: 'DAEMON_TOKEN_UNCHECKED',
-    message: `this worker can't check the access token: ${isAppError(cause) ? cause.message : 'the leader does not respond'}`,
+    message: `this worker can't check the access token: ${reason}`,
     hint: 'to repair the node, work without a token: unset FLOTILLA_ACCESS_TOKEN',
     cause,
   });

@@ -16,7 +16,7 @@ export type Audit = {
   readonly isOn: () => boolean;
   /** Never waits or throws. */
   readonly note: (note: AuditNote) => void;
-  /** Resolves when what was noted is stored, or can't be for now. */
+  /** Resolves when what was noted is stored, or the attempt has failed. */
   readonly flush: () => Promise<void>;
   readonly close: () => void;
 };

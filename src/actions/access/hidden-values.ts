@@ -25,11 +25,18 @@ export function hideArguments(words: readonly string[]): string[] {
     : [/^[^\s=]*/.exec(program)?.[0] ?? '', hidden];
 }
 
-/** `history` and `why` quote values, as `field: old → new`. Nothing marks the end of a value, so the sentence is cut. */
+const fieldsWithValues = [
+  /(?:environment|logging\.options|provider)\..*?/,
+  /command|entrypoint|healthcheck\.test/,
+  /(?:pre|post)_\w+/,
+].map((one) => one.source);
+const quotedChange = new RegExp(`(?<=^|[:;] )(${fieldsWithValues.join('|')}): .*`, 's');
+
+/**
+ * `history` and `why` quote values, as `field: old → new`. Nothing marks the end of a value, so the sentence is cut.
+ */
 export function hideChanges(sentence: string): string {
-  const field =
-    /(?<=^|[:;] )((?:environment|logging\.options|provider)\..*?|command|entrypoint|healthcheck\.test|(?:pre|post)_\w+): .*/s;
-  return sentence.replace(field, '$1: changed');
+  return sentence.replace(quotedChange, '$1: changed');
 }
 
 type Config = {

@@ -154,7 +154,8 @@ export class Remote {
     );
     const ssh =
       'ssh -F none -o BatchMode=yes -o IdentitiesOnly=yes -o IdentityAgent=none -o LogLevel=ERROR ' +
-      '-o ConnectTimeout=30 -o StrictHostKeyChecking=accept-new -i "$KEYS/key" -o "UserKnownHostsFile=$KEYS/known_hosts"';
+      '-o ConnectTimeout=30 -o StrictHostKeyChecking=accept-new ' +
+      '-i "$KEYS/key" -o "UserKnownHostsFile=$KEYS/known_hosts"';
     const settings = [
       ...gitSettings,
       ...login.settings,

@@ -100,7 +100,8 @@ export class CommitRun {
       this.#commit = commit;
       if (repeated?.state === 'failed')
         this.log.add(
-          `error: this commit has failed before: ${repeated.message ?? ''}\n  hint: to try it again: flotilla git sync ${project}`,
+          `error: this commit has failed before: ${repeated.message ?? ''}\n` +
+            `  hint: to try it again: flotilla git sync ${project}`,
         );
       if (repeated !== null) return repeated;
       this.reconsider();
