@@ -2,8 +2,8 @@ import { describe, expect, test, vi } from 'vitest';
 import { AppError } from '../../src/base/app-error.ts';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { files } from './memory-files.ts';
 import { scene } from './scene.ts';
+import { deploy, image, published, web } from './stack-scene.ts';
 
 vi.mock('../../src/os/files.ts', async (real) => ({
   ...(await real()),
@@ -20,19 +20,8 @@ vi.mock('../../src/os/plain-file.ts', async (real) => ({
 vi.mock('../../src/os/path-entries.ts', () => import('./memory-files.ts'));
 vi.setConfig({ testTimeout: 120_000 });
 
-const deploy = 'stack deploy --detach=false -c compose.yaml app';
-const image = 'web:latest';
-const web = (replicas: number, more: object = {}) => ({ web: { image, deploy: { replicas }, ...more } });
 const healthcheck = { test: ['CMD', 'true'] };
 const down = new AppError({ code: 'ENGINE_REGISTRY_DOWN', message: 'no route' });
-
-/** Version 1 is published, and the file has two replicas of it. */
-async function published(...roles: ('manager' | 'worker')[]) {
-  const one = await scene(...roles);
-  one.release(1);
-  one.write(web(2));
-  return one;
-}
 
 function cutFromRegistry({ daemons }, ...machines) {
   for (const { process } of machines)
@@ -318,133 +307,6 @@ describe('jobs', () => {
     await run('stack rm app');
     write(job({ placement: { constraints: ['node.hostname == other'] } }));
     expect(await attempt(deploy)).toMatch(/^failed[^]*CLUSTER_NO_NODE/);
-  });
-});
-
-describe('data of replicas', () => {
-  const volume = (name?: string) => ({ volumes: { data: { name } } });
-
-  test('`volume rm` keeps the data on another node while this one has a volume of the same name', async () => {
-    const { run, write, machines } = await published('worker');
-    const placement = { constraints: ['node.hostname == n2'] };
-    write({ web: { image, volumes: ['data:/data'], deploy: { placement } } }, volume());
-    await run(deploy);
-    await run('stack rm app');
-    await run('volume create app_data');
-    await run('volume rm app_data');
-    expect(await run('volume ls -q')).not.toContain('app_data');
-    expect(await run('volume ls -q', machines[1])).toContain('app_data');
-    await run('volume rm app_data');
-    expect(await run('volume ls -q', machines[1])).not.toContain('app_data');
-  });
-
-  test('a template gives each slot a volume, which it keeps until `down -v`', async () => {
-    const { run, attempt, write, mounts, release, machines } = await published('worker', 'worker');
-    write(web(2, { volumes: ['data:/data'] }), volume('{{.Service.Name}}-{{.Task.Slot}}'));
-    await run(deploy);
-    await run('service scale app_web=3');
-    const placed = ['1 n1 app_web-1', '2 n2 app_web-2', '3 n3 app_web-3'];
-    expect(mounts()).toEqual(placed);
-    expect(await attempt('volume rm app_web-2')).toContain('CLUSTER_VOLUME_IN_USE');
-    await run('stack rm app');
-    await run(`service create --name other ${image}`);
-    release(2);
-    write(web(3, { volumes: ['data:/data'] }), volume('{{.Service.Name}}-{{.Task.Slot}}'));
-    await run(deploy);
-    await run('service rm other');
-    expect(mounts()).toEqual(placed);
-    await run('compose down -v');
-    for (const { engine } of machines) expect(await engine.volumes.list()).toEqual([]);
-  });
-
-  test('a template takes over a volume that has its name', async () => {
-    const { run, write, mounts, machines } = await published('manager');
-    await run('volume create data-1', machines[1]);
-    write(web(1, { volumes: ['data:/data'] }), volume('data-{{.Task.Slot}}'));
-    await run(deploy);
-    expect(mounts()).toEqual(['1 n2 data-1']);
-  });
-
-  test('templates in paths are filled in, and later replicas spread', async () => {
-    const { run, write, mounts } = await published('worker', 'worker');
-    write(web(1, { volumes: ['/var/{{.Node.Hostname}}/db-{{.Task.Slot}}:/data'] }));
-    await run(deploy);
-    await run('service scale app_web=3');
-    expect(mounts()).toEqual(['1 n1 /var/n1/db-1', '2 n2 /var/n2/db-2', '3 n3 /var/n3/db-3']);
-  });
-
-  test.for([
-    ['one replica for each node', { max_replicas_per_node: 1 }, undefined, () => 'app_data'],
-    ['a name with the node', {}, 'data-{{.Node.Hostname}}', (n) => `data-n${n}`],
-  ])(
-    'with %s, each has a volume on its node, and stays with it',
-    async ([, placement, name, nameOn]) => {
-      const { run, write, mounts, machines, world } = await published('worker', 'worker', 'worker');
-      write(
-        { web: { image, volumes: ['data:/data'], deploy: { replicas: 3, placement } } },
-        volume(name),
-      );
-      await run(deploy);
-      const placed = [1, 2, 3].map((n) => `${n} n${n} ${nameOn(n)}`);
-      expect(mounts()).toEqual(placed);
-      await run('node update --availability drain n2');
-      await world.pass(5_000);
-      expect(mounts()).toEqual(placed);
-      await run('node update --availability active n2');
-      await run('stack rm app');
-      await run(`service create --name other --replicas 3 ${image}`);
-      await run(deploy);
-      await run('service rm other');
-      expect(mounts()).toEqual(placed);
-      await run('compose down -v');
-      for (const { engine } of machines) expect(await engine.volumes.list()).toEqual([]);
-    },
-  );
-
-  test.for(['data-{{.Task.Slt}}', 'data-{{.Task.ID}}'])(
-    '%s is rejected before anything starts',
-    async (name) => {
-      const { attempt, write, run } = await published();
-      write(web(1, { volumes: ['data:/data'] }), volume(name));
-      expect(await attempt(deploy)).toMatch(/^failed[^]*CLUSTER_KEY_REFUSED/);
-      expect(await run('service ls -q')).toBe('');
-    },
-  );
-});
-
-describe('a deployment from another directory', () => {
-  const bind = (path: string, more: object = {}) => web(1, { volumes: [`./${path}:/data`], ...more });
-  const fromOther = () => {
-    files.set('/srv/b/compose.yaml', files.get('/srv/a/compose.yaml'));
-    return deploy.replace('compose.yaml', '/srv/b/compose.yaml');
-  };
-
-  test.for([[[]], [['worker']]])(
-    'is rejected if a version that was rolled back has data at its path (%j)',
-    async ([roles]) => {
-      const { run, attempt, write, machines } = await published(...roles);
-      write(bind('one'));
-      await run(deploy);
-      write(bind('two'));
-      await run(deploy);
-      machines[0].binds.get('/srv/a/two').add({ name: 'rows', modifiedMs: 2e12 });
-      await run('service rollback app_web');
-      expect(await attempt(fromOther())).toMatch(/^failed[^]*has its data in \/srv\/a\/two/);
-    },
-  );
-
-  test('is rejected if the first data is written while it pulls', async () => {
-    const { run, attempt, write, release, machines, cluster } = await published();
-    write(bind('one'));
-    await run(deploy);
-    release(2);
-    const { images } = cluster.leader.daemon.parts.engine;
-    const { pull } = images;
-    images.pull = (request) => {
-      machines[0].binds.get('/srv/a/one').add({ name: 'rows', modifiedMs: 2e12 });
-      return pull(request);
-    };
-    expect(await attempt(fromOther())).toMatch(/^failed[^]*has its data in \/srv\/a\/one/);
   });
 });
 
