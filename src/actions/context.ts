@@ -10,7 +10,7 @@ import type { ProxySettings } from '../engine/image/proxy-rules.ts';
 import type { Proxy } from '../ingress/proxy.ts';
 import type { Manager } from '../manager/manager.ts';
 import type { Queries } from '../manager/queries.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import type { AgentSessions } from '../membership/agent-sessions.ts';
 import type { Links } from '../membership/links.ts';
 import type { OwnMembership } from '../membership/membership.ts';
@@ -69,7 +69,7 @@ export type ManagerParts = Pick<
   Manager,
   'control' | 'resources' | 'records' | 'holds' | 'dryRun' | 'admission' | 'noteHeartbeat'
 > & {
-  readonly store: OpenedStore;
+  readonly store: ManagerStore;
   readonly samples: Manager['samples'];
   readonly schedules: Manager['schedules'];
   readonly whenAppliedElsewhere: Manager['whenAppliedElsewhere'];

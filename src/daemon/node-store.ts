@@ -4,7 +4,7 @@ import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import type { Secret } from '../base/secret.ts';
 import { openStore } from '../manager/store/open-store.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { wsPeers } from '../manager/store/peer-link.ts';
 import { clusterLimits, laptopLimits } from '../manager/store/store-limits.ts';
 import { peerSecurity } from '../membership/managers.ts';
@@ -26,7 +26,7 @@ type NodeStoreOptions = {
  * Opens the store of this node. On a laptop, it has a single member and no peers; in a cluster, its peers are
  * the stores of the other managers.
  */
-export function openNodeStore(options: NodeStoreOptions): Promise<OpenedStore> {
+export function openNodeStore(options: NodeStoreOptions): Promise<ManagerStore> {
   const { rootDir, cluster, ...rest } = options;
   const now = cluster?.membership.now ?? null;
   const dir = storeDirOf(rootDir, now);

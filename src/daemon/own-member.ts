@@ -3,7 +3,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import type { Secret } from '../base/secret.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { lockDataDir } from '../os/data-dir-lock.ts';
 import { checkListen, ClusterListener } from '../server/cluster-listener.ts';
 import { hasLostStore, OwnMembership, removeFormerStores } from '../membership/membership.ts';
@@ -18,7 +18,7 @@ export type OwnMember = {
   /** For other nodes; null on a laptop and on a worker. */
   readonly listener: ClusterListener | null;
   /** null on a worker. */
-  readonly store: OpenedStore | null;
+  readonly store: ManagerStore | null;
   readonly closeStore: () => Promise<void> | void;
   /** Takes the role that the cluster has for this node. Out: whether it is a new one. */
   readonly takeRole: () => Promise<boolean>;

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Manager } from '../manager/manager.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import type { NodeObject } from '../model/objects.ts';
 import type { NodeIdentity } from '../trust/certificate.ts';
 import type { SwitchedConnection } from '../wire/http-client.ts';
@@ -28,7 +28,7 @@ export function agentSessions({
   log,
 }: {
   readonly manager: Pick<Manager, 'admission' | 'connectAgent' | 'queries'>;
-  readonly store: OpenedStore;
+  readonly store: ManagerStore;
   readonly calls: NodeCalls;
   /** This node. */
   readonly nodeId: string;

@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { Secret } from '../base/secret.ts';
 import type { Queries } from '../manager/queries.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import type { OwnMembership } from './membership.ts';
 
 /** After a start, the store passes through older settings until it has caught up. */
@@ -16,7 +16,7 @@ export type HeldKey = { current: Secret | null };
  * private key, a copy of the disk can't ask other managers for the unlock key. Returns a function that stops this.
  */
 export function followAutolock(options: {
-  readonly store: Pick<OpenedStore, 'lockKeys' | 'unlockKeys' | 'isAutolocked'>;
+  readonly store: Pick<ManagerStore, 'lockKeys' | 'unlockKeys' | 'isAutolocked'>;
   readonly membership: Pick<OwnMembership, 'lockKey'>;
   readonly queries: Pick<Queries, 'all' | 'onCommit'>;
   readonly key: HeldKey;

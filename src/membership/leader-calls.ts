@@ -6,7 +6,7 @@ import { waitUntil } from '../base/wait-until.ts';
 import type { Control } from '../manager/control.ts';
 import { nodesOf } from '../manager/goals.ts';
 import type { Resources } from '../manager/resources.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import type { ChangeEvent } from '../model/progress.ts';
 import type { Links } from './links.ts';
 
@@ -92,7 +92,7 @@ export function writersViaLeader(own: Writers, options: Options): Writers {
 }
 
 type Options = {
-  readonly store: OpenedStore;
+  readonly store: ManagerStore;
   readonly links: Pick<Links, 'toLeader'>;
   readonly nodeId: string;
   readonly clock: Clock;
@@ -157,7 +157,7 @@ function callOnLeader(
 
 /** Resolves when this manager's store has the revision, or after a timeout. */
 function caughtUp(
-  store: Pick<OpenedStore, 'view' | 'onCommit'>,
+  store: Pick<ManagerStore, 'view' | 'onCommit'>,
   revision: number,
   clock: Clock,
 ): Promise<void> {

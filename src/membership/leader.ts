@@ -2,10 +2,10 @@ import { AppError, isAppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import { waitUntil } from '../base/wait-until.ts';
 import type { MemberCall } from '../manager/store/member-messages.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 
 /** The addresses of the managers, the leader's first. */
-export function managersOf(store: Pick<OpenedStore, 'leadership' | 'addresses'>): string[] {
+export function managersOf(store: Pick<ManagerStore, 'leadership' | 'addresses'>): string[] {
   const { leaderId } = store.leadership();
   const members = store.addresses().filter((one) => one.address !== '');
   return members
@@ -14,7 +14,7 @@ export function managersOf(store: Pick<OpenedStore, 'leadership' | 'addresses'>)
 }
 
 /** The leader's address; null if this manager is the leader, or if there is none. */
-export function remoteLeaderOf(store: OpenedStore): string | null {
+export function remoteLeaderOf(store: ManagerStore): string | null {
   const { isLeader, leaderId } = store.leadership();
   if (isLeader || leaderId === store.identity().memberId) return null;
   // NOTE: the log of a new manager may not contain the leader's address yet, but its invitation does.
@@ -23,7 +23,7 @@ export function remoteLeaderOf(store: OpenedStore): string | null {
 }
 
 /** Waits for the end of an election: resolves when there is a leader, or after a timeout. */
-export async function waitForLeader(store: OpenedStore, clock: Clock): Promise<void> {
+export async function waitForLeader(store: ManagerStore, clock: Clock): Promise<void> {
   const isLed = (): boolean => store.leadership().isLeader || remoteLeaderOf(store) !== null;
   await waitUntil(isLed, (check) => store.onLeadership(check), { clock, msMax: leaderWaitMs });
 }
@@ -54,7 +54,7 @@ const notAccepted: readonly string[] = ['WIRE_NO_MANAGER', 'MANAGER_NOT_LEADER',
 const electionRetryMs = 50;
 
 /** Errors: MANAGER_NOT_LEADER, with the leader's address in `at`; MANAGER_NO_LEADER. */
-export function requireLeadership(store: OpenedStore): void {
+export function requireLeadership(store: ManagerStore): void {
   if (store.leadership().isLeader) return;
   const leader = remoteLeaderOf(store);
   if (leader === null)
@@ -72,9 +72,9 @@ export function requireLeadership(store: OpenedStore): void {
 
 /**
  * Changes the members of the store. Retries for a while, because a change is rejected while another one is in
- * progress, or while the leader is new. Errors: those of `OpenedStore.changeMembers`.
+ * progress, or while the leader is new. Errors: those of `ManagerStore.changeMembers`.
  */
-export async function changeMembers(store: OpenedStore, call: MemberCall, clock: Clock): Promise<void> {
+export async function changeMembers(store: ManagerStore, call: MemberCall, clock: Clock): Promise<void> {
   const untilMs = clock.monotonicMs() + leaderWaitMs;
   for (;;) {
     try {

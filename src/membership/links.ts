@@ -1,7 +1,7 @@
 import type { Operation } from '../api/operation.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { remoteLeaderOf, requireLeadership, untilAccepted, waitForLeader } from './leader.ts';
 import { askLeader, leaderTransport, managerTransport, managerTrust } from './managers.ts';
 import type { OwnMembership } from './membership.ts';
@@ -25,7 +25,7 @@ export type Links = {
 };
 
 export function managerLinks(parts: {
-  readonly store: OpenedStore;
+  readonly store: ManagerStore;
   readonly membership: OwnMembership;
   readonly clock: Clock;
   readonly quorum: Pick<Quorum, 'during' | 'lost'>;

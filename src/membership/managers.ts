@@ -9,7 +9,7 @@ import type { HttpTransport, SwitchedConnection } from '../wire/http-client.ts';
 import { type NodeCredentials, nodeTransport, tlsOptionsOf } from '../wire/node-tls.ts';
 import type { PeerSecurity } from '../wire/peer-transport.ts';
 import { overWebSocket } from '../wire/web-socket.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { managerAddress } from './addresses.ts';
 import { managersOf, untilAccepted } from './leader.ts';
 import type { Membership, OwnMembership } from './membership.ts';
@@ -82,7 +82,7 @@ export function leaderTransport(
     membership,
     clock,
   }: {
-    readonly store: Pick<OpenedStore, 'leadership' | 'onLeadership'>;
+    readonly store: Pick<ManagerStore, 'leadership' | 'onLeadership'>;
     readonly membership: Pick<OwnMembership, 'now'>;
     readonly clock: Pick<Clock, 'after'>;
   },
@@ -174,7 +174,7 @@ export function imageRequests({
   clock,
 }: {
   /** null on a worker. */
-  readonly store: OpenedStore | null;
+  readonly store: ManagerStore | null;
   readonly membership: Pick<OwnMembership, 'now'>;
   readonly clock: Clock;
 }): (imageId: string, signal: AbortSignal) => Promise<void> {

@@ -4,7 +4,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import type { Manager } from '../manager/manager.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { type HeartbeatTargets, startHeartbeatThread } from '../wire/heartbeat-thread.ts';
 import type { ApiServer } from '../wire/http-server.ts';
 import { parseNodeAddress, tlsOptionsOf } from '../wire/node-tls.ts';
@@ -21,7 +21,7 @@ type SessionParts = {
   readonly log: Log;
   readonly callServer: ApiServer;
   /** null on a worker. */
-  readonly store: OpenedStore | null;
+  readonly store: ManagerStore | null;
   readonly takeRole: () => Promise<boolean>;
 };
 

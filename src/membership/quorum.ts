@@ -2,7 +2,7 @@ import { clusterCa } from '../api/membership.ts';
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Queries } from '../manager/queries.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { managerClient, managerTrust, withinTime } from './managers.ts';
 import type { OwnMembership } from './membership.ts';
 
@@ -112,7 +112,7 @@ export class Quorum {
  * The other managers with a vote. The log of a new manager may not contain their addresses yet, but its invitation
  * does. One whose address is unknown can't be asked, and does not count as missing.
  */
-export function otherVoters(store: Pick<OpenedStore, 'status' | 'identity'>): readonly OtherManager[] {
+export function otherVoters(store: Pick<ManagerStore, 'status' | 'identity'>): readonly OtherManager[] {
   const { memberId, knownPeers } = store.identity();
   return store
     .status()
@@ -131,7 +131,7 @@ export function quorumOf({
   membership,
   clock,
 }: {
-  readonly store: Pick<OpenedStore, 'leadership' | 'status' | 'identity' | 'heardMs'>;
+  readonly store: Pick<ManagerStore, 'leadership' | 'status' | 'identity' | 'heardMs'>;
   readonly queries: Pick<Queries, 'all'>;
   readonly membership: OwnMembership;
   readonly clock: Clock;

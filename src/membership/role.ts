@@ -2,7 +2,7 @@ import { takeRole } from '../api/membership.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { featureLevelOwn } from '../manager/store/store-state.ts';
 import type { NodeObject } from '../model/objects.ts';
 import { createKeyPair } from '../trust/certificate.ts';
@@ -87,7 +87,7 @@ async function askForRole(now: Membership): Promise<Membership> {
  * now. Errors: MANAGER_QUORUM_AT_RISK.
  */
 export async function releaseManager(
-  store: OpenedStore,
+  store: ManagerStore,
   { memberId, status, hostname }: NodeObject,
   clock: Clock,
 ): Promise<void> {

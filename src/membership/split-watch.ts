@@ -3,7 +3,7 @@ import { isAppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Queries } from '../manager/queries.ts';
-import type { OpenedStore } from '../manager/store/opened-store.ts';
+import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { managersOf } from './leader.ts';
 import { managerClient, managerTrust, withinTime } from './managers.ts';
 import type { OwnMembership } from './membership.ts';
@@ -16,7 +16,7 @@ const knownMs = 3 * everyMs;
 const watchedMs = 30 * 24 * 60 * 60 * 1000;
 
 type SplitWatchOptions = {
-  readonly store: Pick<OpenedStore, 'cluster' | 'leadership' | 'addresses'>;
+  readonly store: Pick<ManagerStore, 'cluster' | 'leadership' | 'addresses'>;
   readonly membership: Pick<OwnMembership, 'now'>;
   readonly queries: Pick<Queries, 'all'>;
   readonly clock: Clock;

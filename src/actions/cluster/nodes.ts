@@ -34,8 +34,7 @@ export const nodeActions: readonly Action[] = [
     const { queries, control, store } = context;
     const { role, memberId } = found;
     // After `swarm leave --force`, its store is no longer a member.
-    const hasLeft =
-      role === 'manager' && memberId !== undefined && store.node.state.removed.includes(memberId);
+    const hasLeft = role === 'manager' && memberId !== undefined && store.wasRemoved(memberId);
     const heir = queries.heirOf(found);
     const heirVolumes =
       heir === null ? undefined : await volumeNames(context.node(heir.id), caller.signal);

@@ -10,7 +10,7 @@ import {
 import { AppError } from '../../base/app-error.ts';
 import { parseCidr } from '../../base/cidr.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { OpenedStore } from '../../manager/store/opened-store.ts';
+import type { ManagerStore } from '../../manager/store/manager-store.ts';
 import { clusterLimits } from '../../manager/store/store-limits.ts';
 import { hostAddresses } from '../../os/host-addresses.ts';
 import { createKeyPair } from '../../trust/certificate.ts';
@@ -156,7 +156,7 @@ async function leaveManagers({ store }: ManagerParts, clock: Clock): Promise<boo
 
 /** `names`: containers that are deleted if it leaves while there are other managers. */
 function stillManager(
-  store: Pick<OpenedStore, 'addresses'>,
+  store: Pick<ManagerStore, 'addresses'>,
   hostname: string,
   names: readonly string[],
 ): AppError {

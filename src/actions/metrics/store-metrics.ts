@@ -1,8 +1,8 @@
-import type { OpenedStore } from '../../manager/store/opened-store.ts';
+import type { ManagerStore } from '../../manager/store/manager-store.ts';
 import { type Metric, metricsOf, seconds } from './metric.ts';
 
 /** This manager's member of the store. */
-export function storeMetrics(store: OpenedStore): Metric[] {
+export function storeMetrics(store: ManagerStore): Metric[] {
   const { leadership, members, alarms, appliedIndex } = store.status();
   const voters = members.filter((one) => one.role === 'voter');
   return [

@@ -4,7 +4,8 @@ import type { Secret } from '../../base/secret.ts';
 import type { View } from '../../cluster/state/view.ts';
 import type { Change, Outcome } from '../../model/transaction.ts';
 import type { MemberId } from '../../raft/types.ts';
-import type { CallResponse, MemberCall } from './member-messages.ts';
+import type { ManagerStore, MemberAddress } from './manager-store.ts';
+import type { MemberCall } from './member-messages.ts';
 import { nearLimits, readGauges } from './gauges.ts';
 import type { Gauges } from './gauges.ts';
 import { clusterKey } from './identity.ts';
@@ -16,7 +17,7 @@ import { backupRunning } from './ops/backup.ts';
 import type { BackupReport } from './ops/backup.ts';
 import { refusalOf } from './proposals.ts';
 import type { JobRunner } from './storage.ts';
-import type { ClusterStore, Commit, Leadership, ProposeOptions, StoreStatus } from './store.ts';
+import type { Commit, Leadership, ProposeOptions, StoreStatus } from './store.ts';
 import type { StoreLimits } from './store-limits.ts';
 import { appliedIndex, featureLevelOwn, memberIds, membersBelow } from './store-state.ts';
 import { WatchLog } from './watch.ts';
@@ -35,11 +36,8 @@ export type OpenedStoreOptions = {
 
 const handOverMs = 2000;
 
-/**
- * The store as the rest of the program uses it, and operations on the store itself: members, snapshots, keys,
- * metrics.
- */
-export class OpenedStore implements ClusterStore {
+/** The embedded store, which uses Raft. Only tests and benchmarks need more of it than `ManagerStore`. */
+export class OpenedStore implements ManagerStore {
   readonly #options: OpenedStoreOptions;
   readonly #watchLog: WatchLog;
   #closing: Promise<void> | undefined;
@@ -151,7 +149,6 @@ export class OpenedStore implements ClusterStore {
     };
   };
 
-  /** The current feature level: what a newer version may write into the log. */
   readonly featureLevel = (): number => this.#options.node.state.featureLevel;
 
   readonly requireLevel = async (level: number): Promise<void> => {
@@ -183,11 +180,11 @@ export class OpenedStore implements ClusterStore {
 
   readonly identity = (): Identity => this.#options.identity;
 
-  /** The addresses of all members; empty for a member without one. */
-  readonly addresses = (): readonly { readonly id: MemberId; readonly address: string }[] =>
-    this.#options.node.membership.addresses();
+  readonly addresses = (): readonly MemberAddress[] => this.#options.node.membership.addresses();
 
-  /** The information for a joining member: this cluster, and everyone's address. */
+  readonly wasRemoved = (memberId: MemberId): boolean =>
+    this.#options.node.state.removed.includes(memberId);
+
   readonly invite = (memberId: MemberId): Identity => {
     const { identity, node } = this.#options;
     const peers = node.membership.addresses();
@@ -201,10 +198,7 @@ export class OpenedStore implements ClusterStore {
     };
   };
 
-  /** Errors: MANAGER_MEMBER_REFUSED, MANAGER_QUORUM_AT_RISK, MANAGER_NO_LEADER, MANAGER_OUTCOME_UNKNOWN. */
-  readonly changeMembers = (
-    call: MemberCall,
-  ): Promise<Extract<CallResponse, { readonly kind: 'done' }>['members']> =>
+  readonly changeMembers = (call: MemberCall): Promise<readonly MemberAddress[]> =>
     new Promise((resolve, reject) => {
       this.#options.node.membership.call(call, (result) => {
         if (result.kind === 'done') resolve(result.members);
@@ -220,10 +214,7 @@ export class OpenedStore implements ClusterStore {
       this.#options.node.snapshots.request((error) => (error === null ? resolve() : reject(error)));
     });
 
-  /**
-   * Writes the current state to a file while everything else continues; one backup at a time. Errors: as
-   * `backupRunning`.
-   */
+  /** One backup at a time. */
   readonly backup = async (path: string): Promise<BackupReport> => {
     if (this.#closing !== undefined) throw closed();
     if (this.#backup !== null)
@@ -257,10 +248,6 @@ export class OpenedStore implements ClusterStore {
       else this.#options.rotation.rotate((error) => (error === null ? resolve() : reject(error)));
     });
 
-  /**
-   * Enables autolock, or replaces its key. The returned key is only shown once. After an error, nothing is
-   * locked.
-   */
   readonly lockKeys = (unlockKey: Secret | null = null): Promise<Secret> =>
     new Promise((resolve, reject) => {
       if (this.#closing !== undefined) reject(closed());
