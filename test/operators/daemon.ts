@@ -10,7 +10,7 @@ import type { Membership, OwnMembership } from '../../src/membership/membership.
 import { EventLog } from '../../src/actions/events/event-log.ts';
 import { createManager, type Manager } from '../../src/manager/manager.ts';
 import { queriesOf } from '../../src/manager/queries.ts';
-import type { OpenedStore } from '../../src/manager/store/opened-store.ts';
+import type { ManagerStore } from '../../src/manager/store/manager-store.ts';
 import type { ClusterStore } from '../../src/manager/store/store.ts';
 import { sendOver } from '../../src/membership/send.ts';
 import { nativeRoutes } from '../../src/server/native-routes.ts';
@@ -74,10 +74,10 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     now: only<Membership>({ identity, managers: [], advertiseAddress: address }),
   });
   // The step that demotes a manager changes the members itself.
-  const opened = only<OpenedStore>({
+  const opened = only<ManagerStore>({
     ...store,
     changeMembers: async () => only({}),
-    node: only({ state: only<OpenedStore['node']['state']>({ removed: [] }) }),
+    wasRemoved: () => false,
   });
   const parts: NodeParts = {
     isolated: withIsolatedNetworks(net, []).isolated,
