@@ -8,26 +8,22 @@ export type CpuGroup = {
   /** Adds a process; its children are added automatically. */
   readonly add: (pid: number) => void;
   readonly usedMs: () => number;
+  readonly pids: () => readonly number[];
   /** Only an empty group can be removed. */
   readonly remove: () => void;
 };
 
-const root = '/sys/fs/cgroup';
+const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
+const tree = isUnified ? '/sys/fs/cgroup' : '/sys/fs/cgroup/cpuacct';
 
 /** Containers move to their own groups, so this measures the engine, not the application. */
 export function makeCpuGroup(name: string): CpuGroup {
-  const isUnified = existsSync(`${root}/cgroup.controllers`);
-  const dir = `${root}/${isUnified ? '' : 'cpuacct/'}flotilla-bench-${name}-${process.pid}`;
+  const dir = `${tree}/flotilla-bench-${name}-${process.pid}`;
   mkdirSync(dir, { recursive: true });
   return {
     add: (pid) => writeFileSync(`${dir}/cgroup.procs`, String(pid)),
-    usedMs: () => {
-      if (!isUnified) return Number(readFileSync(`${dir}/cpuacct.usage`, 'utf8')) / 1e6;
-      return (
-        Number(/^usage_usec (\d+)/m.exec(readFileSync(`${dir}/cpu.stat`, 'utf8'))?.[1] ?? Number.NaN) /
-        1e3
-      );
-    },
+    usedMs: () => usedMsOf(dir),
+    pids: () => (readFileSync(`${dir}/cgroup.procs`, 'utf8').match(/\d+/g) ?? []).map(Number),
     remove: () => {
       try {
         rmdirSync(dir);
@@ -36,4 +32,15 @@ export function makeCpuGroup(name: string): CpuGroup {
       }
     },
   };
+}
+
+/** The directory of the group that counts the CPU time of a process. */
+export function cpuGroupOf(pid: number): string {
+  const pattern = isUnified ? /^0::(.*)$/m : /^\d+:[^:]*\bcpuacct\b[^:]*:(.*)$/m;
+  return `${tree}${pattern.exec(readFileSync(`/proc/${pid}/cgroup`, 'utf8'))?.[1]}`;
+}
+
+export function usedMsOf(dir: string): number {
+  if (!isUnified) return Number(readFileSync(`${dir}/cpuacct.usage`, 'utf8')) / 1e6;
+  return Number(/^usage_usec (\d+)/m.exec(readFileSync(`${dir}/cpu.stat`, 'utf8'))?.[1]) / 1e3;
 }

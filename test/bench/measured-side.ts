@@ -20,6 +20,8 @@ export type Side = {
   readonly network: readonly string[];
   /** The resident memory of its idle daemons, in bytes. */
   readonly residentBytes: () => number;
+  /** All its processes, except for those in containers. */
+  readonly group: CpuGroup;
   readonly close: () => Promise<void>;
 };
 

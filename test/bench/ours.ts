@@ -81,6 +81,7 @@ export async function startOurs(options: {
     dockerSocket: join(dir, 'run', 'docker.sock'),
     network: [],
     residentBytes: () => processMemory(pid).rssBytes,
+    group,
     close,
   };
 }

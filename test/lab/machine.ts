@@ -1,5 +1,5 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { instanceOf } from '../../src/membership/identity.ts';
 import { type Ran, runProcess, type RunOptions } from '../run-process.ts';
@@ -131,6 +131,16 @@ export class Machine {
     });
   }
 
+  /** Its processes, by their IDs on this host, without its init process and those in containers. */
+  processes(): number[] {
+    if (this.#space === null) return [];
+    const { pid: init } = this.#space;
+    const own = pidNamespaceOf(init);
+    return readdirSync('/proc')
+      .map(Number)
+      .filter((pid) => pid > 0 && pid !== init && pidNamespaceOf(pid) === own);
+  }
+
   /** Sends a signal to its daemon: SIGKILL, or SIGSTOP and SIGCONT to suspend it. */
   signalDaemon(signal: NodeJS.Signals): void {
     this.shell(`kill -${signal.slice(3)} "$(cat ${join(this.dir, 'run', 'daemon.pid')})"`);
@@ -169,6 +179,15 @@ export class Machine {
 [ $# -gt 0 ] || set -- bash --norc
 exec nsenter ${this.#enter().join(' ')} --wd=${this.dir} ${shell}
 `;
+  }
+}
+
+/** null if the process has exited. */
+function pidNamespaceOf(pid: number): string | null {
+  try {
+    return readlinkSync(`/proc/${pid}/ns/pid`);
+  } catch {
+    return null;
   }
 }
 

@@ -78,6 +78,7 @@ export async function startDocker(options: {
       dockerSocket: join(share, 'docker.sock'),
       network: ['nsenter', '-t', String(pid), '-n', '--'],
       residentBytes: () => pidsOf(name).reduce((sum, one) => sum + processMemory(one).rssBytes, 0),
+      group,
       close,
     };
   } catch (error) {
