@@ -1,29 +1,26 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type InputOptions, type OutputOptions, rolldown, type RolldownOutput } from 'rolldown';
+import { type OutputOptions, rolldown, type RolldownOutput } from 'rolldown';
 import { replaceBuild } from './replace-build.ts';
 import { buildUi } from './ui.ts';
 
 const root = join(import.meta.dirname, '..');
 
 /**
- * Entry points of long-running processes: the daemon, and each worker thread. The daemon finds workers beside
- * itself, by name.
+ * The other processes and threads, which the daemon finds beside itself, by name. Each is one file: chunks that they
+ * shared with the daemon would make all of them load more.
  */
-const daemons: Readonly<Record<string, string>> = {
-  daemon: 'src/daemon/main.ts',
-  'store-ops': 'src/daemon/store-ops.ts',
-  'wal-worker': 'src/manager/store/wal-worker.ts',
-  'heartbeat-worker': 'src/wire/heartbeat-worker.ts',
-  'name-server': 'src/net/dns/name-server.ts',
-  'mount-worker': 'src/engine/volume/mount-worker.ts',
-  'layer-worker': 'src/engine/image/layer-worker.ts',
+const programs: Readonly<Record<string, string>> = {
+  'store-ops.js': 'src/daemon/store-ops.ts',
+  'wal-worker.js': 'src/manager/store/wal-worker.ts',
+  'heartbeat-worker.js': 'src/wire/heartbeat-worker.ts',
+  'name-server.js': 'src/net/dns/name-server.ts',
+  'mount-worker.js': 'src/engine/volume/mount-worker.ts',
+  'layer-worker.js': 'src/engine/image/layer-worker.ts',
+  'file-worker.cjs': 'src/engine/build/file-worker.ts',
+  'source-worker.js': 'src/cli/source-worker.ts',
+  'acme-worker.js': 'src/manager/certificates/acme-worker.ts',
 };
-
-/**
- * A process that each build starts. CommonJS, because Node's loader for ES modules takes 20 ms, and in one file.
- */
-const buildWorker = { 'file-worker': 'src/engine/build/file-worker.ts' };
 
 /** Bundles into dist/. Meanwhile, the previous build can be used. */
 export async function bundle(): Promise<void> {
@@ -31,29 +28,16 @@ export async function bundle(): Promise<void> {
   mkdirSync(join(root, '.cache'), { recursive: true });
   const dir = mkdtempSync(join(root, '.cache', 'build-'));
   try {
+    writeFileSync(join(dir, 'package.json'), '{ "type": "commonjs" }\n');
     await bundleCommand(dir);
-    await write(
-      { input: inputOf(daemons) },
-      {
-        dir,
-        format: 'esm',
-        entryFileNames: '[name].js',
-        chunkFileNames: 'chunks/[name]-[hash].js',
-      },
-    );
-    await write(
-      { input: inputOf(buildWorker) },
-      { dir, format: 'cjs', entryFileNames: '[name].cjs', codeSplitting: false },
-    );
-    // Each by itself: chunks that it shared with the daemon would make that load more.
-    for (const worker of [
-      { 'source-worker': 'src/cli/source-worker.ts' },
-      { 'acme-worker': 'src/manager/certificates/acme-worker.ts' },
-    ])
-      await write(
-        { input: inputOf(worker) },
-        { dir, format: 'esm', entryFileNames: '[name].js', codeSplitting: false },
-      );
+    await write('src/daemon/main.ts', {
+      dir,
+      entryFileNames: 'daemon.js',
+      chunkFileNames: 'chunks/[name]-[hash].cjs',
+      codeSplitting: { groups: [{ name: 'node', tags: ['$initial'] }] },
+    });
+    for (const [name, source] of Object.entries(programs))
+      await write(source, { dir, entryFileNames: name, codeSplitting: false });
     await buildUi(join(dir, 'ui'));
     replaceBuild(dir, dist);
   } finally {
@@ -61,31 +45,17 @@ export async function bundle(): Promise<void> {
   }
 }
 
-/**
- * The command, with one chunk per subcommand, so that it only loads what it needs. CommonJS, because Node's
- * loader for ES modules takes 20 ms, and importing `node:fs` as a module also loads its streams.
- */
+/** The command, with one chunk per subcommand, so that it only loads what it needs. */
 async function bundleCommand(dir: string): Promise<void> {
-  const { output } = await write(
-    {
-      input: inputOf({ main: 'src/cli/main.ts' }),
-    },
-    {
-      dir,
-      format: 'cjs',
-      entryFileNames: 'command/[name]-[hash].cjs',
-      chunkFileNames: 'command/[name]-[hash].cjs',
-      codeSplitting: { groups },
-      // Node reads a file faster if all of it is ASCII.
-      minify: { compress: true, mangle: false, codegen: { removeWhitespace: true, asciiOnly: true } },
-    },
-  );
+  const { output } = await write('src/cli/main.ts', {
+    dir,
+    entryFileNames: 'command/[name]-[hash].cjs',
+    chunkFileNames: 'command/[name]-[hash].cjs',
+    codeSplitting: { groups },
+  });
   const main = output.find((one) => one.type === 'chunk' && one.isEntry)?.fileName ?? '';
   writeFileSync(join(dir, 'command.txt'), main);
-  await write(
-    { input: inputOf({ flotilla: 'src/cli/start.ts' }) },
-    { dir, format: 'cjs', entryFileNames: '[name].cjs', codeSplitting: false },
-  );
+  await write('src/cli/start.ts', { dir, entryFileNames: 'flotilla.cjs', codeSplitting: false });
 }
 
 /**
@@ -108,26 +78,30 @@ const groups = [
   { name: 'project', test: /src\/cli\/compose\/project-name\.ts$/ },
 ];
 
-async function write(input: InputOptions, output: OutputOptions): Promise<RolldownOutput> {
+async function write(source: string, output: OutputOptions): Promise<RolldownOutput> {
   const build = await rolldown({
+    input: join(root, source),
     platform: 'node',
     // koffi loads a native addon from its own directory.
     external: [/^node:/, 'koffi'],
     logLevel: 'warn',
-    ...input,
+    // Such as a use of `import.meta` that CommonJS has no equivalent for, and that would only fail when it runs.
+    onLog: (_level, log, report) => report('error', log),
   });
   const written = await build.write({
-    minify: { compress: true, mangle: false, codegen: true },
+    // Node's loader for ES modules takes 20 ms, and loads all that a built-in module would only load on demand: for
+    // `node:http`, that is 14 MB of `fetch` and WebAssembly.
+    format: 'cjs',
+    strict: true,
+    // V8 keeps the text of a file, with two bytes for each character if one of them needs that. Functions
+    // keep their names, for stack traces.
+    minify: {
+      compress: true,
+      mangle: { keepNames: true },
+      codegen: { removeWhitespace: true, asciiOnly: true },
+    },
     ...output,
   });
   await build.close();
   return written;
-}
-
-function inputOf(entries: Readonly<Record<string, string>>): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(entries)
-      .filter(([, file]) => existsSync(join(root, file)))
-      .map(([name, file]) => [name, join(root, file)]),
-  );
 }

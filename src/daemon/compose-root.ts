@@ -7,7 +7,7 @@ import { Secret } from '../base/secret.ts';
 import { programVersion } from '../base/version.ts';
 import type { Engine } from '../engine/engine.ts';
 import { openEngine } from '../engine/open-engine.ts';
-import { createManager, type Manager } from '../manager/manager.ts';
+import type { Manager } from '../manager/manager.ts';
 import type { Queries } from '../manager/queries.ts';
 import { lockDataDir } from '../os/data-dir-lock.ts';
 import { ensureDir, writeFileDurable } from '../os/files.ts';
@@ -35,6 +35,7 @@ import { keepMountedSockets } from './mounted-sockets.ts';
 import { nodePartsOf } from './node-parts.ts';
 import { openNet, openProxy } from './open-net.ts';
 import { openMember, type OwnMember } from './own-member.ts';
+import { roleParts } from './role-parts.ts';
 import { type Web, webOnDemand } from './web.ts';
 import { type Git, gitOnDemand } from './git.ts';
 
@@ -106,10 +107,11 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const manager =
     store === null
       ? null
-      : createManager({
+      : (await import('../manager/manager.ts')).createManager({
           ...{ store, clock, random, log, addressPools: config.addressPools },
           machine: { nodeId, bootId: facts.bootId },
         });
+  const role = await roleParts({ member, manager, nodeId, clock, random, log });
   // Handles calls from the leader, on connections that this node opens for them.
   const callServer = createApiServer({ log, routes: null });
   const proxy = openProxy(config, log);
@@ -132,6 +134,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     config,
     member,
     manager,
+    role,
     engine,
     net,
     proxy,

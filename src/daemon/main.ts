@@ -159,9 +159,7 @@ function readArguments(args: readonly string[]): {
   return { readyFd: fd === null ? null : Number(fd), logFile };
 }
 
-try {
-  await main(process.argv.slice(2));
-} catch (error) {
+main(process.argv.slice(2)).catch((error: unknown) => {
   const text =
     error instanceof AppError
       ? `${error.code}: ${error.message}${error.hint === undefined ? '' : `\n  hint: ${error.hint}`}`
@@ -170,7 +168,7 @@ try {
         : String(error);
   process.stderr.write(`flotilla daemon: ${text}\n`);
   endProcess(exitCodeOf(error));
-}
+});
 
 function exitCodeOf(error: unknown): number {
   if (!(error instanceof AppError)) return 1;

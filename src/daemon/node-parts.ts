@@ -5,19 +5,14 @@ import { noObjects } from '../agent/held.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { Manager } from '../manager/manager.ts';
 import { type Queries, queriesOf } from '../manager/queries.ts';
-import { agentSessions } from '../membership/agent-sessions.ts';
-import { managerLinks, workerLinks } from '../membership/links.ts';
-import { SplitWatch } from '../membership/split-watch.ts';
 import { checkListen } from '../server/cluster-listener.ts';
-import { writersViaLeader } from '../membership/leader-calls.ts';
-import { NodeCalls } from '../membership/node-calls.ts';
-import { quorumOf } from '../membership/quorum.ts';
 import type { DaemonConfig } from './config.ts';
 import { isSocketOfDocker } from './mounted-sockets.ts';
 import { withProcessEvents } from '../actions/events/container-events.ts';
 import { EventLog } from '../actions/events/event-log.ts';
 import { withImageEvents } from '../actions/events/image-events.ts';
 import type { OwnMember } from './own-member.ts';
+import type { RoleParts } from './role-parts.ts';
 import { LateRemovals } from '../actions/containers/late-removals.ts';
 import { UsageHistory } from '../actions/containers/usage-history.ts';
 import { refreshHost } from '../actions/projects/refresh-host.ts';
@@ -27,6 +22,7 @@ type Wiring = Pick<NodeParts, 'net' | 'proxy' | 'isolated' | 'facts' | 'clock' |
   readonly member: OwnMember;
   /** null on a worker. */
   readonly manager: Manager | null;
+  readonly role: RoleParts;
   readonly engine: Engine & Pick<NodeParts, 'builder'>;
   /** Other nodes are served while it starts. */
   readonly agent: Promise<Agent>;
@@ -38,14 +34,13 @@ type Wiring = Pick<NodeParts, 'net' | 'proxy' | 'isolated' | 'facts' | 'clock' |
 
 /** What the actions need of this node. `close` ends what was started for them. */
 export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () => void } {
-  const { config, member, engine, net, agent, facts, clock, random, log, restart } = wiring;
+  const { config, member, role, engine, net, agent, facts, clock, random, log, restart } = wiring;
   const { membership, expectRemoval } = member;
   const { nodeId } = facts;
   let started: Agent | null = null;
   // The daemon does not start if this fails.
   agent.then((one) => (started = one)).catch(() => undefined);
   const queries = wiring.manager?.queries ?? queriesOf(() => started?.objects ?? noObjects);
-  const role = roleParts(wiring);
   const usage = new UsageHistory(engine.containers, clock);
   const audit = createAudit({ ...role, clock, log, facts });
   const { HOME, PATH, DOCKER_CONFIG } = wiring.env;
@@ -97,31 +92,6 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
       removeTasks: async () => (await agent).leave(),
     },
   };
-}
-
-/** What differs between a single node, a worker and a manager of a cluster. */
-function roleParts({
-  manager,
-  member: { membership, store },
-  facts: { nodeId },
-  clock,
-  random,
-  log,
-}: Wiring): Pick<NodeParts, 'manager' | 'links'> & { readonly close: () => void } {
-  const close = (): void => undefined;
-  if (manager === null || store === null)
-    return { manager: null, links: membership && workerLinks(membership), close };
-  const own = { ...manager, store, ownWriters: manager };
-  if (membership === null)
-    return { manager: { ...own, sessions: null, splits: null }, links: null, close };
-  const { queries } = manager;
-  const calls = new NodeCalls(clock, random);
-  const quorum = quorumOf({ store, queries, membership, clock });
-  const links = managerLinks({ store, membership, clock, quorum, calls });
-  const sessions = agentSessions({ manager, store, calls, nodeId, clock, log });
-  const splits = new SplitWatch({ store, membership, queries, clock, log });
-  const writers = writersViaLeader(manager, { store, links, nodeId, clock });
-  return { manager: { ...own, ...writers, sessions, splits }, links, close: () => splits.close() };
 }
 
 /** The engine, and the log of what API calls do with it. */

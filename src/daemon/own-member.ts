@@ -9,7 +9,6 @@ import { checkListen, ClusterListener } from '../server/cluster-listener.ts';
 import { hasLostStore, OwnMembership, removeFormerStores } from '../membership/membership.ts';
 import { roleChange } from '../membership/role.ts';
 import { writeNodeId } from '../membership/identity.ts';
-import { openNodeStore } from './node-store.ts';
 
 /** What this node is in its cluster, and its store if it is a manager. */
 export type OwnMember = {
@@ -86,7 +85,9 @@ export async function openMember(options: MemberOptions): Promise<OwnMember> {
   const cluster = membership === null || listener === null ? null : { membership, listener };
   const store = isWorker
     ? null
-    : await openNodeStore({ rootDir, cluster, clock, random, log, unlockKey, onFatal });
+    : await (
+        await import('./node-store.ts')
+      ).openNodeStore({ rootDir, cluster, clock, random, log, unlockKey, onFatal });
   return {
     membership,
     listener,

@@ -66,16 +66,17 @@ function pathOf(path: string | undefined): string {
   return path;
 }
 
-try {
-  process.stdout.write(`${JSON.stringify(await main(process.argv.slice(2)))}\n`);
-} catch (error) {
-  const known =
-    error instanceof AppError
-      ? error
-      : new AppError({
-          code: 'BASE_INTERNAL',
-          message: error instanceof Error ? (error.stack ?? error.message) : String(error),
-        });
-  process.stderr.write(`${JSON.stringify({ error: known })}\n`);
-  process.exitCode = 1;
-}
+main(process.argv.slice(2)).then(
+  (result) => process.stdout.write(`${JSON.stringify(result)}\n`),
+  (error: unknown) => {
+    const known =
+      error instanceof AppError
+        ? error
+        : new AppError({
+            code: 'BASE_INTERNAL',
+            message: error instanceof Error ? (error.stack ?? error.message) : String(error),
+          });
+    process.stderr.write(`${JSON.stringify({ error: known })}\n`);
+    process.exitCode = 1;
+  },
+);

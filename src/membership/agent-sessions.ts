@@ -5,7 +5,7 @@ import type { ManagerStore } from '../manager/store/manager-store.ts';
 import type { NodeObject } from '../model/objects.ts';
 import type { NodeIdentity } from '../trust/certificate.ts';
 import type { SwitchedConnection } from '../wire/http-client.ts';
-import { managerEnd, type RemoteAgent } from '../wire/session-link.ts';
+import { managerEnd, type RemoteAgent } from '../wire/manager-end.ts';
 import type { KnownManagers } from '../wire/session-shape.ts';
 import { caRotation } from './ca-rotation.ts';
 import { managersOf } from './leader.ts';

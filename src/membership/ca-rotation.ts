@@ -1,7 +1,7 @@
 import type { Log } from '../base/log.ts';
 import type { Manager } from '../manager/manager.ts';
 import type { NodeObject } from '../model/objects.ts';
-import type { RemoteAgent } from '../wire/session-link.ts';
+import type { RemoteAgent } from '../wire/manager-end.ts';
 
 /**
  * Gives all nodes certificates of the cluster's new CA, one node after the other, the leader last. Once each has

@@ -7,7 +7,7 @@ import { limits } from '../base/limits.ts';
 import type { Random } from '../base/random.ts';
 import { silentBeatsMax, watchedCalls } from '../wire/call-watch.ts';
 import { type HttpTransport, transportOver } from '../wire/http-client.ts';
-import type { RemoteAgent } from '../wire/session-link.ts';
+import type { RemoteAgent } from '../wire/manager-end.ts';
 import { withDeadlines } from './call-deadlines.ts';
 import { namingOutdated } from './peer-version.ts';
 

@@ -40,7 +40,7 @@ export function startHeartbeatThread(options: {
 
 function startWorker(log: Log): Worker {
   // TypeScript beside this file in the source tree, JavaScript beside the chunks in the bundle.
-  const { url } = import.meta;
+  const url = import.meta.url;
   const file = `${url.includes('/chunks/') ? '..' : '.'}/heartbeat-worker.${url.endsWith('.ts') ? 'ts' : 'js'}`;
   const worker = new Worker(new URL(file, url), { resourceLimits: { maxYoungGenerationSizeMb: 1 } });
   worker.on('error', (error) => log.error('session.heartbeat-thread-failed', { error: String(error) }));

@@ -27,7 +27,7 @@ import { encodeJson, frameReader, frameTypes } from '../../src/wire/frames.ts';
 import { httpTransport } from '../../src/wire/http-client.ts';
 import type { ApiReply } from '../../src/wire/http-reply.ts';
 import { type ApiServer, createApiServer } from '../../src/wire/http-server.ts';
-import type { RemoteAgent } from '../../src/wire/session-link.ts';
+import type { RemoteAgent } from '../../src/wire/manager-end.ts';
 
 // A client calls the leader, which forwards to a node whose session is alive. Only `pass` moves the time.
 const dir = mkdtempSync(join(tmpdir(), 'flotilla-silent-'));

@@ -77,7 +77,9 @@ const cluster: Bench = {
       await startSwarm(lab.machines);
       const roles = ['manager', 'worker'];
       const services = roles.flatMap((role) =>
-        Object.entries(tenServices(role, { deploy: { placement: { constraints: [`node.role == ${role}`] } } })),
+        Object.entries(
+          tenServices(role, { deploy: { placement: { constraints: [`node.role == ${role}`] } } }),
+        ),
       );
       await lab.machines[0]?.ok(['compose', '-p', 'app', '-f', '-', 'up', '-d', '--wait'], {
         input: JSON.stringify({ services: Object.fromEntries(services) }),
@@ -115,7 +117,8 @@ const health: Bench = {
   run: ({ runs, note }) =>
     withServices({ checked }, async ({ ours, peer }) => {
       const groups = [cpuGroupsOf(ours), cpuGroupsOf(peer)];
-      const read = (): number[] => groups.map((dirs) => dirs.reduce((sum, one) => sum + usedMsOf(one), 0));
+      const read = (): number[] =>
+        groups.map((dirs) => dirs.reduce((sum, one) => sum + usedMsOf(one), 0));
       const rounds: number[][] = [];
       await sleep(roundMs);
       for (let run = 0; run < runs; run += 1) {
@@ -124,10 +127,19 @@ const health: Bench = {
         rounds.push(read().map((ms, side) => ((ms - (before[side] ?? 0)) / roundMs) * 100));
       }
       for (const side of [ours, peer]) await requireHealthy(side);
-      note(`each round, ours and the peer's: ${rounds.map((one) => one.map((share) => share.toFixed(2))).join(' ')}`);
+      note(
+        `each round, ours and the peer's: ${rounds.map((one) => one.map((share) => share.toFixed(2))).join(' ')}`,
+      );
       const of = (side: number): number => median(rounds.map((one) => one[side] ?? Number.NaN));
       return [
-        line({ name: 'footprint/health', unit: '% of a core', ours: of(0), peer: of(1), peerName: peer.name, bar: '<= 0.5' }),
+        line({
+          name: 'footprint/health',
+          unit: '% of a core',
+          ours: of(0),
+          peer: of(1),
+          peerName: peer.name,
+          bar: '<= 0.5',
+        }),
       ];
     }),
 };
@@ -136,7 +148,8 @@ const health: Bench = {
 function cpuGroupsOf({ group, name }: Side): readonly string[] {
   const family = group.pids().flatMap((pid) => unlessExited(() => [pid, ...childrenOf(pid)]));
   const dirs = new Set(family.flatMap((pid) => unlessExited(() => [cpuGroupOf(pid)])));
-  if (dirs.size !== checkedCount + 1) throw new Error(`${name} has these control groups: ${[...dirs].join(' ')}`);
+  if (dirs.size !== checkedCount + 1)
+    throw new Error(`${name} has these control groups: ${[...dirs].join(' ')}`);
   return [...dirs];
 }
 

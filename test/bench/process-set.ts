@@ -1,7 +1,8 @@
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import { processMemory } from './harness.ts';
 
-const pageBytes = Number(/^KernelPageSize:\s+(\d+) kB/m.exec(readFileSync('/proc/self/smaps', 'utf8'))?.[1]) * 1024;
+const pageBytes =
+  Number(/^KernelPageSize:\s+(\d+) kB/m.exec(readFileSync('/proc/self/smaps', 'utf8'))?.[1]) * 1024;
 const presentBit = 1n << 63n;
 const frameMask = (1n << 55n) - 1n;
 
@@ -29,14 +30,17 @@ function framesOf(pid: number): bigint[] {
         const first = Number.parseInt(start, 16) / pageBytes;
         const entries = new BigUint64Array(Number.parseInt(end, 16) / pageBytes - first);
         readSync(fd, entries, 0, entries.byteLength, first * entries.BYTES_PER_ELEMENT);
-        return [...entries.filter((one) => (one & presentBit) !== 0n).map((one) => one & frameMask)];
+        return Array.from(
+          entries.filter((one) => (one & presentBit) !== 0n),
+          (one) => one & frameMask,
+        );
       });
   } finally {
     closeSync(fd);
   }
 }
 
-/** `daemon.js 90.1 (resident 95.0), 10 × conmon 4.2 (resident 21.3)`, in MB: what each program adds to those before. */
+/** What each program adds to those before it, in MB: `10 × conmon 4.2 (resident 21.3), …`. */
 export function describeMemory(pids: readonly number[]): string {
   const counted: number[] = [];
   return [...Map.groupBy(pids, programOf)]

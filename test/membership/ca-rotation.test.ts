@@ -6,7 +6,7 @@ import { createManager } from '../../src/manager/manager.ts';
 import type { NodeObject } from '../../src/model/objects.ts';
 import { realClock as clock } from '../../src/os/real-clock.ts';
 import { createKeyPair } from '../../src/trust/certificate.ts';
-import type { RemoteAgent } from '../../src/wire/session-link.ts';
+import type { RemoteAgent } from '../../src/wire/manager-end.ts';
 import { type NodeCredentials, tlsOptionsOf } from '../../src/wire/node-tls.ts';
 import { memoryStore } from '../fakes/memory-store.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';

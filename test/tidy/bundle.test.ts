@@ -62,3 +62,38 @@ test('every chunk of the command can be the first that is loaded', () => {
     console.log(chunks.length)`);
   expect(loaded).toBeGreaterThan(50);
 });
+
+const daemon = readFileSync(join(dist, 'daemon.js'), 'utf8');
+
+// The memory of a node depends on how much code is loaded.
+test.for([
+  ['the manager', 'createManager'],
+  ['the store', 'openStore'],
+  ['the sessions of other nodes', 'managerEnd'],
+  ["Docker's API", 'createDockerServer'],
+])('the daemon loads %s on demand', ([, name]) => {
+  const hasIt = (code: string): boolean => code.includes(`function ${name}(`);
+  const parts = (readList(dist) ?? []).filter((one) => one.startsWith('chunks/'));
+  const holders = parts.filter((one) => hasIt(readFileSync(join(dist, one), 'utf8')));
+  expect(holders).toHaveLength(1);
+  expect(daemon.slice(0, daemon.indexOf('function '))).not.toContain(holders[0]);
+});
+
+test('the start of the daemon does not load `fetch`', () => {
+  const { stderr } = spawnSync(
+    process.execPath,
+    [
+      '-e',
+      "process.on('exit', () => console.error(process.moduleLoadList.join())); require('./daemon.js')",
+      'daemon.js',
+      '--help',
+    ],
+    { cwd: dist, encoding: 'utf8' },
+  );
+  expect(stderr).toContain('NativeModule https');
+  expect(stderr).not.toContain('undici');
+});
+
+test('V8 can keep the daemon with one byte for each character', () => {
+  expect(/[^\0-\xff].{0,80}/u.exec(daemon)?.[0]).toBeUndefined();
+});

@@ -5,7 +5,8 @@ import { silentLog } from '../../src/base/log.ts';
 import { realClock } from '../../src/os/real-clock.ts';
 import { realRandom } from '../../src/os/real-random.ts';
 import type { SwitchedConnection } from '../../src/wire/http-client.ts';
-import { AgentLink, managerEnd } from '../../src/wire/session-link.ts';
+import { managerEnd } from '../../src/wire/manager-end.ts';
+import { AgentLink } from '../../src/wire/session-link.ts';
 import type { AgentMessage, ManagerEnd, ManagerMessage, NodeFacts } from '../../src/wire/session.ts';
 
 // Sessions over real sockets, without TLS. The tests of the cluster listener cover who may open one.

@@ -51,8 +51,8 @@ let cancelEnd = (): void => undefined;
 let work: Promise<void> = Promise.resolve();
 
 serve(service.starter);
-await listenForDaemons();
-sendMessage(service.starter, { kind: 'listening' });
+// If this fails, the process exits with the error.
+void listenForDaemons().then(() => sendMessage(service.starter, { kind: 'listening' }));
 
 /**
  * If the socket's path leads elsewhere, another server has replaced this one, or the instance has been
