@@ -4,12 +4,12 @@ import { describe, expect, test } from 'vitest';
 import {
   bridge,
   control,
-  type Method,
   packetTypes,
   session,
 } from '../../src/docker/buildkit/messages.ts';
 import { graphOfImage, wantedBuild } from '../../src/docker/buildkit/order.ts';
-import { bytes, message } from '../../src/docker/buildkit/protobuf.ts';
+import type { Method } from '../../src/rpc/method.ts';
+import { bytes, message } from '../../src/rpc/protobuf.ts';
 import { archiveOf } from '../../src/server/docker/buildkit/client-files.ts';
 import {
   connectGrpc,
@@ -19,7 +19,7 @@ import {
   RpcError,
   serveGrpc,
   streamHandler,
-} from '../../src/server/docker/buildkit/grpc.ts';
+} from '../../src/rpc/grpc.ts';
 import { Rendezvous } from '../../src/server/docker/buildkit/rendezvous.ts';
 import { fc } from '../property.ts';
 

@@ -20,12 +20,13 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
   kubernetes: ['base', 'model'],
   cluster: ['base', 'model', 'graph'],
   api: ['base', 'model'],
-  docker: ['base', 'model', 'api'],
+  rpc: ['os'],
+  docker: ['base', 'model', 'api', 'rpc/protobuf', 'rpc/method'],
   wire: ['base', 'model', 'os'],
   net: ['base', 'model', 'os'],
   ingress: ['base', 'model', 'os'],
   engine: ['base', 'model', 'os', 'net'],
-  manager: ['base', 'model', 'raft', 'cluster', 'os', 'trust', 'wire'],
+  manager: ['base', 'model', 'raft', 'cluster', 'os', 'trust', 'wire', 'rpc'],
   agent: ['base', 'model', 'cluster/lower', 'cluster/restart', 'os', 'wire', 'net', 'ingress', 'engine'],
   membership: ['base', 'model', 'api', 'os', 'trust', 'wire', 'net', 'manager'],
   actions: [
@@ -46,7 +47,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'signing',
     'cluster/state/records',
   ],
-  server: ['base', 'model', 'api', 'docker', 'os', 'trust', 'wire', 'membership', 'actions'],
+  server: ['base', 'model', 'api', 'docker', 'os', 'trust', 'wire', 'rpc', 'membership', 'actions'],
   daemon: [
     'base',
     'model',
@@ -84,7 +85,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
 /** Third-party packages, and the only rooms that may import each of them. */
 export const packageOwner: Readonly<Record<string, string>> = {
   yaml: 'spec engine',
-  protobufjs: 'docker',
+  protobufjs: 'rpc',
   ws: 'wire',
   commander: 'cli',
   koffi: 'os',

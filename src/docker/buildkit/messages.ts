@@ -1,7 +1,6 @@
 import {
   bool,
   bytes,
-  type Codec,
   type Decoded,
   type Given,
   int64,
@@ -11,23 +10,10 @@ import {
   one,
   string,
   uint32,
-} from './protobuf.ts';
+} from '../../rpc/protobuf.ts';
+import { rpcStatus, service } from '../../rpc/method.ts';
 
 // The part of BuildKit's gRPC API that builds of Dockerfiles use. Source: the numbers of its fields.
-
-export type Method<In, Out> = {
-  readonly path: string;
-  readonly request: Codec<In>;
-  readonly response: Codec<Out>;
-};
-
-function service(name: string) {
-  return <In, Out>(method: string, request: Codec<In>, response: Codec<Out>): Method<In, Out> => ({
-    path: `/${name}/${method}`,
-    request,
-    response,
-  });
-}
 
 const empty = message({});
 const data = message({ data: bytes(1) });
@@ -38,12 +24,6 @@ export function timeOf(ms: number): Decoded<typeof time> {
   return { seconds: Math.floor(ms / 1000), nanos: Math.floor(ms % 1000) * 1e6 };
 }
 
-export type RpcStatus = Decoded<typeof rpcStatus>;
-export const rpcStatus = message({
-  code: int64(1),
-  message: string(2),
-  details: list(one(3, message({ typeUrl: string(1), value: bytes(2) }))),
-});
 
 /** A build graph: encoded operations, of which the last one refers to the result. */
 export type Graph = Decoded<typeof graph>;

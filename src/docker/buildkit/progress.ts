@@ -2,7 +2,8 @@ import type { BuildProgress } from '../../api/builds.ts';
 import type { Place } from '../../base/app-error.ts';
 import { base64FromBytes } from '../../base/base64.ts';
 import { sha256Hex } from '../../base/sha256.ts';
-import { type RpcStatus, type Status, timeOf } from './messages.ts';
+import type { RpcStatus } from '../../rpc/method.ts';
+import { type Status, timeOf } from './messages.ts';
 
 const encoder = new TextEncoder();
 

@@ -9,7 +9,7 @@ import {
   type TarKind,
   tarPadding,
 } from '../../../os/tar-header.ts';
-import type { GrpcClient, OpenCall } from './grpc.ts';
+import type { GrpcClient, OpenCall } from '../../../rpc/grpc.ts';
 
 // Reads a directory of the client. Source: the protocol of fsutil. The client lists all entries, then sends the
 // files that are requested by their index, several at once; an empty packet ends the list, and each file.

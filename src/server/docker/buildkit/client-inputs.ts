@@ -15,7 +15,7 @@ import { writeChunk } from '../../../os/backpressure.ts';
 import { listenPrivately, type PrivateSocket } from '../../../os/private-socket.ts';
 import type { Calls } from '../calls.ts';
 import { archiveOf, readTexts } from './client-files.ts';
-import { type GrpcClient, rpcCodes, RpcError } from './grpc.ts';
+import { type GrpcClient, rpcCodes, RpcError } from '../../../rpc/grpc.ts';
 
 /** The build that the inputs are for. */
 type Job = {

@@ -26,7 +26,7 @@ import {
   RpcError,
   serveGrpc,
   streamHandler,
-} from './grpc.ts';
+} from '../../../rpc/grpc.ts';
 import { Job } from './job.ts';
 import { Rendezvous } from './rendezvous.ts';
 

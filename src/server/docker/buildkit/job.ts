@@ -12,7 +12,7 @@ import { Progress } from '../../../docker/buildkit/progress.ts';
 import { unsupported } from '../../../docker/errors.ts';
 import type { Calls } from '../calls.ts';
 import { ClientInputs } from './client-inputs.ts';
-import type { GrpcClient, RpcError } from './grpc.ts';
+import type { GrpcClient, RpcError } from '../../../rpc/grpc.ts';
 import type { Rendezvous } from './rendezvous.ts';
 
 type JobParts = {

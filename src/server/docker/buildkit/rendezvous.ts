@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
-import { rpcCodes, RpcError } from './grpc.ts';
+import { rpcCodes, RpcError } from '../../../rpc/grpc.ts';
 
 const waitMsMax = 30_000;
 

@@ -10,9 +10,9 @@ import {
 } from 'node:http2';
 import { unescape } from 'node:querystring';
 import { type Duplex, PassThrough, type Readable } from 'node:stream';
-import { type Method, type RpcStatus, rpcStatus } from '../../../docker/buildkit/messages.ts';
-import type { Codec, Given } from '../../../docker/buildkit/protobuf.ts';
-import { writeChunk } from '../../../os/backpressure.ts';
+import { type Method, type RpcStatus, rpcStatus } from './method.ts';
+import type { Codec, Given } from './protobuf.ts';
+import { writeChunk } from '../os/backpressure.ts';
 
 // gRPC on a connection that exists. Source: gRPC over HTTP/2: each message follows a flag for compression (1 byte) and
 // its length (4 bytes); the status is in the trailers.
@@ -151,8 +151,9 @@ export type GrpcClient = {
   readonly closed: Promise<void>;
 };
 
-export function connectGrpc(socket: Duplex): GrpcClient {
-  const session = connect('http://localhost', {
+/** `origin` is what proxies see as the scheme and the host. */
+export function connectGrpc(socket: Duplex, origin: string = 'http://localhost'): GrpcClient {
+  const session = connect(origin, {
     createConnection: () => socket,
     settings: { initialWindowSize: windowBytes, enablePush: false },
     maxSendHeaderBlockLength: messageBytesMax,
@@ -259,7 +260,8 @@ function decoded<T>(codec: Codec<T>, bytes: Uint8Array): T {
   }
 }
 
-async function single<T>(messages: AsyncIterable<T>): Promise<T> {
+/** Errors: RpcError, also if there is not exactly one message. */
+export async function single<T>(messages: AsyncIterable<T>): Promise<T> {
   const all: T[] = [];
   for await (const one of messages) if (all.push(one) > 1) break;
   const [first] = all;
