@@ -1,12 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { duplexPair } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import {
-  bridge,
-  control,
-  packetTypes,
-  session,
-} from '../../src/docker/buildkit/messages.ts';
+import { bridge, control, packetTypes, session } from '../../src/docker/buildkit/messages.ts';
 import { graphOfImage, wantedBuild } from '../../src/docker/buildkit/order.ts';
 import type { Method } from '../../src/rpc/method.ts';
 import { bytes, message } from '../../src/rpc/protobuf.ts';

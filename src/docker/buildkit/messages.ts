@@ -24,7 +24,6 @@ export function timeOf(ms: number): Decoded<typeof time> {
   return { seconds: Math.floor(ms / 1000), nanos: Math.floor(ms % 1000) * 1e6 };
 }
 
-
 /** A build graph: encoded operations, of which the last one refers to the result. */
 export type Graph = Decoded<typeof graph>;
 const graph = message({ operations: list(bytes(1)), metadata: map(one(2, empty)) });

@@ -404,7 +404,7 @@ export function isMakingRoom(changes: readonly Change[]): boolean {
   });
 }
 
-function notLeader(fence: number): AppError {
+export function notLeader(fence: number): AppError {
   return new AppError({
     code: 'MANAGER_NOT_LEADER',
     message: `this manager is no longer the leader of term ${fence}: the decision is stale`,
@@ -426,7 +426,7 @@ function dropped(): AppError {
   });
 }
 
-function unknown(why: string): AppError {
+export function unknown(why: string): AppError {
   return new AppError({
     code: 'MANAGER_OUTCOME_UNKNOWN',
     message: `the change may or may not have been applied: ${why}`,
@@ -434,7 +434,7 @@ function unknown(why: string): AppError {
   });
 }
 
-function busy(count: number): AppError {
+export function busy(count: number): AppError {
   return new AppError({
     code: 'MANAGER_STORE_FULL',
     message: `${count} changes are already waiting`,
