@@ -5,8 +5,8 @@ import { Keys } from './keys.ts';
 
 /** The steps that begin a new incarnation, to which all nodes return. */
 const moveHint =
-  'flotilla store backup FILE (with --stopped if the daemon is), then flotilla store restore FILE and ' +
-  'flotilla swarm init --store with an empty prefix';
+  'flotilla store backup FILE (with --stopped if the daemon is), then flotilla store restore FILE, and ' +
+  'move the swarm to an empty prefix in etcd';
 
 /** gRPC's codes for: cancelled, deadline exceeded, unavailable. */
 const unavailableCodes: readonly number[] = [1, 4, 14];

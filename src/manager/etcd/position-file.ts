@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import type { Secret } from '../../base/secret.ts';
 import { object, parseJsonText, text } from '../../base/shape.ts';
 import { readTextIfThere, writeFileWhole } from '../../os/files.ts';
-
 import { logStart, type Position, positionShape } from './records.ts';
 
 const fileShape = object({ cluster: text, position: positionShape });
