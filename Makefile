@@ -123,6 +123,10 @@ lab-demo: build  ## Deploy the examples on five simulated machines, update under
 lab-faults: build  ## Run an application on five simulated machines, with a fault every minute: [MINUTES=30] [SEED=1] (root)
 	scripts/lab.sh faults $(or $(MINUTES),30) $(or $(SEED),1)
 
+.PHONY: lab-soak
+lab-soak: build  ## Deploy and inject faults on five simulated machines, and check that nothing keeps growing: [MINUTES=120] [SEED=1] (root)
+	scripts/lab.sh soak $(or $(MINUTES),120) $(or $(SEED),1)
+
 .PHONY: lab-limits
 lab-limits: build  ## Try every limit on three simulated managers, and print their longest pauses: [ONLY=name,…] (root)
 	scripts/lab.sh limits $(ONLY)
