@@ -1,6 +1,7 @@
 import { defineConfig } from 'vitest/config';
 import type { ViteUserConfig } from 'vitest/config';
 import { shortSuite } from './test/e2e/short-suite.ts';
+import { SlowFirst } from './test/e2e/slow-first.ts';
 
 // `make test` sets E2E=short, and `make test-long` E2E=long. Otherwise, all files run.
 const suite = process.env['E2E'];
@@ -15,6 +16,7 @@ const config: ViteUserConfig = defineConfig({
     isolate: true,
     // They wait for containers most of the time.
     maxWorkers: 3,
+    sequence: { sequencer: SlowFirst },
     testTimeout: 120_000,
     hookTimeout: 60_000,
   },

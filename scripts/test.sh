@@ -88,7 +88,6 @@ short_suite() {
 
 # The simulations are short here; their own make targets run them for longer.
 long_suite() {
-  counted 'simulated operators' "${make[@]}" sim-operators SEEDS=150
   counted 'log under kill -9' "${make[@]}" wal-crash KILLS=10
   counted 'cases of the consensus core' "${make[@]}" raft-vectors
   counted 'cases of the Compose language' "${make[@]}" conformance
@@ -100,6 +99,7 @@ long_suite() {
 # These have no deadlines, so they use the processor time that the end-to-end tests leave.
 start_simulations() {
   {
+    nice -n 19 "${make[@]}" sim-operators SEEDS=150 >"$COUNTS/operators" 2>&1
     nice -n 19 "${make[@]}" sim SEEDS="${SEEDS:-1000}" >"$COUNTS/sim" 2>&1
     nice -n 19 "${make[@]}" mutations SEEDS=5 >"$COUNTS/mutations" 2>&1
   } &
@@ -107,6 +107,7 @@ start_simulations() {
 
 count_simulations() {
   wait
+  counted 'simulated operators' cat "$COUNTS/operators"
   counted 'simulated clusters' cat "$COUNTS/sim"
   counted 'known mistakes' cat "$COUNTS/mutations"
 }
