@@ -30,6 +30,9 @@ export async function mountOnce(target: string, given: VolumeMount, clock: Clock
   throw new AppError({
     code: 'ENGINE_MOUNT_SOURCE',
     message: `${given.source} (${given.type}) can't be mounted: ${error}`,
+    hint: error.endsWith('ENODEV')
+      ? `the kernel of this node has no file system of the type ${given.type}: check the name, or install its module`
+      : undefined,
   });
 }
 

@@ -201,6 +201,24 @@ describe('volumes', () => {
     });
     expect(statSync(file).size).toBe(10);
   });
+
+  test('of a type that the kernel lacks fail with a hint', async () => {
+    const options = { type: 'nosuchfs', device: 'none' };
+    await engine.volumes.create({ name: 'unknown', labels: {}, driver: 'local', options });
+    const mount = {
+      volumeName: 'unknown',
+      target: '/data',
+      readOnly: false,
+      noCopy: false,
+      subpath: null,
+    };
+    await expect(
+      runOnce({ mounts: [{ kind: 'volume', ...mount }], command: ['true'] }),
+    ).rejects.toMatchObject({
+      code: 'ENGINE_MOUNT_SOURCE',
+      hint: expect.stringContaining('no file system of the type nosuchfs'),
+    });
+  });
 });
 
 describe('a read-only bind mount', () => {
