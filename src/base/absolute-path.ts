@@ -2,3 +2,8 @@
 export function absolutePath(path: string, cwd: string): string {
   return path.startsWith('/') ? path : `${cwd}/${path}`;
 }
+
+/** Whether the path is this directory, or in it. */
+export function isWithin(directory: string, path: string): boolean {
+  return path === directory || path.startsWith(`${directory}/`);
+}

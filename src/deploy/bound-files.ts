@@ -1,4 +1,5 @@
 import { basename, join, relative } from 'node:path';
+import { isWithin } from '../base/absolute-path.ts';
 import { base64FromBytes } from '../base/base64.ts';
 import type { Project } from '../model/project.ts';
 import { fileFacts, walkDir } from '../os/files.ts';
@@ -23,7 +24,7 @@ export async function readBoundFiles(project: Project, places: Places): Promise<
   const secretFiles = Object.values(project.secrets ?? {}).map((one) => one.file);
   const found = new Map<string, Bound>();
   for (const source of sources) {
-    if (!isWithin(source, places.workingDir)) continue;
+    if (!isWithin(places.workingDir, source)) continue;
     const files = await filesAt(source, places.except).catch((error: unknown) => {
       if (errorName(error) === 'EACCES') return [];
       throw error;
@@ -41,10 +42,6 @@ export async function readBoundFiles(project: Project, places: Places): Promise<
   return found;
 }
 
-function isWithin(path: string, dir: string): boolean {
-  return path === dir || path.startsWith(`${dir}/`);
-}
-
 /** Empty if there is too much, or anything other than directories and readable regular files. */
 async function filesAt(source: string, except: string): Promise<File[]> {
   const top = await fileFacts(source);
@@ -54,7 +51,7 @@ async function filesAt(source: string, except: string): Promise<File[]> {
   for await (const { path, kind } of top.kind === 'dir'
     ? walkDir(source)
     : [{ path: source, kind: top.kind }]) {
-    if (isWithin(path, except) && !isWithin(source, except)) continue;
+    if (isWithin(except, path) && !isWithin(except, source)) continue;
     entries += 1;
     if (entries > entriesMax) return [];
     if (kind === 'dir') continue;

@@ -1,4 +1,4 @@
-import { isAppError } from '../../base/app-error.ts';
+import { isAppError, messageOf } from '../../base/app-error.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import { testProjectOf } from '../../model/confine/names.ts';
 import {
@@ -191,8 +191,4 @@ export function noteServer(
   )
     table.put(sourceRecords, project, { ...present, knownHosts });
   return true;
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,8 +1,9 @@
+import { messageOf } from '../../base/app-error.ts';
 import { whileLeading } from '../../manager/while-leading.ts';
 import { type GitRun, isFinished, triedCommit } from '../../model/git.ts';
 import { requestRun, runRecords, sourceRecords, type StoredSource } from './records.ts';
 import { Remote } from './remote.ts';
-import { CommitRun, type GitParts, messageOf, noteServer } from './run-commit.ts';
+import { CommitRun, type GitParts, noteServer } from './run-commit.ts';
 import type { RunLog } from './run-log.ts';
 
 const runsAtOnceMax = 4;

@@ -1,3 +1,4 @@
+import { isWithin } from '../../base/absolute-path.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import type { ServiceObject } from '../../model/objects.ts';
@@ -6,7 +7,7 @@ import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { isCurrent } from './facts.ts';
-import { hasAnonymousVolumes, isWithin, writtenPaths } from './locations/mounts.ts';
+import { hasAnonymousVolumes, writtenPaths } from './locations/mounts.ts';
 import { locationsOf } from './locations/record.ts';
 import { isGlobal } from './neighbours.ts';
 import { problem } from './stack-objects.ts';

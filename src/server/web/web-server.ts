@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Socket } from 'node:net';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, messageOf } from '../../base/app-error.ts';
 import type { Random } from '../../base/random.ts';
 import type { Secret } from '../../base/secret.ts';
 import { readTextIfThere, writeFileWhole } from '../../os/files.ts';
@@ -181,8 +181,4 @@ async function readCertificate({
   if (cert === null || key === null)
     throw new Error(`${cert === null ? certificateFile : keyFile} does not exist`);
   return { cert, key };
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

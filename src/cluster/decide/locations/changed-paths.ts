@@ -1,3 +1,4 @@
+import { isWithin } from '../../../base/absolute-path.ts';
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { select } from '../../../graph/selection.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
@@ -5,7 +6,7 @@ import type { PathChange } from '../../../model/data-record.ts';
 import { allOf, get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import { problem } from '../stack-objects.ts';
-import { isWithin, writtenPaths } from './mounts.ts';
+import { writtenPaths } from './mounts.ts';
 import { serviceLabel } from './node-data.ts';
 import { type Location, locationsOf } from './record.ts';
 

@@ -1,3 +1,4 @@
+import { isWithin } from '../../../base/absolute-path.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
 import { sharedLabel } from '../../../model/data-record.ts';
 import { writesBorrowedVolumes } from '../../../model/borrowed.ts';
@@ -83,11 +84,6 @@ export function hasAnonymousVolumes(spec: Service, image: TaskImage | undefined)
   if (image.volumes === undefined) return writable.length + inMemory.length === 0;
   const covered = new Set([...mounts.map((one) => one.target ?? ''), ...inMemory].map(cleanPath));
   return image.volumes.some((target) => !covered.has(cleanPath(`/${target}`)));
-}
-
-/** Whether the path is this directory, or in it. */
-export function isWithin(directory: string, path: string): boolean {
-  return path === directory || path.startsWith(`${directory}/`);
 }
 
 /** Whether a container that mounts one of these paths sees files of the other. */

@@ -1,8 +1,9 @@
+import { isWithin } from '../../../base/absolute-path.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { get, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
-import { type BoundPath, boundPaths, isOverlapping, isWithin } from './mounts.ts';
+import { type BoundPath, boundPaths, isOverlapping } from './mounts.ts';
 import { type Location, ownerName } from './record.ts';
 
 /**
