@@ -1,120 +1,35 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runAtOnce } from '../../src/base/pacer.ts';
-import { decideDown, decideScale } from '../../src/cluster/decide/commands.ts';
+import { decideScale } from '../../src/cluster/decide/commands.ts';
 import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { hasAnonymousVolumes } from '../../src/cluster/decide/locations/mounts.ts';
-import { dataOnNode } from '../../src/cluster/decide/locations/node-data.ts';
-import { unusedRecordsMax } from '../../src/cluster/decide/locations/record.ts';
-import { decideRemoveNode, decideUpdateNode, type NodeUpdate } from '../../src/cluster/decide/nodes.ts';
+import { decideRemoveNode } from '../../src/cluster/decide/nodes.ts';
 import { planOf } from '../../src/cluster/decide/plan.ts';
 import { decideReport } from '../../src/cluster/decide/report.ts';
 import { simulate } from '../../src/cluster/decide/simulate.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
-import { explainService } from '../../src/cluster/decide/why.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { dataText } from '../../src/model/data-record.ts';
-import type { PreparedDeployment } from '../../src/model/deployment.ts';
-import type { Service } from '../../src/model/project.ts';
-import { deployment, service, World } from './world.ts';
-
-const bind = (source: string, isReadOnly = false): Partial<Service> => ({
-  volumes: [{ type: 'bind', source, target: '/data', ...(isReadOnly ? { read_only: true } : {}) }],
-});
-const named: Partial<Service> = { volumes: [{ type: 'volume', source: 'data', target: '/data' }] };
-const anonymous: Partial<Service> = { volumes: [{ type: 'volume', target: '/data' }] };
-
-/** A mount, and how `node rm` and `why` name its data. */
-const kinds = [
-  ['a named volume', named, 'volume shop_data'],
-  ['an anonymous volume', anonymous, 'anonymous volumes'],
-  ['a volume of the image', { image: 'postgres' }, 'anonymous volumes'],
-  ['an absolute path', bind('/srv/db'), '/srv/db'],
-  ['a path in the project', bind('/srv/shop/data'), '/srv/shop/data'],
-] as const;
-
-function placed(placement: NonNullable<Service['deploy']>['placement'], more = {}): Partial<Service> {
-  return { deploy: { resources: {}, placement, ...more } };
-}
-
-function cluster(nodes = 3): World {
-  const world = new World();
-  world.behaviours['postgres'] = { hasVolumes: true };
-  for (let number = 2; number <= nodes; number += 1) world.join(`node${number}`);
-  return world;
-}
-
-function shop(
-  services: Record<string, Partial<Service>>,
-  more: Partial<PreparedDeployment> = {},
-): PreparedDeployment {
-  const specs = Object.entries(services).map(([name, spec]) => [
-    name,
-    service({ network_mode: 'none', ...spec }),
-  ]);
-  const given = deployment(Object.fromEntries(specs), { project: { volumes: { data: {} } } });
-  return { ...given, nodeId: 'node2', ...more };
-}
-
-function deploy(world: World, ...given: Parameters<typeof shop>): string[] {
-  const { diagnostics } = world.up(shop(...given));
-  world.settle();
-  return diagnostics.map((one) => `${one.severity}: ${one.message}`);
-}
-
-function update(world: World, nodeId: string, change: NodeUpdate): void {
-  world.decide((view) => decideUpdateNode(view, nodeId, change, ''));
-  world.settle();
-}
-
-/** `db` runs on node2, which is so busy that the scheduler would take any other node next time. */
-function withDb(spec: Partial<Service>): World {
-  const world = cluster();
-  for (const id of ['node1', 'node3']) update(world, id, { availability: 'pause' });
-  deploy(world, { db: spec });
-  world.up(deployment({ busy: service({ network_mode: 'none', scale: 5 }) }, { name: 'other' }));
-  for (const id of ['node1', 'node3']) update(world, id, { availability: 'active' });
-  world.decide((view) =>
-    allOf(view, 'node')
-      .slice(1)
-      .map((one) => patch<'node'>(one, { role: 'worker' })),
-  );
-  expect(nodesOf(world)).toEqual(['node2']);
-  return world;
-}
-
-/** By slot. */
-function nodesOf(world: World, name = 'db'): string[] {
-  return allOf(world.view, 'task')
-    .filter((task) => task.serviceName === name && task.desired === 'running')
-    .sort((a, b) => a.slot - b.slot)
-    .map((task) => task.nodeId ?? '');
-}
-
-function scale(world: World, db: number): void {
-  world.decide((view) => decideScale(view, { projectName: 'shop', replicas: { db } }));
-  world.settle();
-}
-
-function down(world: World, removeVolumes = false): void {
-  const options = { services: [], stopGraceMs: null, removeOrphans: true, fileServices: null };
-  world.decide((view) => decideDown(view, { projectName: 'shop', removeVolumes, ...options }));
-  world.settle();
-}
-
-function removeNode(world: World, nodeId: string, isForced: boolean): void {
-  world.decide((view) => decideRemoveNode(view, nodeId, { isForced, hasLeft: false }));
-  world.settle();
-}
-
-function dataOn(world: World, nodeId: string): string[] {
-  const node = get(world.view, 'node', nodeId);
-  return node === undefined ? [] : dataOnNode(world.view, node).map(dataText);
-}
-
-const version = (V: string): Partial<Service> => ({ environment: { V } });
-const why = (world: World): string =>
-  explainService(world.view, { projectName: 'shop', serviceName: 'db', nowMs: 0 }).join('\n');
+import { deployment, service } from './world.ts';
+import {
+  anonymous,
+  bind,
+  cluster,
+  dataOn,
+  deploy,
+  down,
+  kinds,
+  named,
+  nodesOf,
+  placed,
+  removeNode,
+  scale,
+  shop,
+  update,
+  version,
+  why,
+  withDb,
+} from './location-steps.ts';
 
 test.for(['before', 'after'])(
   'an update finds the volume of the image if the first start is reported %s the removal of its container',
@@ -258,217 +173,6 @@ test("a machine with the name of a lost node doesn't get a volume that it lacks"
       one.kind === 'put' && one.object.kind === 'volume' ? [one.object.nodeId] : [],
     );
   expect([nodeAfter(['shop_data']), nodeAfter([])]).toEqual([['again'], [null]]);
-});
-
-describe('a path', () => {
-  test.for(['/srv/db', '/srv/shop/data'])(
-    '%s is found again after the application was removed',
-    (path) => {
-      const world = withDb(bind(path));
-      down(world, true);
-      expect(dataOn(world, 'node2')).toEqual([`${path} of shop_db`]);
-      deploy(world, { db: bind(path) }, { nodeId: 'node1' });
-      expect(nodesOf(world)).toEqual(['node2']);
-    },
-  );
-
-  test.for([
-    ['a service that was renamed', { store: bind('/srv/db') }, 'store'],
-    ['a service that reads it', { db: bind('/srv/db'), dump: bind('/srv/db', true) }, 'dump'],
-    [
-      'a service that reads the directory above',
-      { db: bind('/srv/db'), dump: bind('/srv', true) },
-      'dump',
-    ],
-    ['its service with a directory below', { db: bind('/srv/db/16') }, 'db'],
-    ['its service with another name for it', { db: bind('/mnt/moved') }, 'db'],
-  ] as const)('draws %s to its node', ([, services, name]) => {
-    const world = withDb(bind('/srv/db'));
-    deploy(world, services);
-    expect(nodesOf(world, name)).toEqual(['node2']);
-  });
-
-  test('is shared by services that are deployed together, whatever their order', () => {
-    const world = cluster();
-    deploy(world, { a: bind('/srv/files', true), b: bind('/srv/files'), c: bind('/srv/files') });
-    expect(new Set(['a', 'b', 'c'].flatMap((name) => nodesOf(world, name))).size).toBe(1);
-  });
-
-  test('of another service does not overrule a constraint', () => {
-    const world = withDb(bind('/var/log/shop'));
-    const web = { ...bind('/var/log/shop'), ...placed({ constraints: ['node.id==node3'] }) };
-    deploy(world, { db: bind('/var/log/shop'), web });
-    expect(nodesOf(world, 'web')).toEqual(['node3']);
-  });
-
-  test('of each replica stays with that replica', () => {
-    const world = cluster();
-    deploy(world, { db: { ...bind('/srv/db'), scale: 3 } });
-    const before = nodesOf(world);
-    expect(new Set(before).size).toBe(3);
-    scale(world, 0);
-    world.join('node0');
-    deploy(world, { db: { ...bind('/srv/db'), scale: 4, ...version('2') } });
-    expect(nodesOf(world)).toEqual([...before, 'node0']);
-  });
-
-  test('on a single node is shared by further replicas, unless the file spreads them', () => {
-    const world = withDb(bind('/srv/db'));
-    scale(world, 2);
-    expect(nodesOf(world)).toEqual(['node2', 'node2']);
-    deploy(world, { db: { ...bind('/srv/db'), scale: 3, ...placed({ max_replicas_per_node: 2 }) } });
-    expect(nodesOf(world)).toEqual(['node2', 'node2', 'node1']);
-  });
-
-  test('counts once a container was told to start, even if its node never reports that', () => {
-    const world = cluster(2);
-    update(world, 'node1', { availability: 'pause' });
-    world.up(shop({ db: bind('/srv/db') }));
-    while (world.task('shop-db-1')?.desired !== 'running') world.tick();
-    world.cut('node2');
-    down(world);
-    expect(dataOn(world, 'node2')).toEqual(['/srv/db of shop_db']);
-  });
-
-  test('does not count if no container could start with it', () => {
-    const world = cluster(2);
-    world.behaviours['broken'] = { rejects: true };
-    deploy(world, {
-      db: { ...bind('/srv/db'), image: 'broken', ...placed({ constraints: ['node.id==node1'] }) },
-    });
-    deploy(world, { db: { ...bind('/srv/db'), ...placed({ constraints: ['node.id==node2'] }) } });
-    expect([nodesOf(world), dataOn(world, 'node1')]).toEqual([['node2'], []]);
-  });
-
-  test.for([['/var/run/docker.sock'], ['/etc/localtime'], ['/srv/www', true]] as const)(
-    '%s is no data',
-    ([path, isReadOnly]) => {
-      const world = withDb(bind(path, isReadOnly));
-      update(world, 'node2', { availability: 'drain' });
-      expect([nodesOf(world), dataOn(world, 'node2')]).toEqual([
-        [expect.stringMatching(/node[13]/)],
-        [],
-      ]);
-    },
-  );
-
-  test('that nothing mounts is dropped only after hundreds of others', () => {
-    const world = withDb(bind('/srv/db'));
-    const node = get(world.view, 'node', 'node2');
-    const [record] = node?.data ?? [];
-    if (node === undefined || record === undefined) throw new Error('nothing was recorded');
-    const old = Array.from({ length: unusedRecordsMax + 2 }, (_, index) => ({
-      ...record,
-      projectName: 'gone',
-      source: `/old/${index}`,
-      sinceMs: record.sinceMs + 1 + index,
-    }));
-    world.decide(() => [patch<'node'>(node, { data: [record, ...old] })]);
-    scale(world, 2);
-    const data = dataOn(world, 'node2');
-    expect(data).toHaveLength(unusedRecordsMax + 1);
-    expect(data).toEqual(expect.arrayContaining(['/srv/db of shop_db', '/old/2 of gone_db']));
-  });
-});
-
-describe('a deployment from another directory', () => {
-  const fromNext = { workingDir: '/srv/next' };
-  const next = { db: bind('/srv/next/data') };
-  const lacking = (...names: string[]) => [{ nodeId: 'node2', path: '/srv/shop/data', names }];
-
-  test.for([
-    [lacking('base', 'pg_wal'), 'lacks the latest base, pg_wal'],
-    [lacking('.'), 'is missing or older'],
-    [[], "can't be compared with it"],
-  ] as const)('is rejected if the data is not there: %j', ([missingFiles, end]) => {
-    const world = withDb(bind('/srv/shop/data'));
-    const error = `error: service db has its data in /srv/shop/data on node2, but would get /srv/next/data on n1, which ${end}`;
-    expect(deploy(world, next, { ...fromNext, nodeId: 'node1', missingFiles })).toEqual([error]);
-    down(world);
-    expect(deploy(world, next, { ...fromNext, nodeId: 'node1', missingFiles })).toEqual([error]);
-  });
-
-  test('is rejected for a path beside the project, too', () => {
-    const world = withDb(bind('/srv/data'));
-    expect(deploy(world, { db: bind('/opt/data') }, { workingDir: '/opt/shop' })).toEqual([
-      expect.stringMatching(/^error: service db has its data in \/srv\/data on node2/),
-    ]);
-  });
-
-  test('uses a copy of the data, on the node that has the copy', () => {
-    const world = withDb(bind('/srv/shop/data'));
-    expect(deploy(world, next, { ...fromNext, nodeId: 'node1', missingFiles: lacking() })).toContain(
-      'warning: service db had its data in /srv/shop/data on node2, and gets /srv/next/data instead',
-    );
-    expect(nodesOf(world)).toEqual(['node1']);
-  });
-
-  test('is rejected after a command for another service came from there', () => {
-    const world = withDb(bind('/srv/shop/data'));
-    const given = shop({ ...next, web: {} }, fromNext);
-    expect(world.up({ ...given, options: { ...given.options, services: ['web'] } }).isRefused).toBe(
-      false,
-    );
-    expect(world.up(given).isRefused).toBe(true);
-  });
-
-  test.for(['db', 'migrate'])('is rejected for `compose run %s`, too', (of) => {
-    const world = withDb(bind('/srv/shop/data'));
-    const run = { service: 'once', of, isAutoRemoved: true, hasInputOnce: false };
-    const given = shop({ ...next, migrate: next.db, once: next.db }, { ...fromNext, run });
-    expect(
-      world.up({ ...given, options: { ...given.options, services: ['once'] } }).diagnostics,
-    ).toMatchObject([{ severity: 'error', code: 'CLUSTER_DATA_LEFT_BEHIND' }]);
-  });
-
-  test('is not assumed if the file names another path', () => {
-    const world = withDb(bind('/srv/shop/old/data'));
-    expect(deploy(world, { db: bind('/srv/shop/data') })).toContain(
-      'warning: service db had its data in /srv/shop/old/data on node2, and gets /srv/shop/data instead',
-    );
-  });
-
-  test("is not assumed for a new service whose path ends like another one's", () => {
-    const world = withDb(bind('/mnt/data'));
-    expect(world.up(shop({ db: bind('/mnt/data'), files: bind('/srv/shop/data') })).isRefused).toBe(
-      false,
-    );
-  });
-
-  test('may name the old path', () => {
-    const world = withDb(bind('/srv/shop/data'));
-    expect(deploy(world, { db: { ...bind('/srv/shop/data'), ...version('2') } }, fromNext)).toEqual([]);
-    expect(nodesOf(world)).toEqual(['node2']);
-  });
-
-  test('on a single machine is rejected while the service exists, and warns afterwards', () => {
-    const world = cluster(1);
-    deploy(world, { db: bind('/srv/shop/data') }, { nodeId: 'node1' });
-    const given = { ...fromNext, nodeId: 'node1' };
-    expect(deploy(world, next, given)).toEqual([
-      expect.stringMatching(/^error: service db has its data in/),
-    ]);
-    down(world);
-    expect(deploy(world, next, given)).toEqual([
-      expect.stringMatching(/^warning: service db had its data in/),
-    ]);
-    expect(deploy(world, next, given)).toEqual([]);
-  });
-
-  test('on a cluster of one node is rejected after the application was removed, too', () => {
-    const world = cluster(1);
-    world.connectNetworks();
-    deploy(world, { db: bind('/srv/shop/data') }, { nodeId: 'node1' });
-    down(world);
-    expect(world.up(shop(next, { ...fromNext, nodeId: 'node1' })).isRefused).toBe(true);
-  });
-
-  test('on another manager warns that the files there are not used', () => {
-    const world = withDb(bind('/srv/shop/data'));
-    expect(deploy(world, { db: bind('/srv/shop/data') }, { nodeId: 'node1' })).toEqual([
-      'warning: service db stays on node2, which has its files in /srv/shop/data; those on n1 are not used',
-    ]);
-  });
 });
 
 describe('anonymous volumes', () => {
