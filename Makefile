@@ -133,8 +133,7 @@ lab-limits: build  ## Try every limit on three simulated managers, and print the
 
 .PHONY: bench
 bench: build     ## Run benchmarks, compared with other tools: [ONLY=name,…] [RUNS=n]
-	@# Some need the images of the tests.
-	FLOTILLA_TEST_MIRROR=$${FLOTILLA_TEST_MIRROR:-$$(examples/images/registry.sh url)} node test/bench/main.ts
+	scripts/bench.sh
 
 .PHONY: mutations
 mutations: node_modules  ## Check that the tests detect each known bug: [SEEDS=maximum per bug]
