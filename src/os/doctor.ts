@@ -5,6 +5,7 @@ import { isAppArmorEnabled } from './apparmor.ts';
 import { cgroupLayout } from './cgroup.ts';
 import { controllerFix, missingControllers } from './cgroup-controllers.ts';
 import { type Check, clockCheck, diskCheck, existing } from './doctor-disk.ts';
+import { readWireguardFacts, wireguardCheck } from './doctor-wireguard.ts';
 import { findProgram } from './machine.ts';
 import { readText } from './node-facts.ts';
 import { isOnTmpfs } from './sync-files.ts';
@@ -60,29 +61,13 @@ export function examineMachine({
       ),
       isRequired: false,
     },
-    wireguardCheck(),
+    wireguardCheck(readWireguardFacts()),
     { ...programCheck('HAProxy, for routes', ['haproxy']), isRequired: false },
     { ...programCheck('rsync, for `volume move`', ['rsync']), isRequired: false },
     { ...programCheck('restic, for `volume backup`', ['restic']), isRequired: false },
     diskCheck(root),
     clockCheck(),
   ];
-}
-
-/** Only clusters need it: it encrypts packets between nodes. */
-function wireguardCheck(): Check {
-  const modules = `/lib/modules/${readText('/proc/sys/kernel/osrelease').trim()}`;
-  const isInKernel =
-    existsSync('/sys/module/wireguard') ||
-    ['modules.dep', 'modules.builtin'].some((name) =>
-      readText(`${modules}/${name}`).includes('/wireguard.ko'),
-    );
-  const program = versionOf('wireguard-go');
-  const found = isInKernel ? 'in the kernel' : (program ?? 'neither in the kernel nor as a program');
-  return {
-    ...check('WireGuard, for clusters', isInKernel || program !== null, found, install),
-    isRequired: false,
-  };
 }
 
 /** Distribution kernels have it as a module, which is loaded by the first mount. */
