@@ -294,6 +294,7 @@ const reachable: Shape<ReachableService> = struct<ReachableService>({
  */
 export const overlaySupportShape: Shape<OverlaySupport> = struct<OverlaySupport>({
   publicKey: nullable(textLike('a WireGuard key in base64', /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/)),
+  acceptsDirect: optional(flag),
 });
 
 const clusterNode: Shape<ClusterNode> = struct<ClusterNode>({
@@ -302,6 +303,7 @@ const clusterNode: Shape<ClusterNode> = struct<ClusterNode>({
   number: integer,
   address: text,
   publicKey: nullable(text),
+  acceptsDirect: optional(flag),
 });
 
 const remoteTask: Shape<RemoteTask> = struct<RemoteTask>({

@@ -43,13 +43,12 @@ export type NodeObjects = {
   readonly routed?: readonly RoutedService[];
 };
 
-export type ClusterNode = {
+export type ClusterNode = OverlaySupport & {
   readonly id: string;
   readonly hostname: string;
   readonly number: number;
   /** The address at which other nodes reach it. */
   readonly address: string;
-  readonly publicKey: string | null;
 };
 
 export type RemoteTask = {

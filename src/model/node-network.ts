@@ -13,6 +13,8 @@ export type NodeNetworkState = {
 export type OverlaySupport = {
   /** Its WireGuard key, in base64; null: it has none, so encrypted networks don't reach it. */
   readonly publicKey: string | null;
+  /** Whether it accepts packets of containers through WireGuard alone. Earlier versions need VXLAN inside. */
+  readonly acceptsDirect?: boolean;
 };
 
 /**
@@ -58,6 +60,8 @@ export type OverlayPeer = {
   readonly ip: string;
   /** Its WireGuard key, in base64; null: it has none, so encrypted networks don't reach it. */
   readonly publicKey: string | null;
+  /** Packets within an encrypted network are sent to it through WireGuard alone, without VXLAN. */
+  readonly isDirect?: boolean;
   /**
    * The parts of networks whose containers are on this peer, of both address families. They are blocks of a
    * subnet, or single addresses, which are more specific than the block that they are part of.

@@ -237,8 +237,7 @@ export function createNet(options: NetOptions): Net {
         ];
       }),
     linkErrorOf: (endpointId) => linkErrors.get(endpointId) ?? null,
-    overlaySupport: async () =>
-      overlay.isSupported() ? { publicKey: await encryption.publicKey() } : null,
+    overlaySupport: async () => (overlay.isSupported() ? encryption.support() : null),
     hostSubnets: async () =>
       subnetsToAvoid(
         links.foreignRoutes(),

@@ -20,6 +20,7 @@ import { buildGateways, buildLinks, buildRoutes } from './link-rules.ts';
 import type { Links } from './links.ts';
 import type { CheckedOverlay } from './overlay/checked-overlay.ts';
 import type { ConnectionResets } from './overlay/connection-resets.ts';
+import { findDirectRoutes } from './overlay/direct-routes.ts';
 import type { Encryption } from './overlay/encryption.ts';
 import { factsText } from './overlay/facts-text.ts';
 import { buildOverlayElements, marksOfLostNodes } from './overlay/overlay-elements.ts';
@@ -103,8 +104,9 @@ export async function reconcile(parts: NetParts, desiredState: DesiredState): Pr
   const rules = await filter.make(elements, balanced, overlay?.ports ?? null);
   if (needed.length > 0) await parts.firewall.follow(overlay?.ports.plain ?? null);
   forwarding.open(needed);
+  const networkIds = new Set(networks.map((one) => one.id));
   const encryption =
-    overlay === null ? { changes: 0, error: null } : await parts.encryption.set(overlay);
+    overlay === null ? { changes: 0, error: null } : await parts.encryption.set(overlay, networkIds);
   const links = await reconcileLinks(parts, state, encryption.error === null);
   parts.policy.set(desiredState.checked);
   for (const mark of marksOfLostNodes(rules.removed)) deleteMarkedFlows(parts.flows, mark);
@@ -263,7 +265,7 @@ async function reconcileLinks(
     overlay === null
       ? { links: 0, routes: 0, error: null }
       : parts.overlay.set(
-          desiredOverlay(overlay, { ...parts, networks: state.networks, canEncrypt }),
+          desiredOverlay(overlay, { ...parts, state, canEncrypt }),
           now,
         );
   return {
@@ -277,23 +279,26 @@ async function reconcileLinks(
 function desiredOverlay(
   overlay: CheckedOverlay,
   options: Pick<NetParts, 'names' | 'paths'> & {
-    readonly networks: CheckedState['networks'];
+    readonly state: CheckedState;
     readonly canEncrypt: boolean;
   },
 ): { readonly key: string; readonly build: () => DesiredOverlay } {
-  const { names, paths, networks, canEncrypt } = options;
+  const { names, paths, state, canEncrypt } = options;
   const mtus = new Map(
     overlay.peers.map((peer) => [peer, paths.mtuOf({ ip: peer.ip, port: overlay.ports.encrypted })]),
   );
-  const networkIds = networks.map((one) => one.id);
+  const networkIds = state.networks.map((one) => one.id);
+  const direct = findDirectRoutes(overlay, state);
+  const exceptions = direct.targets.filter((one) => one.peer === null);
   return {
-    key: factsText([overlay, canEncrypt, [...mtus.values()], networkIds]),
+    key: factsText([overlay, canEncrypt, [...mtus.values()], networkIds, direct.networks, exceptions]),
     build: () =>
       buildOverlay(overlay, names, {
         canEncrypt,
         mtuOf: (peer) => mtus.get(peer) ?? 0,
         families: kernelHasIpv6() ? [4, 6] : [4],
         networkIds: new Set(networkIds),
+        direct,
       }),
   };
 }

@@ -303,7 +303,8 @@ export function readAddress(reply: NetlinkReply): {
   };
 }
 
-export type RouteKind = 'unicast' | 'unreachable' | 'local' | 'other';
+export type RouteKind = 'unicast' | 'unreachable' | 'throw' | 'local' | 'other';
+const routeKinds = { unicast: 1, local: 2, unreachable: 7, throw: 9, other: 1 } as const;
 export type RouteFacts = {
   /** 4 or 16 bytes: the default route has prefix 0 and zeros. */
   readonly target: Uint8Array;
@@ -316,11 +317,10 @@ export type RouteFacts = {
   readonly metric: number;
   /** The creator of the route: 2 is the kernel, 3 boot, 4 an administrator; custom numbers start at 100. */
   readonly protocol: number;
-  /** The node that packets are sent to through a VXLAN link. */
   readonly tunnel?: RouteTunnel | null;
 };
-/** `ip`: the node's address, 4 or 16 bytes. `mtu`: of the packets inside, in bytes. */
-export type RouteTunnel = { readonly ip: Uint8Array; readonly mtu: number };
+/** `ip`: where a VXLAN link sends packets, 4 or 16 bytes; null for other links. `mtu`: of the packets inside. */
+export type RouteTunnel = { readonly ip: Uint8Array | null; readonly mtu: number };
 
 export function newRoute(route: RouteFacts & { readonly source: Uint8Array | null }): NetlinkMessage {
   return { type: type.newRoute, flags: request | ack | create | replace, payload: routePayload(route) };
@@ -347,12 +347,12 @@ export function getRoutes(options: {
 
 export function readRoute(reply: NetlinkReply): RouteFacts {
   const attributes = decodeAttributes(reply.payload.subarray(12));
-  const kinds: Readonly<Record<number, RouteKind>> = { 1: 'unicast', 2: 'local', 7: 'unreachable' };
+  const kinds = ['unicast', 'local', 'unreachable', 'throw'] as const;
   const isV4 = reply.payload.readUInt8(0) === afInet;
   return {
     target: attributes.get(1) ?? Buffer.alloc(isV4 ? 4 : 16),
     prefix: reply.payload.readUInt8(1),
-    kind: kinds[reply.payload.readUInt8(7)] ?? 'other',
+    kind: kinds.find((one) => routeKinds[one] === reply.payload.readUInt8(7)) ?? 'other',
     index: attributes.get(4)?.readUInt32LE(0) ?? null,
     gateway: attributes.get(5) ?? null,
     metric: attributes.get(6)?.readUInt32LE(0) ?? 0,
@@ -368,13 +368,16 @@ const encapIpv6 = 4;
 function tunnelOf(attributes: ReadonlyMap<number, Buffer>): RouteTunnel | null {
   const kind = attributes.get(21)?.readUInt16LE(0);
   const encap = attributes.get(22);
-  if (encap === undefined || (kind !== encapIpv4 && kind !== encapIpv6)) return null;
+  const isVxlan = encap !== undefined && (kind === encapIpv4 || kind === encapIpv6);
+  const ip = isVxlan ? (decodeAttributes(encap).get(2) ?? null) : null;
   const mtu = decodeAttributes(attributes.get(8) ?? Buffer.alloc(0)).get(2);
-  return { ip: decodeAttributes(encap).get(2) ?? Buffer.alloc(0), mtu: mtu?.readUInt32LE(0) ?? 0 };
+  return ip === null && mtu === undefined ? null : { ip, mtu: mtu?.readUInt32LE(0) ?? 0 };
 }
 
 /** Attributes of the encapsulation: 1: VNI, 2: destination, 6: flags. */
 function tunnelAttributes({ ip, mtu }: RouteTunnel): Buffer[] {
+  const metrics = nestedAttribute(8, [u32Attribute(2, mtu)]);
+  if (ip === null) return [metrics];
   const isV4 = ip.length === 4;
   const vni = Buffer.alloc(8);
   vni.writeUInt8(1, 7);
@@ -386,7 +389,7 @@ function tunnelAttributes({ ip, mtu }: RouteTunnel): Buffer[] {
       attribute(2, ip),
       ...(isV4 ? [] : [attribute(6, Uint8Array.of(0, 1))]),
     ]),
-    nestedAttribute(8, [u32Attribute(2, mtu)]),
+    metrics,
   ];
 }
 
@@ -480,7 +483,7 @@ function routePayload(route: RouteFacts & { readonly source: Uint8Array | null }
   header.writeUInt8(route.table < 256 ? route.table : 0, 4);
   header.writeUInt8(route.protocol, 5);
   header.writeUInt8(isV4 && route.kind === 'unicast' && route.gateway === null ? 253 : 0, 6);
-  header.writeUInt8(route.kind === 'unreachable' ? 7 : 1, 7);
+  header.writeUInt8(routeKinds[route.kind], 7);
   // Flag 4: the gateway is on this link, although no address of the link implies that.
   header.writeUInt32LE(route.gateway === null ? 0 : 4, 8);
   return Buffer.concat([

@@ -27,8 +27,9 @@ export type MarkRule = {
     | { readonly kind: 'table'; readonly table: number }
     | { readonly kind: 'goto'; readonly priority: number }
     | { readonly kind: 'nothing' | 'prohibit' };
-  /** Only for packets to this subnet. */
+  /** Only for packets to this subnet, or from it. */
   readonly target?: Cidr;
+  readonly source?: Cidr;
   /** Ignores routes through the links of this group. */
   readonly ignoredGroup?: number;
   /** The creator, as for routes. */
@@ -62,6 +63,7 @@ export function readMarkRule(reply: NetlinkReply): MarkRule {
   const number = (id: number): number => attributes.get(id)?.readUInt32LE(0) ?? 0;
   const action = reply.payload.readUInt8(7);
   const target = ipFromBytes(attributes.get(1) ?? Buffer.alloc(0));
+  const source = ipFromBytes(attributes.get(2) ?? Buffer.alloc(0));
   return {
     family: reply.payload.readUInt8(0) === afInet ? 4 : 6,
     priority: number(6),
@@ -75,16 +77,18 @@ export function readMarkRule(reply: NetlinkReply): MarkRule {
           ? { kind: 'goto', priority: number(4) }
           : { kind: action === ruleAction.nothing ? 'nothing' : 'prohibit' },
     ...(target === null ? {} : { target: cidrOf(target, reply.payload.readUInt8(1)) }),
+    ...(source === null ? {} : { source: cidrOf(source, reply.payload.readUInt8(2)) }),
     ...(attributes.has(13) ? { ignoredGroup: number(13) } : {}),
     protocol: attributes.get(21)?.readUInt8(0) ?? 0,
   };
 }
 
-/** fib_rule_hdr: family u8, the target's prefix u8, two more, table u8, two more, action u8, flags u32. */
+/** fib_rule_hdr: family u8, the target's and source's prefix u8, tos u8, table u8, two more, action u8, flags u32. */
 function markRulePayload(rule: MarkRule): Buffer {
   const header = Buffer.alloc(12);
   header.writeUInt8(rule.family === 4 ? afInet : afInet6, 0);
   header.writeUInt8(rule.target?.prefix ?? 0, 1);
+  header.writeUInt8(rule.source?.prefix ?? 0, 2);
   header.writeUInt8(ruleAction[rule.action.kind], 7);
   header.writeUInt32LE(rule.isInverted ? ruleInverted : 0, 8);
   return Buffer.concat([
@@ -94,6 +98,7 @@ function markRulePayload(rule: MarkRule): Buffer {
     ...(rule.action.kind === 'table' ? [u32Attribute(15, rule.action.table)] : []),
     ...(rule.action.kind === 'goto' ? [u32Attribute(4, rule.action.priority)] : []),
     ...(rule.target === undefined ? [] : [attribute(1, ipToBytes(rule.target))]),
+    ...(rule.source === undefined ? [] : [attribute(2, ipToBytes(rule.source))]),
     ...(rule.ignoredGroup === undefined ? [] : [u32Attribute(13, rule.ignoredGroup)]),
     u8Attribute(21, rule.protocol),
   ]);

@@ -1,6 +1,7 @@
 import { AppError } from '../base/app-error.ts';
 import { cidrOf, ipFromBytes, ipToBytes } from '../base/cidr.ts';
 import type { Cidr } from '../base/cidr.ts';
+import { slicesOf } from '../base/pacer.ts';
 import { errnoName } from './libc.ts';
 import {
   attribute,
@@ -39,9 +40,9 @@ const peerField = {
   allowedIps: 9,
 } as const;
 const removePeer = 1;
-const replaceAllowedIps = 2;
-/** So that a message stays below 64 KiB. */
-const peersPerMessage = 256;
+/** So that a message stays below 64 KiB: a part is a peer with some of its addresses. */
+const partsPerMessage = 64;
+const addressesPerPart = 16;
 
 /** In: the name of an existing link in the current network namespace. */
 export function kernelLink(linkName: string): WireguardLink {
@@ -98,11 +99,12 @@ export function changeAttributes(change: WireguardChange): Buffer[][] {
     ...change.remove.map((key) =>
       nestedAttribute(0, [keyAttribute(key), u32Attribute(peerField.flags, removePeer)]),
     ),
-    ...change.set.map(encodePeer),
+    ...change.set.flatMap((peer) => {
+      const [first = [], ...others] = slicesOf(peer.allowedIps, addressesPerPart);
+      return [first, ...others].map((allowedIps) => encodePeer({ ...peer, allowedIps }));
+    }),
   ];
-  const chunks = Array.from({ length: Math.ceil(peers.length / peersPerMessage) }, (_, i) =>
-    peers.slice(i * peersPerMessage, (i + 1) * peersPerMessage),
-  );
+  const chunks = [...slicesOf(peers, partsPerMessage)];
   return [
     ...(own.length === 0 ? [] : [own]),
     ...chunks.map((chunk) => [nestedAttribute(device.peers, chunk)]),
@@ -113,7 +115,6 @@ function encodePeer(peer: WireguardPeer): Buffer {
   const { endpoint } = peer;
   return nestedAttribute(0, [
     keyAttribute(peer.publicKey),
-    u32Attribute(peerField.flags, replaceAllowedIps),
     ...(endpoint === null
       ? []
       : [attribute(peerField.endpoint, socketAddress(endpoint.ip, endpoint.port))]),

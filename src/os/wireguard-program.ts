@@ -76,7 +76,6 @@ export function formatChange(change: WireguardChange): string {
       `public_key=${hexOf(peer.publicKey)}`,
       ...(peer.endpoint === null ? [] : [`endpoint=${endpointText(peer.endpoint)}`]),
       `persistent_keepalive_interval=${peer.keepaliveS}`,
-      'replace_allowed_ips=true',
       ...peer.allowedIps.map((one) => `allowed_ip=${formatCidr(one)}`),
     ]),
   ];

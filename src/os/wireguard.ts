@@ -35,11 +35,21 @@ export type WireguardEndpoint = { readonly ip: Ip; readonly port: number };
 export type WireguardChange = {
   readonly privateKey?: string;
   readonly port?: number;
-  /** Without an endpoint, a known peer keeps its own. */
+  /** Without an endpoint, a known peer keeps its own. Addresses are added, and taken from the peer that has them. */
   readonly set: readonly WireguardPeer[];
   /** Public keys. */
   readonly remove: readonly string[];
 };
+
+/**
+ * Takes addresses from the peers that have them. NOTE: if a peer's list was replaced, its other addresses would be
+ * unreachable for a moment, and only recent versions can remove a single one. So they go to a peer that is then removed.
+ */
+export async function removeAllowedIps(link: WireguardLink, allowedIps: readonly Cidr[]): Promise<void> {
+  const publicKey = publicKeyOf(makeWireguardKey());
+  await link.change({ set: [{ publicKey, endpoint: null, allowedIps, keepaliveS: 0 }], remove: [] });
+  await link.change({ set: [], remove: [publicKey] });
+}
 
 /** The bytes before the key in PKCS #8 (RFC 8410). */
 const keyPrefix = Buffer.from('302e020100300506032b656e04220420', 'hex');

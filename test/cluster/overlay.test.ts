@@ -6,14 +6,17 @@ import { decideRemoveNode, decideUpdateNode } from '../../src/cluster/decide/nod
 import { numberFor } from '../../src/cluster/decide/node-number.ts';
 import { newNode } from '../../src/cluster/decide/node-facts.ts';
 import { put, unstored } from '../../src/cluster/decide/draft.ts';
+import { decideHello, decideReport } from '../../src/cluster/decide/report.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
 import { block6Of } from '../../src/cluster/lower/block6.ts';
+import { lowerPeers } from '../../src/cluster/lower/overlay.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { clusterNodes } from '../../src/cluster/view/remote-tasks.ts';
 import type { NetworkObject } from '../../src/model/objects.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';
 import type { Service } from '../../src/model/project.ts';
-import { deployment, service, World } from './world.ts';
+import { deployment, node, service, World } from './world.ts';
 
 function cluster(publicKey: string | null = 'key'): World {
   const world = new World();
@@ -252,6 +255,23 @@ test('numbers of removed nodes are reused after all others', () => {
     return one === undefined ? [] : [put({ ...one, lastNodeNumber: 4094 })];
   });
   expect(numberFor(world.view, newNode('new', 'worker'))?.number).toBe(3);
+});
+
+test('a node gets packets without VXLAN from when it reports that it accepts them, until it is downgraded', () => {
+  const world = cluster();
+  const direct = (): string[] =>
+    lowerPeers(clusterNodes(world.view), [], []).flatMap((one) => (one.isDirect === true ? one.nodeId : []));
+  const old = { publicKey: 'key of node2' };
+  const overlay = { ...old, acceptsDirect: true };
+  const facts = { ...node, nodeId: 'node2', hostname: 'node2', address: '198.51.100.2' };
+  world.decide((view) => decideHello(view, { ...facts, overlay }));
+  expect(direct()).toEqual([]);
+  world.decide((view) => decideReport(view, { nodeId: 'node2', tasks: [], removedVolumes: [], overlay }));
+  world.decide((view) => decideHello(view, { ...facts, overlay }));
+  expect(direct()).toEqual(['node2']);
+  world.decide((view) => decideHello(view, { ...facts, overlay: old }));
+  expect(direct()).toEqual([]);
+  expect(get(world.view, 'node', 'node2')?.overlay).toEqual(old);
 });
 
 test.for([

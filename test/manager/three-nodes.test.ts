@@ -80,6 +80,7 @@ test('services and published ports lead to the containers on all nodes', async (
       expect(port?.targets.map((one) => one.ip).sort()).toEqual(all);
       const { overlay } = cluster.nodes[id].state();
       expect([overlay?.publicKey, overlay?.peers.length]).toEqual([`key-${id}`, 2]);
+      expect(overlay?.peers.map((one) => one.isDirect)).toEqual([true, true]);
       expect(overlay?.endpoints.flat().length).toBe(2);
       expect(overlay?.entrances).toEqual([
         { ip: port?.targets[0]?.ip, port: 80, protocol: 'tcp', isEncrypted: true },

@@ -54,7 +54,7 @@ export async function startThreeNodes(
     const engine = fakeEngine({ clock });
     engine.addImage('busybox');
     const { [id]: publicKey = `key-${id}` } = publicKeys;
-    const net = createFakeNet({ overlay: { publicKey } });
+    const net = createFakeNet({ overlay: { publicKey, acceptsDirect: publicKey !== null } });
     let held: Promise<void> = Promise.resolve();
     const heldNet: FakeNet = {
       ...net,

@@ -70,11 +70,12 @@ const built = (overlay: Overlay, canEncrypt = true): DesiredOverlay =>
     mtuOf: () => 1500,
     families: [4, 6],
     networkIds: new Set(['n1']),
+    direct: { networks: [], targets: [] },
   });
 const routesOf = (overlay: Overlay, canEncrypt = true): string[] =>
   built(overlay, canEncrypt).routes.map(({ target, prefix, table, kind, tunnel }) => {
     const ip = (bytes: Uint8Array): string => formatIp(ipFromBytes(bytes) ?? expect.unreachable());
-    const way = tunnel ? `to ${ip(tunnel.ip)} mtu ${tunnel.mtu}` : kind;
+    const way = tunnel?.ip ? `to ${ip(tunnel.ip)} mtu ${tunnel.mtu}` : kind;
     return `${table === 254 ? 'main' : `0x${table.toString(16)}`} ${ip(target)}/${prefix} ${way}`;
   });
 
@@ -161,7 +162,7 @@ test('of two nodes with one address, unencrypted packets come from the newer one
 describe('the WireGuard peers', () => {
   const key = { privateKey: 'private', publicKey: 'public' };
   const epochS = 1_000_000;
-  const peersAt = (ip: string) => buildWireguardPeers(checked(overlayOf([peer(2, { ip }), peer(3)])));
+  const peersAt = (ip: string) => buildWireguardPeers(checked(overlayOf([peer(2, { ip }), peer(3)])), new Set(['n1']));
   const peers = peersAt('192.0.2.2');
   const now: WireguardState = {
     publicKey: 'public',

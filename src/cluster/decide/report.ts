@@ -126,6 +126,9 @@ export function decideHello(
   // NOTE: only for a new node. Later keys come with reports, and may be newer than this one.
   if (stored !== undefined && stored.overlay === undefined && overlay !== undefined)
     draft.apply(reportedNode(draft.view, stored, { nodeId, tasks: [], removedVolumes: [], overlay }));
+  // After a downgrade, it only accepts VXLAN again, and doesn't know that it would have to report that.
+  if (stored?.overlay?.acceptsDirect === true && overlay?.acceptsDirect !== true)
+    draft.apply([patch<'node'>(stored, { overlay: { publicKey: stored.overlay.publicKey } })]);
   draft.apply(noteReturn(draft.view, nodeId));
   const running = new Set(
     held?.bootId === facts.bootId

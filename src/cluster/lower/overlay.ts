@@ -21,12 +21,13 @@ export function lowerPeers(
   singles: readonly SingleAddress[],
 ): OverlayPeer[] {
   const byNode = Map.groupBy(singles, (one) => one.nodeId);
-  return others.map(({ id, hostname, number, address, publicKey }) => ({
+  return others.map(({ id, hostname, number, address, publicKey, acceptsDirect }) => ({
     nodeId: id,
     hostname,
     nodeNumber: number,
     ip: address,
     publicKey,
+    ...(acceptsDirect === true ? { isDirect: true } : {}),
     subnets: subnetsOf(id, networks, byNode.get(id) ?? []),
   }));
 }

@@ -21,7 +21,7 @@ export function clusterNodes(view: View): ClusterNode[] {
   return allOf(view, 'node').flatMap(({ id, hostname, number, address, overlay }) =>
     number === undefined || address === null || overlay === undefined
       ? []
-      : [{ id, hostname, number, address, publicKey: overlay.publicKey }],
+      : [{ id, hostname, number, address, ...overlay }],
   );
 }
 

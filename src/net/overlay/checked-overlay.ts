@@ -25,6 +25,7 @@ export type CheckedPeer = {
   readonly nodeNumber: number;
   readonly ip: Ip;
   readonly publicKey: string | null;
+  readonly isDirect: boolean;
   readonly subnets: readonly CheckedSubnet[];
 };
 
@@ -94,6 +95,7 @@ function checkPeer(peer: OverlayPeer): CheckedPeer {
     nodeNumber: peer.nodeNumber,
     ip: checkIp(peer.ip, what),
     publicKey: peer.publicKey,
+    isDirect: peer.isDirect === true,
     subnets: peer.subnets.map(({ networkId, subnet, isEncrypted }) => {
       const cidr = parseCidr(subnet);
       if (cidr === null) throw badState(`${what}: ${JSON.stringify(subnet)} is not a subnet`);

@@ -1,7 +1,8 @@
-import { cidrOf, formatIp } from '../../base/cidr.ts';
+import { type Cidr, cidrOf, formatCidr, formatIp } from '../../base/cidr.ts';
 import type { WireguardChange, WireguardPeer, WireguardState } from '../../os/wireguard.ts';
 import { factsText } from './facts-text.ts';
 import type { CheckedOverlay } from './checked-overlay.ts';
+import { directSources } from './direct-routes.ts';
 import { nodeIp } from './ways.ts';
 
 /** Seconds: nodes behind a NAT stay reachable. */
@@ -11,17 +12,18 @@ const sessionS = 180;
 /** WireGuard tries every 5 s. */
 const firstHandshakeS = 20;
 
-/** The other nodes that have a key, as peers of this one. */
-export function buildWireguardPeers(overlay: CheckedOverlay): WireguardPeer[] {
+/** The other nodes that have a key, as peers of this one. In: the IDs of this node's networks. */
+export function buildWireguardPeers(overlay: CheckedOverlay, networkIds: ReadonlySet<string>): WireguardPeer[] {
   const { ports, peers } = overlay;
-  return peers.flatMap(({ publicKey, ip, nodeNumber }) =>
-    publicKey === null
+  const sources = directSources(overlay, networkIds);
+  return peers.flatMap((peer) =>
+    peer.publicKey === null
       ? []
       : [
           {
-            publicKey,
-            endpoint: { ip, port: ports.encrypted },
-            allowedIps: [cidrOf(nodeIp(nodeNumber, ports), 32)],
+            publicKey: peer.publicKey,
+            endpoint: { ip: peer.ip, port: ports.encrypted },
+            allowedIps: [cidrOf(nodeIp(peer.nodeNumber, ports), 32), ...(sources.get(peer) ?? [])],
             keepaliveS,
           },
         ],
@@ -54,7 +56,7 @@ export function planWireguard(options: {
     const isSilent = epochS - known.lastHandshakeS > sessionS;
     const hasEndpoint = !isMoved && (factsText(known.endpoint) === endpoint || !isSilent);
     const isSame =
-      known.keepaliveS === peer.keepaliveS && factsText(known.allowedIps) === factsText(peer.allowedIps);
+      known.keepaliveS === peer.keepaliveS && addressesOf([peer]).isSubsetOf(addressesOf([known]));
     if (hasEndpoint && isSame) return [];
     return [hasEndpoint ? { ...peer, endpoint: null } : peer];
   });
@@ -62,6 +64,18 @@ export function planWireguard(options: {
   const isConfigured = now.publicKey === key.publicKey && now.port === port;
   if (isConfigured && set.length + remove.length === 0) return null;
   return { ...(isConfigured ? {} : { privateKey: key.privateKey, port }), set, remove };
+}
+
+/** The addresses that no peer may use any more, of peers that stay. */
+export function surplusAllowedIps(now: WireguardState, peers: readonly WireguardPeer[]): Cidr[] {
+  const [keys, wanted] = [new Set(peers.map((one) => one.publicKey)), addressesOf(peers)];
+  return now.peers
+    .filter((one) => keys.has(one.publicKey))
+    .flatMap((one) => one.allowedIps.filter((subnet) => !wanted.has(formatCidr(subnet))));
+}
+
+function addressesOf(peers: readonly WireguardPeer[]): Set<string> {
+  return new Set(peers.flatMap((one) => one.allowedIps.map(formatCidr)));
 }
 
 /**

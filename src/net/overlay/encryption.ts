@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { OverlaySupport } from '../../model/node-network.ts';
 import { delLink, newLink, setLinkFamilies, tuneLink } from '../../os/netlink-route.ts';
 import type { LinkFacts } from '../../os/netlink-route.ts';
 import { netlinkFamily, openNetlink } from '../../os/netlink-socket.ts';
@@ -9,7 +10,7 @@ import { closePort, findPortHolder, openPort } from '../../os/port-socket.ts';
 import { kernelHasIpv6, readSysctl } from '../../os/sysctl.ts';
 import { kernelLink } from '../../os/wireguard-kernel.ts';
 import { hasWireguardProgram, programLink, startWireguardProgram } from '../../os/wireguard-program.ts';
-import type { WireguardLink, WireguardPeer } from '../../os/wireguard.ts';
+import { removeAllowedIps, type WireguardLink, type WireguardPeer } from '../../os/wireguard.ts';
 import type { KernelNames } from '../link-names.ts';
 import { canCreateLink, findLink, missingErrors, mustAll } from '../link-requests.ts';
 import type { CheckedOverlay } from './checked-overlay.ts';
@@ -18,19 +19,21 @@ import {
   peersToGreetLater,
   planWireguard,
   silentNodes,
+  surplusAllowedIps,
 } from './encryption-rules.ts';
 import { createNodeKeys } from './node-keys.ts';
 
 /**
- * The WireGuard link that carries VXLAN packets between nodes. The kernel provides it, or else `wireguard-go`, which
+ * The WireGuard link that carries packets between nodes. The kernel provides it, or else `wireguard-go`, which
  * keeps running while the daemon is down.
  */
 export type Encryption = {
-  /** In base64; null: this node can't encrypt. The first call makes the key, and later ones renew it. */
-  readonly publicKey: () => Promise<string | null>;
+  /** The first call makes the key, and later ones renew it. */
+  readonly support: () => Promise<OverlaySupport>;
   /** Out: the number of differences, and why there is no encryption (NET_NO_ENCRYPTION). */
   readonly set: (
     overlay: CheckedOverlay,
+    networkIds: ReadonlySet<string>,
   ) => Promise<{ readonly changes: number; readonly error: AppError | null }>;
   /** Call this about every half second: contacts new peers that have not contacted this node. */
   readonly greetPeers: () => Promise<void>;
@@ -102,6 +105,8 @@ export function createEncryption(
     setS = new Map(peers.map(({ publicKey }) => [publicKey, setS.get(publicKey) ?? epochS]));
     silent = silentNodes({ overlay, now, setS, epochS });
     if (change !== null) await link.change(change);
+    const surplus = surplusAllowedIps(now, peers);
+    if (surplus.length > 0) await removeAllowedIps(link, surplus);
     before = peers;
     const isTuned = found?.isUp === true && found.mtu === linkMtu;
     if (!isTuned && found !== null) {
@@ -109,12 +114,13 @@ export function createEncryption(
       const settings = setLinkFamilies({ index, ipv4: [], hasNoLinkLocal: kernelHasIpv6() });
       mustAll(socket, [settings, tuneLink(index, linkMtu)], []);
     }
-    return (change === null ? 0 : 1) + (isTuned ? 0 : 1);
+    return (change === null && surplus.length === 0 ? 0 : 1) + (isTuned ? 0 : 1);
   };
   return {
-    publicKey: async () => (supportNow() === 'none' ? null : keys.announce()),
-    set: async (overlay) => {
-      const peers = buildWireguardPeers(overlay);
+    support: async () =>
+      supportNow() === 'none' ? { publicKey: null } : { publicKey: await keys.announce(), acceptsDirect: true },
+    set: async (overlay, networkIds) => {
+      const peers = buildWireguardPeers(overlay, networkIds);
       const isKnown = isDeepStrictEqual([peers, overlay.publicKey], checked) && hasLink(linkName);
       if (isKnown) return { changes: 0, error: null };
       checked = null;

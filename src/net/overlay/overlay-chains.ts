@@ -82,8 +82,11 @@ export function buildOverlayRules(names: KernelNames, ports: OverlayPorts): Over
       `		iifname ${link} ct mark & ${hex(plainBit)} == ${plain} ip6 daddr . meta l4proto . th dport @${sets[1]} accept`,
     ].join('\n');
   return {
+    // Of direct packets, WireGuard has checked that they come from the node that has their source address.
     spoof: `
 		meta mark != 0 iifname ${link} goto tunnelled
+		iifname ${wireguard} ip saddr . ip daddr @same4 accept
+		iifname ${wireguard} ip6 saddr . ip6 daddr @same6 accept
 		udp dport ${port} jump from_node`,
     // NOTE: Linux 6.1 can only read the value of a map, not test whether it has a key.
     forward: `
@@ -93,7 +96,7 @@ export function buildOverlayRules(names: KernelNames, ports: OverlayPorts): Over
 ${arrivesAt(overlaySets.entrances, '0')}
 ${arrivesAt(overlaySets.plainEntrances, hex(plainBit))}`,
     outward: `
-		iifname ${link} drop`,
+		iifname { ${link}, ${wireguard} } drop`,
     input: `
 		udp dport ${port} goto into_tunnel`,
     // Only containers are reached through the tunnel: a firewall in front of this host does not see what is inside.
@@ -101,7 +104,7 @@ ${arrivesAt(overlaySets.plainEntrances, hex(plainBit))}`,
 		iifname { ${link}, ${wireguard} } drop`,
     // The node that sent them has already chosen the container.
     prerouting: `
-		iifname ${link} return`,
+		iifname { ${link}, ${wireguard} } return`,
     // Resets and errors of this host take the way back of their connection.
     outputHook: 'route hook output priority mangle',
     // The resets and prompts of connection-resets.ts belong to the lost connections, too.
@@ -161,6 +164,7 @@ ${arrivesAt(overlaySets.plainEntrances, hex(plainBit))}`,
 	chain wrap {
 		type filter hook postrouting priority mangle; policy accept;
 		oifname ${link} goto wrap_own
+		oifname ${wireguard} tcp flags & syn == syn tcp option maxseg size set rt mtu
 	}
 	chain wrap_own {
 		tcp flags & syn == syn tcp option maxseg size set rt mtu

@@ -27,8 +27,10 @@ import { kernelHasIpv6, readSysctl, writeSysctl } from '../../os/sysctl.ts';
 import { overlayProtocol, routeProtocol } from '../link-names.ts';
 import type { KernelNames } from '../link-names.ts';
 import { canCreateLink, findLink, missingErrors, mustAll, setAddresses } from '../link-requests.ts';
+import { factsText } from './facts-text.ts';
 import { fallbackMetric, overlayRouteFacts, overlayRouteKey } from './overlay-routes.ts';
 import type { DesiredOverlay, OverlayRoute } from './overlay-routes.ts';
+import { directTable } from './ways.ts';
 
 /** Reconciles the VXLAN link, its addresses, the routes through it and the policy rules. Synchronous. */
 export type OverlayLinks = {
@@ -84,14 +86,18 @@ export function createOverlayLinks(names: KernelNames): OverlayLinks {
       if (ensured instanceof AppError) return { links: 0, routes: 0, error: ensured };
       const { index, changes } = ensured;
       const now = there === undefined ? [...links, { name: names.overlayLink, index }] : links;
+      // Direct packets may arrive before this node sends any. A link without an address fails the loose check, too.
+      const wireguard = links.find((link) => link.name === names.wireguardLink);
+      const own4 = desired.addresses.filter((ip) => ip.family === 4);
       const result = {
         links:
           changes +
-          setLinkSysctls(names.overlayLink) +
+          setLinkSysctls(names) +
           // NOTE: WireGuard and some network cards deliver all packets of a node on one CPU.
-          (receiveOnAllCpus(names.overlayLink) ? 1 : 0),
+          [names.overlayLink, names.wireguardLink].filter((name) => receiveOnAllCpus(name)).length,
         routes:
           setAddresses(socket, index, desired.addresses) +
+          (wireguard === undefined ? 0 : setAddresses(socket, wireguard.index, own4)) +
           setRoutes(socket, desired.routes, { links: now, names }) +
           setRules(socket, desired.rules, names),
         error: null,
@@ -175,15 +181,17 @@ function unreachable(port: number, reason: string): AppError {
 
 /**
  * Clients of published ports have any address, so the reverse path is only checked loosely; connections from
- * this host's loopback go through the link, too. Out: the number of differences.
+ * this host's loopback go through the VXLAN link, too. Out: the number of differences.
  */
-function setLinkSysctls(link: string): number {
+function setLinkSysctls({ overlayLink, wireguardLink }: KernelNames): number {
   const settings: readonly (readonly [string, string])[] = [
-    [`net/ipv4/conf/${link}/rp_filter`, '2'],
-    [`net/ipv4/conf/${link}/route_localnet`, '1'],
-    [`net/ipv4/conf/${link}/forwarding`, '1'],
-    [`net/ipv4/conf/${link}/send_redirects`, '0'],
-    [`net/ipv6/conf/${link}/disable_ipv6`, '0'],
+    [`net/ipv4/conf/${overlayLink}/route_localnet`, '1'],
+    ...[overlayLink, wireguardLink].flatMap((link): [string, string][] => [
+      [`net/ipv4/conf/${link}/rp_filter`, '2'],
+      [`net/ipv4/conf/${link}/forwarding`, '1'],
+      [`net/ipv4/conf/${link}/send_redirects`, '0'],
+      [`net/ipv6/conf/${link}/disable_ipv6`, '0'],
+    ]),
   ];
   const different = settings.filter(([path, value]) => ![null, value].includes(readSysctl(path)));
   for (const [path, value] of different) writeSysctl(path, value);
@@ -237,6 +245,8 @@ function ownRoute(
   names: KernelNames,
 ): OverlayRoute | null {
   if (route.protocol !== overlayProtocol) return null;
+  if (route.kind === 'throw')
+    return route.table === directTable(names) ? { ...route, via: null, source: null } : null;
   if (route.kind === 'unreachable')
     return route.metric === fallbackMetric(names) ? { ...route, via: null, source: null } : null;
   const via = (['vxlan', 'wireguard'] as const).find(
@@ -247,7 +257,7 @@ function ownRoute(
 
 function setRules(socket: NetlinkSocket, desired: readonly MarkRule[], names: KernelNames): number {
   const first = names.rulePriority;
-  const key = (rule: MarkRule): string => JSON.stringify(Object.entries(rule).toSorted());
+  const key = (rule: MarkRule): string => factsText(Object.entries(rule).toSorted());
   const there = new Map(
     families
       .flatMap((family) => socket.dump(getRules(family)).map(readMarkRule))

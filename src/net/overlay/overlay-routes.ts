@@ -6,7 +6,8 @@ import { overlayProtocol } from '../link-names.ts';
 import type { KernelNames } from '../link-names.ts';
 import { usesPlain } from './checked-overlay.ts';
 import type { CheckedOverlay, CheckedPeer, CheckedSubnet } from './checked-overlay.ts';
-import { instanceMask, nodeIp, nodeIp6, wayMark } from './ways.ts';
+import type { DirectRoutes } from './direct-routes.ts';
+import { directTable, instanceMask, nodeIp, nodeIp6, wayMark } from './ways.ts';
 
 /** The routes to other nodes, and the way back for connections that another node has forwarded. */
 export type DesiredOverlay = {
@@ -18,7 +19,7 @@ export type DesiredOverlay = {
 };
 
 export type OverlayRoute = Omit<RouteFacts, 'index'> & {
-  /** null: unreachable. */
+  /** null: unreachable, or left to the next table. */
   readonly via: 'vxlan' | 'wireguard' | null;
   readonly source: Uint8Array | null;
 };
@@ -57,16 +58,21 @@ export function buildOverlay(
   options: Paths & {
     readonly families: readonly IpFamily[];
     readonly networkIds: ReadonlySet<string>;
+    readonly direct: DirectRoutes;
   },
 ): DesiredOverlay {
   const { ports, nodeNumber, peers } = overlay;
   const has = (one: { readonly family: IpFamily }): boolean => options.families.includes(one.family);
   const ways = peers.flatMap((peer) => waysTo(peer, overlay, { names, ...options }));
+  const direct = options.canEncrypt ? options.direct : { networks: [], targets: [] };
   return {
     port: ports.plain,
     addresses: [nodeIp(nodeNumber, ports), nodeIp6(nodeNumber, ports)].filter(has),
-    routes: ways.flatMap((way) => [
-      ...(way.node === null ? [] : [way.node]),
+    routes: [...ways.flatMap((way) => [
+      // Without WireGuard's link, VXLAN packets would take the host's default route, unencrypted.
+      ...(way.node === null
+        ? []
+        : [nodeRoute(way.node, overlay), fallbackRoute(way.node, mainTable, names)]),
       ...way.subnets
         .filter((one) => has(one.subnet))
         .flatMap(({ subnet, networkId }) => [
@@ -80,13 +86,19 @@ export function buildOverlay(
           : [tunnelRoute(all, way.mark, way.tunnel), fallbackRoute(all, way.mark, names)];
       }),
     ]),
-    rules: options.families.flatMap((family) =>
+    ...direct.targets
+      .filter((one) => has(one.subnet))
+      .map(({ subnet, peer }) =>
+        directRoute(subnet, directTable(names), peer === null ? null : encryptedMtu(peer, options)),
+      ),
+    ],
+    rules: [...options.families.flatMap((family) =>
       buildRules(
         ways.filter((way) => way.tunnel !== null).map((way) => way.mark),
         names,
         family,
       ),
-    ),
+    ), ...direct.networks.filter(has).map((subnet) => directRule(subnet, names))],
   };
 }
 
@@ -94,8 +106,8 @@ type Way = {
   readonly mark: number;
   /** null: packets must not be sent. */
   readonly tunnel: RouteTunnel | null;
-  /** The route to the node's own address between nodes, where the tunnel ends. */
-  readonly node: OverlayRoute | null;
+  /** The node's own address between nodes, if the tunnel ends there. */
+  readonly node: Cidr | null;
   readonly subnets: readonly CheckedSubnet[];
 };
 
@@ -106,20 +118,25 @@ function waysTo(
 ): Way[] {
   const path = options.mtuOf(peer);
   const way = (isEncrypted: boolean, tunnel: RouteTunnel | null): Way => ({
-    node: isEncrypted && tunnel !== null ? nodeRoute(peer, overlay) : null,
+    node: isEncrypted && tunnel !== null ? cidrOf(nodeIp(peer.nodeNumber, overlay.ports), 32) : null,
     mark: wayMark(options.names, { nodeNumber: peer.nodeNumber, isEncrypted }),
     tunnel,
     subnets: peer.subnets.filter((one) => one.isEncrypted === isEncrypted),
   });
   const encrypted = {
     ip: ipToBytes(nodeIp(peer.nodeNumber, overlay.ports)),
-    mtu: wireguardMtu(path, peer.ip.family) - vxlanBytes[4],
+    mtu: encryptedMtu(peer, options),
   };
   const plain = { ip: ipToBytes(peer.ip), mtu: path - vxlanBytes[peer.ip.family] };
   return [
     way(true, options.canEncrypt && peer.publicKey !== null ? encrypted : null),
     ...(usesPlain(overlay) ? [way(false, plain)] : []),
   ];
+}
+
+/** Also without VXLAN, so that a connection can change between the two at any time. */
+function encryptedMtu(peer: CheckedPeer, paths: Paths): number {
+  return wireguardMtu(paths.mtuOf(peer), peer.ip.family) - vxlanBytes[4];
 }
 
 /** Packets without a mark, which are nearly all, skip the rules for nodes. */
@@ -147,10 +164,31 @@ function buildRules(marks: readonly number[], names: KernelNames, family: IpFami
   ];
 }
 
-/** WireGuard only accepts packets with the node's own address. */
-function nodeRoute(peer: CheckedPeer, { nodeNumber, ports }: CheckedOverlay): OverlayRoute {
+/** Only for packets within the network: WireGuard accepts no others from this node. */
+function directRule(subnet: Cidr, names: KernelNames): MarkRule {
   return {
-    ...targetOf(cidrOf(nodeIp(peer.nodeNumber, ports), 32), mainTable),
+    family: subnet.family,
+    priority: names.rulePriority + 2,
+    source: subnet,
+    target: subnet,
+    mark: 0,
+    mask: 0,
+    isInverted: false,
+    action: { kind: 'table', table: directTable(names) },
+    protocol: overlayProtocol,
+  };
+}
+
+/** In: null instead of an MTU leaves the subnet to the main table. */
+function directRoute(subnet: Cidr, table: number, mtu: number | null): OverlayRoute {
+  const route = tunnelRoute(subnet, table, { ip: null, mtu: mtu ?? 0 });
+  return mtu === null ? { ...route, kind: 'throw', via: null, tunnel: null } : { ...route, via: 'wireguard' };
+}
+
+/** VXLAN packets are only accepted with the node's own address. */
+function nodeRoute(node: Cidr, { nodeNumber, ports }: CheckedOverlay): OverlayRoute {
+  return {
+    ...targetOf(node, mainTable),
     kind: 'unicast',
     metric: 0,
     tunnel: null,
@@ -203,7 +241,7 @@ export function overlayRouteKey(route: OverlayRoute): string {
 
 /** Everything else about it. */
 export function overlayRouteFacts({ kind, via, tunnel }: OverlayRoute): string {
-  return `${kind} ${via} ${tunnel === undefined || tunnel === null ? '' : `${hex(tunnel.ip)} ${tunnel.mtu}`}`;
+  return `${kind} ${via} ${tunnel === undefined || tunnel === null ? '' : `${hex(tunnel.ip ?? Uint8Array.of())} ${tunnel.mtu}`}`;
 }
 
 function hex(bytes: Uint8Array): string {

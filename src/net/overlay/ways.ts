@@ -26,6 +26,9 @@ export function ownMark(names: KernelNames): number {
   return wayMark(names, { nodeNumber: ownNumber, isEncrypted: true });
 }
 
+/** The routing table of direct-routes.ts: no way has this number. */
+export const directTable = ownMark;
+
 /** Only on tracked connections: the other end was lost with its node, so they are reset. */
 export function lostMark(names: KernelNames): number {
   return wayMark(names, { nodeNumber: ownNumber, isEncrypted: false });

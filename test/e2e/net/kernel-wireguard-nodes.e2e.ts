@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clusterState, containerIp, containerIp6, openNodes } from './nodes.ts';
+import { clusterState, containerIp, containerIp6, keysOf, openNodes } from './nodes.ts';
 
 // Development machines may have no WireGuard in the kernel: `make vm-test` runs this on Debian's.
 test("two nodes connect their containers with the kernel's WireGuard, and send nothing in clear", async ({
@@ -10,11 +10,7 @@ test("two nodes connect their containers with the kernel's WireGuard, and send n
     const added = nodes.lab.run('ip link add try type wireguard 2>&1 && ip link del try || true');
     skip(added !== '', 'the kernel has no WireGuard');
     const both = [...nodes.nodes.values()];
-    const keys = new Map<number, string>();
-    for (const node of both) {
-      const { publicKey } = (await node.ask({ op: 'support' })) as { publicKey: string };
-      keys.set(node.number, publicKey);
-    }
+    const keys = await keysOf(nodes);
     for (const node of both)
       await node.apply(clusterState(node.number, { numbers: [1, 2], isEncrypted: () => true, keys }));
     for (const node of both) expect(node.run('ip -d link show type wireguard')).toContain('wireguard');

@@ -127,6 +127,15 @@ function startNode(lab: Lab, where: Pick<TestNode, 'number' | 'path' | 'ip' | 'i
   };
 }
 
+/** The WireGuard key of each node, by its number. */
+export async function keysOf({ nodes }: Nodes): Promise<Map<number, string>> {
+  const keys = [...nodes].map(async ([number, node]) => {
+    const { publicKey } = (await node.ask({ op: 'support' })) as { publicKey: string };
+    return [number, publicKey] as const;
+  });
+  return new Map(await Promise.all(keys));
+}
+
 /** Network A is 10.1.0.0/16 with the block 10.1.N.0/24 on node N; network B is 10.2.0.0/16. Both have IPv6. */
 export const letters = ['a', 'b'] as const;
 export type Letter = (typeof letters)[number];
@@ -164,6 +173,8 @@ export type ClusterOptions = {
   readonly numbers: readonly number[];
   readonly isEncrypted: (letter: Letter) => boolean;
   readonly keys?: ReadonlyMap<number, string>;
+  /** Nodes that only accept VXLAN inside of WireGuard, as release a7724b7e does. */
+  readonly vxlanOnly?: readonly number[];
   /** Nodes reach each other over IPv6. */
   readonly isOverIpv6?: boolean;
   readonly services?: NodeNetworkState['services'];
@@ -182,6 +193,7 @@ export function clusterState(n: number, options: ClusterOptions): NodeNetworkSta
     nodeNumber: one,
     ip: isOverIpv6 ? underlay6(one) : underlay4(one),
     publicKey: options.keys?.get(one) ?? null,
+    isDirect: ![n, one].some((number) => options.vxlanOnly?.includes(number)),
     subnets: letters.flatMap((letter) =>
       [`10.${letter === 'a' ? 1 : 2}.${one}.0/24`, `fd00:${letter}::${one}:0/112`].map((subnet) => ({
         networkId: letter,

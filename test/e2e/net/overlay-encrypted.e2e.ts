@@ -53,7 +53,7 @@ test('each node keeps its own key, which only root can read', async () => {
 });
 
 describe('an encrypted network', () => {
-  /** UDP datagrams that leave node 1 for each port, while `work` runs. */
+  /** Bytes that leave node 1 for each UDP port, while `work` runs. */
   const sentWhile = async (
     work: () => Promise<unknown>,
   ): Promise<{ plain: number; encrypted: number }> => {
@@ -71,7 +71,7 @@ describe('an encrypted network', () => {
     await work();
     const text = node(1).run('nft list counters table inet wire; nft delete table inet wire');
     const [encrypted, plain] = ['encrypted', 'plain'].map((name) =>
-      Number(new RegExp(`counter ${name} \\{\\s+packets (\\d+)`).exec(text)?.[1]),
+      Number(new RegExp(`counter ${name} \\{\\s+packets \\d+ bytes (\\d+)`).exec(text)?.[1]),
     );
     return { plain: plain ?? -1, encrypted: encrypted ?? -1 };
   };
@@ -87,7 +87,7 @@ describe('an encrypted network', () => {
       }
     });
     expect(sent).toEqual({ plain: 0, encrypted: expect.any(Number) });
-    expect(sent.encrypted).toBeGreaterThan(2000);
+    expect(sent.encrypted).toBeGreaterThan(6_000_000);
   });
 
   test("also encrypts connections to published ports, which show the client's address", async () => {
@@ -98,7 +98,7 @@ describe('an encrypted network', () => {
         );
     });
     expect(sent.plain).toBe(0);
-    expect(sent.encrypted).toBeGreaterThan(3);
+    expect(sent.encrypted).toBeGreaterThan(300);
   });
 
   test('is as separate from other networks as without encryption', async () => {
@@ -109,9 +109,10 @@ describe('an encrypted network', () => {
   test('accepts no unencrypted packets, not even from a node', async () => {
     const link = /^\d+: (fl\w+vx):/m.exec(node(1).run('ip -o link'))?.[1] ?? '';
     const order = { op: 'tcp', host: containerIp('a', 2), port: 80, timeoutMs: 500 } as const;
-    node(1).run(`ip route add 10.1.2.10/32 encap ip id 1 dst 192.0.2.2 dev ${link}`);
+    node(1).run(`ip route add table 77 10.1.2.10/32 encap ip id 1 dst 192.0.2.2 dev ${link}`);
+    node(1).run('ip rule add pref 1 to 10.1.2.10 lookup 77');
     const answer = await ask('a1', order);
-    node(1).run(`ip route del 10.1.2.10/32 dev ${link}`);
+    node(1).run('ip rule del pref 1; ip route flush table 77');
     expect(answer).toBe('ETIMEDOUT');
     expect(await ask('a1', order)).toBe('a2 to 10.1.1.10');
   });

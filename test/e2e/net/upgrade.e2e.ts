@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { clusterState, containerIp, openNodes } from './nodes.ts';
+import { clusterState, containerIp, keysOf, openNodes } from './nodes.ts';
 import type { Nodes, TestNode } from './nodes.ts';
 
 /** The release that attaches BPF programs to links. */
@@ -59,5 +59,28 @@ test('an upgraded node removes the programs of the release, and its connections 
   }
 
   await client.do({ op: 'hangUp', fromPort: 41_000 });
+  expect(await talked).toMatch(/^\d+$/);
+});
+
+test("an encrypted network connects a node of the release, also during and after its upgrade", async () => {
+  await node(2).stop();
+  node(2).install(checkout);
+  const options = { numbers, isEncrypted: () => true, keys: await keysOf(cluster) };
+  expect(await node(2).ask({ op: 'support' })).not.toHaveProperty('acceptsDirect');
+  for (const n of numbers) await node(n).apply(clusterState(n, { ...options, vxlanOnly: [2] }));
+  const client = await cluster.lab.peer(node(1).containerPath('a1'));
+  const target = { host: containerIp('a', 2), port: 81 };
+  const echo = () => client.do({ op: 'echo', ...target, bytes: 1e6, timeoutMs: 20_000 });
+  expect(await echo()).toBe('1000000');
+  const talked = client.do({ op: 'talk', ...target, fromPort: 41_001 });
+
+  await node(2).stop();
+  node(2).install();
+  expect(await node(2).ask({ op: 'support' })).toHaveProperty('acceptsDirect', true);
+  for (const n of [2, 1]) {
+    await node(n).apply(clusterState(n, options));
+    expect(await echo()).toBe('1000000');
+  }
+  await client.do({ op: 'hangUp', fromPort: 41_001 });
   expect(await talked).toMatch(/^\d+$/);
 });
