@@ -257,7 +257,10 @@ export class Agent {
     if (facts.address === undefined || !this.#hasHeard || nodes === undefined) return;
     const support = await net.overlaySupport();
     const known = nodes.find((one) => one.id === facts.nodeId);
-    if (support !== null && (known?.publicKey !== support.publicKey || known.acceptsDirect !== support.acceptsDirect))
+    if (
+      support !== null &&
+      (known?.publicKey !== support.publicKey || known.acceptsDirect !== support.acceptsDirect)
+    )
       this.#reporter.reportNode({ overlay: support });
   }
 

@@ -264,10 +264,7 @@ async function reconcileLinks(
   const toNodes =
     overlay === null
       ? { links: 0, routes: 0, error: null }
-      : parts.overlay.set(
-          desiredOverlay(overlay, { ...parts, state, canEncrypt }),
-          now,
-        );
+      : parts.overlay.set(desiredOverlay(overlay, { ...parts, state, canEncrypt }), now);
   return {
     links: surplus.length + missing.length - failed.size + toNodes.links,
     routes: routeChanges + toNodes.routes,

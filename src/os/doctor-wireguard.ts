@@ -25,7 +25,9 @@ export function readWireguardFacts(): WireguardFacts {
   return {
     isInKernel:
       existsSync('/sys/module/wireguard') ||
-      ['modules.dep', 'modules.builtin'].some((name) => readText(`${modules}/${name}`).includes('/wireguard.ko')),
+      ['modules.dep', 'modules.builtin'].some((name) =>
+        readText(`${modules}/${name}`).includes('/wireguard.ko'),
+      ),
     program: path === null ? null : { hasOffloads: readFileSync(path).includes(offloadFunction) },
     links: links
       .filter((name) => /^fl\w{4}wg$/.test(name) && existsSync(`/sys/class/net/${name}/tun_flags`))
@@ -43,7 +45,12 @@ export function wireguardCheck(facts: WireguardFacts): Check {
   return { name: 'WireGuard, for clusters', isOk: fix === null, isRequired: false, found, fix };
 }
 
-function describe({ isInKernel, program, links, isDebian12 }: WireguardFacts): [found: string, fix: string | null] {
+function describe({
+  isInKernel,
+  program,
+  links,
+  isDebian12,
+}: WireguardFacts): [found: string, fix: string | null] {
   const restart = links.map(({ name }) => `sudo ip link del ${name}`).join('; ');
   const recreate = `${restart} (the daemon recreates it; traffic to other nodes pauses for a few seconds)`;
   if (isInKernel && links.length === 0) return ['in the kernel', null];

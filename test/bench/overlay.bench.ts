@@ -1,15 +1,17 @@
 import { join } from 'node:path';
+import { needDebian } from '../e2e/programs.ts';
 import { line, median, timed } from './harness.ts';
 import type { Bench } from './harness.ts';
 import { healthTimes } from './health-times.ts';
 import type { NameRates } from './name-rates.ts';
 import type { ChangeFigures } from './one-change.ts';
+import type { EncryptedRates } from './overlay-encrypted.ts';
 import type { Way } from './overlay-rounds.ts';
 import type { ScaleFigures } from './overlay-scale.ts';
 
 /** NOTE: a process of its own, because it moves into an empty network namespace. */
 async function rates(runs: number, ours: Way, peer: Way): Promise<{ ours: number; peer: number }> {
-  await timed([join(import.meta.dirname, '../../scripts/need.sh'), 'iperf3=iperf3']);
+  await needDebian('iperf3=iperf3');
   const program = join(import.meta.dirname, 'overlay-rounds.ts');
   return JSON.parse((await timed([process.execPath, program, String(runs), ours, peer])).stdout);
 }
@@ -30,6 +32,36 @@ const throughput: Bench = {
       bar: '>= 0.7',
     }),
   ],
+};
+
+/**
+ * The same through an encrypted network, which is the default. If the kernel has no WireGuard, the wireguard-go of
+ * Debian 12's backports encrypts, and is also compared with that of Debian 12 itself, with VXLAN inside.
+ */
+const encrypted: Bench = {
+  name: 'overlay/encrypted',
+  needsRoot: true,
+  run: async ({ runs }) => {
+    await needDebian('iperf3=iperf3', 'ping=iputils-ping', 'wireguard-go=wireguard-go');
+    const ratesWith = async (suite: string, way: 'direct' | 'vxlan'): Promise<EncryptedRates> => {
+      const program = await timed([join(import.meta.dirname, 'peers/wireguard-go.sh'), suite]);
+      const argv = [
+        join(import.meta.dirname, 'overlay-encrypted.ts'),
+        String(runs),
+        way,
+        program.stdout.trim(),
+      ];
+      return JSON.parse((await timed([process.execPath, ...argv])).stdout);
+    };
+    const { isInKernel, overlay, bare } = await ratesWith('bookworm-backports', 'direct');
+    const ours = { unit: 'Gbit/s', ours: overlay };
+    const peerName = `a bare link of ${isInKernel ? "the kernel's WireGuard" : 'wireguard-go'}`;
+    const first = line({ name: 'overlay/encrypted', ...ours, peer: bare, peerName, bar: '>= 0.85' });
+    if (isInKernel) return [first];
+    const { overlay: peer } = await ratesWith('bookworm', 'vxlan');
+    const without = { peer, peerName: 'VXLAN in wireguard-go without offloads' };
+    return [first, line({ name: 'overlay/encrypted-offloads', ...ours, ...without, bar: '>= 3' })];
+  },
 };
 
 const service: Bench = {
@@ -120,6 +152,7 @@ const health: Bench = {
 
 export const benches: readonly Bench[] = [
   throughput,
+  encrypted,
   service,
   connections,
   scale,

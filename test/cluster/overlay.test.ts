@@ -260,13 +260,17 @@ test('numbers of removed nodes are reused after all others', () => {
 test('a node gets packets without VXLAN from when it reports that it accepts them, until it is downgraded', () => {
   const world = cluster();
   const direct = (): string[] =>
-    lowerPeers(clusterNodes(world.view), [], []).flatMap((one) => (one.isDirect === true ? one.nodeId : []));
+    lowerPeers(clusterNodes(world.view), [], []).flatMap((one) =>
+      one.isDirect === true ? one.nodeId : [],
+    );
   const old = { publicKey: 'key of node2' };
   const overlay = { ...old, acceptsDirect: true };
   const facts = { ...node, nodeId: 'node2', hostname: 'node2', address: '198.51.100.2' };
   world.decide((view) => decideHello(view, { ...facts, overlay }));
   expect(direct()).toEqual([]);
-  world.decide((view) => decideReport(view, { nodeId: 'node2', tasks: [], removedVolumes: [], overlay }));
+  world.decide((view) =>
+    decideReport(view, { nodeId: 'node2', tasks: [], removedVolumes: [], overlay }),
+  );
   world.decide((view) => decideHello(view, { ...facts, overlay }));
   expect(direct()).toEqual(['node2']);
   world.decide((view) => decideHello(view, { ...facts, overlay: old }));

@@ -4,7 +4,16 @@
  */
 export const shortSuite: readonly string[] = Object.entries({
   engine: ['adopt', 'containers', 'contract', 'escape', 'exec', 'mounts'],
-  net: ['contract', 'forgery', 'isolation', 'names', 'overlay-direct', 'overlay-encrypted', 'ports', 'services'],
+  net: [
+    'contract',
+    'forgery',
+    'isolation',
+    'names',
+    'overlay-direct',
+    'overlay-encrypted',
+    'ports',
+    'services',
+  ],
   product: [
     'commands',
     'compose-run',

@@ -4,7 +4,11 @@ import { type OverlayPeer, overlayPortsDefault } from '../../src/model/node-netw
 import { type CheckedState, checkState } from '../../src/net/checked-state.ts';
 import { kernelNames } from '../../src/net/link-names.ts';
 import { findDirectRoutes } from '../../src/net/overlay/direct-routes.ts';
-import { buildWireguardPeers, planWireguard, surplusAllowedIps } from '../../src/net/overlay/encryption-rules.ts';
+import {
+  buildWireguardPeers,
+  planWireguard,
+  surplusAllowedIps,
+} from '../../src/net/overlay/encryption-rules.ts';
 import { buildOverlay } from '../../src/net/overlay/overlay-routes.ts';
 import { directTable } from '../../src/net/overlay/ways.ts';
 import type { WireguardPeer, WireguardState } from '../../src/os/wireguard.ts';
@@ -42,7 +46,12 @@ function directOf(state: CheckedState, canEncrypt = true): string[] {
   const overlay = state.overlay ?? expect.unreachable();
   const direct = findDirectRoutes(overlay, state);
   const paths = { canEncrypt, mtuOf: () => 1500 };
-  const { rules, routes } = buildOverlay(overlay, names, { ...paths, families: [4], networkIds, direct });
+  const { rules, routes } = buildOverlay(overlay, names, {
+    ...paths,
+    families: [4],
+    networkIds,
+    direct,
+  });
   return [
     ...rules.flatMap(({ source, target }) =>
       source && target ? [`from ${formatCidr(source)} to ${formatCidr(target)}`] : [],
@@ -78,7 +87,11 @@ test.for<[string, Partial<OverlayPeer>, boolean]>([
 });
 
 test("fixed addresses in a node's block keep their route if they are here, or on a node that needs VXLAN", () => {
-  const peers = [peer(2, [block]), peer(3, ['10.77.1.33/32'], { isDirect: false }), peer(4, ['10.77.1.34/32'])];
+  const peers = [
+    peer(2, [block]),
+    peer(3, ['10.77.1.33/32'], { isDirect: false }),
+    peer(4, ['10.77.1.34/32']),
+  ];
   expect(directOf(stateWith(peers, ['10.77.1.2', '10.77.1.35'])).slice(1)).toEqual([
     '10.77.1.32/28 wireguard mtu 1404',
     '10.77.1.33/32 throw',

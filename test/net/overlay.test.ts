@@ -162,7 +162,8 @@ test('of two nodes with one address, unencrypted packets come from the newer one
 describe('the WireGuard peers', () => {
   const key = { privateKey: 'private', publicKey: 'public' };
   const epochS = 1_000_000;
-  const peersAt = (ip: string) => buildWireguardPeers(checked(overlayOf([peer(2, { ip }), peer(3)])), new Set(['n1']));
+  const peersAt = (ip: string) =>
+    buildWireguardPeers(checked(overlayOf([peer(2, { ip }), peer(3)])), new Set(['n1']));
   const peers = peersAt('192.0.2.2');
   const now: WireguardState = {
     publicKey: 'public',

@@ -28,7 +28,12 @@ test.for<[string, Partial<WireguardFacts>, RegExp, RegExp]>([
     /older wireguard-go .* still running/,
     /^sudo ip link del fl5lcpwg /,
   ],
-  ['a current program', { program: current, links: [{ name, ...current }] }, /has offloads/, /^use a kernel/],
+  [
+    'a current program',
+    { program: current, links: [{ name, ...current }] },
+    /has offloads/,
+    /^use a kernel/,
+  ],
   [
     'a program that runs although the kernel has a module',
     { isInKernel: true, program: current, links: [{ name, ...current }] },

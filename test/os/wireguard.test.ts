@@ -58,7 +58,9 @@ test('the kernel gets the same as attributes', () => {
 test('a peer with many addresses is sent in parts that add up', () => {
   const allowedIps = Array.from({ length: 5000 }, (_, i) => cidr(`fd00::${i.toString(16)}/128`));
   const set = [{ ...(peers[1] ?? expect.unreachable()), allowedIps }];
-  const messages = changeAttributes({ set, remove: [] }).map((one) => Buffer.concat([Buffer.alloc(4), ...one]));
+  const messages = changeAttributes({ set, remove: [] }).map((one) =>
+    Buffer.concat([Buffer.alloc(4), ...one]),
+  );
   for (const one of messages) expect(one.length).toBeLessThan(0xffff);
   expect(readState(messages).peers).toMatchObject(set);
 });

@@ -64,8 +64,10 @@ start_service() {
 . test/vm/guest-checks.sh
 . test/vm/guest-service.sh
 . test/vm/guest-package.sh
+. test/vm/guest-throughput.sh
 case $job in
   service | after-reboot) ;; # only what a new user does
+  throughput) ;; # nothing else may use the CPU
   package) begin; unset FLOTILLA_TEST_MIRROR; PATH=/usr/sbin:/usr/bin ;;
   *) begin; start_service ;;
 esac
@@ -81,6 +83,7 @@ case $job in
   product) vitest_of test/e2e/product ;;
   # With the kernel's WireGuard, which development machines may lack.
   network) vitest_of test/e2e/net/{kernel-wireguard,overlay,lost-connections} ;;
+  throughput) throughput ;;
   shell) say "the machine is ready"; sleep infinity ;;
   *) say "FAILED there is no job $job" ;;
 esac

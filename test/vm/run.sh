@@ -68,6 +68,11 @@ if [ $# = 0 ] || [[ " $* " == *" package "* ]]; then
   "$(packaging/find-node.sh)" build/share.ts
   PACKAGE_FORMATS=deb PACKAGE_LEVEL=1 packaging/build.sh "$work/flotilla" amd64 >/dev/null
 fi
+if [ $# = 0 ] || [[ " $* " == *" throughput "* ]]; then
+  scripts/need.sh iperf3=iperf3
+  mkdir "$work/flotilla/iperf3"
+  cp "$(command -v iperf3)" $(ldd "$(command -v iperf3)" | grep -oE '/\S+/lib(iperf|sctp)\S+') "$work/flotilla/iperf3/"
+fi
 mke2fs -q -t ext4 -L flotilla -d "$work/flotilla" "$work/flotilla.ext4" 3G
 rm -rf "$work/flotilla"
 
@@ -76,7 +81,10 @@ boot() {  # boot JOB [KERNEL WORDS]: starts the machine; its console goes to $wo
   shown=0
   local processors=(-smp "${VM_CPUS:-2}")
   # The end-to-end tests have deadlines of their own. An emulated machine meets them if its clock counts instructions.
-  if [ "$accel" != kvm ] && [[ $1 =~ ^(engine|product|network)$ ]]; then processors=(-smp 1 -icount shift=0); fi
+  # Its throughput then doesn't depend on this machine's load, either.
+  if [ "$accel" != kvm ] && [[ $1 =~ ^(engine|product|network|throughput)$ ]]; then
+    processors=(-smp 1 -icount shift=0)
+  fi
   qemu-system-x86_64 -accel "$accel" -machine q35 -cpu "$cpu" "${processors[@]}" -m "${VM_MEMORY:-4G}" \
     -display none -nodefaults -no-reboot -serial "file:$work/console" \
     -kernel "$dir/$suite.ext4.vmlinuz" -initrd "$dir/$suite.ext4.initrd" \
@@ -141,7 +149,7 @@ reboot() {  # reboot NAME
 
 plain=init=/usr/local/sbin/plain-init
 : >"$work/all"
-all='package no-memory systemd commands powercut plain plain-powercut engine product network'
+all='package no-memory systemd commands powercut plain plain-powercut engine product network throughput'
 checks=("$@")
 [ ${#checks[@]} -gt 0 ] || read -ra checks <<<"$all"
 for check in "${checks[@]}"; do
@@ -155,6 +163,7 @@ for check in "${checks[@]}"; do
     engine) session 'tests of the engine' engine ;;
     product) session 'tests of the product' product ;;
     network) session 'tests of the network between nodes' network ;;
+    throughput) session "the throughput of the kernel's WireGuard" throughput ;;
     powercut) power_cut 'a power cut' ;;
     plain-powercut) power_cut 'a power cut without systemd' "$plain" ;;
     *)

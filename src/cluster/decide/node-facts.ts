@@ -103,7 +103,12 @@ export function reportedNode(
     !isConfirmed &&
     isSameList(hostSubnets, node.hostSubnets) &&
     JSON.stringify(portProblems) === JSON.stringify(node.portProblems ?? []);
-  if (isOld && overlay?.publicKey === node.overlay?.publicKey && overlay?.acceptsDirect === node.overlay?.acceptsDirect) return [];
+  if (
+    isOld &&
+    overlay?.publicKey === node.overlay?.publicKey &&
+    overlay?.acceptsDirect === node.overlay?.acceptsDirect
+  )
+    return [];
   const numbered = overlay === undefined ? null : numberFor(view, node);
   return [
     patch<'node'>(node, {

@@ -13,7 +13,10 @@ const sessionS = 180;
 const firstHandshakeS = 20;
 
 /** The other nodes that have a key, as peers of this one. In: the IDs of this node's networks. */
-export function buildWireguardPeers(overlay: CheckedOverlay, networkIds: ReadonlySet<string>): WireguardPeer[] {
+export function buildWireguardPeers(
+  overlay: CheckedOverlay,
+  networkIds: ReadonlySet<string>,
+): WireguardPeer[] {
   const { ports, peers } = overlay;
   const sources = directSources(overlay, networkIds);
   return peers.flatMap((peer) =>

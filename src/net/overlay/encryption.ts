@@ -118,7 +118,9 @@ export function createEncryption(
   };
   return {
     support: async () =>
-      supportNow() === 'none' ? { publicKey: null } : { publicKey: await keys.announce(), acceptsDirect: true },
+      supportNow() === 'none'
+        ? { publicKey: null }
+        : { publicKey: await keys.announce(), acceptsDirect: true },
     set: async (overlay, networkIds) => {
       const peers = buildWireguardPeers(overlay, networkIds);
       const isKnown = isDeepStrictEqual([peers, overlay.publicKey], checked) && hasLink(linkName);

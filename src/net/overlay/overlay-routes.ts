@@ -68,37 +68,41 @@ export function buildOverlay(
   return {
     port: ports.plain,
     addresses: [nodeIp(nodeNumber, ports), nodeIp6(nodeNumber, ports)].filter(has),
-    routes: [...ways.flatMap((way) => [
-      // Without WireGuard's link, VXLAN packets would take the host's default route, unencrypted.
-      ...(way.node === null
-        ? []
-        : [nodeRoute(way.node, overlay), fallbackRoute(way.node, mainTable, names)]),
-      ...way.subnets
-        .filter((one) => has(one.subnet))
-        .flatMap(({ subnet, networkId }) => [
-          ...(way.tunnel === null ? [] : [tunnelRoute(subnet, mainTable, way.tunnel)]),
-          ...(options.networkIds.has(networkId) ? [] : [fallbackRoute(subnet, mainTable, names)]),
-        ]),
-      ...options.families.flatMap((family) => {
-        const all: Cidr = { family, value: 0n, prefix: 0 };
-        return way.tunnel === null
+    routes: [
+      ...ways.flatMap((way) => [
+        // Without WireGuard's link, VXLAN packets would take the host's default route, unencrypted.
+        ...(way.node === null
           ? []
-          : [tunnelRoute(all, way.mark, way.tunnel), fallbackRoute(all, way.mark, names)];
-      }),
-    ]),
-    ...direct.targets
-      .filter((one) => has(one.subnet))
-      .map(({ subnet, peer }) =>
-        directRoute(subnet, directTable(names), peer === null ? null : encryptedMtu(peer, options)),
-      ),
+          : [nodeRoute(way.node, overlay), fallbackRoute(way.node, mainTable, names)]),
+        ...way.subnets
+          .filter((one) => has(one.subnet))
+          .flatMap(({ subnet, networkId }) => [
+            ...(way.tunnel === null ? [] : [tunnelRoute(subnet, mainTable, way.tunnel)]),
+            ...(options.networkIds.has(networkId) ? [] : [fallbackRoute(subnet, mainTable, names)]),
+          ]),
+        ...options.families.flatMap((family) => {
+          const all: Cidr = { family, value: 0n, prefix: 0 };
+          return way.tunnel === null
+            ? []
+            : [tunnelRoute(all, way.mark, way.tunnel), fallbackRoute(all, way.mark, names)];
+        }),
+      ]),
+      ...direct.targets
+        .filter((one) => has(one.subnet))
+        .map(({ subnet, peer }) =>
+          directRoute(subnet, directTable(names), peer === null ? null : encryptedMtu(peer, options)),
+        ),
     ],
-    rules: [...options.families.flatMap((family) =>
-      buildRules(
-        ways.filter((way) => way.tunnel !== null).map((way) => way.mark),
-        names,
-        family,
+    rules: [
+      ...options.families.flatMap((family) =>
+        buildRules(
+          ways.filter((way) => way.tunnel !== null).map((way) => way.mark),
+          names,
+          family,
+        ),
       ),
-    ), ...direct.networks.filter(has).map((subnet) => directRule(subnet, names))],
+      ...direct.networks.filter(has).map((subnet) => directRule(subnet, names)),
+    ],
   };
 }
 
@@ -182,7 +186,9 @@ function directRule(subnet: Cidr, names: KernelNames): MarkRule {
 /** In: null instead of an MTU leaves the subnet to the main table. */
 function directRoute(subnet: Cidr, table: number, mtu: number | null): OverlayRoute {
   const route = tunnelRoute(subnet, table, { ip: null, mtu: mtu ?? 0 });
-  return mtu === null ? { ...route, kind: 'throw', via: null, tunnel: null } : { ...route, via: 'wireguard' };
+  return mtu === null
+    ? { ...route, kind: 'throw', via: null, tunnel: null }
+    : { ...route, via: 'wireguard' };
 }
 
 /** VXLAN packets are only accepted with the node's own address. */

@@ -1,7 +1,15 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { NodeNetworkState, RemoteSubnet } from '../../../src/model/node-network.ts';
 import { attachment, endpoint, type Order, type Peer } from './lab.ts';
-import { clusterState, containerIp, containerIp6, keysOf, openNodes, startPeers, underlay4 } from './nodes.ts';
+import {
+  clusterState,
+  containerIp,
+  containerIp6,
+  keysOf,
+  openNodes,
+  startPeers,
+  underlay4,
+} from './nodes.ts';
 import type { ClusterOptions, Nodes, TestNode } from './nodes.ts';
 
 // Both networks are encrypted. Nodes 1 and 2 send packets directly; node 4 sends and gets only VXLAN.
@@ -14,7 +22,8 @@ let peers: ReadonlyMap<string, Peer>;
 let options: ClusterOptions;
 
 const node = (n: number): TestNode => cluster.nodes.get(n) ?? expect.unreachable();
-const ask = (name: string, order: Order): Promise<string> => (peers.get(name) ?? expect.unreachable()).do(order);
+const ask = (name: string, order: Order): Promise<string> =>
+  (peers.get(name) ?? expect.unreachable()).do(order);
 const who = (name: string, host: string, port = 80): Promise<string> =>
   ask(name, { op: 'tcp', host, port, ...patience });
 const applyAll = (more: Partial<ClusterOptions> = {}): Promise<unknown> =>
@@ -23,11 +32,21 @@ const linkOf = (n: number): string =>
   /^\d+: (fl\w+wg):/m.exec(node(n).run('ip -o link'))?.[1] ?? expect.unreachable();
 
 /** The packets that match a rule in a namespace while `work` runs. */
-async function countWhile(path: string, hook: string, match: string, work: () => unknown): Promise<number> {
+async function countWhile(
+  path: string,
+  hook: string,
+  match: string,
+  work: () => unknown,
+): Promise<number> {
   const { run } = cluster.lab;
-  run(`nft 'table inet count { chain c { type filter hook ${hook} priority 300; ${match} counter; }; }'`, path);
+  run(
+    `nft 'table inet count { chain c { type filter hook ${hook} priority 300; ${match} counter; }; }'`,
+    path,
+  );
   await work();
-  return Number(/packets (\d+)/.exec(run('nft list table inet count; nft delete table inet count', path))?.[1]);
+  return Number(
+    /packets (\d+)/.exec(run('nft list table inet count; nft delete table inet count', path))?.[1],
+  );
 }
 const wrappedWhile = (work: () => unknown): Promise<number> =>
   countWhile(node(1).path, 'postrouting', 'udp dport 4790', work);
@@ -80,17 +99,26 @@ test('all other packets use VXLAN', async () => {
     ['n1', containerIp('a', 2), 80, 'a2 to 169.254.208.1'],
     ['client', underlay4(1), 8080, 'a2 to 198.51.100.10'],
   ] as const)
-    expect(await wrappedWhile(async () => expect(await who(name, host, port)).toBe(answer))).toBeGreaterThan(0);
+    expect(
+      await wrappedWhile(async () => expect(await who(name, host, port)).toBe(answer)),
+    ).toBeGreaterThan(0);
 });
 
 test('no packet is cut into fragments between the nodes', async () => {
-  const fragments = await countWhile(node(2).path, 'ingress device eth0', 'ip frag-off & 0x3fff != 0', () => {
-    for (const host of targets) {
-      // Each of the two containers may lose one packet, for which it is told the size that fits.
-      const command = [0.3, 0.3, 15].map((waitS) => `ping -c 1 -W ${waitS} -s 1400 ${host}`).join(' || ');
-      expect(cluster.lab.run(command, node(1).containerPath('a1'))).toContain(' 0% packet loss');
-    }
-  });
+  const fragments = await countWhile(
+    node(2).path,
+    'ingress device eth0',
+    'ip frag-off & 0x3fff != 0',
+    () => {
+      for (const host of targets) {
+        // Each of the two containers may lose one packet, for which it is told the size that fits.
+        const command = [0.3, 0.3, 15]
+          .map((waitS) => `ping -c 1 -W ${waitS} -s 1400 ${host}`)
+          .join(' || ');
+        expect(cluster.lab.run(command, node(1).containerPath('a1'))).toContain(' 0% packet loss');
+      }
+    },
+  );
   expect(fragments).toBe(0);
 });
 
@@ -139,7 +167,10 @@ test('a connection continues while one node after the other changes between VXLA
 test("a fixed address in another node's block is reached from everywhere, until it is removed", async () => {
   const ip = '10.1.2.99';
   const own = clusterState(1, options);
-  await node(1).apply({ ...own, endpoints: [...own.endpoints, endpoint('fixed', [attachment('a', ip)])] });
+  await node(1).apply({
+    ...own,
+    endpoints: [...own.endpoints, endpoint('fixed', [attachment('a', ip)])],
+  });
   for (const n of [2, 4]) await node(n).apply(withSingle(clusterState(n, options), 1, ip));
   const fixed = await cluster.lab.peer(node(1).containerPath('fixed'));
   await fixed.do({ op: 'listenTcp', host: ip, port: 80, text: 'fixed' });
@@ -164,8 +195,14 @@ test('a node that is purged has no route or rule left', async () => {
 test("without WireGuard's link, nothing is sent unencrypted", async () => {
   await node(2).stop();
   node(2).run(`ip link del ${linkOf(2)}`);
-  const sent = await countWhile(node(2).path, 'postrouting', 'oifname eth0 meta l4proto udp', async () => {
-    for (const n of [1, 4]) await ask('a2', { op: 'udp', host: containerIp('a', n), port: 80, timeoutMs: 50 });
-  });
+  const sent = await countWhile(
+    node(2).path,
+    'postrouting',
+    'oifname eth0 meta l4proto udp',
+    async () => {
+      for (const n of [1, 4])
+        await ask('a2', { op: 'udp', host: containerIp('a', n), port: 80, timeoutMs: 50 });
+    },
+  );
   expect(sent).toBe(0);
 });

@@ -62,7 +62,7 @@ test('an upgraded node removes the programs of the release, and its connections 
   expect(await talked).toMatch(/^\d+$/);
 });
 
-test("an encrypted network connects a node of the release, also during and after its upgrade", async () => {
+test('an encrypted network connects a node of the release, also during and after its upgrade', async () => {
   await node(2).stop();
   node(2).install(checkout);
   const options = { numbers, isEncrypted: () => true, keys: await keysOf(cluster) };
