@@ -28,7 +28,9 @@ export async function bundle(): Promise<void> {
   mkdirSync(join(root, '.cache'), { recursive: true });
   const dir = mkdtempSync(join(root, '.cache', 'build-'));
   try {
-    writeFileSync(join(dir, 'package.json'), '{ "type": "commonjs" }\n');
+    // Hides the checkout's `"type": "module"`. NOTE: it names no type itself, because it stays for one more build, and
+    // the files of an older version are ES modules.
+    writeFileSync(join(dir, 'package.json'), '{}\n');
     await bundleCommand(dir);
     await write('src/daemon/main.ts', {
       dir,

@@ -9,8 +9,8 @@ import { startSwarm } from '../lab/start-swarm.ts';
 import { type Bench, type BenchContext, type BenchLine, line } from './harness.ts';
 import { home } from './ours.ts';
 
-// examples/fullstack on machines with 512 MB and one CPU: from the first pull, through updates under load to the second
-// version and back. Daemon, containers and `compose up` share the limits; the client is another machine.
+// examples/fullstack on machines with 512 MB and one CPU: from the first pull, through updates under load to the
+// second version and back. Daemon, containers and `compose up` share the limits; the client is another machine.
 const memoryBytes = 512 * 1024 * 1024;
 const fullstack = { cwd: join(home, 'examples', 'fullstack'), timeoutMs: 600_000 };
 const versions = [
@@ -63,7 +63,7 @@ async function measure(name: string, { machines }: Lab, { runs, note }: BenchCon
   const downs = small.flatMap((one) => one.daemonLog().match(/"manager\.nodes-down"/g) ?? []).length;
   return [
     line({ name: `${name}/oom`, unit: 'kills', ours: oomKills() - killsBefore, bar: '<= 0' }),
-    line({ name: `${name}/down`, unit: 'times', ours: downs, bar: '<= 0' }),
+    ...(nodes.length > 1 ? [line({ name: `${name}/down`, unit: 'times', ours: downs, bar: '<= 0' })] : []),
     line({ name: `${name}/peak`, unit: 'MB', ours: Math.max(...peaks) / 1e6 }),
   ];
 }

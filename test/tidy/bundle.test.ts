@@ -64,6 +64,7 @@ test('every chunk of the command can be the first that is loaded', () => {
 });
 
 const daemon = readFileSync(join(dist, 'daemon.js'), 'utf8');
+const parts = (readList(dist) ?? []).filter((one) => one.startsWith('chunks/'));
 
 // The memory of a node depends on how much code is loaded.
 test.for([
@@ -73,25 +74,32 @@ test.for([
   ["Docker's API", 'createDockerServer'],
 ])('the daemon loads %s on demand', ([, name]) => {
   const hasIt = (code: string): boolean => code.includes(`function ${name}(`);
-  const parts = (readList(dist) ?? []).filter((one) => one.startsWith('chunks/'));
   const holders = parts.filter((one) => hasIt(readFileSync(join(dist, one), 'utf8')));
   expect(holders).toHaveLength(1);
   expect(daemon.slice(0, daemon.indexOf('function '))).not.toContain(holders[0]);
 });
 
+/** Node's modules that are loaded with the daemon and these chunks. */
+function loadedWithDaemon(files: readonly string[]): string {
+  const script = `
+    for (const file of ${JSON.stringify(['daemon.js', ...files])}) require('./' + file);
+    console.error(process.moduleLoadList.join());`;
+  const { stderr, status } = spawnSync(process.execPath, ['-e', script, 'daemon.js', '--help'], {
+    cwd: dist,
+    encoding: 'utf8',
+  });
+  expect(status, stderr).toBe(0);
+  return stderr;
+}
+
 test('the start of the daemon does not load `fetch`', () => {
-  const { stderr } = spawnSync(
-    process.execPath,
-    [
-      '-e',
-      "process.on('exit', () => console.error(process.moduleLoadList.join())); require('./daemon.js')",
-      'daemon.js',
-      '--help',
-    ],
-    { cwd: dist, encoding: 'utf8' },
-  );
-  expect(stderr).toContain('NativeModule https');
-  expect(stderr).not.toContain('undici');
+  const loaded = loadedWithDaemon([]);
+  expect(loaded).toContain('NativeModule https');
+  expect(loaded).not.toContain('undici');
+});
+
+test('every chunk of the daemon can be loaded', () => {
+  expect(loadedWithDaemon(parts)).toContain('NativeModule http2');
 });
 
 test('V8 can keep the daemon with one byte for each character', () => {
