@@ -7,7 +7,7 @@ import { cpuGroupOf, usedMsOf } from './cpu-group.ts';
 import { type Bench, type BenchLine, line, median } from './harness.ts';
 import type { Side } from './measured-side.ts';
 import { image, type Pair, serveImage, startPair } from './pair.ts';
-import { childrenOf, describeMemory, exclusivePssBytes, programOf } from './process-set.ts';
+import { anonymousBytes, childrenOf, describeMemory, exclusivePssBytes, programOf } from './process-set.ts';
 
 // What a node needs for itself while its containers run and nothing happens.
 
@@ -62,6 +62,13 @@ const single: Bench = {
           peer: exclusivePssBytes(peer.group.pids()) / 1e6,
           peerName: 'dockerd, containerd, shims and proxies',
           bar: '<= 0.7',
+        }),
+        line({
+          name: 'footprint/single-anonymous',
+          unit: 'MB',
+          ours: anonymousBytes(ours.group.pids()) / 1e6,
+          peer: anonymousBytes(peer.group.pids()) / 1e6,
+          peerName: 'the same',
         }),
       ];
     }),

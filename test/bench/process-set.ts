@@ -18,6 +18,13 @@ export function exclusivePssBytes(pids: readonly number[]): number {
   return frames.size * pageBytes;
 }
 
+/** The part that is not a copy of a file. The rest depends on how much of each program the kernel has cached. */
+export function anonymousBytes(pids: readonly number[]): number {
+  return pids
+    .map((pid) => /^Pss_Anon:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1])
+    .reduce((sum, kb) => sum + Number(kb) * 1024, 0);
+}
+
 function framesOf(pid: number): bigint[] {
   const mappings = readFileSync(`/proc/${pid}/smaps`, 'utf8').matchAll(
     /^([0-9a-f]+)-([0-9a-f]+) [^]*?^Rss:\s+(\d+)/gm,
