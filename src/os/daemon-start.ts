@@ -7,6 +7,13 @@ import type { Check } from './doctor-disk.ts';
 /** The daemon's exit code if another process uses its directories. */
 export const lockedExitCode = 4;
 
+/** For Node.js. bin/flotilla has the same, and says why. */
+export const daemonFlags: readonly string[] = [
+  '--max-semi-space-size=2',
+  '--heap-growing-percent=50',
+  '--v8-pool-size=1',
+];
+
 export const daemonUsage = `Usage: flotilla daemon
 
 Run the daemon in the foreground. It needs root. Containers keep running when it stops, and the next daemon adopts them.
@@ -44,16 +51,7 @@ export function startDaemon(options: {
   // no other directory busy.
   const child = spawn(
     process.execPath,
-    [
-      '--max-semi-space-size=2',
-      '--v8-pool-size=1',
-      options.script,
-      'daemon',
-      '--ready-fd',
-      '3',
-      '--log-file',
-      logFile,
-    ],
+    [...daemonFlags, options.script, 'daemon', '--ready-fd', '3', '--log-file', logFile],
     {
       detached: true,
       cwd: '/',

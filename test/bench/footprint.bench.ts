@@ -7,7 +7,13 @@ import { cpuGroupOf, usedMsOf } from './cpu-group.ts';
 import { type Bench, type BenchLine, line, median } from './harness.ts';
 import type { Side } from './measured-side.ts';
 import { image, type Pair, serveImage, startPair } from './pair.ts';
-import { anonymousBytes, childrenOf, describeMemory, exclusivePssBytes, programOf } from './process-set.ts';
+import {
+  anonymousBytes,
+  childrenOf,
+  describeMemory,
+  exclusivePssBytes,
+  programOf,
+} from './process-set.ts';
 
 // What a node needs for itself while its containers run and nothing happens.
 

@@ -24,8 +24,17 @@ function smallNodes(name: string, count: number): Bench {
     name,
     needsRoot: true,
     run: async (context) => {
-      const images = [join(home, 'examples', 'images', 'build.ts'), 'node', 'nginx', 'postgres', 'redis'];
-      const mirror = execFileSync(process.execPath, images, { encoding: 'utf8' }).trim().split('\n').at(-1);
+      const images = [
+        join(home, 'examples', 'images', 'build.ts'),
+        'node',
+        'nginx',
+        'postgres',
+        'redis',
+      ];
+      const mirror = execFileSync(process.execPath, images, { encoding: 'utf8' })
+        .trim()
+        .split('\n')
+        .at(-1);
       const lab = await openLab({ nodes: count + 1, mirror: mirror ?? null });
       try {
         return await measure(name, lab, context);
@@ -36,7 +45,11 @@ function smallNodes(name: string, count: number): Bench {
   };
 }
 
-async function measure(name: string, { machines }: Lab, { runs, note }: BenchContext): Promise<BenchLine[]> {
+async function measure(
+  name: string,
+  { machines }: Lab,
+  { runs, note }: BenchContext,
+): Promise<BenchLine[]> {
   const [nodes, client] = [machines.slice(0, -1), machines.at(-1)];
   const killsBefore = oomKills();
   const small = await Promise.all(nodes.map((one) => startSmallMachine(one, memoryBytes)));
@@ -49,9 +62,13 @@ async function measure(name: string, { machines }: Lab, { runs, note }: BenchCon
   }, sampleMs);
   try {
     await first.ok(['compose', 'up', '-d', '--wait'], fullstack);
-    const load = startLoad(client, nodes.map(({ address }) => `http://${address}:8080/api/notes`));
+    const load = startLoad(
+      client,
+      nodes.map(({ address }) => `http://${address}:8080/api/notes`),
+    );
     try {
-      for (let run = 0; run < runs; run += 1) await updateTwice(first, { client, address: nodes[0]?.address ?? '' });
+      for (let run = 0; run < runs; run += 1)
+        await updateTwice(first, { client, address: nodes[0]?.address ?? '' });
     } finally {
       const results = await load.end();
       note([loadText(results), ...results.flatMap((one) => one.failures).slice(0, 3)].join('\n'));
@@ -59,11 +76,15 @@ async function measure(name: string, { machines }: Lab, { runs, note }: BenchCon
   } finally {
     clearInterval(sampling);
   }
-  note(`the most memory of each node, without cached files: ${peaks.map((one) => Math.round(one / 1e6)).join(', ')} MB`);
+  note(
+    `the most memory of each node, without cached files: ${peaks.map((one) => Math.round(one / 1e6)).join(', ')} MB`,
+  );
   const downs = small.flatMap((one) => one.daemonLog().match(/"manager\.nodes-down"/g) ?? []).length;
   return [
     line({ name: `${name}/oom`, unit: 'kills', ours: oomKills() - killsBefore, bar: '<= 0' }),
-    ...(nodes.length > 1 ? [line({ name: `${name}/down`, unit: 'times', ours: downs, bar: '<= 0' })] : []),
+    ...(nodes.length > 1
+      ? [line({ name: `${name}/down`, unit: 'times', ours: downs, bar: '<= 0' })]
+      : []),
     line({ name: `${name}/peak`, unit: 'MB', ours: Math.max(...peaks) / 1e6 }),
   ];
 }
@@ -75,7 +96,8 @@ async function updateTwice(
   for (const { files, isSecond } of versions) {
     await manager.ok(['compose', ...files, 'up', '-d', '--wait'], fullstack);
     const answer = client.shell(`curl -fsS -m 30 http://${address}:8080/api/notes`);
-    if (answer.includes('second version') !== isSecond) throw new Error(`the wrong version answers: ${answer}`);
+    if (answer.includes('second version') !== isSecond)
+      throw new Error(`the wrong version answers: ${answer}`);
   }
 }
 

@@ -3,15 +3,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cachedDataVersionTag } from 'node:v8';
 import { expect, test } from 'vitest';
+import { daemonFlags } from '../../src/os/daemon-start.ts';
 
 const path = join(import.meta.dirname, '..', '..', 'bin', 'flotilla');
 const launcher = readFileSync(path, 'utf8');
 
-test.for([
-  ['the command', /exec "\$node" (.*) -- .*flotilla\.cjs/],
-  ['the daemon', /exec "\$node" (.*) "\$home\/dist\/daemon\.js/],
-] as const)('Node accepts the compiled code of its own modules with the flags of %s', ([, pattern]) => {
-  const flags = pattern.exec(launcher)?.[1]?.split(' ') ?? [];
+test('Node accepts the compiled code of its own modules with the flags of the command', () => {
+  const flags = /exec "\$node" (.*) -- .*flotilla\.cjs/.exec(launcher)?.[1]?.split(' ') ?? [];
   expect(flags).not.toEqual([]);
   const tag = execFileSync(
     process.execPath,
@@ -19,6 +17,10 @@ test.for([
     { encoding: 'utf8', env: {} },
   );
   expect(Number(tag)).toBe(cachedDataVersionTag());
+});
+
+test('the daemon has the same flags, whether a command or systemd starts it', () => {
+  expect(launcher).toContain(`exec "$node" ${daemonFlags.join(' ')} "$home/dist/daemon.js"`);
 });
 
 test('another Node.js can be chosen, but not one that is too old', () => {

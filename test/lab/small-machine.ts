@@ -31,7 +31,8 @@ export async function startSmallMachine(machine: Machine, memoryBytes: number): 
     machine.start(['sh', '-c', enter, 'sh', ...command], { ...options, env: { FLOTILLA_NODEJS: node } });
   const run = async (command: readonly string[], options: RunOptions = {}): Promise<string> => {
     const { code, stdout, stderr } = await runProcess(() => start(command, options), options);
-    if (code !== 0) throw new Error(`${machine.name}: ${command.join(' ')} ended with ${code}\n${stderr}`);
+    if (code !== 0)
+      throw new Error(`${machine.name}: ${command.join(' ')} ended with ${code}\n${stderr}`);
     return stdout;
   };
   await run(['cp', '--reflink=never', process.execPath, node], { timeoutMs: 120_000 });
@@ -50,7 +51,8 @@ function groupOf(controller: string, name: string): string {
 
 function limit({ memory, cpu }: { readonly memory: string; readonly cpu: string }, bytes: number): void {
   for (const dir of [memory, cpu]) mkdirSync(`${dir}/system`, { recursive: true });
-  if (isUnified) for (const dir of [root, memory]) writeFileSync(`${dir}/cgroup.subtree_control`, '+memory +cpu');
+  if (isUnified)
+    for (const dir of [root, memory]) writeFileSync(`${dir}/cgroup.subtree_control`, '+memory +cpu');
   // Node.js sizes its heap by the limit of its own group, as it would by the memory of a real machine.
   for (const dir of [memory, `${memory}/system`])
     writeFileSync(`${dir}/${isUnified ? 'memory.max' : 'memory.limit_in_bytes'}`, String(bytes));
