@@ -12,6 +12,7 @@ import type { Manager } from '../manager/manager.ts';
 import type { Queries } from '../manager/queries.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
 import type { AgentSessions } from '../membership/agent-sessions.ts';
+import type { EtcdLink } from '../membership/etcd-link.ts';
 import type { Links } from '../membership/links.ts';
 import type { OwnMembership } from '../membership/membership.ts';
 import type { SplitWatch } from '../membership/split-watch.ts';
@@ -48,8 +49,10 @@ export type NodeParts = {
   readonly random: Random;
   readonly log: Log;
   readonly proxies: ProxySettings;
-  /** null on a worker. */
+  /** null on a worker, and on a manager that waits for etcd. */
   readonly manager: ManagerParts | null;
+  /** Only on a manager that uses etcd. */
+  readonly etcd?: EtcdLink | undefined;
   /** Both are null outside of a cluster. */
   readonly membership: OwnMembership | null;
   readonly links: Links | null;

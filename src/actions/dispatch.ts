@@ -97,7 +97,14 @@ export function createDispatch(
     await ready();
     return route(checkInput(operation, await read()), caller);
   };
-  return Object.assign(dispatch, { context });
+  const { etcd } = parts;
+  if (etcd === undefined || manager !== null) return Object.assign(dispatch, { context });
+  // A manager that waits for etcd works like a worker, but has another reason to refuse calls.
+  const waiting: Dispatch = (...call) =>
+    dispatch(...call).catch((error: unknown) => {
+      throw (isAppError(error, 'DAEMON_NOT_MANAGER') ? etcd.problem() : null) ?? error;
+    });
+  return Object.assign(waiting, { context });
 }
 
 function byOperation(actions: readonly Action[]): ReadonlyMap<Operation, Action> {
@@ -125,7 +132,8 @@ async function onLeader(
   try {
     return await call();
   } catch (error) {
-    if (isAppError(error, 'MANAGER_NO_QUORUM')) return fromCopy(error);
+    if (isAppError(error, 'MANAGER_NO_QUORUM') || isAppError(error, 'MANAGER_STORE_UNAVAILABLE'))
+      return fromCopy(error);
     // NOTE: the copy of the store has everything, so a list that an older leader doesn't know is complete.
     if (isAppError(error, 'DAEMON_NODE_OUTDATED')) return here();
     throw error;

@@ -47,6 +47,11 @@ const storeInvitation = named(
   }),
 );
 
+/** The stores that a node can use besides the embedded one. */
+const stores = optional(listOf(text));
+/** For a new manager of a cluster on etcd: its settings, and the key of its data. */
+const storeAccess = optional(text);
+
 const joining = {
   tokenId: text,
   secret: text,
@@ -55,6 +60,7 @@ const joining = {
   /** For a manager: its address for the others, and the newest feature level that it supports. */
   address: text,
   featureLevel: integer,
+  stores,
 };
 
 const admitted = {
@@ -64,6 +70,7 @@ const admitted = {
   certificate: text,
   managers: listOf(text),
   store: nullable(storeInvitation),
+  storeAccess,
 };
 
 export const admitNode = operation({
@@ -139,7 +146,7 @@ export const takeRole = operation({
   summary:
     'Get a new certificate for the calling node, after it was promoted or demoted, or when the CA is being replaced',
   newKeys: 'dropped',
-  body: message(object({ publicKey, address: text, featureLevel: integer })),
+  body: message(object({ publicKey, address: text, featureLevel: integer, stores })),
   response: message(
     object({
       role,
@@ -150,6 +157,7 @@ export const takeRole = operation({
       incarnation: optional(integer),
       managers: listOf(text),
       store: nullable(storeInvitation),
+      storeAccess,
     }),
   ),
 });

@@ -7,6 +7,7 @@ import {
   number,
   object,
   oneOf,
+  optional,
   text,
   type ValueOf,
   variants,
@@ -77,7 +78,8 @@ const storeMetrics = named(
 export type StoreStatus = ValueOf<typeof storeStatusMessage>;
 const storeStatusMessage = named(
   'StoreStatus',
-  'The store from the perspective of this member. `alarms`: problems that an operator should check.',
+  'The store from the perspective of this member. `alarms`: problems that an operator should check. ' +
+    '`etcdUrl`: where the state is, unless the store is the embedded one.',
   object({
     memberId: text,
     clusterId: text,
@@ -90,6 +92,7 @@ const storeStatusMessage = named(
     featureLevel: integer,
     isAutolocked: flag,
     metrics: storeMetrics,
+    etcdUrl: optional(text),
   }),
 );
 

@@ -52,12 +52,25 @@ const settings = named(
   }),
 );
 
+export type EtcdSettings = ValueOf<typeof etcdSettings>;
+export const etcdSettings = named(
+  'EtcdSettings',
+  'How managers reach etcd. `url`: `etcd://HOST:PORT,…[/PREFIX]`. With `tls`, the connection is encrypted; its ' +
+    "values are in PEM format, and without `ca`, the machine's usual CAs are trusted. No response contains them.",
+  object({
+    url: text,
+    tls: optional(object({ ca: optional(text), certificate: optional(text), privateKey: optional(text) })),
+    login: optional(object({ user: text, password: text })),
+  }),
+);
+
 export type SwarmStatus = ValueOf<typeof swarmStatusMessage>;
 const swarmStatusMessage = named(
   'SwarmStatus',
   'Whether this node is part of a cluster, and its role. `locked`: it is a manager that needs the unlock ' +
     'key. `managers`: the known addresses of managers. `isReady`: it can get containers, and a manager has its ' +
-    'vote. `heartbeatMs`: the heartbeat period of the cluster; only managers know it.',
+    'vote. `heartbeatMs`: the heartbeat period of the cluster; only managers know it. `etcdUrl`: on a manager that ' +
+    'uses etcd; `storeProblem`: why it can\'t at the moment.',
   object({
     state: oneOf('inactive', 'active', 'locked'),
     nodeId: text,
@@ -68,6 +81,8 @@ const swarmStatusMessage = named(
     address: optional(nullable(text)),
     isReady: optional(flag),
     heartbeatMs: optional(integer),
+    etcdUrl: optional(text),
+    storeProblem: optional(text),
   }),
 );
 
@@ -85,8 +100,8 @@ export const initSwarm = operation({
   path: '/v1/swarm/init',
   permission: 'admin',
   runsOn: 'here',
-  summary: 'Make this node the first manager of a cluster. Its applications keep running',
-  body: message(object({ ...addresses, settings: optional(settings) })),
+  summary: 'Make this node the first manager of a cluster. Its applications keep running. With `store`, the state moves to etcd',
+  body: message(object({ ...addresses, settings: optional(settings), store: optional(etcdSettings) })),
   response: message(object({ nodeId: text, address: text })),
 });
 
@@ -108,6 +123,17 @@ export const setSwarmAddress = operation({
   summary: 'Change the address that other nodes use for this one, or tell it where the managers are',
   body: message(object({ advertiseAddress: optional(text), managers: listOf(text) })),
   response: message(object({ address: text })),
+});
+
+export const setSwarmStore = operation({
+  method: 'PUT',
+  path: '/v1/swarm/store',
+  permission: 'admin',
+  runsOn: 'here',
+  summary:
+    'Replace the settings with which the managers reach etcd. `missed`: the managers that have not got them',
+  body: message(etcdSettings),
+  response: message(object({ changed: listOf(text), missed: listOf(text) })),
 });
 
 export const leaveSwarm = operation({

@@ -53,6 +53,7 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     random,
     log,
     membership,
+    etcd: member.etcd,
     ...withEvents(wiring, queries),
     ...role,
     usage,

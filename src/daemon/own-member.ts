@@ -6,7 +6,8 @@ import type { Secret } from '../base/secret.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { lockDataDir } from '../os/data-dir-lock.ts';
 import { checkListen, ClusterListener } from '../server/cluster-listener.ts';
-import { hasLostStore, OwnMembership, removeFormerStores } from '../membership/membership.ts';
+import type { EtcdLink } from '../membership/etcd-link.ts';
+import { hasLostStore, OwnMembership, removeFormerStores, usesEtcd } from '../membership/membership.ts';
 import { roleChange } from '../membership/role.ts';
 import { writeNodeId } from '../membership/identity.ts';
 
@@ -16,8 +17,10 @@ export type OwnMember = {
   readonly membership: OwnMembership | null;
   /** For other nodes; null on a laptop and on a worker. */
   readonly listener: ClusterListener | null;
-  /** null on a worker. */
+  /** null on a worker, and on a manager that waits for etcd. */
   readonly store: ManagerStore | null;
+  /** Only on a manager that uses etcd. */
+  readonly etcd: EtcdLink | undefined;
   readonly closeStore: () => Promise<void> | void;
   /** Takes the role that the cluster has for this node. Out: whether it is a new one. */
   readonly takeRole: () => Promise<boolean>;
@@ -66,8 +69,6 @@ async function openMembership({
 export async function openMember(options: MemberOptions): Promise<OwnMember> {
   const { rootDir, unlockKey, clock, random, log, restart } = options;
   const { membership, isWorker } = await openMembership(options);
-  const listener =
-    membership === null || isWorker ? null : await ClusterListener.open(membership, clock, log);
   const takeRole =
     membership === null
       ? () => Promise.resolve(false)
@@ -82,19 +83,34 @@ export async function openMember(options: MemberOptions): Promise<OwnMember> {
       () => options.onFatal(error),
     );
   };
+  const etcd = isWorker ? undefined : await openEtcd(membership, { ...options, onFatal });
+  const hasStore = !isWorker && etcd?.store !== null;
+  const listener =
+    membership === null || !hasStore ? null : await ClusterListener.open(membership, clock, log);
   const cluster = membership === null || listener === null ? null : { membership, listener };
-  const store = isWorker
-    ? null
-    : await (
-        await import('./node-store.ts')
-      ).openNodeStore({ rootDir, cluster, clock, random, log, unlockKey, onFatal });
+  const openEmbedded = async (): Promise<ManagerStore> => {
+    const { openNodeStore } = await import('./node-store.ts');
+    return openNodeStore({ rootDir, cluster, clock, random, log, unlockKey, onFatal });
+  };
+  const store = hasStore ? (etcd?.store ?? (await openEmbedded())) : null;
   return {
     membership,
     listener,
     store,
+    etcd,
     // NOTE: a worker has no store, but uses the same lock.
-    closeStore: store?.close ?? lockDataDir(`${rootDir}/store`),
+    closeStore: etcd?.close ?? store?.close ?? lockDataDir(`${rootDir}/store`),
     takeRole,
     expectRemoval: () => void (isLeaving = true),
   };
+}
+
+/** No other node loads the client of etcd. */
+async function openEtcd(
+  membership: OwnMembership | null,
+  options: MemberOptions,
+): Promise<EtcdLink | undefined> {
+  if (membership === null || !usesEtcd(options.rootDir, membership.now)) return undefined;
+  const { EtcdLink } = await import('../membership/etcd-link.ts');
+  return EtcdLink.open({ ...options, membership });
 }

@@ -18,7 +18,7 @@ type Wiring = Pick<NodeParts, 'nodeId' | 'clock' | 'random' | 'log'> & {
 /** What differs between a single node, a worker and a manager of a cluster. */
 export async function roleParts({
   manager,
-  member: { membership, store },
+  member: { membership, store, etcd },
   nodeId,
   clock,
   random,
@@ -33,7 +33,7 @@ export async function roleParts({
   const { agentSessions } = await import('../membership/agent-sessions.ts');
   const { queries } = manager;
   const calls = new NodeCalls(clock, random);
-  const quorum = quorumOf({ store, queries, membership, clock });
+  const quorum = etcd?.quorum ?? quorumOf({ store, queries, membership, clock });
   const links = managerLinks({ store, membership, clock, quorum, calls });
   const sessions = agentSessions({ manager, store, calls, nodeId, clock, log });
   const splits = new SplitWatch({ store, membership, queries, clock, log });

@@ -1,11 +1,13 @@
 import { AppError } from '../base/app-error.ts';
 import { rootDirOf } from '../base/daemon-dirs.ts';
 import { Secret } from '../base/secret.ts';
-import { backupStopped } from '../manager/store/ops/backup.ts';
+import { backupStopped, writeBackup } from '../manager/store/ops/backup.ts';
 import { recoverFromLostQuorum, setAsideForRejoin } from '../manager/store/ops/recover.ts';
+import { isOnEtcd } from '../manager/store/ops/stopped-store.ts';
 import { verifyStopped } from '../manager/store/ops/verify.ts';
 import { OwnMembership, storeDirOf } from '../membership/membership.ts';
 import { restoreNode, restoreStore } from '../membership/restore-node.ts';
+import { realClock } from '../os/real-clock.ts';
 
 /**
  * Operations on a stopped manager's store, as a separate executable that the command starts, because the
@@ -31,6 +33,7 @@ async function main(args: readonly string[]): Promise<unknown> {
   const dir = named === '' ? await ownStoreDir(rootDir) : named;
   const given = process.env['FLOTILLA_UNLOCK_KEY'];
   const unlockKey = given === undefined || given === '' ? null : new Secret(given);
+  if (verb !== 'rejoin' && isOnEtcd(dir)) return onEtcd(verb, { dir, path, unlockKey });
   switch (verb) {
     case 'backup':
       return backupStopped(dir, pathOf(path), unlockKey);
@@ -47,6 +50,26 @@ async function main(args: readonly string[]): Promise<unknown> {
         hint: 'backup, restore, recover, rejoin, verify',
       });
   }
+}
+
+async function onEtcd(
+  verb: string | undefined,
+  given: { readonly dir: string; readonly path: string | undefined; readonly unlockKey: Secret | null },
+): Promise<unknown> {
+  if (verb === 'recover')
+    throw new AppError({
+      code: 'DAEMON_USAGE',
+      message: 'this swarm uses etcd, so one manager is enough, and there is no majority to recover',
+      hint:
+        'start the daemon, and remove lost managers: flotilla node demote NODE; ' +
+        'if etcd itself is lost, see docs/etcd.md',
+    });
+  const { readStoppedEtcd } = await import('../membership/etcd-stopped.ts');
+  const { url, identity, state } = await readStoppedEtcd(given.dir, given.unlockKey, realClock);
+  if (verb === 'backup') return writeBackup(pathOf(given.path), { identity, state });
+  const { clusterId, incarnation, memberId } = identity;
+  const objects = Object.values(state.view.tables).reduce((sum, table) => sum + table.size, 0);
+  return { etcdUrl: url, clusterId, incarnation, memberId, lastIndex: state.view.revision, objects };
 }
 
 /** NOTE: a machine that has joined a swarm still has its store from before, which says nothing about the swarm. */

@@ -47,7 +47,7 @@ type AdmissionRequest = {
   /** The client's address. */
   readonly origin: string;
   /** Called once the token has been accepted; throws if the node can't join for another reason. */
-  readonly check?: () => void;
+  readonly check?: (role: NodeRole) => void;
 };
 
 type AdmissionOptions = {
@@ -273,7 +273,7 @@ export class Admission {
     const { planner, store } = this.#options;
     const role = this.#roleFor(request);
     checkPublicKey(request.publicKey);
-    request.check?.();
+    request.check?.(role);
     const { result: nodeId } = await planner.submit((view, idGenerator) => {
       const id = idGenerator.id();
       const node = {
@@ -293,6 +293,7 @@ export class Admission {
     const { planner, store } = this.#options;
     const role = this.#roleFor(request);
     checkPublicKey(request.publicKey);
+    request.check?.(role);
     const { clusterId, incarnation } = store.cluster();
     const { result: memberId } = await planner.submit((view, idGenerator) => {
       const id = role === 'manager' ? idGenerator.id() : null;

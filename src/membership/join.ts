@@ -8,7 +8,7 @@ import { type JoinToken, parseToken } from '../trust/join-token.ts';
 import { nodeTransport } from '../wire/node-tls.ts';
 import { managerAddress } from './addresses.ts';
 import { askLeader, managerClient } from './managers.ts';
-import type { Membership } from './membership.ts';
+import { accessIn, type Membership, ownStores } from './membership.ts';
 
 /** Certificates are valid from an hour before now: this leaves some of it for the transfer. */
 const clockMsMax = 50 * 60_000;
@@ -48,6 +48,7 @@ async function askManager(address: string, token: JoinToken, options: JoinOption
       publicKey,
       address: advertiseAddress,
       featureLevel: featureLevelOwn,
+      stores: ownStores,
       hostSubnets,
     },
   });
@@ -63,6 +64,7 @@ async function askManager(address: string, token: JoinToken, options: JoinOption
     advertiseAddress,
     managers: admitted.managers,
     store: admitted.store,
+    ...accessIn(admitted),
   };
 }
 

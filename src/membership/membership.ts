@@ -18,7 +18,7 @@ import {
   identityShape,
   readIdentity,
 } from '../manager/store/identity.ts';
-import { setAsidePrefix, storeNames } from '../manager/store/ops/stopped-store.ts';
+import { isOnEtcd, setAsidePrefix, storeNames } from '../manager/store/ops/stopped-store.ts';
 import { realDisk } from '../os/disk.ts';
 import {
   ensureDir,
@@ -32,6 +32,7 @@ import {
 } from '../os/files.ts';
 import type { NodeIdentity } from '../trust/certificate.ts';
 import type { NodeCredentials } from '../wire/node-tls.ts';
+import { writeNodeId } from './identity.ts';
 import { openKey, sealKey } from './sealed-key.ts';
 
 /** This node's membership in its cluster. Addresses are host:port. */
@@ -48,10 +49,12 @@ export type Membership = {
   /** IDs of nodes that are not trusted as managers any more, although their certificates may be valid. */
   readonly formerManagers?: readonly string[] | undefined;
   /**
-   * The initial identity of a joined manager's store. null on a worker, and on the first manager, whose store
-   * existed before.
+   * The initial identity of a joined manager's store. null on a worker, and on the first manager, whose embedded
+   * store existed before.
    */
   readonly store: StoreIdentity | null;
+  /** With etcd: its settings and key, until the next start has moved them into the store's directory. */
+  readonly storeAccess?: Secret | undefined;
   /** That of the cluster when this node last changed its role, or came back after a restore. */
   readonly incarnation?: number | undefined;
   /** `store restore` has made it the first manager, and `swarm init` has not been run since. */
@@ -76,6 +79,7 @@ const shape = object({
   managers: listOf(text),
   formerManagers: optional(listOf(text)),
   store: nullable(identityShape),
+  storeAccess: optional(text),
   incarnation: optional(integer),
   isRestored: optional(flag),
 });
@@ -167,6 +171,26 @@ export class OwnMembership {
       await renameDurable(`${this.#rootDir}/store`, `${dirIn(this.#rootDir)}/former-store`);
     await removeTree(dirIn(this.#rootDir));
   }
+
+  /**
+   * Like `remove`, for the last manager, which stays the same node. `movesStore`: it has joined, and the closed store of
+   * the cluster takes the place of that from before, which is set aside.
+   */
+  async continueAlone({ movesStore }: { readonly movesStore: boolean }): Promise<void> {
+    const rootDir = this.#rootDir;
+    const [source, target] = [storeDirOf(rootDir, this.#now), storeDirOf(rootDir, null)];
+    await writeNodeId(rootDir, this.#now.identity.nodeId);
+    if (movesStore) {
+      this.#isRemoved = true;
+      await this.#writing.catch(() => undefined);
+      // NOTE: first, because a manager whose store is missing would begin an empty one.
+      await OwnMembership.forget(rootDir);
+      if (await pathExists(target))
+        await renameDurable(target, `${rootDir}/set-aside-store-${this.#now.identity.memberId}`);
+      await renameDurable(source, target);
+    }
+    await this.remove({ withStore: false });
+  }
 }
 
 /**
@@ -224,8 +248,20 @@ async function readSaved(rootDir: string): Promise<SavedMembership | null> {
   if (json === null) return null;
   const parsed = parseJsonText(shape, json, 'membership.json');
   if (parsed.kind === 'refused') throw damaged(rootDir, problemsText(parsed.problems));
-  const { format: _, clusterId, nodeId, role, memberId, ...rest } = parsed.value;
-  return { identity: { clusterId, nodeId, role, memberId }, ...rest };
+  const { format: _, clusterId, nodeId, role, memberId, storeAccess, ...rest } = parsed.value;
+  return { identity: { clusterId, nodeId, role, memberId }, ...rest, ...accessIn({ storeAccess }) };
+}
+
+/** The stores that this version can use besides the embedded one. */
+export const ownStores: readonly string[] = ['etcd'];
+
+/** In: the response of a manager, or the saved membership. */
+export function accessIn({
+  storeAccess,
+}: {
+  readonly storeAccess?: string | undefined;
+}): Pick<Membership, 'storeAccess'> {
+  return { storeAccess: storeAccess === undefined ? undefined : new Secret(storeAccess) };
 }
 
 function damaged(rootDir: string, reason: string): AppError {
@@ -255,6 +291,7 @@ export async function writeMembership(
       format: 1,
       ...identity,
       ...rest,
+      storeAccess: rest.storeAccess?.reveal(),
       certificate,
       ca,
       privateKey: isPlain ? privateKey.reveal() : '',
@@ -273,6 +310,11 @@ export function storeDirOf(rootDir: string, membership: Pick<Membership, 'store'
   return membership === null || membership.store === null
     ? `${rootDir}/store`
     : `${dirIn(rootDir)}/store`;
+}
+
+/** Whether this manager's store is etcd. */
+export function usesEtcd(rootDir: string, membership: Pick<Membership, 'store' | 'storeAccess'>): boolean {
+  return membership.storeAccess !== undefined || isOnEtcd(storeDirOf(rootDir, membership));
 }
 
 function dirIn(rootDir: string): string {

@@ -6,7 +6,7 @@ import { createKeyPair } from '../trust/certificate.ts';
 import { parseToken } from '../trust/join-token.ts';
 import { caAt, type JoinOptions } from './join.ts';
 import { askLeader, managerClient } from './managers.ts';
-import type { Membership } from './membership.ts';
+import { accessIn, type Membership, ownStores } from './membership.ts';
 
 /**
  * Asks the manager of a restored cluster to take this node back, with its ID and its containers. The token does what
@@ -36,6 +36,7 @@ export async function askToReturn(
         nodeId,
         address: advertiseAddress,
         featureLevel: featureLevelOwn,
+        stores: ownStores,
         follows: { incarnation, revision },
       },
     });
@@ -48,6 +49,7 @@ export async function askToReturn(
     advertiseAddress,
     managers,
     store,
+    ...accessIn(admitted),
     formerManagers: [],
     incarnation: admitted.incarnation,
     isRestored: undefined,

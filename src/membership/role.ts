@@ -8,7 +8,7 @@ import type { NodeObject } from '../model/objects.ts';
 import { createKeyPair } from '../trust/certificate.ts';
 import { changeMembers } from './leader.ts';
 import { askLeader, managerClient, managerTrust } from './managers.ts';
-import type { Membership, OwnMembership } from './membership.ts';
+import { accessIn, type Membership, type OwnMembership, ownStores } from './membership.ts';
 
 /** The client of the command that changed the role may be connected to this node, and gets its response first. */
 const responseMs = 300;
@@ -68,7 +68,7 @@ async function askForRole(now: Membership): Promise<Membership> {
   const { publicKey, privateKey } = createKeyPair();
   const taken = await askLeader(managers, (address) =>
     managerClient(address, managerTrust(now)).call(takeRole, {
-      body: { publicKey, address: advertiseAddress, featureLevel: featureLevelOwn },
+      body: { publicKey, address: advertiseAddress, featureLevel: featureLevelOwn, stores: ownStores },
     }),
   );
   return {
@@ -78,29 +78,29 @@ async function askForRole(now: Membership): Promise<Membership> {
     managers: taken.managers,
     incarnation: taken.incarnation,
     // The same member keeps its store.
-    store: taken.memberId === identity.memberId ? now.store : taken.store,
+    ...(taken.memberId === identity.memberId ? {} : { store: taken.store, ...accessIn(taken) }),
   };
 }
 
 /**
  * Prepares the demotion of a manager. One that is up leaves the store by itself; the others lose their vote
- * now. Errors: MANAGER_QUORUM_AT_RISK.
+ * now. With etcd, one manager that stays is enough. Errors: MANAGER_QUORUM_AT_RISK.
  */
 export async function releaseManager(
   store: ManagerStore,
   { memberId, status, hostname }: NodeObject,
-  clock: Clock,
+  { clock, isOnEtcd }: { readonly clock: Clock; readonly isOnEtcd: boolean },
 ): Promise<void> {
   if (memberId === undefined) return;
   if (status === 'down') return changeMembers(store, { kind: 'remove', memberId }, clock);
   const staying = store.status().members.filter((one) => one.role === 'voter' && one.id !== memberId);
   const reachable = staying.filter((one) => one.isReachable).length;
-  if (reachable > staying.length / 2) return;
+  if (reachable > (isOnEtcd ? 0 : staying.length / 2)) return;
   throw new AppError({
     code: 'MANAGER_QUORUM_AT_RISK',
     message:
       `without ${hostname}, ${reachable} of ${staying.length} managers would be reachable, ` +
-      'and a majority is needed',
+      `and ${isOnEtcd ? 'one' : 'a majority'} is needed`,
     hint: 'bring the other managers back first, or promote another node',
   });
 }

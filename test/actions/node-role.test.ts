@@ -22,12 +22,23 @@ function storeOf(reachable: Readonly<Record<string, boolean>>): OpenedStore {
   } as unknown as OpenedStore;
 }
 
+const embedded = { clock: realClock, isOnEtcd: false };
+
 test("a manager can't be demoted if the remaining ones have no majority", async () => {
   const node = { memberId: 'm1', status: 'ready', hostname: 'one' } as NodeObject;
-  await releaseManager(storeOf({ m1: true, m2: true, m3: true }), node, realClock);
+  await releaseManager(storeOf({ m1: true, m2: true, m3: true }), node, embedded);
   await expect(
-    releaseManager(storeOf({ m1: true, m2: true, m3: false }), node, realClock),
+    releaseManager(storeOf({ m1: true, m2: true, m3: false }), node, embedded),
   ).rejects.toMatchObject({ code: 'MANAGER_QUORUM_AT_RISK' });
+});
+
+test('with etcd, a manager can be demoted if one other is reachable', async () => {
+  const node = { memberId: 'm1', status: 'ready', hostname: 'one' } as NodeObject;
+  const onEtcd = { clock: realClock, isOnEtcd: true };
+  await releaseManager(storeOf({ m1: true, m2: true, m3: false }), node, onEtcd);
+  await expect(releaseManager(storeOf({ m1: true, m2: false }), node, onEtcd)).rejects.toThrow(
+    'and one is needed',
+  );
 });
 
 /** Another manager sends a call to this one. */

@@ -31,7 +31,7 @@ export const shortSuite: readonly string[] = Object.entries({
     'image-transfers',
     'shutdown',
   ],
-  cluster: ['access', 'application', 'autolock', 'backup', 'built-images', 'data', 'join', 'managers'],
+  cluster: ['access', 'application', 'autolock', 'backup', 'built-images', 'data', 'etcd', 'join', 'managers'],
   ingress: ['cluster', 'proxy', 'updates'],
   ui: ['one-machine'],
   docker: ['containers'],

@@ -1,4 +1,4 @@
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -128,6 +128,11 @@ export class Machine {
       env: { ...this.#environment(), ...options.env },
       stdio: ['pipe', 'pipe', 'pipe'],
     });
+  }
+
+  /** Runs a program with only its network. Signals reach the program, and the caller has to end it. */
+  startInNetwork(command: readonly string[], options: SpawnOptions): ChildProcess {
+    return spawn('nsenter', [...this.#enter().slice(0, 2), ...command], options);
   }
 
   /** The output of a shell command on it. Errors: if it fails. */

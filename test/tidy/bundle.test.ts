@@ -70,6 +70,7 @@ const parts = (readList(dist) ?? []).filter((one) => one.startsWith('chunks/'));
 test.for([
   ['the manager', 'createManager'],
   ['the store', 'openStore'],
+  ['the store in etcd', 'openEtcdStore'],
   ['the sessions of other nodes', 'managerEnd'],
   ["Docker's API", 'createDockerServer'],
 ])('the daemon loads %s on demand', ([, name]) => {

@@ -41,7 +41,10 @@ export const betweenNodeActions: readonly Action[] = [
       ...body,
       secret: new Secret(body.secret),
       origin: peer?.address ?? '',
-      check: () => refuseOverlaps(context.queries.all('network'), { hostname, hostSubnets }),
+      check: (role) => {
+        requireStore(context, { ...body, role });
+        refuseOverlaps(context.queries.all('network'), { hostname, hostSubnets });
+      },
     });
     return welcome(context, admitted, body);
   }),
@@ -52,6 +55,7 @@ export const betweenNodeActions: readonly Action[] = [
       secret: new Secret(body.secret),
       origin: peer?.address ?? '',
       isProven: peer?.problem === null && peer.identity?.nodeId === body.nodeId,
+      check: (role) => requireStore(context, { ...body, role }),
     });
     const ca = admission.trustedCas();
     return { ...(await welcome(context, admitted, body)), ca, incarnation: store.cluster().incarnation };
@@ -66,12 +70,14 @@ export const betweenNodeActions: readonly Action[] = [
     certificate: admission.renew(returningNode(caller, clock.nowMs()), body.publicKey),
     managers: managersOf(store),
   })),
-  managerAction(takeRole, async ({ admission, store, clock, log }, { body }, caller) => {
+  managerAction(takeRole, async (context, { body }, caller) => {
+    const { admission, store, clock, log } = context;
     const former = returningNode(caller, clock.nowMs());
     const identity = admission.identityNow(former);
     checkPublicKey(body.publicKey);
     const { role, memberId } = identity;
     const { address, featureLevel } = body;
+    requireStore(context, { ...body, role, hostname: address });
     const isNew = memberId !== former.memberId;
     if (isNew) log.info('cluster.role-taken', { node: identity.nodeId, role });
     if (isNew && former.memberId !== null)
@@ -86,7 +92,7 @@ export const betweenNodeActions: readonly Action[] = [
       ca: admission.trustedCas(),
       incarnation: store.cluster().incarnation,
       managers: managersOf(store),
-      store: memberId === null || !isNew ? null : store.invite(memberId),
+      ...invitationFor(context, isNew ? memberId : null),
     };
   }),
   managerAction(callLeader, async ({ ownWriters, store }, { body }, { signal }) => {
@@ -132,17 +138,49 @@ export const betweenNodeActions: readonly Action[] = [
 const copies = new SharedWork<void, never>();
 
 async function welcome(
-  { store, clock, log }: ManagerContext,
+  context: ManagerContext,
   { identity, certificate }: { readonly identity: NodeIdentity; readonly certificate: string },
   node: { readonly hostname: string; readonly address: string; readonly featureLevel: number },
 ): Promise<ValueOf<typeof admitNode.response.shape>> {
+  const { store, clock, log } = context;
   const { memberId, role, nodeId, clusterId } = identity;
   const { hostname, address, featureLevel } = node;
   log.info('cluster.node-admitted', { node: nodeId, role, hostname });
   if (memberId !== null)
     await changeMembers(store, { kind: 'join', memberId, address, featureLevel }, clock);
-  const invitation = memberId === null ? null : store.invite(memberId);
-  return { nodeId, clusterId, role, certificate, managers: managersOf(store), store: invitation };
+  const invitation = invitationFor(context, memberId);
+  return { nodeId, clusterId, role, certificate, managers: managersOf(store), ...invitation };
+}
+
+/** NOTE: this is the only place where the key of the data in etcd leaves the process. Workers are no members. */
+function invitationFor(
+  { store, etcd }: ManagerContext,
+  memberId: string | null,
+): Pick<ValueOf<typeof admitNode.response.shape>, 'store' | 'storeAccess'> {
+  if (memberId === null) return { store: null };
+  const access = etcd === undefined ? {} : { storeAccess: etcd.access().reveal() };
+  return { store: store.invite(memberId), ...access };
+}
+
+/** Errors: MANAGER_FEATURE_LEVEL if the node would be a manager that can't use the cluster's store. */
+function requireStore(
+  { etcd }: ManagerContext,
+  node: {
+    readonly role: NodeIdentity['role'];
+    readonly hostname: string;
+    readonly stores?: readonly string[] | undefined;
+  },
+): void {
+  if (etcd !== undefined && node.role === 'manager' && node.stores?.includes('etcd') !== true)
+    throw withoutEtcd(node.hostname);
+}
+
+export function withoutEtcd(hostname: string): AppError {
+  return new AppError({
+    code: 'MANAGER_FEATURE_LEVEL',
+    message: `${hostname} can't be a manager: this swarm keeps its state in etcd, which needs version 0.2`,
+    hint: 'upgrade it first; until then, it can be a worker',
+  });
 }
 
 /** Containers on the node could not reach these subnets any more. Errors: DAEMON_SUBNET_OVERLAP. */

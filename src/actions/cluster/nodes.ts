@@ -13,6 +13,7 @@ import type { Caller } from '../caller.ts';
 import { specOf } from '../containers/summaries.ts';
 import type { ManagerContext } from '../context.ts';
 import type { Node } from '../node.ts';
+import { withoutEtcd } from './between-nodes.ts';
 
 /** The nodes of the cluster and their tasks. */
 export const nodeActions: readonly Action[] = [
@@ -22,10 +23,12 @@ export const nodeActions: readonly Action[] = [
   managerAction(inspectNode, async (context, { node }, caller) => inspect(context, node, caller)),
   managerAction(updateNode, async (context, { node, body }, caller) => {
     const found = find(context, node, caller);
-    const { queries, control, store, clock } = context;
+    const { queries, control, store, clock, etcd } = context;
     const isDemoted = body.role === 'worker' && found.role === 'manager';
     if (isDemoted && queries.all('node').some((one) => one.role === 'manager' && one.id !== found.id))
-      await releaseManager(store, found, clock);
+      await releaseManager(store, found, { clock, isOnEtcd: etcd !== undefined });
+    if (body.role === 'manager' && etcd !== undefined && found.daemonVersion.startsWith('0.1.'))
+      throw withoutEtcd(found.hostname);
     await control.updateNode(found.id, body);
     return inspect(context, found.id, caller);
   }),

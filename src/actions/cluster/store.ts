@@ -12,15 +12,17 @@ import { type Action, managerAction } from '../action.ts';
 
 /** Operations on the store itself. */
 export const storeActions: readonly Action[] = [
-  managerAction(storeStatus, async ({ store }) => ({
+  managerAction(storeStatus, async ({ store, etcd }) => ({
     ...store.status(),
     featureLevel: store.featureLevel(),
     isAutolocked: store.isAutolocked(),
     metrics: store.metrics(),
+    ...(etcd === undefined ? {} : { etcdUrl: etcd.url }),
   })),
   // A manager without a quorum still makes a backup, since it may be the last one.
-  managerAction(backupStore, async ({ store }, { body }, { warn }) => {
-    await store.read({ signal: AbortSignal.timeout(confirmMsMax) }).catch(() => warn(mayBeOutdated));
+  managerAction(backupStore, async ({ store, etcd }, { body }, { warn }) => {
+    const warning = etcd === undefined ? mayBeOutdated : mayBeBehindEtcd;
+    await store.read({ signal: AbortSignal.timeout(confirmMsMax) }).catch(() => warn(warning));
     return store.backup(body.path);
   }),
   managerAction(snapshotStore, ({ store }) => done(store.makeSnapshot())),
@@ -41,6 +43,8 @@ export const storeActions: readonly Action[] = [
 const confirmMsMax = 3_000;
 const mayBeOutdated =
   "MANAGER_NO_QUORUM: the backup may be outdated: this manager can't reach a majority of the managers";
+const mayBeBehindEtcd =
+  "MANAGER_STORE_UNAVAILABLE: the backup may be outdated: this manager can't use etcd";
 
 async function done(work: Promise<void>): Promise<null> {
   await work;

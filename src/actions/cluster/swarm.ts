@@ -3,14 +3,15 @@ import {
   joinSwarm,
   leaveSwarm,
   setSwarmAddress,
+  setSwarmStore,
   type SwarmSettings,
+  type SwarmStatus,
   swarmStatus,
   unlockSwarm,
 } from '../../api/swarm.ts';
 import { AppError } from '../../base/app-error.ts';
 import { parseCidr } from '../../base/cidr.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { ManagerStore } from '../../manager/store/manager-store.ts';
 import { clusterLimits } from '../../manager/store/store-limits.ts';
 import { hostAddresses } from '../../os/host-addresses.ts';
 import { createKeyPair } from '../../trust/certificate.ts';
@@ -28,12 +29,12 @@ import {
 } from '../../membership/membership.ts';
 import { type Action, action } from '../action.ts';
 import type { Caller } from '../caller.ts';
-import { type Context, type DaemonControls, type ManagerParts, notManager } from '../context.ts';
+import { type Context, type DaemonControls, type ManagerContext, type ManagerParts, notManager } from '../context.ts';
 import { containersToLose, refuseToJoin, refuseToLose } from './own-containers.ts';
 import { askToReturn, inCluster } from '../../membership/rejoin.ts';
 
 export const swarmActions: readonly Action[] = [
-  action(swarmStatus, async ({ membership, manager, facts, queries, daemon }) => ({
+  action(swarmStatus, async ({ membership, manager, facts, queries, daemon, etcd }) => ({
     state: membership === null ? ('inactive' as const) : ('active' as const),
     nodeId: facts.nodeId,
     clusterId: membership?.now.identity.clusterId ?? null,
@@ -42,22 +43,27 @@ export const swarmActions: readonly Action[] = [
     address: membership?.now.advertiseAddress ?? null,
     ...(membership === null ? {} : { isReady: daemon.isIntroduced() && !waitsForVote(manager) }),
     ...(membership === null || manager === null ? {} : { heartbeatMs: queries.heartbeatMs() }),
+    ...(etcd === undefined ? {} : etcdStatus(etcd)),
   })),
   action(initSwarm, async (context, { body }, caller) => {
     const { membership, facts, daemon } = context;
-    if (membership !== null) {
-      if (await confirmRestored(context, membership, keptAddresses(body, membership.now)))
-        restartAfter(caller, daemon);
-      return { nodeId: facts.nodeId, address: membership.now.advertiseAddress };
-    }
-    const addresses = addressesOf(body, null);
+    const addresses = membership === null ? addressesOf(body, null) : keptAddresses(body, membership.now);
+    if (membership !== null) await checkRestored(context, membership.now, addresses);
     checkPools(body.settings);
-    const made = await begin(context, addresses);
-    await daemon.checkListen(addresses.listenAddress);
-    if (body.settings !== undefined) await context.manager?.admission.update(body.settings);
-    await writeMembership(daemon.rootDir, made);
-    restartAfter(caller, daemon);
-    return { nodeId: facts.nodeId, address: made.advertiseAddress };
+    const moveToEtcd =
+      body.store && (await (await import('./etcd.ts')).prepareEtcd(context, body.store, caller));
+    const made = membership === null ? await begin(context, addresses, body.settings) : membership.now;
+    const address = addresses.advertiseAddress;
+    const isRunning = address === made.advertiseAddress && addresses.listenAddress === made.listenAddress;
+    const moving = moveToEtcd?.(address);
+    try {
+      const fields = { ...addresses, managers: [address], isRestored: undefined, ...(await moving) };
+      await (membership?.update(fields) ?? writeMembership(daemon.rootDir, { ...made, ...fields }));
+    } finally {
+      // NOTE: a move closes the store, also if it fails.
+      if (membership === null || !isRunning || moving !== undefined) restartAfter(caller, daemon);
+    }
+    return { nodeId: facts.nodeId, address };
   }),
   action(joinSwarm, async (context, { body }, caller) => {
     const { membership, facts, daemon } = context;
@@ -93,20 +99,23 @@ export const swarmActions: readonly Action[] = [
   action(leaveSwarm, async (context, { body }, caller) => {
     const { membership, facts, daemon } = context;
     const own = required(membership);
-    const { manager } = context;
+    const { manager, etcd } = context;
+    const hasOthers = hasOtherManagers(context, own.now);
     if (body.force !== true) {
       const names = containersToLose(context.queries, facts.nodeId);
-      if (manager !== null) throw stillManager(manager.store, facts.hostname, names);
+      if (manager !== null || etcd !== undefined) throw stillManager(hasOthers, facts.hostname, names);
       refuseToLose(names);
     }
+    const problem = hasOthers ? null : etcd?.problem();
+    if (problem != null) throw problem;
     daemon.expectRemoval();
-    const isCarriedOn = manager === null || (await leaveManagers(manager, context.clock));
-    // NOTE: the last manager keeps the store and its applications, and continues as a single node.
-    if (isCarriedOn) await daemon.removeTasks();
-    else if (context.queries.all('cluster')[0]?.tuning !== undefined)
-      await manager.admission.update({ tuning: null });
-    const withStore = isCarriedOn && manager !== null && own.now.store === null;
-    await own.remove({ withStore });
+    if (manager !== null && !hasOthers) {
+      await continueAlone({ ...context, ...manager }, own, caller);
+      return null;
+    }
+    if (manager !== null) await leaveManagers(manager, context.clock);
+    await daemon.removeTasks();
+    await own.remove({ withStore: manager !== null && own.now.store === null });
     await removeNodeKeys(nodeKeyFile(daemon.rootDir));
     restartAfter(caller, daemon);
     return null;
@@ -114,10 +123,15 @@ export const swarmActions: readonly Action[] = [
   action(setSwarmAddress, async (context, { body }, caller) => {
     const { membership, facts, daemon } = context;
     const own = required(membership);
-    if ((context.manager?.store.addresses().length ?? 0) > 1) throw oneOfSeveralManagers(facts.hostname);
+    if (hasOtherManagers(context, own.now)) throw oneOfSeveralManagers(facts.hostname);
     await own.update(changedAddresses(own.now, body, hostAddresses()));
     restartAfter(caller, daemon);
     return { address: own.now.advertiseAddress };
+  }),
+  action(setSwarmStore, async (context, { body }, caller) => {
+    const result = await (await import('./etcd.ts')).changeSettings(context, body, caller);
+    restartAfter(caller, context.daemon);
+    return result;
   }),
   action(unlockSwarm, () => Promise.reject(notLocked('this node is not locked'))),
 ];
@@ -135,6 +149,17 @@ export function checkPools(settings: SwarmSettings | undefined): void {
   }
 }
 
+function etcdStatus(etcd: NonNullable<Context['etcd']>): Partial<SwarmStatus> {
+  const problem = etcd.problem();
+  return { etcdUrl: etcd.url, ...(problem && { isReady: false, storeProblem: problem.message }) };
+}
+
+/** Whether this node is one of several managers. One that waits for etcd goes by their last known addresses. */
+function hasOtherManagers({ manager, etcd }: Context, now: Membership): boolean {
+  if (manager !== null) return manager.store.addresses().length > 1;
+  return etcd !== undefined && now.managers.some((one) => one !== now.advertiseAddress);
+}
+
 /** A new manager gets its vote when it has caught up, unless the store has enough voters. */
 function waitsForVote(manager: Context['manager']): boolean {
   if (manager === null) return false;
@@ -143,24 +168,40 @@ function waitsForVote(manager: Context['manager']): boolean {
   return voters.length < clusterLimits.votersMax && !voters.some((one) => one.id === memberId);
 }
 
-/**
- * Removes this node's store from the cluster, unless the other managers can't agree to it. Returns whether
- * there are others.
- */
-async function leaveManagers({ store }: ManagerParts, clock: Clock): Promise<boolean> {
-  if (store.addresses().length < 2) return false;
+/** Removes this node's store from the cluster, unless the other managers can't agree to it. */
+async function leaveManagers({ store }: ManagerParts, clock: Clock): Promise<void> {
   const { memberId } = store.identity();
   await changeMembers(store, { kind: 'remove', memberId }, clock).catch(() => undefined);
-  return true;
+}
+
+/** The last manager keeps the state and its applications, and continues as a single node. */
+async function continueAlone(
+  { store, admission, queries, etcd, daemon }: ManagerContext,
+  own: OwnMembership,
+  caller: Caller,
+): Promise<void> {
+  if (queries.all('cluster')[0]?.tuning !== undefined) await admission.update({ tuning: null });
+  const leave = async (movesStore: boolean): Promise<void> => {
+    if (movesStore) await store.close();
+    await own.continueAlone({ movesStore });
+    await removeNodeKeys(nodeKeyFile(daemon.rootDir));
+  };
+  try {
+    if (etcd === undefined) await leave(own.now.store !== null);
+    else for (const one of await etcd.moveToDisk(() => leave(false))) caller.warn(one);
+  } finally {
+    // NOTE: the store may be closed, also after an error.
+    restartAfter(caller, daemon);
+  }
 }
 
 /** `names`: containers that are deleted if it leaves while there are other managers. */
 function stillManager(
-  store: Pick<ManagerStore, 'addresses'>,
+  hasOthers: boolean,
   hostname: string,
   names: readonly string[],
 ): AppError {
-  if (store.addresses().length > 1)
+  if (hasOthers)
     return new AppError({
       code: 'DAEMON_IS_MANAGER',
       message:
@@ -182,13 +223,16 @@ function stillManager(
 
 /** Creates the cluster's CA, and the certificate of this node as its first manager. */
 async function begin(
-  { manager, facts }: Context,
-  addresses: Pick<Membership, 'listenAddress' | 'advertiseAddress'>,
+  { manager, facts, daemon }: Context,
+  addresses: Addresses,
+  settings: SwarmSettings | undefined,
 ): Promise<Membership> {
   if (manager === null) throw notManager();
   const { admission, store } = manager;
   const { memberId } = store.identity();
   const clusterId = await admission.begin(facts.nodeId, memberId);
+  await daemon.checkListen(addresses.listenAddress);
+  if (settings !== undefined) await admission.update(settings);
   const identity = { clusterId, nodeId: facts.nodeId, role: 'manager' as const, memberId };
   const { publicKey, privateKey } = createKeyPair();
   return {
@@ -205,21 +249,18 @@ async function begin(
 }
 
 /**
- * `store restore` has already made this node the first manager, so only its addresses are left to choose. Returns
- * whether they have changed. Errors: DAEMON_IN_CLUSTER on any other node.
+ * `store restore` has already made this node the first manager, so only its addresses and its store are left to choose.
+ * Errors: DAEMON_IN_CLUSTER on any other node.
  */
-async function confirmRestored(
+async function checkRestored(
   { manager, daemon: { checkListen } }: Context,
-  membership: OwnMembership,
+  now: Membership,
   next: Addresses,
-): Promise<boolean> {
-  const { now } = membership;
+): Promise<void> {
   if (now.isRestored !== true || manager?.store.addresses().length !== 1) throw inCluster();
   const port = (address: string): number => managerAddress(address).port;
   // NOTE: this daemon has the present port.
   if (port(next.listenAddress) !== port(now.listenAddress)) await checkListen(next.listenAddress);
-  await membership.update({ ...next, managers: [next.advertiseAddress], isRestored: undefined });
-  return next.listenAddress !== now.listenAddress || next.advertiseAddress !== now.advertiseAddress;
 }
 
 type Addresses = Pick<Membership, 'listenAddress' | 'advertiseAddress'>;
@@ -236,7 +277,8 @@ function keptAddresses(
 
 /** The response is sent first, because the restart closes all connections. */
 export function restartAfter({ signal }: Caller, { restart }: Pick<DaemonControls, 'restart'>): void {
-  signal.addEventListener('abort', restart, { once: true });
+  if (signal.aborted) restart();
+  else signal.addEventListener('abort', restart, { once: true });
 }
 
 function addressesOf(

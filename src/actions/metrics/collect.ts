@@ -10,7 +10,7 @@ import { storeMetrics } from './store-metrics.ts';
  * without a leader may be far behind, so it says nothing about the cluster.
  */
 export async function collectMetrics(parts: NodeParts): Promise<Metric[]> {
-  const { manager, facts, clock } = parts;
+  const { manager, etcd, facts, clock } = parts;
   const pace = createPacer(clock);
   const labels = {
     node: facts.hostname,
@@ -24,6 +24,9 @@ export async function collectMetrics(parts: NodeParts): Promise<Metric[]> {
     ]),
     ...(await containerMetrics(parts)),
     ...(await ingressMetrics(parts)),
+    ...metricsOf(etcd === undefined ? [] : [etcd], () => ({}), [
+      ['store_etcd_usable', '1 if this manager can use etcd.', (one) => one.problem() === null],
+    ]),
     ...(manager === null ? [] : storeMetrics(manager.store)),
     ...(hasLeader ? await pace(() => clusterMetrics(parts, manager)) : []),
   ];

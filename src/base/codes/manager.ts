@@ -6,6 +6,7 @@ export const managerCodes = {
   MANAGER_USER_NOT_FOUND: 'There is no user with this name.',
   MANAGER_TOKEN_NOT_FOUND: 'No user has a token with this ID.',
   MANAGER_NO_LEADER: 'There is no leader at the moment; nothing was changed.',
+  MANAGER_STORE_UNAVAILABLE: "A manager can't use etcd, so it can't change anything.",
   MANAGER_NO_QUORUM: "A majority of the managers can't be reached, so nothing can be changed.",
   MANAGER_OUTCOME_UNKNOWN: 'The change timed out; it may or may not have been applied.',
   MANAGER_STORE_FULL: 'The store accepts no more changes: its disk or its queue is full.',

@@ -12,6 +12,7 @@ import { defineCommand, type Definition, type Parsed } from '../define-command.t
 import { proxyChecks } from './doctor-ingress.ts';
 import { packetChecks } from './doctor-network.ts';
 import { scheduleChecks } from './doctor-schedules.ts';
+import { etcdChecks } from './doctor-store.ts';
 
 /**
  * Prints each requirement, whether it is met, and how to fix it if not. Exits with 1 if a required one is not
@@ -34,6 +35,7 @@ async function runDoctor({ options }: Parsed, context: CliContext): Promise<void
     ...(await scheduleChecks(client)),
     ...(client === null ? [] : [...(await subnetChecks(client)), ...(await networkChecks(client))]),
     ...(client === null ? [] : await proxyChecks(client)),
+    ...(client === null ? [] : await etcdChecks(client)),
   ];
   const missing = checks.filter((one) => !one.isOk && one.isRequired);
   if (options['format'] === 'json') context.out.write(`${JSON.stringify(checks)}\n`);

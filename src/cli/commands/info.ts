@@ -20,7 +20,7 @@ async function runInfo({ options }: Parsed, context: CliContext): Promise<void> 
   const client = await context.daemon();
   const node = await client.call(info, {});
   const swarm = await client.call(swarmStatus, {});
-  const { state, role, heartbeatMs } = swarm;
+  const { state, role, heartbeatMs, etcdUrl, storeProblem } = swarm;
   const docker = systemInfo(node, context.nowMs());
   const isDocker = context.isCalledDocker === true;
   // Scripts read Docker's fields, and compare the architecture with that of `uname -m`.
@@ -33,7 +33,11 @@ async function runInfo({ options }: Parsed, context: CliContext): Promise<void> 
     heartbeatMs === undefined
       ? {}
       : { Dispatcher: { 'Heartbeat Period': humanDuration(heartbeatMs / 1000) } };
-  const cluster = { Swarm: state, ...ofManager, ...ofCluster };
+  const ofStore = {
+    ...(etcdUrl === undefined ? {} : { Store: etcdUrl }),
+    ...(storeProblem === undefined ? {} : { Error: storeProblem }),
+  };
+  const cluster = { Swarm: state, ...ofManager, ...ofStore, ...ofCluster };
   if (!isDocker) return context.out.write(infoText({ ...node, ...cluster }));
   const lines = Object.entries(dockerLines).map(([name, field]) => [name, docker[field]]);
   const Server = { Flotilla: node.ServerVersion, ...Object.fromEntries(lines), ...cluster };
@@ -75,6 +79,7 @@ function swarmFields(swarm: SwarmStatus): Readonly<Record<string, unknown>> {
     NodeAddr: address?.replace(/:\d+$/, '').replace(/^\[|\]$/g, '') ?? '',
     LocalNodeState: state,
     ControlAvailable: role === 'manager',
+    ...(swarm.storeProblem === undefined ? {} : { Error: swarm.storeProblem }),
     RemoteManagers: managers.map((one) => ({ Addr: one })),
     ...(clusterId === null ? {} : { Cluster: { ID: clusterId, ...spec } }),
   };

@@ -103,7 +103,7 @@ async function runStore({ args, options }: Parsed, context: CliContext): Promise
     case 'members':
       if (rest.length > 0) return show(await changeMembers(rest, context));
       if (isJson) return show((await readStatus(context)).members);
-      return context.out.write(storeMembersText((await readStatus(context)).members));
+      return context.out.write(storeMembersText(await readStatus(context)));
     case 'keys':
       return show(await changeKeys(rest[0], context));
     case 'backup':

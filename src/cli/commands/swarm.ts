@@ -1,3 +1,4 @@
+import type { Command } from 'commander';
 import {
   createAccessToken,
   createJoinToken,
@@ -25,6 +26,8 @@ import { defineCommand, type Definition, type Parsed } from '../define-command.t
 import { prompt } from '../prompt.ts';
 import { declareRefused } from '../refuse-flags.ts';
 import { defineGroup } from '../define-group.ts';
+import { untilReady } from './swarm-ready.ts';
+import { declareStoreFlags, setStoreCommand, storeSettingsOf } from './swarm-store.ts';
 import { refusedByInit, refusedByJoin, refusedByUpdate } from './swarm-refusals.ts';
 import { switchValue } from '../switches.ts';
 
@@ -46,6 +49,7 @@ export const swarmCommand: Definition = defineGroup({
       summary: "Change this node's address, or those of its managers",
       load: async () => setAddressCommand,
     },
+    'set-store': { summary: 'Change how the managers reach etcd', load: async () => setStoreCommand },
     unlock: { summary: 'Unlock swarm', load: async () => unlockCommand },
     'unlock-key': { summary: 'Manage the unlock key', load: async () => unlockKeyCommand },
     update: { summary: 'Update the swarm', load: async () => updateCommand },
@@ -73,7 +77,11 @@ const expiryFlag = [
 const availabilities = ['active', 'pause', 'drain'] as const;
 
 const initCommand = defineCommand('swarm init', runInit, (command) =>
-  declareRefused(command, refusedByInit)
+  declareStoreFlags(declareInitFlags(command)),
+);
+
+function declareInitFlags(command: Command): Command {
+  return declareRefused(command, refusedByInit)
     .description(
       'Initialize a swarm: this node becomes its first manager, and its applications keep running',
     )
@@ -89,15 +97,18 @@ const initCommand = defineCommand('swarm init', runInit, (command) =>
     .option(
       '--autolock',
       'Enable manager autolocking (requiring an unlock key to start a stopped manager)',
-    ),
-);
+    )
+    .option('--store <url>', 'Keep the state in etcd (format: "etcd://HOST:PORT,…[/PREFIX]")');
+}
 
 async function runInit({ options }: Parsed, context: CliContext): Promise<void> {
   const heartbeatMs = heartbeatOf(text(options['dispatcherHeartbeat']));
   const certificateMs = expiryOf(text(options['certExpiry']));
   const availability = availabilities.find((one) => one === options['availability']);
+  const store = await storeSettingsOf(text(options['store']), options, context);
   const client = await context.daemon();
-  const { nodeId } = await client.call(initSwarm, { body: addressesOf(options) });
+  const body = { ...addressesOf(options), ...(store === null ? {} : { store }) };
+  const { nodeId } = await client.call(initSwarm, { body });
   if (heartbeatMs !== undefined) await client.call(updateSwarm, { body: { heartbeatMs } });
   if (certificateMs !== undefined) await client.call(updateSwarm, { body: { certificateMs } });
   await untilReady(client);
@@ -151,29 +162,6 @@ async function runSetAddress({ args: managers, options }: Parsed, context: CliCo
   const { address } = await client.call(setSwarmAddress, { body });
   await untilReady(client);
   context.out.write(`This node is connected to the swarm, and has the address ${address}.\n`);
-}
-
-const readyMsMax = 60_000;
-const readyPollMs = 25;
-
-/** Waits until the daemon has restarted as a node of the cluster, and can be used. Errors: DAEMON_NOT_READY. */
-async function untilReady(client: ApiClient): Promise<void> {
-  const untilMs = realClock.monotonicMs() + readyMsMax;
-  for (;;) {
-    // NOTE: an older daemon doesn't say.
-    const { isReady = true, role, address, managers } = await client.call(swarmStatus, {});
-    if (isReady) return;
-    if (realClock.monotonicMs() > untilMs)
-      throw new AppError({
-        code: 'DAEMON_NOT_READY',
-        message: `this node is part of the swarm, but is not ready after ${readyMsMax / 1000} s; it keeps trying`,
-        hint:
-          `check that it can reach the managers (${managers.join(', ')})` +
-          (role === 'manager' ? `, and that they can reach it at ${address}` : '') +
-          '; to give up: flotilla swarm leave --force',
-      });
-    await realClock.sleep(readyPollMs);
-  }
 }
 
 const joinTokenCommand = defineCommand('swarm join-token', runJoinToken, (command) =>

@@ -9,33 +9,40 @@ import { formatTable } from './table.ts';
  * json` has the raw numbers.
  */
 export function storeStatusText(status: StoreStatus): string {
-  const { metrics } = status;
+  const { metrics, etcdUrl } = status;
+  const own = <Row extends readonly [string, string, unknown?]>(rows: readonly Row[]): readonly Row[] =>
+    rows.filter(([, field]) => etcdUrl === undefined || !raftOnly.has(field));
   const alarms = status.alarms.map((alarm) => `! ${plainText(alarm)}\n`);
   const facts = summary(status).map(([name, text]) => `${name.padEnd(12)} ${plainText(text)}\n`);
   return [
     alarms.length === 0 ? 'no alarms\n' : alarms.join(''),
     `\n${facts.join('')}`,
-    `\n${storeMembersText(status.members)}`,
+    `\n${storeMembersText(status)}`,
     `\n${formatTable(
       ['LATENCY', 'P50', 'P99', 'MAX', 'COUNT'],
-      timings.map(([name, field, unit]) => timingRow(name, metrics[field], unit)),
+      own(timings).map(([name, field, unit]) => timingRow(name, metrics[field], unit)),
     )}`,
     `\n${formatTable(
       ['PENDING', ''],
-      waiting.map(([name, field, bytes]) => [
+      own(waiting).map(([name, field, bytes]) => [
         name,
         `${count(metrics[field])}${bytes === null ? '' : ` (${bytesSize(metrics[bytes])})`}`,
       ]),
     )}`,
     `\n${formatTable(
       ['SINCE START', ''],
-      counts.map(([name, field]) => [name, count(metrics[field])]),
+      own(counts).map(([name, field]) => [name, count(metrics[field])]),
     )}`,
   ].join('');
 }
 
 /** Formats the members for `status` and `members`. */
-export function storeMembersText(members: readonly StoreMember[]): string {
+export function storeMembersText({ members, etcdUrl }: StoreStatus): string {
+  if (etcdUrl !== undefined)
+    return formatTable(
+      ['MEMBER', 'ADDRESS', 'REACHABLE'],
+      members.map(({ id, address, isReachable }) => [id, address ?? '-', isReachable ? 'yes' : 'no']),
+    );
   return formatTable(['MEMBER', 'ADDRESS', 'ROLE', 'REACHABLE', 'LOG TO'], members.map(memberRow));
 }
 
@@ -78,6 +85,19 @@ const counts: readonly (readonly [name: string, field: MetricOf<number>])[] = [
   ['snapshots installed', 'snapshotsInstalled'],
 ];
 
+/** With etcd, managers have no log on disk, and send nothing to each other. */
+const raftOnly: ReadonlySet<string> = new Set<keyof StoreMetrics>([
+  'syncUs',
+  'applyUs',
+  'stallMs',
+  'batchEntries',
+  'writesQueued',
+  'applyQueued',
+  'appendsUnderWay',
+  'snapshotsSending',
+  'snapshotsSent',
+]);
+
 function summary(status: StoreStatus): readonly (readonly [string, string])[] {
   const { leadership, metrics } = status;
   const { isLeader, leaderId, term } = leadership;
@@ -88,7 +108,9 @@ function summary(status: StoreStatus): readonly (readonly [string, string])[] {
       ? 'none yet'
       : `to entry ${count(status.snapshotIndex)}, ${bytesSize(metrics.snapshotBytes)}, ` +
         `${humanDuration(age / 1000)} old`;
+  const where = status.etcdUrl === undefined ? 'next to the data they encrypt' : 'and never in etcd';
   return [
+    ...(status.etcdUrl === undefined ? [] : [['store', status.etcdUrl] as const]),
     ['member', status.memberId],
     ['cluster', status.clusterId],
     ['leader', `${leader}, term ${count(term)}`],
@@ -103,7 +125,7 @@ function summary(status: StoreStatus): readonly (readonly [string, string])[] {
       'keys',
       status.isAutolocked
         ? 'locked: each start needs an unlock key'
-        : 'on disk, next to the data they encrypt',
+        : `on disk, ${where}`,
     ],
   ];
 }

@@ -4,6 +4,7 @@ import { connect as connectTls } from 'node:tls';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import { leaveOnAbort } from '../../base/shared-work.ts';
+import { trustSystemAuthorities } from '../../os/registry-certificates.ts';
 import { connectGrpc, type GrpcClient, type Metadata, RpcError, single } from '../../rpc/grpc.ts';
 import type { Method } from '../../rpc/method.ts';
 import type { Given } from '../../rpc/protobuf.ts';
@@ -159,6 +160,7 @@ export class EtcdConnection {
     let isHandshake = false;
     const fail = (error: unknown): AppError =>
       this.close(errorOfSocket(error, { endpoint, access, isHandshake }));
+    if (tls?.ca === null) trustSystemAuthorities();
     try {
       const socket =
         tls === null

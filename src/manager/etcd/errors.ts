@@ -5,8 +5,7 @@ import { Keys } from './keys.ts';
 
 /** The steps that begin a new incarnation, to which all nodes return. */
 const moveHint =
-  'flotilla store backup FILE (with --stopped if the daemon is), then flotilla store restore FILE, and ' +
-  'move the swarm to an empty prefix in etcd';
+  'flotilla store backup FILE, and restore it into an empty prefix: see "Move a swarm" in docs/etcd.md';
 
 /** gRPC's codes for: cancelled, deadline exceeded, unavailable. */
 const unavailableCodes: readonly number[] = [1, 4, 14];
@@ -29,7 +28,7 @@ export function errorOfCall({ status }: RpcError, endpoint: string, access: Etcd
     return new AppError({
       code: 'MANAGER_ETCD_LOGIN',
       message: `etcd at ${endpoint} requires authentication`,
-      hint: 'give a user and its password, or a client certificate whose common name is a user of etcd',
+      hint: 'give --store-user and --store-password-file, or a client certificate whose common name is a user of etcd',
     });
   if (text.includes('permission denied'))
     return new AppError({
@@ -85,12 +84,12 @@ const socketReasons: Readonly<Record<string, string>> = {
 
 function tlsHint(code: string): string {
   if (code.includes('ALERT'))
-    return "give a client certificate and its key that etcd's --trusted-ca-file has signed";
+    return "give a client certificate that etcd's --trusted-ca-file has signed: --store-cert, --store-key";
   if (code.includes('ALTNAME')) return "use a name or an address that is in etcd's certificate";
   if (code.includes('OSSL'))
     return 'the client certificate and its key must be PEM files that belong together, without a passphrase';
   if (code.includes('SSL')) return 'check that etcd serves TLS on this port';
-  return "give the CA that has signed etcd's certificate, and check that neither has expired";
+  return "give the CA that has signed etcd's certificate (--store-ca), and check that neither has expired";
 }
 
 export function unreachable(why: string, { tls }: EtcdAccess): AppError {

@@ -161,6 +161,10 @@ const keyFileShape: Shape<KeyFile> = struct<KeyFile>({
   keys: listOf(struct<KeyFile['keys'][number]>({ id: integer, wrapped: text })),
 });
 
+export function writeKeyFile(disk: Disk, dir: string, file: KeyFile): void {
+  writeJson(disk, dir, fileName, file);
+}
+
 export function readKeyFile(disk: Disk, dir: string): KeyFile | null {
   const value = readJson(disk, dir, fileName);
   if (value === undefined) return null;

@@ -20,7 +20,7 @@ import { containerPath } from '../paths.ts';
 const chipsMax = 30;
 
 export function ClusterPage(): ReactNode {
-  const state = useQuery(swarmStatus, {}, { kinds: ['cluster'] }).data?.state;
+  const { state, etcdUrl } = useQuery(swarmStatus, {}, { kinds: ['cluster'] }).data ?? {};
   const byNode = Map.groupBy(useReplicas().data ?? [], (one) => one.nodeId);
   const canManage = useCan('admin') && state === 'active';
   const join = (
@@ -50,7 +50,7 @@ export function ClusterPage(): ReactNode {
                 <Command text="sudo flotilla swarm init" />
               </Note>
             )}
-            {state === 'active' && <Figures nodes={nodes} />}
+            {state === 'active' && <Figures nodes={nodes} isOnEtcd={etcdUrl !== undefined} />}
             <div className="nodes">
               {nodes.map((node) => (
                 <NodeCard
@@ -68,10 +68,10 @@ export function ClusterPage(): ReactNode {
   );
 }
 
-function Figures({ nodes }: { readonly nodes: readonly NodeSummary[] }): ReactNode {
+function Figures({ nodes, isOnEtcd }: { readonly nodes: readonly NodeSummary[]; readonly isOnEtcd: boolean }): ReactNode {
   const managers = nodes.filter((one) => one.managerStatus !== null);
   const reachable = managers.filter((one) => one.managerStatus !== 'unreachable').length;
-  const spare = reachable - (Math.floor(managers.length / 2) + 1);
+  const spare = reachable - (isOnEtcd ? 1 : Math.floor(managers.length / 2) + 1);
   const ready = nodes.filter((one) => one.status === 'ready');
   const sum = (key: 'cpuCount' | 'memoryBytes'): number =>
     ready.reduce((total, one) => total + one[key], 0);

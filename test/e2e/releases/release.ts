@@ -53,13 +53,17 @@ function commandOf(program: string, machine: Machine): Command {
 
 /** Ends the daemon as systemd does, and starts ours. */
 export async function upgrade(machine: Machine, to: Command = machine): Promise<void> {
+  await stopDaemon(machine);
+  await to.ok(['info']);
+}
+
+export async function stopDaemon(machine: Machine): Promise<void> {
   const pid = machine.shell(`cat ${join(machine.dir, 'run', 'daemon.pid')}`).trim();
   machine.signalDaemon('SIGTERM');
   await eventually(
     () => machine.shell(`cat /proc/${pid}/cmdline 2>/dev/null || true`),
     (command) => command === '',
   );
-  await to.ok(['info']);
 }
 
 /** Writes files to the machine's directory, in which its commands run. */

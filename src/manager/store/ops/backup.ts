@@ -3,7 +3,7 @@ import type { AppError } from '../../../base/app-error.ts';
 import { assert } from '../../../base/assert.ts';
 import type { Secret } from '../../../base/secret.ts';
 import { realDisk } from '../../../os/disk.ts';
-import { clusterKey } from '../identity.ts';
+import { clusterKey, type Identity } from '../identity.ts';
 import { plainKeys } from '../seal.ts';
 import type { SnapshotHead } from '../snapshot-format.ts';
 import { SnapshotReader } from '../snapshot-reader.ts';
@@ -90,22 +90,21 @@ function headOf(clusterId: string, state: StoreState): SnapshotHead {
 export function backupStopped(dir: string, path: string, unlockKey: Secret | null): BackupReport {
   const unlock = lockStore(dir);
   try {
-    const { identity, state } = readStoppedStore(dir, unlockKey);
-    const head = headOf(clusterKey(identity), state);
-    const info = writeState(
-      openBackupFile({ disk: realDisk, path, head, salt: randomBytes(16) }),
-      state,
-    );
-    return {
-      path,
-      clusterId: head.clusterId,
-      revision: head.index,
-      sizeBytes: info.sizeBytes,
-      sha256: info.sha256,
-    };
+    return writeBackup(path, readStoppedStore(dir, unlockKey));
   } finally {
     unlock();
   }
+}
+
+/** Blocks until the file is complete. Errors: as `backupRunning`. */
+export function writeBackup(
+  path: string,
+  { identity, state }: { readonly identity: Identity; readonly state: StoreState },
+): BackupReport {
+  const head = headOf(clusterKey(identity), state);
+  const file = openBackupFile({ disk: realDisk, path, head, salt: randomBytes(16) });
+  const { sizeBytes, sha256 } = writeState(file, state);
+  return { path, clusterId: head.clusterId, revision: head.index, sizeBytes, sha256 };
 }
 
 /** Reads a complete backup. Errors: MANAGER_SNAPSHOT_DAMAGED, OS_DISK_MISSING, MANAGER_WAL_FOREIGN. */

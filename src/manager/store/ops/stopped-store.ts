@@ -40,6 +40,13 @@ export type StoppedStore = {
 export const setAsidePrefix = 'set-aside-';
 export const recoveredPrefix = 'lost-quorum-';
 
+/** A manager that uses etcd has this file instead of a log. */
+export const etcdFileName = 'etcd.json';
+
+export function isOnEtcd(dir: string): boolean {
+  return realDisk.exists(`${dir}/${etcdFileName}`);
+}
+
 /** The files of a store, even of a damaged one. */
 export const storeNames: readonly string[] = [
   'identity.json',
@@ -48,6 +55,8 @@ export const storeNames: readonly string[] = [
   'snapshots',
   'recover.json',
   'next',
+  etcdFileName,
+  'etcd-position.json',
 ];
 
 /**
