@@ -116,8 +116,8 @@ lab: build       ## Simulate the machines of a cluster, with a shell on each, un
 	scripts/lab.sh main $(or $(NODES),3)
 
 .PHONY: lab-demo
-lab-demo: build  ## Deploy the examples on five simulated machines, update under load, stall and lose nodes, restore on new ones (root)
-	scripts/lab.sh demo
+lab-demo: build  ## Deploy the examples on five simulated machines, update under load, stall and lose nodes, restore on new ones: [STORE=etcd] (root)
+	scripts/lab.sh demo $(or $(STORE),embedded)
 
 .PHONY: lab-faults
 lab-faults: build  ## Run an application on five simulated machines, with a fault every minute: [MINUTES=30] [SEED=1] (root)

@@ -1,12 +1,15 @@
 #!/bin/bash
-# lab.sh main NODES | lab.sh demo | lab.sh faults|soak MINUTES SEED | lab.sh limits [NAME,…]: simulates the machines of a
-# cluster on this one, with the examples' base images available. Needs root.
+# lab.sh main NODES | lab.sh demo STORE | lab.sh faults|soak MINUTES SEED | lab.sh limits [NAME,…]: simulates the
+# machines of a cluster on this one, with the examples' base images available. Needs root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/node_modules/.bin:$PATH
 scripts/need.sh docker-registry=docker-registry tini=tini unshare=util-linux rsync=rsync restic=restic >&2
 node examples/images/build.ts >&2
 more=()
+if [ "$1 ${2-}" = 'demo etcd' ]; then
+  scripts/need.sh etcd=etcd-server etcdctl=etcd-client openssl=openssl >&2
+fi
 if [ "$1" = faults ] || [ "$1" = soak ]; then
   scripts/need.sh mkfs.ext4=e2fsprogs curl=curl pgrep=procps faketime=faketime \
     vde_switch=vde-switch wirefilter=vde-wirefilter >&2

@@ -61,6 +61,7 @@ export async function restoreOnNewMachines(options: {
   readonly manager: Machine;
   readonly old: readonly Machine[];
   readonly fresh: readonly [Machine, Machine];
+  readonly initFlags: readonly string[];
 }): Promise<void> {
   const {
     manager,
@@ -78,7 +79,7 @@ export async function restoreOnNewMachines(options: {
   });
   await timed(async () => {
     await first.ok(['store', 'restore', backup]);
-    await first.ok(['swarm', 'init']);
+    await first.ok(['swarm', 'init', ...options.initFlags]);
     await admit(first, second, 'worker');
     return `${first.name} has the cluster's state, and ${second.name} has joined`;
   });

@@ -3,13 +3,15 @@ import { eventually } from '../e2e/product/world.ts';
 import { admit } from './admit.ts';
 import { print, timed } from './demo-print.ts';
 import { compareNotes, moveDatabase, readNotes, restoreOnNewMachines, stall } from './demo-recovery.ts';
+import { startEtcdOn, storeArguments } from './etcd-machines.ts';
+import type { LabEtcd } from './etcd.ts';
 import { type Lab, openLab } from './lab.ts';
 import type { Machine } from './machine.ts';
 import { loadText, startLoad } from './start-load.ts';
 
 // `make lab-demo`: the examples, unchanged, on a cluster of five machines: an update under load through every
 // node, a node that stalls, a move of the database, a leader and a worker that lose their power, and a restore on new machines.
-// In: a registry on this host's loopback with the images.
+// In: a registry on this host's loopback with the images; the store, which with `etcd` is on three more machines.
 const examples = join(import.meta.dirname, '..', '..', 'examples');
 const fullstack = { cwd: join(examples, 'fullstack'), timeoutMs: 300_000 };
 const hello = { cwd: join(examples, 'hello'), timeoutMs: 120_000 };
@@ -72,14 +74,35 @@ async function underLoad(
   }
 }
 
-async function show({ machines }: Lab): Promise<void> {
+/** Returns a function that starts the member again. */
+async function killEtcdLeader(etcd: LabEtcd, manager: Machine): Promise<() => Promise<void>> {
+  const status = await etcd.ctl('endpoint', 'status');
+  // The fifth column says whether a member leads.
+  const row = status.split('\n').find((one) => one.split(', ')[4] === 'true');
+  const member = etcd.members.find((one) => row?.includes(`${one.endpoint},`));
+  if (member === undefined) throw new Error(`etcd has no leader: ${status}`);
+  print(`\nThe leader of etcd, ${member.endpoint}, is killed:`);
+  await member.kill();
+  await timed(async () => {
+    await eventually(
+      () => manager.run(['node', 'update', '--label-add', 'etcd=2', manager.name]),
+      ({ code }) => code === 0,
+    );
+    return 'a change is stored in the other two members, which are alone until the restore';
+  });
+  return () => member.start();
+}
+
+async function show({ machines }: Lab, etcd: LabEtcd | null): Promise<void> {
   const [leader, second, third, fourth, fifth, client, spare, otherSpare] = machines;
   if (!leader || !second || !third || !fourth || !fifth || !client || !spare || !otherSpare)
     throw new Error('the lab is too small');
   const nodes = [leader, second, third, fourth, fifth];
-  print('Five machines become a cluster:');
+  const storeFlags = (name: string): readonly string[] =>
+    etcd === null ? [] : ['--store', ...storeArguments(etcd, { name })];
+  print(`Five machines become a cluster${etcd === null ? '' : ', with its state in etcd'}:`);
   await timed(async () => {
-    await leader.ok(['swarm', 'init']);
+    await leader.ok(['swarm', 'init', ...storeFlags('first')]);
     return `${leader.name} is the first manager, and leads`;
   });
   for (const one of [second, third]) await timed(() => admitted(leader, one, 'manager'));
@@ -107,6 +130,8 @@ async function show({ machines }: Lab): Promise<void> {
       return 'updated';
     }),
   );
+
+  const restartMember = etcd === null ? null : await killEtcdLeader(etcd, second);
 
   print(`\nexamples/hello, with ${copies} copies:`);
   await timed(async () => {
@@ -170,17 +195,25 @@ async function show({ machines }: Lab): Promise<void> {
   );
   print(`\n$ flotilla node ls\n${(await second.ok(['node', 'ls'])).trimEnd()}`);
 
-  await restoreOnNewMachines({ manager: second, old: nodes, fresh: [spare, otherSpare] });
+  await restartMember?.();
+  await restoreOnNewMachines({ manager: second, old: nodes, fresh: [spare, otherSpare], initFlags: storeFlags('restored') });
   await timed(() => compareNotes(client, otherSpare, [...notes, 'moved']));
 }
 
-const mirror = process.argv[2] ?? '';
-const lab = await openLab({ nodes: 8, mirror: mirror === '' ? null : mirror });
-const interrupt = (): void => void lab.close().then(() => process.exit(130));
+const [mirror = '', store = 'embedded'] = process.argv.slice(2);
+if (store !== 'embedded' && store !== 'etcd') throw new Error(`STORE is embedded or etcd, not ${store}`);
+const lab = await openLab({ nodes: store === 'etcd' ? 11 : 8, mirror: mirror === '' ? null : mirror });
+let etcd: LabEtcd | null = null;
+const close = async (): Promise<void> => {
+  await etcd?.stop();
+  await lab.close();
+};
+const interrupt = (): void => void close().then(() => process.exit(130));
 process.once('SIGINT', interrupt);
 try {
-  await show(lab);
+  if (store === 'etcd') etcd = await startEtcdOn(lab.machines.slice(8));
+  await show(lab, etcd);
 } finally {
-  await lab.close();
+  await close();
 }
 process.exit(0);
