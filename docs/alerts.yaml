@@ -35,6 +35,14 @@ groups:
           summary: The leader can't reach all managers
           fix: flotilla store members
 
+      - alert: FlotillaEtcdUnusable
+        expr: flotilla_store_etcd_usable == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The manager on {{ $labels.instance }} can't use etcd
+          fix: flotilla store status
+
       - alert: FlotillaStoreAlarm
         expr: flotilla_store_alarm == 1
         for: 5m
