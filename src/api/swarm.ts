@@ -59,7 +59,9 @@ export const etcdSettings = named(
     "values are in PEM format, and without `ca`, the machine's usual CAs are trusted. No response contains them.",
   object({
     url: text,
-    tls: optional(object({ ca: optional(text), certificate: optional(text), privateKey: optional(text) })),
+    tls: optional(
+      object({ ca: optional(text), certificate: optional(text), privateKey: optional(text) }),
+    ),
     login: optional(object({ user: text, password: text })),
   }),
 );
@@ -70,7 +72,7 @@ const swarmStatusMessage = named(
   'Whether this node is part of a cluster, and its role. `locked`: it is a manager that needs the unlock ' +
     'key. `managers`: the known addresses of managers. `isReady`: it can get containers, and a manager has its ' +
     'vote. `heartbeatMs`: the heartbeat period of the cluster; only managers know it. `etcdUrl`: on a manager that ' +
-    'uses etcd; `storeProblem`: why it can\'t at the moment.',
+    "uses etcd; `storeProblem`: why it can't at the moment.",
   object({
     state: oneOf('inactive', 'active', 'locked'),
     nodeId: text,
@@ -100,7 +102,8 @@ export const initSwarm = operation({
   path: '/v1/swarm/init',
   permission: 'admin',
   runsOn: 'here',
-  summary: 'Make this node the first manager of a cluster. Its applications keep running. With `store`, the state moves to etcd',
+  summary:
+    'Make this node the first manager of a cluster. Its applications keep running. With `store`, the state moves to etcd',
   body: message(object({ ...addresses, settings: optional(settings), store: optional(etcdSettings) })),
   response: message(object({ nodeId: text, address: text })),
 });

@@ -7,7 +7,7 @@ import type { Secret } from '../base/secret.ts';
 import { checkEtcd } from '../manager/etcd/check-etcd.ts';
 import { openEtcdStore } from '../manager/etcd/open-etcd-store.ts';
 import { clusterKey } from '../manager/store/identity.ts';
-import type { ManagerStore } from '../manager/store/manager-store.ts';
+import type { ManagerStore, MemberStore } from '../manager/store/manager-store.ts';
 import { clusterLimits } from '../manager/store/store-limits.ts';
 import { lockDataDir } from '../os/data-dir-lock.ts';
 import { encodeAccess, EtcdDir } from './etcd-dir.ts';
@@ -29,7 +29,7 @@ type Options = {
   readonly restart: () => void;
 };
 
-type EtcdStore = Awaited<ReturnType<typeof openEtcdStore>>;
+type EtcdStore = MemberStore & { readonly problem: () => AppError | null };
 
 const firstRetryMs = 1_000;
 const retryMsMax = 5_000;
@@ -161,8 +161,16 @@ export class EtcdLink {
     const { path: dir, identity, access } = this.#dir;
     try {
       return await openEtcdStore({
-        ...{ access: accessOf(access.settings), key: access.key, identity, dir, limits: clusterLimits },
-        ...{ address: membership.now.advertiseAddress, clock, random, log, onFatal },
+        access: accessOf(access.settings),
+        key: access.key,
+        identity,
+        dir,
+        limits: clusterLimits,
+        address: membership.now.advertiseAddress,
+        clock,
+        random,
+        log,
+        onFatal,
       });
     } catch (error) {
       if (!isAppError(error)) throw error;

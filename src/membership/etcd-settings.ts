@@ -36,7 +36,10 @@ export function parseEtcdUrl(url: string): Pick<EtcdAccess, 'endpoints' | 'prefi
       'use --store-user and --store-password-file',
     );
   if (!url.startsWith(scheme) || url.includes('://', scheme.length))
-    throw invalid(`the URL of the store begins with ${scheme}, once for all endpoints and also with TLS: "${url}"`, urlHint);
+    throw invalid(
+      `the URL of the store begins with ${scheme}, once for all endpoints and also with TLS: "${url}"`,
+      urlHint,
+    );
   const [hosts = '', ...names] = url.slice(scheme.length).replace(/\/$/, '').split('/');
   const endpoints = hosts.split(',').map((one) => {
     const address = parseNodeAddress(one, clientPort);
@@ -61,7 +64,8 @@ export function expiryMsOf({ tls }: EtcdAccess): number | null {
 }
 
 function tlsOf({ ca, certificate, privateKey }: NonNullable<EtcdSettings['tls']>): EtcdAccess['tls'] {
-  if (ca !== undefined) decoded("etcd's CA (--store-ca) is no certificate", () => new X509Certificate(ca));
+  if (ca !== undefined)
+    decoded("etcd's CA (--store-ca) is no certificate", () => new X509Certificate(ca));
   if (certificate === undefined && privateKey === undefined)
     return { ca: ca ?? null, cert: null, key: null };
   if (certificate === undefined || privateKey === undefined)

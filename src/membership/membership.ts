@@ -313,7 +313,10 @@ export function storeDirOf(rootDir: string, membership: Pick<Membership, 'store'
 }
 
 /** Whether this manager's store is etcd. */
-export function usesEtcd(rootDir: string, membership: Pick<Membership, 'store' | 'storeAccess'>): boolean {
+export function usesEtcd(
+  rootDir: string,
+  membership: Pick<Membership, 'store' | 'storeAccess'>,
+): boolean {
   return membership.storeAccess !== undefined || isOnEtcd(storeDirOf(rootDir, membership));
 }
 

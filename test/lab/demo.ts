@@ -196,7 +196,12 @@ async function show({ machines }: Lab, etcd: LabEtcd | null): Promise<void> {
   print(`\n$ flotilla node ls\n${(await second.ok(['node', 'ls'])).trimEnd()}`);
 
   await restartMember?.();
-  await restoreOnNewMachines({ manager: second, old: nodes, fresh: [spare, otherSpare], initFlags: storeFlags('restored') });
+  await restoreOnNewMachines({
+    manager: second,
+    old: nodes,
+    fresh: [spare, otherSpare],
+    initFlags: storeFlags('restored'),
+  });
   await timed(() => compareNotes(client, otherSpare, [...notes, 'moved']));
 }
 

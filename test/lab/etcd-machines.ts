@@ -22,7 +22,10 @@ export function storeArguments(
 ): readonly string[] {
   return [
     `etcd://${access.endpoints.join(',')}/flotilla/${name}`,
-    ...['--store-ca', files.ca, '--store-cert', files.cert, '--store-key', files.key],
-    ...['--store-user', access.login?.user ?? '', '--store-password-file', passwordFile],
+    `--store-ca=${files.ca}`,
+    `--store-cert=${files.cert}`,
+    `--store-key=${files.key}`,
+    `--store-user=${access.login?.user ?? ''}`,
+    `--store-password-file=${passwordFile}`,
   ];
 }

@@ -29,7 +29,13 @@ import {
 } from '../../membership/membership.ts';
 import { type Action, action } from '../action.ts';
 import type { Caller } from '../caller.ts';
-import { type Context, type DaemonControls, type ManagerContext, type ManagerParts, notManager } from '../context.ts';
+import {
+  type Context,
+  type DaemonControls,
+  type ManagerContext,
+  type ManagerParts,
+  notManager,
+} from '../context.ts';
 import { containersToLose, refuseToJoin, refuseToLose } from './own-containers.ts';
 import { askToReturn, inCluster } from '../../membership/rejoin.ts';
 
@@ -47,14 +53,16 @@ export const swarmActions: readonly Action[] = [
   })),
   action(initSwarm, async (context, { body }, caller) => {
     const { membership, facts, daemon } = context;
-    const addresses = membership === null ? addressesOf(body, null) : keptAddresses(body, membership.now);
+    const addresses =
+      membership === null ? addressesOf(body, null) : keptAddresses(body, membership.now);
     if (membership !== null) await checkRestored(context, membership.now, addresses);
     checkPools(body.settings);
     const moveToEtcd =
       body.store && (await (await import('./etcd.ts')).prepareEtcd(context, body.store, caller));
     const made = membership === null ? await begin(context, addresses, body.settings) : membership.now;
     const address = addresses.advertiseAddress;
-    const isRunning = address === made.advertiseAddress && addresses.listenAddress === made.listenAddress;
+    const isRunning =
+      address === made.advertiseAddress && addresses.listenAddress === made.listenAddress;
     const moving = moveToEtcd?.(address);
     try {
       const fields = { ...addresses, managers: [address], isRestored: undefined, ...(await moving) };
@@ -196,11 +204,7 @@ async function continueAlone(
 }
 
 /** `names`: containers that are deleted if it leaves while there are other managers. */
-function stillManager(
-  hasOthers: boolean,
-  hostname: string,
-  names: readonly string[],
-): AppError {
+function stillManager(hasOthers: boolean, hostname: string, names: readonly string[]): AppError {
   if (hasOthers)
     return new AppError({
       code: 'DAEMON_IS_MANAGER',

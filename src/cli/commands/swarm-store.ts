@@ -63,7 +63,9 @@ async function runSetStore({ args: [url = ''], options }: Parsed, context: CliCo
   const client = await context.daemon();
   const { changed, missed } = await client.call(setSwarmStore, { body });
   await untilReady(client);
-  context.out.write(`These managers use the new settings: ${changed.join(', ')}\n`);
+  await context.out.write(`These managers use the new settings: ${changed.join(', ')}\n`);
   if (missed.length > 0)
-    context.out.write(`Run this command on the others, too, unless you have: ${missed.join(', ')}\n`);
+    await context.out.write(
+      `Run this command on the others, too, unless you have: ${missed.join(', ')}\n`,
+    );
 }

@@ -121,12 +121,7 @@ function summary(status: StoreStatus): readonly (readonly [string, string])[] {
       `${count(metrics.objects)} objects, feature level ${count(status.featureLevel)}, ` +
         `${count(metrics.removedMembers)} ${metrics.removedMembers === 1 ? 'member' : 'members'} removed`,
     ],
-    [
-      'keys',
-      status.isAutolocked
-        ? 'locked: each start needs an unlock key'
-        : `on disk, ${where}`,
-    ],
+    ['keys', status.isAutolocked ? 'locked: each start needs an unlock key' : `on disk, ${where}`],
   ];
 }
 

@@ -152,7 +152,12 @@ export const swarmRoutes: readonly DockerRoute[] = [
 
 /** The settings can be read while no token can be made. */
 function withoutTokens(error: unknown): { readonly worker: string; readonly manager: string } {
-  const codes = ['MANAGER_NO_QUORUM', 'MANAGER_STORE_UNAVAILABLE', 'DAEMON_NODE_OUTDATED', 'DAEMON_NOT_PERMITTED'];
+  const codes = [
+    'MANAGER_NO_QUORUM',
+    'MANAGER_STORE_UNAVAILABLE',
+    'DAEMON_NODE_OUTDATED',
+    'DAEMON_NOT_PERMITTED',
+  ];
   if (isAppError(error) && codes.includes(error.code)) return { worker: '', manager: '' };
   throw error;
 }

@@ -68,7 +68,13 @@ export function ClusterPage(): ReactNode {
   );
 }
 
-function Figures({ nodes, isOnEtcd }: { readonly nodes: readonly NodeSummary[]; readonly isOnEtcd: boolean }): ReactNode {
+function Figures({
+  nodes,
+  isOnEtcd,
+}: {
+  readonly nodes: readonly NodeSummary[];
+  readonly isOnEtcd: boolean;
+}): ReactNode {
   const managers = nodes.filter((one) => one.managerStatus !== null);
   const reachable = managers.filter((one) => one.managerStatus !== 'unreachable').length;
   const spare = reachable - (isOnEtcd ? 1 : Math.floor(managers.length / 2) + 1);

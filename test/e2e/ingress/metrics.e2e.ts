@@ -106,9 +106,9 @@ test('promtool accepts the metrics and the rules, and the manual lists every met
   );
   const served = namesIn(texts.join(''));
   expect([...served.difference(page), ...alerts.difference(page)]).toEqual([]);
-  expect([...page.difference(served)].filter((name) => !/_alarm$|_snapshot_age_|_etcd_/.test(name))).toEqual(
-    [],
-  );
+  expect(
+    [...page.difference(served)].filter((name) => !/_alarm$|_snapshot_age_|_etcd_/.test(name)),
+  ).toEqual([]);
   expect(texts[1]).not.toMatch(/flotilla_(store|node|service)_/);
 }, 180_000);
 
