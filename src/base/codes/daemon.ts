@@ -51,7 +51,7 @@ export const daemonCodes = {
   DAEMON_POLICY_NOT_FOUND: 'There is no such policy for images, or no such exception.',
   DAEMON_SCAN_DATABASE: 'The database of vulnerabilities is missing, damaged or outdated.',
   DAEMON_SCAN_FAILED: 'An image could not be scanned.',
-  DAEMON_ETCD_SETUP: 'etcd can be used, but something about its setup needs attention (warning).',
+  DAEMON_ETCD_SETUP: 'The setup of etcd works, but needs attention (warning).',
   DAEMON_NOT_MANAGER: 'This node is a worker; the command needs a manager.',
   DAEMON_HAS_APPLICATIONS:
     "This node has applications or containers, which can't be moved into a cluster.",
