@@ -10,14 +10,16 @@ export function lengthFraming({ socket, head }: SwitchedConnection): Framing {
     const read = payloadReader(onPayload);
     if (head.length > 0) socket.unshift(head);
     socket.on('data', (chunk: Buffer) => read(chunk) || onProblem('a message is too long'));
-    return (payload) => {
+    const write = (parts: readonly string[]): void => {
+      const payload = parts.join('');
       const length = Buffer.allocUnsafe(headBytes);
-      length.writeUInt32BE(payload.length);
+      length.writeUInt32BE(Buffer.byteLength(payload));
       socket.cork();
       socket.write(length);
       if (payload.length > 0) socket.write(payload);
       socket.uncork();
     };
+    return { write, unsentBytes: () => socket.writableLength };
   };
 }
 

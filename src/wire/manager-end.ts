@@ -3,6 +3,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { parseInput, problemsText } from '../base/shape.ts';
 import { validatorOf } from '../base/validator.ts';
+import { assignmentText } from './assignment-text.ts';
 import { validators } from './generated/session.js';
 import type { SwitchedConnection } from './http-client.ts';
 import { openChannel } from './message-channel.ts';
@@ -65,7 +66,11 @@ export function managerEnd(options: {
     peer,
     silentMs: channel.silentMs,
     probe: channel.probe,
-    send: channel.send,
+    send: (message) =>
+      message.kind === 'assignment'
+        ? channel.sendParts(assignmentText(message.assignment))
+        : channel.send(message),
+    unsentBytes: channel.unsentBytes,
     tellManagers: (known) => channel.send({ kind: 'managers', ...known }),
     tellRole: () => channel.send({ kind: 'role' }),
     askForCall: (callId) => channel.send({ kind: 'call', callId }),

@@ -7,6 +7,9 @@ import { lengthFraming } from './length-framing.ts';
 /** Sends JSON values over a connection, in both directions. */
 export type MessageChannel = {
   readonly send: (value: unknown) => void;
+  /** The same for a value that is JSON already, in parts. */
+  readonly sendParts: (parts: readonly string[]) => void;
+  readonly unsentBytes: () => number;
   /** How long the peer has been silent. */
   readonly silentMs: () => number;
   /** Asks the peer to respond now. Calls back when something arrives from it; never if the connection ends. */
@@ -15,7 +18,7 @@ export type MessageChannel = {
 };
 
 export const beatMs = 1000;
-const nothing = Buffer.alloc(0);
+const nothing: readonly string[] = [];
 
 type ChannelOptions = {
   readonly connection: SwitchedConnection<Duplex>;
@@ -44,10 +47,10 @@ export function openChannel(options: ChannelOptions): MessageChannel {
     reason = why;
     socket.destroy();
   };
-  const write = (payload: Uint8Array): void => {
+  const write = (parts: readonly string[]): void => {
     if (socket.destroyed) return;
-    if (socket.writableLength > limits.requestBytesMax) return end('the other end does not read');
-    writePayload(payload);
+    if (writer.unsentBytes() > limits.requestBytesMax) return end('the other end does not read');
+    writer.write(parts);
   };
   const beat = (): void => {
     if (silentBeats >= options.silentBeatsMax) return end('the other end does not respond');
@@ -55,7 +58,7 @@ export function openChannel(options: ChannelOptions): MessageChannel {
     write(nothing);
     cancelBeat = clock.after(beatMs, beat, true);
   };
-  const writePayload = framing((payload) => {
+  const writer = framing((payload) => {
     if (socket.destroyed) return;
     if (payload.length === 0) {
       if (options.answersBeats) write(nothing);
@@ -83,7 +86,9 @@ export function openChannel(options: ChannelOptions): MessageChannel {
   socket.resume();
   beat();
   return {
-    send: (value) => write(Buffer.from(JSON.stringify(value))),
+    send: (value) => write([JSON.stringify(value)]),
+    sendParts: write,
+    unsentBytes: () => (socket.destroyed ? 0 : writer.unsentBytes()),
     silentMs: () => clock.monotonicMs() - heardMs,
     probe: (onResponse) => {
       probes.push(onResponse);

@@ -86,13 +86,22 @@ export type ManagerEnd = SessionEnd<ManagerMessage, AgentMessage> & {
   readonly peer: { readonly nodeId: string; readonly role: 'manager' | 'worker' } | null;
   /** Asks the node to respond now. Calls back when something arrives from it; never if the session ends. */
   readonly probe: (onResponse: () => void) => void;
+  /** What has been sent, but is still in this process; missing if both ends are in it. */
+  readonly unsentBytes?: () => number;
 };
 
-/** Starts to receive whole messages, and returns the function that sends one. An empty one is a heartbeat. */
+/** Starts to receive whole messages, and returns how to send them. An empty one is a heartbeat. */
 export type Framing = (
   onPayload: (payload: Buffer) => void,
   onProblem: (reason: string) => void,
-) => (payload: Uint8Array) => void;
+) => FrameWriter;
+
+export type FrameWriter = {
+  /** In: the text of a message in parts; none for a heartbeat, which may overtake messages. */
+  readonly write: (parts: readonly string[]) => void;
+  /** About how much is still in this process. */
+  readonly unsentBytes: () => number;
+};
 
 /**
  * The in-memory transport for a manager and an agent in one process. `defer` runs a callback after the

@@ -5,6 +5,7 @@ import { AppError } from '../base/app-error.ts';
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { HttpTransport } from './http-client.ts';
+import { PieceWriter } from './piece-writer.ts';
 import type { Framing } from './session.ts';
 
 const bounds = { perMessageDeflate: false, maxPayload: limits.requestBytesMax };
@@ -76,8 +77,13 @@ function framingOf(webSocket: WebSocket, beat: 'ping' | 'pong'): Framing {
     webSocket.on('message', onPayload);
     webSocket.on('ping', () => onPayload(Buffer.alloc(0)));
     webSocket.on('error', ({ message }) => onProblem(message));
-    return (payload) =>
-      payload.length === 0 ? webSocket[beat]() : webSocket.send(payload, { binary: false });
+    const writer = new PieceWriter((piece, isLast, onWritten) =>
+      webSocket.send(piece, { binary: false, fin: isLast }, onWritten),
+    );
+    return {
+      write: (parts) => (parts.length === 0 ? webSocket[beat]() : writer.write(parts)),
+      unsentBytes: () => writer.waitingLength + webSocket.bufferedAmount,
+    };
   };
 }
 
