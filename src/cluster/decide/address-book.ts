@@ -24,6 +24,8 @@ export type AddressBook = {
   /** null: the network does not span nodes. */
   blocks: readonly NetworkBlock[] | null;
   blockCursors: Readonly<Record<string, string>>;
+  /** With these blocks, there was none left to claim. */
+  exhaustedBlocks?: readonly NetworkBlock[];
 };
 
 export function openBook(view: View, network: NetworkObject): AddressBook {

@@ -2,7 +2,7 @@ import { cidrHasIp, formatIp, parseCidr, parseIp } from '../../base/cidr.ts';
 import { derived } from '../../base/derived.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { Change } from '../../model/transaction.ts';
-import type { ServiceAddress, ServiceObject } from '../../model/objects.ts';
+import type { NetworkObject, ServiceAddress, ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { get, servicesOfProject, servicesOnNetwork, tasksOnNetwork, type View } from '../state/view.ts';
 import {
@@ -33,8 +33,8 @@ const rangeMin = 30n;
  */
 export function allocateServices(view: View, projectName: string): Change[] {
   const books: Books = {
-    books: new Map(),
-    fixedOf: derived(({ network }: AddressBook) => fixedAddresses(view, network.id)),
+    bookOf: derived((network: NetworkObject) => openBook(view, network)),
+    fixedOf: derived((network: NetworkObject) => fixedAddresses(view, network.id)),
   };
   return servicesOfProject(view, projectName).flatMap((service) => {
     if (service.desired === 'removed') return [];
@@ -47,24 +47,26 @@ export function allocateServices(view: View, projectName: string): Change[] {
 }
 
 type Books = {
-  readonly books: Map<string, AddressBook>;
-  readonly fixedOf: (book: AddressBook) => ReadonlySet<string>;
+  readonly bookOf: (network: NetworkObject) => AddressBook;
+  readonly fixedOf: (network: NetworkObject) => ReadonlySet<string>;
 };
 
-function addressesOf(view: View, service: ServiceObject, { books, fixedOf }: Books): ServiceAddress[] {
+function addressesOf(view: View, service: ServiceObject, { bookOf, fixedOf }: Books): ServiceAddress[] {
   if (service.spec.deploy?.endpoint_mode === 'dnsrr') return [];
   return networkKeysOf(service.spec).flatMap((key) => {
     const network = get(view, 'network', service.refs.networks[key] ?? '');
     if (network === undefined || network.subnet === null || isMacvlan(network)) return [];
-    const book = books.get(network.id) ?? openBook(view, network);
-    books.set(network.id, book);
     const own = ownAddress(service, network.id);
     if (own !== null)
-      return isOwn(view, service, book, own.ip) ? [{ networkId: network.id, ...own }] : [];
-    const fixed = fixedOf(book);
+      return isOwn(view, service, bookOf(network), own.ip) ? [{ networkId: network.id, ...own }] : [];
+    const fixed = fixedOf(network);
     const kept = (service.addresses ?? []).find((one) => one.networkId === network.id);
-    if (kept !== undefined && isStillGood(kept, book, fixed)) return [kept];
-    const given = freeAddress(book, `${service.projectName} ${service.name} ${network.id}`, fixed);
+    if (kept !== undefined && isStillGood(kept, network, fixed)) return [kept];
+    const given = freeAddress(
+      bookOf(network),
+      `${service.projectName} ${service.name} ${network.id}`,
+      fixed,
+    );
     return given === null ? [] : [given];
   });
 }
@@ -91,9 +93,13 @@ function isOwn(
   );
 }
 
-function isStillGood(address: ServiceAddress, book: AddressBook, fixed: ReadonlySet<string>): boolean {
-  const ip = parseIp(address.ip);
-  return ip !== null && cidrHasIp(book.subnet, ip) && !fixed.has(address.ip);
+function isStillGood(
+  address: ServiceAddress,
+  network: NetworkObject,
+  fixed: ReadonlySet<string>,
+): boolean {
+  const [ip, subnet] = [parseIp(address.ip), parseCidr(network.subnet ?? '')];
+  return ip !== null && subnet !== null && cidrHasIp(subnet, ip) && !fixed.has(address.ip);
 }
 
 /** Fixed addresses of containers on a network: a virtual address gives way to them. */

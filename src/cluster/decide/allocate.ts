@@ -9,11 +9,13 @@ import {
   parseIp,
   type Cidr,
 } from '../../base/cidr.ts';
+import { derived } from '../../base/derived.ts';
 import type { Change } from '../../model/transaction.ts';
 import type { NetworkObject, NodeObject, ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskAttachment, TaskObject } from '../../model/task-object.ts';
 import type { ServiceNetwork } from '../../model/project.ts';
 import { applyChanges } from '../state/apply.ts';
+import { perNodes } from '../state/per-nodes.ts';
 import {
   allOf,
   get,
@@ -154,11 +156,9 @@ export function overlapError(
 function fromPools(view: View, network: NetworkObject, others: readonly NetworkObject[]): Change[] {
   const cluster = allOf(view, 'cluster')[0];
   const taken = others.flatMap(cidrsOf);
-  const nodes = allOf(view, 'node');
   const pools = poolsOf(cluster);
-  // NOTE: a worker that claims to reach everything must not prevent new networks.
-  for (const avoided of [nodes, nodes.filter((one) => one.role === 'manager')]) {
-    const occupied = [...taken, ...subnetsReachedBy(avoided)];
+  for (const avoided of avoidedSubnets(view)) {
+    const occupied = [...taken, ...avoided];
     for (const pool of pools) {
       const cidr = parseCidr(pool.cidr);
       const free = cidr === null ? null : firstFreeSubnet(cidr, pool.prefixLength, occupied);
@@ -172,8 +172,15 @@ function fromPools(view: View, network: NetworkObject, others: readonly NetworkO
   });
 }
 
+/** NOTE: a worker that claims to reach everything must not prevent new networks. */
+const avoidedSubnets = perNodes((nodes) =>
+  [nodes, nodes.filter((one) => one.role === 'manager')].map(subnetsReachedBy),
+);
+
 function subnetsReachedBy(nodes: readonly NodeObject[]): Cidr[] {
-  return nodes.flatMap((node) => node.hostSubnets.map(parseCidr)).filter((one) => one !== null);
+  return [...new Set(nodes.flatMap((node) => node.hostSubnets))]
+    .map(parseCidr)
+    .filter((one) => one !== null);
 }
 
 function subnet6Of(network: NetworkObject): {
@@ -199,11 +206,9 @@ function uniqueLocalSubnet(id: string): string {
   return formatCidr({ family: 6, value: (0xfdn << 120n) | (bits << 64n), prefix: 64 });
 }
 
-function cidrsOf(network: NetworkObject): Cidr[] {
-  return [network.subnet, network.subnet6]
-    .map((text) => parseCidr(text ?? ''))
-    .filter((one) => one !== null);
-}
+const cidrsOf = derived((network: NetworkObject): readonly Cidr[] =>
+  [network.subnet, network.subnet6].map((text) => parseCidr(text ?? '')).filter((one) => one !== null),
+);
 
 function failNetwork(network: NetworkObject, error: ObjectError): Change[] {
   return network.error?.message === error.message ? [] : [patch<'network'>(network, { error })];

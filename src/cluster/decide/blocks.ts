@@ -11,7 +11,8 @@ import {
 } from '../../base/cidr.ts';
 import type { NetworkBlock, NetworkObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { allOf, get, tasksOnNetwork, type View } from '../state/view.ts';
+import { perNodes } from '../state/per-nodes.ts';
+import { get, tasksOnNetwork, type View } from '../state/view.ts';
 import { type AddressBook, countForServices } from './address-book.ts';
 
 /**
@@ -69,6 +70,8 @@ function take(book: AddressBook, nodeId: string, ip: string): string {
   return ip;
 }
 
+const areAllReady = perNodes((nodes) => nodes.every((one) => one.status === 'ready'));
+
 /**
  * How many blocks a node claims before it reuses addresses. While a node has no contact, it may send packets to the
  * containers that it last knew, so addresses are only reused when all others have been.
@@ -78,13 +81,13 @@ function fairShare(view: View, { subnet, range }: AddressBook): number {
   if (prefix === null) return 0;
   const size = 1n << BigInt(32 - prefix);
   const share = (range.last - range.first + 1n) / size / BigInt(Math.max(1, view.tables.node.size));
-  const isComplete = allOf(view, 'node').every((one) => one.status === 'ready');
-  return Number(isComplete && addressesWanted / size < share ? addressesWanted / size : share);
+  return Number(areAllReady(view) && addressesWanted / size < share ? addressesWanted / size : share);
 }
 
 /** The first address of a new block. Blocks of nodes that have left the cluster come last, oldest first. */
 function claimed(view: View, book: AddressBook, nodeId: string): string | null {
   const blocks = book.blocks ?? [];
+  if (book.exhaustedBlocks === blocks) return null;
   const isOwned = new Set(blocks.map((one) => one.subnet));
   for (const subnet of blocksOf(book)) {
     if (isOwned.has(subnet)) continue;
@@ -100,6 +103,7 @@ function claimed(view: View, book: AddressBook, nodeId: string): string | null {
     book.blocks = [...blocks.filter((one) => one !== left), { nodeId, subnet: left.subnet }];
     return ip;
   }
+  book.exhaustedBlocks = blocks;
   return null;
 }
 

@@ -1,7 +1,7 @@
 import type { Change } from '../../model/transaction.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { allOf, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
+import { servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { patch } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { failuresMany, failuresText } from './failures.ts';
@@ -14,7 +14,7 @@ import { presentUpdate } from './update.ts';
  * orchestrate.ts replaces them. During an update, a failure is one of the new version.
  */
 export function leaveFailingNodes(view: View, projectName: string): Change[] {
-  if (allOf(view, 'node').length < 2) return [];
+  if (view.tables.node.size < 2) return [];
   return servicesOfProject(view, projectName).flatMap((service) =>
     service.desired !== 'running' || service.places !== undefined || isUpdating(service)
       ? []

@@ -1,7 +1,7 @@
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
-import { allOf } from '../state/view.ts';
+import { perNodes } from '../state/per-nodes.ts';
 import { isUnproven } from './canary.ts';
 import { patch, put, unstored } from './draft.ts';
 import { freshStatus, isCurrent, isLeaving, isQuiet, versionInSlot } from './facts.ts';
@@ -59,13 +59,16 @@ export function fillSlot(
   return changes;
 }
 
+const isAnyAwaited = perNodes((nodes) =>
+  nodes.some((one) => one.isAwaited === true && one.status === 'unknown'),
+);
+
 /**
  * After a restore, a node has brought a higher slot with data, so one that is still awaited may have the data of this
  * one.
  */
 function mayComeBack({ view, service, tasks }: ServiceContext, slot: number): boolean {
-  if (!allOf(view, 'node').some((one) => one.isAwaited === true && one.status === 'unknown'))
-    return false;
+  if (!isAnyAwaited(view)) return false;
   return tasks.some(
     (one) =>
       one.slot > slot &&

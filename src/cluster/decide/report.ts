@@ -43,6 +43,8 @@ export function decideReport(view: View, report: AgentReport): Change[] {
     if (isLeaving(task) && task.status.startedMs === null && status.startedMs !== null)
       late.push({ ...task, status: next });
     const failuresMs = failuresAfter(task, status);
+    // After each change of leader, every node reports all its tasks again.
+    if (isDone === task.isDone && JSON.stringify(next) === JSON.stringify(task.status)) continue;
     changes.push(
       patch<'task'>(task, {
         status: next,

@@ -6,6 +6,7 @@ import type { ObjectKind } from '../../model/object-base.ts';
 import { withChange } from './node-use.ts';
 import { Outcomes } from './outcomes.ts';
 import {
+  containerKeyOf,
   emptyView,
   generationRequests,
   outcomeOf,
@@ -224,6 +225,7 @@ function hasSameKeys(a: StoredObject, b: StoredObject): boolean {
     return (
       a.desired === b.desired &&
       a.serviceId === b.serviceId &&
+      a.containerId === b.containerId &&
       a.nodeId === b.nodeId &&
       a.attachments === b.attachments &&
       a.ports === b.ports &&
@@ -266,7 +268,10 @@ function indexKeys(object: StoredObject): readonly (readonly [IndexName, string]
 
 function keysOfTask(task: TaskObject): (readonly [IndexName, string])[] {
   const { serviceId, nodeId, projectName, attachments, ports, desired, isAllocated } = task;
-  const keys: (readonly [IndexName, string])[] = [['tasksByService', serviceId]];
+  const keys: (readonly [IndexName, string])[] = [
+    ['tasksByService', serviceId],
+    ['tasksByContainer', containerKeyOf(task.containerId)],
+  ];
   if (nodeId !== null) {
     keys.push(['tasksByNode', nodeId]);
     if (ports.length > 0) for (const key of portsByBlock(ports).keys()) keys.push(['tasksByPort', key]);

@@ -24,6 +24,8 @@ export type View = {
   readonly indexes: {
     readonly tasksByService: Index;
     readonly tasksByNode: Index;
+    /** By `containerKeyOf`. */
+    readonly tasksByContainer: Index;
     /** By the networks that they have an address on. */
     readonly tasksByNetwork: Index;
     /** By protocol and block of host ports, on whatever node: see `portBlockOf`. */
@@ -95,6 +97,7 @@ export function emptyView(): View {
     indexes: {
       tasksByService: index(),
       tasksByNode: index(),
+      tasksByContainer: index(),
       tasksByNetwork: index(),
       tasksByPort: index(),
       waitingTasks: index(),
@@ -136,10 +139,14 @@ export function tasksOfService(view: View, serviceId: string): ObjectOfKind<'tas
   return lookUp(view, 'task', view.indexes.tasksByService.get(serviceId));
 }
 
-/** Looks at all tasks, but doesn't sort them like `allOf`. */
 export function taskOfContainer(view: View, containerId: string): ObjectOfKind<'task'> | null {
-  for (const task of tableOf(view, 'task').values()) if (task.containerId === containerId) return task;
-  return null;
+  const tasks = lookUp(view, 'task', view.indexes.tasksByContainer.get(containerKeyOf(containerId)));
+  return tasks.find((one) => one.containerId === containerId) ?? null;
+}
+
+/** A dozen of 50,000 containers share a key: one for each would take several times the memory. */
+export function containerKeyOf(containerId: string): string {
+  return containerId.slice(0, 3);
 }
 
 export function tasksOfNode(view: View, nodeId: string): ObjectOfKind<'task'>[] {
@@ -212,15 +219,21 @@ function lookUp<Kind extends ObjectKind>(
   ids: PersistentMap<true> | undefined,
 ): ObjectOfKind<Kind>[] {
   if (ids === undefined) return [];
-  return keptList(tableOf(view, kind), ids, () => {
+  const table = tableOf(view, kind);
+  return keptList(table, ids, () => {
     const found: ObjectOfKind<Kind>[] = [];
-    for (const id of ids.keys()) {
-      const object = get(view, kind, id);
+    for (const id of sortedKeys(ids)) {
+      const object = table.get(id);
       if (object !== undefined) found.push(object);
     }
-    return sortById(found);
+    return found;
   });
 }
+
+/** A table changes with every report, but its indexes don't. */
+const sortedKeys = derived((ids: PersistentMap<true>): readonly string[] =>
+  [...ids.keys()].sort(compareText),
+);
 
 const listsOfTable = derived((_: object) => new Map<object, readonly StoredObject[]>());
 const keptLengthMin = 16;

@@ -1,3 +1,4 @@
+import { compareText } from '../../../base/compare-text.ts';
 import { derived } from '../../../base/derived.ts';
 import { volumesSourcesOf } from '../../../model/borrowed.ts';
 import type { DataRecord } from '../../../model/data-record.ts';
@@ -6,8 +7,9 @@ import { isStandalone } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { volumeIdOf } from '../../lower/templates.ts';
+import { perNodes } from '../../state/per-nodes.ts';
 import { perProject } from '../../state/per-project.ts';
-import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { patch } from '../draft.ts';
 import { isLeaving, mayHaveRun, neverRan } from '../facts.ts';
 import { asVersionOf, knownVersions } from '../versions.ts';
@@ -23,7 +25,7 @@ const recordsLengthMax = 1_000_000;
 
 /**
  * Where the containers of an application have data: what the nodes' records say, and what follows from its present
- * containers. Bound: O(nodes + tasks of the project × their mounts).
+ * containers. Bound: O(its records + its tasks × their mounts).
  */
 export const locationsOf: (view: View, projectName: string) => readonly Location[] =
   perProject(findLocations);
@@ -32,8 +34,9 @@ function findLocations(view: View, projectName: string): Location[] {
   // Such a container never moves, and has no successor.
   if (isStandalone(projectName)) return [];
   const services = servicesOfProject(view, projectName);
-  const isVoid = voidVolumes(view, services);
-  const recorded = allOf(view, 'node').flatMap((node) =>
+  const nodes = nodesWithRecords(view).get(projectName) ?? [];
+  const isVoid = voidVolumes(view, nodes.length === 0 ? [] : services);
+  const recorded = nodes.flatMap((node) =>
     recordsOf(node, projectName)
       .filter((one) => !isObsolete(view, one, node.id) && !(one.kind === 'anonymous' && isVoid(one)))
       .map((one) => ({ ...one, nodeId: node.id })),
@@ -53,7 +56,10 @@ function findLocations(view: View, projectName: string): Location[] {
  */
 export function recordData(view: View, projectName: string): Change[] {
   const byNode = Map.groupBy(locationsOf(view, projectName), (one) => one.nodeId);
-  return allOf(view, 'node').flatMap((node) => {
+  const recorded = (nodesWithRecords(view).get(projectName) ?? []).map((one) => one.id);
+  return [...new Set([...recorded, ...byNode.keys()])].sort().flatMap((nodeId) => {
+    const node = get(view, 'node', nodeId);
+    if (node === undefined) return [];
     const keyHere = (one: DataRecord): string => keyOf({ ...one, nodeId: node.id });
     const locations = byNode.get(node.id) ?? [];
     const wanted = new Set(locations.map(keyOf));
@@ -110,6 +116,10 @@ export function writtenBy(view: View, service: ServiceObject, task: TaskObject):
   const { nodeId, projectName, id: taskId, createdMs: sinceMs } = task;
   if (nodeId === null) return [];
   const { spec, refs } = asVersionOf(service, task);
+  const hasMounts =
+    (spec.volumes?.length ?? 0) + (spec.volumes_from?.length ?? 0) + Object.keys(refs.volumes).length >
+    0;
+  if (!hasMounts && !hasAnonymousVolumes(spec, task.status.image)) return [];
   const isOneOff = service.run !== undefined;
   const copies = Object.values(refs.volumes)
     .filter((id) => service.places !== undefined || isCopy(id, spec, task.slot))
@@ -143,14 +153,24 @@ export function hasLeftNothing({ isDone, status }: TaskObject): boolean {
 }
 
 /** Lists in the store never change, so each is only divided once. */
-const recordsByProject = new WeakMap<readonly DataRecord[], Map<string, DataRecord[]>>();
+const recordsByProject = derived((data: readonly DataRecord[]) =>
+  Map.groupBy(data, (one) => one.projectName),
+);
+
+/** By project, sorted by ID. */
+const nodesWithRecords = perNodes((nodes) => {
+  const found = new Map<string, NodeObject[]>();
+  for (const node of nodes.toSorted((a, b) => compareText(a.id, b.id)))
+    for (const name of node.data === undefined ? [] : recordsByProject(node.data).keys()) {
+      if (!found.has(name)) found.set(name, []);
+      found.get(name)?.push(node);
+    }
+  return found;
+});
 
 /** Oldest first. Some may be obsolete until the next decision about the application. */
 export function recordsOf({ data }: NodeObject, projectName: string): readonly DataRecord[] {
-  if (data === undefined) return [];
-  const groups = recordsByProject.get(data) ?? Map.groupBy(data, (one) => one.projectName);
-  recordsByProject.set(data, groups);
-  return groups.get(projectName) ?? [];
+  return data === undefined ? [] : (recordsByProject(data).get(projectName) ?? []);
 }
 
 export function recordOf(location: Location): DataRecord {

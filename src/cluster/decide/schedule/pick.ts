@@ -60,8 +60,13 @@ export function pickPreferred(
   return pickNode(couldFit ? tied : demand, candidates);
 }
 
-function byLoad(a: Candidate, b: Candidate): number {
-  const failing = (one: Candidate): number => (one.failures >= failuresMany ? one.failures : 0);
+type Load = Omit<Candidate, 'free' | 'usedPorts'>;
+
+function failing({ failures }: Load): number {
+  return failures >= failuresMany ? failures : 0;
+}
+
+export function byLoad(a: Load, b: Load): number {
   return (
     failing(a) - failing(b) ||
     a.tasksOfService - b.tasksOfService ||
@@ -74,11 +79,7 @@ function byLoad(a: Candidate, b: Candidate): number {
 function emptiestBranch(candidates: readonly Candidate[], spreadOver: readonly string[]): Candidate[] {
   let left = [...candidates];
   for (const key of spreadOver) {
-    const branches = new Map<string, Candidate[]>();
-    for (const one of left) {
-      const value = spreadLabelOf(one.node, key);
-      branches.set(value, [...(branches.get(value) ?? []), one]);
-    }
+    const branches = Map.groupBy(left, (one) => spreadLabelOf(one.node, key));
     const load = (branch: readonly Candidate[]): number =>
       branch.reduce((sum, one) => sum + one.tasksOfService, 0);
     left = [...branches.values()].reduce<Candidate[]>(

@@ -4,6 +4,7 @@ import type { Change } from '../../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
 import type { Port } from '../../../model/project.ts';
+import { noUse, useOf } from '../../state/node-use.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { fixedPort } from '../allocate-ports.ts';
 import { boundPaths } from '../locations/mounts.ts';
@@ -12,7 +13,7 @@ import { oldVolumesOf } from '../node-bindings.ts';
 import { isOutdated, recentKeyOf } from '../node-versions.ts';
 import { patch } from '../draft.ts';
 import { claimsAtStart, isPinnedRun, sortTasks } from '../facts.ts';
-import { failuresMany, failuresOn } from '../failures.ts';
+import { failuresMany } from '../failures.ts';
 import { isGlobal } from '../neighbours.ts';
 import { neighboursOf } from '../neighbours.ts';
 import { PortBook } from '../port-book.ts';
@@ -20,15 +21,16 @@ import { isReachable, networksOfService } from '../spans.ts';
 import { DataBook } from './data-book.ts';
 import { unmetConstraint } from './filters.ts';
 import { homeOf, tieTo } from './home.ts';
-import { NodeLoad, portText } from './node-load.ts';
+import { plus, portText } from './node-load.ts';
 import { type Pick as NodePick, pickNode, pickPreferred } from './pick.ts';
+import { Ranking, type UsedNode } from './ranking.ts';
 import type { Demand, Tie } from './types.ts';
 import { VolumeBook } from './volume-book.ts';
 
 /**
  * Gives each task without a node one, and each of its volumes the node it will be on. A task that fits
- * nowhere says why, and is tried again at the next change. Bound: O(new tasks × nodes + tasks of their
- * services).
+ * nowhere says why, and is tried again at the next change. Bound: O(nodes × log nodes + its tasks) for each
+ * service with new tasks; O(nodes) for each task that is spread over labels, or prefers a node with its data.
  */
 export function schedule(view: View, projectName: string): Change[] {
   return runAtOnce(scheduleInSteps(view, projectName));
@@ -74,6 +76,8 @@ class Pass {
   readonly #data: DataBook;
   readonly #placed = new Map<string, TaskObject[]>();
   readonly #volumes: VolumeBook;
+  /** By node ID; null until a task has to be placed. */
+  #used: Map<string, UsedNode> | null = null;
 
   constructor(view: View) {
     this.#view = view;
@@ -88,7 +92,6 @@ class Pass {
     own: readonly TaskObject[],
     tasksWithoutNode: readonly TaskObject[],
   ): Steps {
-    const loads = this.#loads(own);
     // With a single node, everything is on it anyway.
     const neighbours = this.#nodes.length < 2 ? [] : neighboursOf(this.#view, service);
     const together = neighbours.length === 0 ? [] : [service, ...neighbours];
@@ -99,22 +102,24 @@ class Pass {
     const ports = [service, ...neighbours].flatMap((one) =>
       claimsAtStart(one) ? [] : fixedPorts(one, isReachable(this.#view, one)),
     );
+    const ranking = this.#ranking(service, own, ports);
+    const general = this.#demandOf(service);
     const occupied = new Set(own.filter((one) => one.nodeId !== null).map((one) => one.slot));
     /** Thousands of tasks may wait for the same reason. */
     const refusals = new Map<string, NodePick>();
     for (const [index, task] of sortTasks(tasksWithoutNode).entries()) {
       if (index % 100 === 0) yield;
-      const demand = this.#demandOf(service, task.slot);
+      const demand = { ...general, ties: this.#tiesOf(service, task.slot) };
       const { preferred } = this.#data.tiesOf(service)(task.slot);
       const key = JSON.stringify([demand.ties, preferred, occupied.has(task.slot) && task.slot]);
       const pick: NodePick =
         refusals.get(key) ??
-        pickPreferred(
+        pickRanked(
+          ranking,
           home === null
             ? { ...demand, companions: this.#companions(together) }
             : { ...demand, ties: [...demand.ties, home] },
-          [...loads.values()].map((load) => load.candidate(task.slot, service.id, ports)),
-          preferred,
+          { slot: task.slot, preferred },
         );
       if (pick.nodeId === null) {
         refusals.set(key, pick);
@@ -124,7 +129,7 @@ class Pass {
       refusals.clear();
       occupied.add(task.slot);
       const next = this.#assign(service, task, pick.nodeId);
-      loads.get(pick.nodeId)?.add(next);
+      ranking.add(next);
       if (together.length > 0) home ??= tieTo(this.#view, pick.nodeId, service);
     }
   }
@@ -137,10 +142,9 @@ class Pass {
         : homeOf(this.#view, [service, ...neighbours], { placed: [], dataNodeOf: this.#dataNodeOf });
     const demand = this.#demandOf(service, task.slot);
     const ports = fixedPorts(service, isReachable(this.#view, service));
-    const candidates = [...this.#loads(own)]
-      .filter(([nodeId]) => nodeId !== task.nodeId)
-      .map(([, load]) => load.candidate(task.slot, service.id, ports))
-      .filter((one) => one.failures < failuresMany);
+    const candidates = this.#ranking(service, own, ports)
+      .all(task.slot)
+      .filter((one) => one.node.id !== task.nodeId && one.failures < failuresMany);
     return pickNode(home === null ? demand : { ...demand, ties: [...demand.ties, home] }, candidates)
       .nodeId;
   }
@@ -160,15 +164,20 @@ class Pass {
       .filter((id) => ties.every((tie) => tie.nodeIds.includes(id)));
   }
 
-  #loads(own: readonly TaskObject[]): Map<string, NodeLoad> {
-    const [view, ports] = [this.#view, this.#ports];
-    return new Map(
-      this.#nodes.map((node) => {
-        const placed = this.#placed.get(node.id) ?? [];
-        const failures = failuresOn(own, node.id, view.timeMs);
-        return [node.id, new NodeLoad({ view, node, ports, own, placed, failures })];
-      }),
+  #ranking(service: ServiceObject, own: readonly TaskObject[], ports: readonly TaskPort[]): Ranking {
+    const view = this.#view;
+    this.#used ??= new Map(
+      this.#nodes.map((node) => [node.id, { node, use: view.nodeUse.get(node.id) ?? noUse }]),
     );
+    const nodes = [...this.#used.values()];
+    return new Ranking({
+      nodes,
+      serviceId: service.id,
+      own,
+      ports,
+      portBook: this.#ports,
+      timeMs: view.timeMs,
+    });
   }
 
   /** The node needs enough resources for all containers of these services. */
@@ -212,6 +221,8 @@ class Pass {
       ...next,
       ports: fixedPorts(service, true).filter((one) => one.isOnEveryNode !== true),
     });
+    const used = this.#used?.get(nodeId);
+    if (used !== undefined) used.use = plus(used.use, useOf(next), 1);
     const others = this.#placed.get(nodeId);
     if (others === undefined) this.#placed.set(nodeId, [next]);
     else others.push(next);
@@ -239,17 +250,21 @@ class Pass {
         this.#nodes.length < 2
           ? []
           : networksOfService(this.#view, service).filter((one) => one.blocks !== undefined),
-      ties: [
-        ...missingTies(this.#view, service, slot ?? 1),
-        ...this.#placeTies(service, slot),
-        ...this.#containerTies(service),
-        ...this.#data.tiesOf(service)(slot ?? 1).required,
-        ...this.#volumes.tiesOf(service, slot ?? 1),
-      ],
+      ties: this.#tiesOf(service, slot),
       isOneOff: isPinnedRun(service),
       oldVolumes: oldVolumesOf(this.#view, service),
       companions: [],
     };
+  }
+
+  #tiesOf(service: ServiceObject, slot: number | null): Tie[] {
+    return [
+      ...missingTies(this.#view, service, slot ?? 1),
+      ...this.#placeTies(service, slot),
+      ...this.#containerTies(service),
+      ...this.#data.tiesOf(service)(slot ?? 1).required,
+      ...this.#volumes.tiesOf(service, slot ?? 1),
+    ];
   }
 
   /** A container of a global service belongs to one node. */
@@ -288,6 +303,18 @@ class Pass {
   #hostname(nodeId: string): string {
     return get(this.#view, 'node', nodeId)?.hostname ?? nodeId;
   }
+}
+
+/** The reasons of a refusal name all nodes. */
+function pickRanked(
+  ranking: Ranking,
+  demand: Demand,
+  { slot, preferred }: { readonly slot: number; readonly preferred: readonly Tie[] },
+): NodePick {
+  const pick = preferred.length === 0 ? pickNode(demand, ranking.shortlist(demand, slot)) : null;
+  return pick !== null && pick.nodeId !== null
+    ? pick
+    : pickPreferred(demand, ranking.all(slot), preferred);
 }
 
 type Refusal = { readonly summary: string; readonly reasons: readonly string[] };

@@ -1,0 +1,103 @@
+import { partitionPoint } from '../../../base/partition-point.ts';
+import type { NodeObject } from '../../../model/objects.ts';
+import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
+import { noUse, type NodeUse, useOf } from '../../state/node-use.ts';
+import { failuresOn } from '../failures.ts';
+import type { PortBook } from '../port-book.ts';
+import { refusalOf } from './filters.ts';
+import { NodeLoad } from './node-load.ts';
+import { byLoad } from './pick.ts';
+import type { Candidate, Demand } from './types.ts';
+
+/** A node, and what its tasks use, including those that have been placed on it in this pass. */
+export type UsedNode = { readonly node: NodeObject; use: NodeUse };
+
+type RankingOptions = {
+  readonly nodes: readonly UsedNode[];
+  readonly serviceId: string;
+  /** All tasks of the service, and the ports that they publish. */
+  readonly own: readonly TaskObject[];
+  readonly ports: readonly TaskPort[];
+  readonly portBook: PortBook;
+  readonly timeMs: number;
+};
+
+/** The nodes from the view of one service, the best first, so that placing a task doesn't look at all of them. */
+export class Ranking {
+  readonly #options: RankingOptions;
+  readonly #loads = new Map<string, NodeLoad>();
+  /** Without those that have been refused: a node only gets fuller. */
+  readonly #ranked: NodeLoad[];
+  /** The service's tasks that use the resources of a node. */
+  readonly #bySlot: Map<number, TaskObject[]>;
+
+  constructor(options: RankingOptions) {
+    const { nodes, own, portBook, timeMs } = options;
+    this.#options = options;
+    const using = own.filter((task) => task.nodeId !== null && useOf(task) !== noUse);
+    const byNode = Map.groupBy(using, (task) => task.nodeId);
+    const failed = own.filter(
+      (task) => task.failuresMs !== undefined || task.avoidedNodes !== undefined,
+    );
+    this.#bySlot = Map.groupBy(using, (task) => task.slot);
+    for (const { node, use } of nodes) {
+      const failures = failuresOn(failed, node.id, timeMs);
+      this.#loads.set(
+        node.id,
+        new NodeLoad({ node, use, ports: portBook, own: byNode.get(node.id) ?? [], failures }),
+      );
+    }
+    this.#ranked = [...this.#loads.values()].sort(byLoad);
+  }
+
+  /** All nodes, for a task in this slot. */
+  all(slot: number): Candidate[] {
+    return [...this.#loads.values()].map((load) => this.#candidate(load, slot));
+  }
+
+  /**
+   * As few nodes as possible, among which `pickNode` finds the same one as among all. In: demands that only differ in
+   * their ties.
+   */
+  shortlist(demand: Demand, slot: number): Candidate[] {
+    const [tie] = demand.ties;
+    if (tie === undefined && demand.spreadOver.length > 0) return this.all(slot);
+    // A node with a task in this slot is emptier than its rank says.
+    const ids = new Set(tie?.nodeIds ?? (this.#bySlot.get(slot) ?? []).map((task) => task.nodeId ?? ''));
+    const named = [...ids].flatMap((id) => this.#loads.get(id) ?? []);
+    const best = tie === undefined ? this.#best(demand, named) : [];
+    return [...named, ...best].map((load) => this.#candidate(load, slot));
+  }
+
+  /** A task got a node. */
+  add(task: TaskObject): void {
+    const load = this.#loads.get(task.nodeId ?? '');
+    if (load === undefined) return;
+    const place = this.#ranked.indexOf(load);
+    load.add(task);
+    this.#bySlot.set(task.slot, [...(this.#bySlot.get(task.slot) ?? []), task]);
+    if (place < 0) return;
+    this.#ranked.splice(place, 1);
+    this.#ranked.splice(
+      partitionPoint(this.#ranked, (one) => byLoad(one, load) < 0),
+      0,
+      load,
+    );
+  }
+
+  /** The first other node that passes the filters, if there is one. */
+  #best(demand: Demand, except: readonly NodeLoad[]): NodeLoad[] {
+    const { serviceId, ports } = this.#options;
+    for (let place = 0, load = this.#ranked[0]; load !== undefined; load = this.#ranked[place]) {
+      if (except.includes(load)) place += 1;
+      else if (refusalOf(demand, load.candidate([], serviceId, ports)) === null) return [load];
+      else this.#ranked.splice(place, 1);
+    }
+    return [];
+  }
+
+  #candidate(load: NodeLoad, slot: number): Candidate {
+    const predecessors = (this.#bySlot.get(slot) ?? []).filter((task) => task.nodeId === load.node.id);
+    return load.candidate(predecessors, this.#options.serviceId, this.#options.ports);
+  }
+}
