@@ -4,14 +4,14 @@ import type { Log } from '../base/log.ts';
 import { unknownTasks } from '../cluster/decide/adopt.ts';
 import { decideHello, decideReport } from '../cluster/decide/report.ts';
 import type { View } from '../cluster/state/view.ts';
-import { type ObjectChanges, TrackedAssignment } from '../cluster/view/tracked-assignment.ts';
-import { AssignmentHash } from '../model/assignment-hash.ts';
+import type { Receiver } from '../cluster/view/assignments.ts';
 import type { AgentReport, Assignment, Authority, HeldObjects, NodeNews } from '../model/assignment.ts';
 import type { TaskStatus } from '../model/task-object.ts';
-import type { StoreEvent } from '../model/transaction.ts';
 import type { ManagerEnd, ManagerMessage, NodeFacts } from '../wire/session.ts';
 import type { NodeProgress } from './confirmations.ts';
+import type { Outbox } from './outbox.ts';
 import type { Planner } from './planner.ts';
+import type { Publisher } from './publisher.ts';
 import type { ClusterStore } from './store/store.ts';
 
 const retryMs = 1_000;
@@ -27,8 +27,10 @@ type AgentSessionOptions = {
   readonly follows: Authority | null;
   readonly hasSamples: boolean;
   readonly onIntroduced: () => void;
-  /** See `createOutbox`. */
-  readonly outbox: (send: () => void) => void;
+  /** It has been sent an assignment. */
+  readonly onAssigned: () => void;
+  readonly outbox: Outbox;
+  readonly publisher: Publisher;
 };
 
 /**
@@ -37,7 +39,9 @@ type AgentSessionOptions = {
  * lost while there is no leader.
  */
 export class AgentSession {
-  readonly #options: AgentSessionOptions;
+  readonly #options: Omit<AgentSessionOptions, 'held'>;
+  /** Only kept until the introduction is committed: it is as large as the node's assignment. */
+  #held: HeldObjects | null;
   #isIntroduced = false;
   #isSending = false;
   #isClosed = false;
@@ -47,11 +51,10 @@ export class AgentSession {
   #probes: (() => void)[] = [];
   #sentRevision = 0;
   #appliedRevision = -1;
-  /** What the agent has been sent; null before the first assignment. */
-  #sent: { readonly objects: TrackedAssignment; readonly hash: AssignmentHash } | null = null;
 
-  constructor(options: AgentSessionOptions) {
+  constructor({ held, ...options }: AgentSessionOptions) {
     this.#options = options;
+    this.#held = held;
   }
 
   get nodeId(): string {
@@ -99,36 +102,27 @@ export class AgentSession {
   /** Sends the complete assignment. */
   pushWhole(): void {
     if (!this.#isIntroduced || this.#isClosed) return;
-    this.#sent = { objects: new TrackedAssignment(this.nodeId), hash: new AssignmentHash() };
-    const initial = this.#sent.objects.initial(this.#options.store.view());
-    this.#send(this.#sent.hash, { ...initial, gone: [] }, true);
+    this.#options.publisher.subscribe(this.nodeId, this.#send);
   }
 
-  /** Sends what these events change for the node. */
-  push(events: readonly StoreEvent[]): void {
-    if (this.#sent === null || this.#isClosed) return;
-    const changes = this.#sent.objects.after(this.#options.store.view(), events);
-    if (changes !== null) this.#send(this.#sent.hash, changes, false);
-  }
-
-  #send(hash: AssignmentHash, changes: ObjectChanges, isWhole: boolean): void {
-    const { store, follows } = this.#options;
-    const { revision } = store.view();
+  readonly #send: Receiver = (changes, { revision, isWhole }) => {
+    const { store, follows, outbox, end, onAssigned } = this.#options;
     this.#sentRevision = revision;
     const assignment: Assignment = {
       ...changes,
       nodeId: this.nodeId,
       authority: { ...clusterOf(store), term: store.leadership().term, revision },
       isWhole,
-      hash: hash.after(changes, changes.gone, revision),
       succeeds: isWhole ? follows : null,
     };
-    this.#post({ kind: 'assignment', assignment });
-  }
+    outbox.send(end, { kind: 'assignment', assignment });
+    onAssigned();
+  };
 
   #post(message: ManagerMessage): void {
-    this.#options.outbox(() => {
-      if (!this.#isClosed) this.#options.end.send(message);
+    const { outbox, end } = this.#options;
+    outbox.add(() => {
+      if (!this.#isClosed) outbox.send(end, message);
     });
   }
 
@@ -147,6 +141,7 @@ export class AgentSession {
 
   close(): void {
     this.#isClosed = true;
+    this.#options.publisher.unsubscribe(this.#send);
   }
 
   /** The node has started another session. */
@@ -157,7 +152,9 @@ export class AgentSession {
 
   /** Makes the node connect to the leader again. The agent of a laptop can't, and keeps its session. */
   disconnect(): void {
-    if (this.#options.end.peer !== null) this.#options.end.close();
+    if (this.#options.end.peer === null) return;
+    this.#options.publisher.unsubscribe(this.#send);
+    this.#options.end.close();
   }
 
   /** Monotonic; Infinity for a node in this process. */
@@ -206,10 +203,9 @@ export class AgentSession {
 
   /** The node's last assignment was newer than this state, or from another cluster. */
   #isBehind(view: View): boolean {
-    const { held, store } = this.#options;
-    if (held === null) return false;
-    const { clusterId, incarnation } = clusterOf(store);
-    const { authority } = held;
+    if (this.#held === null) return false;
+    const { clusterId, incarnation } = clusterOf(this.#options.store);
+    const { authority } = this.#held;
     const isSame = authority.clusterId === clusterId && authority.incarnation === incarnation;
     return !isSame || authority.revision > view.revision;
   }
@@ -223,8 +219,9 @@ export class AgentSession {
     readonly removedVolumes: ReadonlySet<string>;
     readonly news: NodeNews;
   }): Promise<void> {
-    const { planner, facts, held, log } = this.#options;
+    const { planner, facts, log } = this.#options;
     if (!this.#isIntroduced) {
+      const held = this.#held;
       const { result: adopted } = await planner.submit((view) => ({
         changes: decideHello(view, facts, held, this.#isBehind(view)),
         result: held === null ? 0 : unknownTasks(view, held).length,
@@ -236,6 +233,7 @@ export class AgentSession {
           follows: held?.authority,
         });
       this.#isIntroduced = true;
+      this.#held = null;
       this.#options.onIntroduced();
       this.pushWhole();
     }

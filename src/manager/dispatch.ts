@@ -8,8 +8,9 @@ import { AgentSession } from './agent-session.ts';
 import { Confirmations } from './confirmations.ts';
 import { Drains } from './drains.ts';
 import { NodeWatch } from './node-watch.ts';
-import { createOutbox } from './outbox.ts';
+import { Outbox } from './outbox.ts';
 import type { Planner } from './planner.ts';
+import { Publisher } from './publisher.ts';
 import { type AskNodes, Responses } from './responses.ts';
 import { Sampler } from './sampler.ts';
 import type { ClusterStore } from './store/store.ts';
@@ -27,7 +28,8 @@ export class Dispatch {
   readonly #sessions = new Map<string, AgentSession>();
   /** The last contact with nodes outside of their current sessions, monotonic. */
   readonly #contactMs = new Map<string, number>();
-  readonly #outbox: (send: () => void) => void;
+  readonly #outbox: Outbox;
+  readonly #publisher: Publisher;
   readonly #watch: NodeWatch;
   readonly #confirmations: Confirmations;
   readonly #responses: Responses;
@@ -37,7 +39,12 @@ export class Dispatch {
 
   constructor(options: DispatchOptions) {
     this.#options = options;
-    this.#outbox = createOutbox(options.clock);
+    this.#outbox = new Outbox(options);
+    this.#publisher = new Publisher({
+      view: options.store.view,
+      outbox: this.#outbox,
+      clock: options.clock,
+    });
     this.#watch = new NodeWatch({ ...options, heardMs: () => this.#heardMs() });
     this.#confirmations = new Confirmations({
       view: options.store.view,
@@ -57,7 +64,7 @@ export class Dispatch {
     });
     this.#unsubscribe = [
       options.store.onCommit(({ events }) => {
-        for (const session of this.#sessions.values()) session.push(events);
+        this.#publisher.committed(events);
         for (const { kind, object } of events) {
           if (kind === 'remove' && object.kind === 'task') this.#drains.forget(object.id);
           if (object.kind !== 'node') continue;
@@ -131,7 +138,7 @@ export class Dispatch {
 
   /** Resolves when all nodes but this one have applied what they have been sent, or are down. */
   readonly whenAppliedElsewhere = (nodeId: string): Promise<void> =>
-    new Promise((resolve) => this.#confirmations.ask(nodeId, resolve));
+    new Promise((resolve) => this.#outbox.add(() => this.#confirmations.ask(nodeId, resolve)));
 
   #receive(session: AgentSession, message: Exclude<AgentMessage, { readonly kind: 'hello' }>): void {
     switch (message.kind) {
@@ -144,7 +151,10 @@ export class Dispatch {
         return this.#confirmations.applied(session.nodeId, message.revision);
       case 'ask-applied': {
         const { revision } = message;
-        return this.#confirmations.ask(session.nodeId, () => session.answerApplied(revision));
+        // NOTE: the others may not have been sent that revision yet.
+        return this.#outbox.add(() =>
+          this.#confirmations.ask(session.nodeId, () => session.answerApplied(revision)),
+        );
       }
       case 'sample':
         return this.#sampler.receive(session.nodeId, message.round, message.sample);
@@ -168,8 +178,10 @@ export class Dispatch {
       held: this.#mayAdd(end) ? held : null,
       follows: held?.authority ?? null,
       outbox: this.#outbox,
+      publisher: this.#publisher,
       hasSamples,
-      onIntroduced: () => this.#watch.check(),
+      onIntroduced: () => this.#watch.begin(),
+      onAssigned: () => this.#confirmations.assigned(),
     });
     this.#sessions.set(nodeId, session);
     this.#contactMs.delete(nodeId);

@@ -42,7 +42,12 @@ export class NodeWatch {
     });
   }
 
-  /** Checks now, and again as long as a node could go down. Call this when a node has connected. */
+  /** Call this when a node has connected. */
+  begin(): void {
+    if (this.#last === null) this.check();
+  }
+
+  /** Checks now, and again as long as a node could go down. */
   check(): void {
     const { store, clock } = this.#options;
     this.#cancelTimer();

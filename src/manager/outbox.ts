@@ -1,32 +1,101 @@
 import type { Clock } from '../base/clock.ts';
+import type { Log } from '../base/log.ts';
+import type { Steps } from '../base/pacer.ts';
+import type { ManagerEnd, ManagerMessage } from '../wire/session.ts';
+
+type End = Pick<ManagerEnd, 'send' | 'unsentBytes'>;
 
 const busyMsMax = 30;
+/** What may wait for the network; most of it is shared. A node that has not taken its part after `slowMs` holds up nobody. */
+const unsent = { bytesMax: 64 * 1024 * 1024, slowMs: 1_000, checkMs: 5 };
 
 /**
- * Returns a function that runs the sends of all sessions in order: at once, unless sending has taken long. Then the
- * event loop gets a turn first, because one commit may send megabytes to each of thirty nodes.
+ * Runs the sends of all sessions in order: at once, unless sending has taken long. Then the event loop gets a turn
+ * first, and the network time to catch up, because one commit may send megabytes to each of a thousand nodes.
  */
-export function createOutbox(clock: Pick<Clock, 'monotonicMs' | 'after'>): (send: () => void) => void {
-  const waiting: (() => void)[] = [];
-  let busyMs = 0;
-  let isPaused = false;
-  const drain = (): void => {
-    while (!isPaused && waiting.length > 0) {
-      const startMs = clock.monotonicMs();
-      waiting.shift()?.();
-      busyMs += clock.monotonicMs() - startMs;
-      if (busyMs >= busyMsMax && !isPaused) pause();
+export class Outbox {
+  readonly #clock: Pick<Clock, 'monotonicMs' | 'after'>;
+  readonly #log: Pick<Log, 'error'>;
+  readonly #waiting: Steps[] = [];
+  /** When each was last sent something. */
+  readonly #sentMs = new Map<End, number>();
+  #busyMs = 0;
+  #restMs = 0;
+  /** It is sending, or has paused. */
+  #isActive = false;
+
+  constructor(options: {
+    readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;
+    readonly log: Pick<Log, 'error'>;
+  }) {
+    this.#clock = options.clock;
+    this.#log = options.log;
+  }
+
+  /** Runs it after all that was added before. */
+  add(action: () => void): void {
+    this.addSteps(oneStep(action));
+  }
+
+  addSteps(steps: Steps): void {
+    this.#waiting.push(steps);
+    if (!this.#isActive) this.#drain();
+  }
+
+  /** Only for what was added. */
+  send(end: End, message: ManagerMessage): void {
+    end.send(message);
+    if (end.unsentBytes !== undefined) this.#sentMs.set(end, this.#clock.monotonicMs());
+  }
+
+  /** Makes it pause after the present step. */
+  rest(ms: number): void {
+    this.#restMs = ms;
+  }
+
+  #drain(): void {
+    this.#isActive = true;
+    for (let [steps] = this.#waiting; steps !== undefined; [steps] = this.#waiting) {
+      const startMs = this.#clock.monotonicMs();
+      if (this.#isDoneAfterStep(steps)) this.#waiting.shift();
+      this.#busyMs += this.#clock.monotonicMs() - startMs;
+      if (this.#busyMs >= busyMsMax || this.#restMs > 0) return this.#pause(Math.max(1, this.#restMs));
     }
-  };
-  const pause = (): void => {
-    isPaused = true;
-    clock.after(1, () => {
-      [isPaused, busyMs] = [false, 0];
-      drain();
-    });
-  };
-  return (send) => {
-    waiting.push(send);
-    drain();
-  };
+    this.#isActive = false;
+  }
+
+  /** NOTE: a node that misses an update because of a bug finds that out by its hash, and asks for everything. */
+  #isDoneAfterStep(steps: Steps): boolean {
+    try {
+      return steps.next().done === true;
+    } catch (error) {
+      this.#log.error('manager.not-sent', {
+        error: String(error),
+        stack: error instanceof Error ? error.stack : undefined,
+      });
+      return true;
+    }
+  }
+
+  #pause(ms: number): void {
+    [this.#busyMs, this.#restMs] = [0, 0];
+    this.#clock.after(ms, () =>
+      this.#unsentBytes() > unsent.bytesMax ? this.#pause(unsent.checkMs) : this.#drain(),
+    );
+  }
+
+  #unsentBytes(): number {
+    const oldMs = this.#clock.monotonicMs() - unsent.slowMs;
+    let sum = 0;
+    for (const [end, sentMs] of this.#sentMs) {
+      const bytes = sentMs < oldMs ? 0 : (end.unsentBytes?.() ?? 0);
+      if (bytes === 0) this.#sentMs.delete(end);
+      sum += bytes;
+    }
+    return sum;
+  }
+}
+
+function* oneStep(action: () => void): Steps {
+  yield action();
 }

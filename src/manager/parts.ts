@@ -7,6 +7,15 @@ import { tooLarge } from './store/proposals.ts';
 /** Reserved for the data of an entry besides its changes. */
 const frameBytes = 1_000;
 
+/** The JSON of a task is never shorter. */
+const taskBytesMin = 600;
+
+/** True if the changes can't fit into one entry, without encoding them. */
+export function isTooLong(changes: readonly Change[]): boolean {
+  const tasks = changes.filter((one) => one.kind === 'put' && one.object.kind === 'task');
+  return tasks.length * taskBytesMin > limits.objectBytesMax;
+}
+
 /**
  * Divides changes into lists that fit into one log entry each. Each list leaves a consistent state, even if
  * the rest is never written: objects are created before, and removed after, those that refer to them.

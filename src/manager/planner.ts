@@ -9,7 +9,7 @@ import { Draft, isOf, type IdGenerator } from '../cluster/decide/draft.ts';
 import { concernedProjects, projectNames, convergeInSteps } from '../cluster/decide/converge.ts';
 import type { View } from '../cluster/state/view.ts';
 import type { Change } from '../model/transaction.ts';
-import { partsOf } from './parts.ts';
+import { isTooLong, partsOf } from './parts.ts';
 import type { ClusterStore, Commit, Leadership } from './store/store.ts';
 
 /**
@@ -360,9 +360,11 @@ export class Planner {
       return true;
     };
     try {
+      if (isTooLong(changes)) return await this.#writeParts({ changes, requested, write });
       return await createPacer(this.#clock)(() => write(changes));
     } catch (error) {
-      if (!isAppError(error, 'MANAGER_OBJECT_TOO_LARGE') || changes.length === 1) throw error;
+      if (!isAppError(error, 'MANAGER_OBJECT_TOO_LARGE') || changes.length === 1 || isTooLong(changes))
+        throw error;
       return await this.#writeParts({ changes, requested, write });
     } finally {
       this.#isProposing = false;

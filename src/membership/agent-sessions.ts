@@ -53,9 +53,9 @@ export function agentSessions({
     told.add(session);
     session.tellRole();
   };
-  queries.onCommit(() => {
+  queries.onCommit((events) => {
     // NOTE: a node that was removed is disconnected immediately.
-    for (const one of sessions) check(one);
+    if (events.some(({ object }) => object.kind === 'node')) for (const one of sessions) check(one);
     rotate();
     const next = knownManagers();
     if (JSON.stringify(next) === known) return;

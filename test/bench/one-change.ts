@@ -2,12 +2,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent } from '../../src/agent/agent.ts';
 import { silentLog } from '../../src/base/log.ts';
+import { runAtOnce } from '../../src/base/pacer.ts';
 import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { decideReport } from '../../src/cluster/decide/report.ts';
 import { applyChanges } from '../../src/cluster/state/apply.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { type ObjectChanges, TrackedAssignment } from '../../src/cluster/view/tracked-assignment.ts';
-import { AssignmentHash } from '../../src/model/assignment-hash.ts';
+import { Assignments, type Receiver } from '../../src/cluster/view/assignments.ts';
 import type { Change } from '../../src/model/transaction.ts';
 import { realClock } from '../../src/os/real-clock.ts';
 import { memorySession } from '../../src/wire/session.ts';
@@ -95,16 +95,14 @@ const world = largeCluster();
 const engine = fakeEngine({ clock: realClock });
 engine.addImage('busybox');
 const { agent: session, manager } = memorySession(queueMicrotask);
-const tracked = new TrackedAssignment(node.nodeId);
-const hash = new AssignmentHash();
+const assignments = new Assignments(world.view);
 let sentRevision = 0;
 let applied = (_revision: number): void => undefined;
 
-function send(sent: ObjectChanges, isWhole: boolean): void {
-  const { revision } = world.view;
+const send: Receiver = (sent, { revision, isWhole }) => {
   sentRevision = revision;
   const authority = { clusterId: 'c', incarnation: 0, term: 1, revision };
-  const content = isWhole ? sent : (JSON.parse(JSON.stringify(sent)) as ObjectChanges);
+  const content = isWhole ? sent : (JSON.parse(JSON.stringify(sent)) as typeof sent);
   manager.send({
     kind: 'assignment',
     assignment: {
@@ -112,11 +110,10 @@ function send(sent: ObjectChanges, isWhole: boolean): void {
       nodeId: node.nodeId,
       authority,
       isWhole,
-      hash: hash.after(sent, sent.gone, revision),
       succeeds: null,
     },
   });
-}
+};
 
 manager.onMessage((message) => {
   if (message.kind === 'report') commit(decideReport(world.view, message.report));
@@ -161,13 +158,14 @@ function commit(changes: readonly Change[]): void {
   const revision = world.view.revision + 1;
   const { view, events } = applyChanges(world.view, { revision, timeMs: 1, changes });
   world.view = view;
-  const sent = tracked.after(view, events);
-  if (sent !== null) send(sent, false);
+  assignments.note(view, events);
+  runAtOnce(assignments.round(view));
 }
 
 try {
   const first = confirmed();
-  send({ ...tracked.initial(world.view), gone: [] }, true);
+  runAtOnce(assignments.round(world.view));
+  assignments.add(world.view, node.nodeId, send);
   await first;
   await new Promise((resolve) => setTimeout(resolve, 3000));
   const ids = allOf(world.view, 'task').flatMap(({ id }) => (id.startsWith('task') ? [id] : []));

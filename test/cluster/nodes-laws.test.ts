@@ -4,13 +4,8 @@ import { converge, projectNames } from '../../src/cluster/decide/converge.ts';
 import { Draft, patch } from '../../src/cluster/decide/draft.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import type { NodeObject } from '../../src/model/objects.ts';
-import { Inbox } from '../../src/agent/inbox.ts';
 import { assignmentOf } from '../../src/cluster/view/assignment.ts';
-import { type ObjectChanges, TrackedAssignment } from '../../src/cluster/view/tracked-assignment.ts';
-import { AssignmentHash } from '../../src/model/assignment-hash.ts';
-import { assignmentShape } from '../../src/model/assignment-shape.ts';
-import type { AssignedTask, Assignment, NodeObjects } from '../../src/model/assignment.ts';
-import { parseJsonText, problemsText } from '../../src/base/shape.ts';
+import type { AssignedTask, NodeObjects } from '../../src/model/assignment.ts';
 import { fc } from '../property.ts';
 import { cidrHasIp, parseCidr, parseIp } from '../../src/base/cidr.ts';
 import { createNetworkLowering, lowerNetwork } from '../../src/cluster/lower/network.ts';
@@ -18,6 +13,7 @@ import type { Overlay } from '../../src/model/node-network.ts';
 import { checkState, createStateChecker } from '../../src/net/checked-state.ts';
 import { differenceOf, type KnownNames, type NameObject } from '../../src/net/dns/control.ts';
 import { buildNameTable, createNameTables } from '../../src/net/dns/name-table.ts';
+import { comparable, Followers } from './followers.ts';
 import { countingMakers, dependsOn, deployment, service, type SimNode, World } from './world.ts';
 
 const nodeIds = ['node1', 'node2', 'node3'] as const;
@@ -110,30 +106,17 @@ function play(world: World, one: Step): void {
 
 /** A node that only receives changes. */
 function follower(world: World, id: string): { readonly check: () => void } {
-  const [tracked, hash, inbox] = [new TrackedAssignment(id), new AssignmentHash(), new Inbox()];
+  const followers = new Followers(world.view);
   const network = networkFollower(id);
   let objects: NodeObjects | null = null;
-  const take = (changes: ObjectChanges, isWhole: boolean): void => {
-    const { revision } = world.view;
-    objects = inbox.take(
-      overTheWire({
-        ...changes,
-        nodeId: id,
-        authority: { clusterId: '', incarnation: 0, term: 1, revision },
-        isWhole,
-        hash: hash.after(changes, changes.gone, revision),
-        succeeds: null,
-      }),
-    );
-    expect(objects, "an update does not match the node's state").not.toBeNull();
-    if (objects !== null) network.follow(objects, revision);
-  };
-  take({ ...tracked.initial(world.view), gone: [] }, true);
+  followers.connect(world.view, id, (now, revision) => {
+    objects = now;
+    network.follow(now, revision);
+  });
   const others = world.onCommit;
   world.onCommit = (events) => {
     others(events);
-    const changes = tracked.after(world.view, events);
-    if (changes !== null) take(changes, false);
+    followers.send(world.view, events);
   };
   return {
     check: () =>
@@ -178,37 +161,6 @@ function networkFollower(id: string): {
       const all = differenceOf(null, known).put.map((one) => [one.key, one] as const);
       expect(names).toEqual(new Map(all));
     },
-  };
-}
-
-function overTheWire(assignment: Assignment): Assignment {
-  const read = parseJsonText(assignmentShape, JSON.stringify(assignment), 'assignment');
-  if (read.kind !== 'parsed') throw new Error(problemsText(read.problems));
-  return read.value;
-}
-
-/** Without the status that the node itself has reported, and what only concerns the manager. */
-function comparable({ tasks, networks, ...others }: NodeObjects): unknown {
-  return {
-    ...others,
-    networks: networks.map(
-      ({ addressCursor: _, blockCursors: __, version: ___, updatedMs: ____, ...one }) => one,
-    ),
-    tasks: tasks.map(({ task, ...one }) => {
-      const { id, desired, restartCount, stopGraceMs, specHash, containerName, attachments, ports } =
-        task;
-      return {
-        ...one,
-        id,
-        desired,
-        restartCount,
-        stopGraceMs,
-        specHash,
-        containerName,
-        attachments,
-        ports,
-      };
-    }),
   };
 }
 

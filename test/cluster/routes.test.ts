@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest';
-import { Inbox } from '../../src/agent/inbox.ts';
 import { decideRollback, summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
 import { allOf, type View } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from '../../src/cluster/view/assignment.ts';
-import { TrackedAssignment } from '../../src/cluster/view/tracked-assignment.ts';
-import { AssignmentHash } from '../../src/model/assignment-hash.ts';
+import type { NodeObjects } from '../../src/model/assignment.ts';
 import type { Service } from '../../src/model/project.ts';
 import type { StoreEvent } from '../../src/model/transaction.ts';
 import { fc } from '../property.ts';
+import { Followers } from './followers.ts';
 import { deployment, service, World } from './world.ts';
 
 const web = (route: object, more: Partial<Service> = {}): Service =>
@@ -95,7 +94,9 @@ test('a node of version 0.1 gets neither routes nor their containers', () => {
   world.connectNetworks();
   deployed({ web: web({ host: 'a.test' }, { scale: 2 }) }, world);
   expect(routesOn(world)[0]?.servers.map((one) => one.nodeId)).toEqual(['node1', 'node1']);
-  expect(new TrackedAssignment('node2').initial(world.view)).not.toHaveProperty('routed');
+  const sent: NodeObjects[] = [];
+  new Followers(world.view).connect(world.view, 'node2', (objects) => sent.push(objects));
+  expect(sent.map((one) => one.routed)).toEqual([undefined]);
 });
 
 /** What differs between two views, as the store would report it. */
@@ -127,23 +128,10 @@ test('the changes that a node is sent add up to all routes, and to the ways to t
       const world = new World({ daemonVersion: '0.2.0' });
       world.join('node2', { daemonVersion: '0.2.0' });
       world.connectNetworks();
-      const [tracked, hash, inbox] = [new TrackedAssignment('node2'), new AssignmentHash(), new Inbox()];
       let { view } = world;
-      let known: ReturnType<Inbox['take']> = null;
-      const send = (changes: ReturnType<typeof tracked.after>, isWhole: boolean): void => {
-        if (changes === null) return;
-        const authority = { clusterId: '', incarnation: 0, term: 0, revision: world.view.revision };
-        const sum = hash.after(changes, changes.gone, authority.revision);
-        known = inbox.take({
-          ...changes,
-          nodeId: 'node2',
-          authority,
-          isWhole,
-          hash: sum,
-          succeeds: null,
-        });
-      };
-      send({ ...tracked.initial(view), gone: [] }, true);
+      let known: NodeObjects | undefined;
+      const followers = new Followers(view);
+      followers.connect(view, 'node2', (objects) => void (known = objects));
       const deploy = { resources: {}, placement: { constraints: ['node.id==node1'] } };
       for (const { host, ...more } of versions) {
         world.up(
@@ -152,7 +140,7 @@ test('the changes that a node is sent add up to all routes, and to the ways to t
           }),
         );
         do {
-          send(tracked.after(world.view, eventsBetween(view, world.view)), false);
+          followers.send(world.view, eventsBetween(view, world.view));
           ({ view } = world);
           const { routed, remoteTasks = [] } = assignmentOf(view, 'node2');
           expect([known?.routed, known?.remoteTasks?.flat()]).toEqual([routed, remoteTasks.flat()]);

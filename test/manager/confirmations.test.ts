@@ -37,6 +37,17 @@ test('nobody waits for a node that goes down', () => {
   expect(answers()).toBe(1);
 });
 
+test('nodes that ask at the same time each wait for all others, but not for themselves', () => {
+  const { one, answers } = ask();
+  let isAnswered = false;
+  one.applied('a', 7);
+  one.ask('b', () => (isAnswered = true));
+  one.applied('c', 7);
+  expect([answers(), isAnswered]).toEqual([0, true]);
+  one.applied('b', 7);
+  expect(answers()).toBe(1);
+});
+
 test('a node that has left gets no answer', () => {
   const { one, answers } = ask();
   one.forget('a');

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { runAtOnce } from '../../src/base/pacer.ts';
 import { decideScale } from '../../src/cluster/decide/commands.ts';
 import { put, unstored } from '../../src/cluster/decide/draft.ts';
 import { decideReport } from '../../src/cluster/decide/report.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { TrackedAssignment } from '../../src/cluster/view/tracked-assignment.ts';
+import { Assignments } from '../../src/cluster/view/assignments.ts';
 import { deployment, service, World } from '../cluster/world.ts';
 import { cpuMs } from '../cpu-time.ts';
 
@@ -54,14 +55,14 @@ function cluster(taskCount: number, isSpanning: boolean): World {
  * report, an added container and a removed one.
  */
 function oneChange(world: World): { readonly ms: number; readonly bytes: number } {
-  const nodes = allOf(world.view, 'node').map(({ id }) => new TrackedAssignment(id));
-  for (const one of nodes) one.initial(world.view);
+  const assignments = new Assignments(world.view);
   let bytes = 0;
+  runAtOnce(assignments.round(world.view));
+  for (const { id } of allOf(world.view, 'node'))
+    assignments.add(world.view, id, (changes) => void (bytes += JSON.stringify(changes).length));
   world.onCommit = (events) => {
-    for (const one of nodes) {
-      const changes = one.after(world.view, events);
-      if (changes !== null) bytes += JSON.stringify(changes).length;
-    }
+    assignments.note(world.view, events);
+    runAtOnce(assignments.round(world.view));
   };
   const scale = (replicas: number): unknown =>
     world.decide((view) => decideScale(view, { projectName: 'app1', replicas: { s1: replicas } }));

@@ -14,6 +14,8 @@ export const trafficActions: readonly Action[] = [
 
 /** Another node that is slow must not hold up a deployment. */
 const answerMsMax = 2000;
+/** Each question costs the leader a TLS handshake. */
+const askedMax = 20;
 
 /**
  * What firewalls do to the traffic of these tasks, on their nodes and on that of the caller. A node that can't tell,
@@ -35,6 +37,8 @@ export async function trafficWarnings(
   const ids = new Set([caller.nodeId, ...tasks.map((one) => one.nodeId)]);
   const asked = nodes
     .filter((one) => ids.has(one.id) && one.status === 'ready')
+    .sort((a, b) => Number(b.id === caller.nodeId) - Number(a.id === caller.nodeId))
+    .slice(0, askedMax)
     .map((one) => node(one.id));
   const late = new AbortController();
   using _ = { [Symbol.dispose]: clock.after(answerMsMax, () => late.abort()) };

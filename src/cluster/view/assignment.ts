@@ -13,7 +13,7 @@ import { versionOf } from '../decide/versions.ts';
 import { allOf, get, publishingTasks, tasksOfNode, tasksOnNetwork, type View } from '../state/view.ts';
 import { routedFor, routedTasks } from './ingress.ts';
 import { reachableServices } from './reachable.ts';
-import { clusterNodes, remoteTaskOf } from './remote-tasks.ts';
+import { clusterNodeOf, remoteTaskOf } from './remote-tasks.ts';
 import { isTemplate, volumeIdsOf } from '../lower/templates.ts';
 
 /**
@@ -23,7 +23,7 @@ import { isTemplate, volumeIdsOf } from '../lower/templates.ts';
 export function assignmentOf(view: View, nodeId: string): NodeObjects {
   const tasks = tasksOfNode(view, nodeId).map((task) => assignedTask(view, task));
   const networkIds = [...new Set(tasks.flatMap(networksOf))].sort();
-  const leaving = allOf(view, 'volume').filter((volume) => isLeavingNode(volume, nodeId));
+  const leaving = leavingVolumes(view, nodeId);
   const volumeIds = [...new Set([...tasks.flatMap(volumesOf), ...leaving.map((one) => one.id)])].sort();
   const { nodes, remoteTasks } = overlayObjects(view, nodeId, new Set(networkIds));
   const routed = routedFor(view, nodeId);
@@ -41,12 +41,8 @@ export function assignmentOf(view: View, nodeId: string): NodeObjects {
 export type OverlayObjects = Required<Pick<SentObjects, 'nodes' | 'remoteTasks'>>;
 
 /** What a node has to know about others. In: the networks of its own containers. */
-export function overlayObjects(
-  view: View,
-  nodeId: string,
-  networkIds: ReadonlySet<string>,
-): OverlayObjects {
-  const nodes = clusterNodes(view);
+function overlayObjects(view: View, nodeId: string, networkIds: ReadonlySet<string>): OverlayObjects {
+  const nodes = allOf(view, 'node').flatMap((one) => clusterNodeOf(one) ?? []);
   if (!nodes.some((one) => one.id === nodeId)) return { nodes: [], remoteTasks: [] };
   const tasks = new Map(
     [
@@ -122,6 +118,10 @@ export function volumesOf({ refs, task }: AssignedTask): string[] {
   return [...new Set([...Object.values(refs?.volumes ?? {}), ...volumeIdsOf(refs, task)])];
 }
 
+export function leavingVolumes(view: View, nodeId: string): VolumeObject[] {
+  return allOf(view, 'volume').filter((volume) => isLeavingNode(volume, nodeId));
+}
+
 /** A volume to remove that the node has, or may have; or the new name of one that a move has left there. */
 export function isLeavingNode({ id, desired, nodeId, labels }: VolumeObject, ofNodeId: string): boolean {
   if (nodeId === ofNodeId && labels[copyLabels.movedTo] !== undefined) return true;
@@ -134,6 +134,9 @@ export function isSameTask(a: AssignedTask, b: AssignedTask): boolean {
     isSameDesired(a.task, b.task) &&
     a.spec === b.spec &&
     a.refs === b.refs &&
+    a.image === b.image &&
+    a.service.run === b.service.run &&
+    a.service.keepsTemplates === b.service.keepsTemplates &&
     a.isInRotation === b.isInRotation
   );
 }
@@ -150,6 +153,11 @@ function isSameDesired(a: TaskObject, b: TaskObject): boolean {
       a.restartCount === b.restartCount &&
       a.stopGraceMs === b.stopGraceMs &&
       a.stopSignal === b.stopSignal &&
+      a.isDraining === b.isDraining &&
+      a.isWithdrawn === b.isWithdrawn &&
+      a.isFirstOfVersion === b.isFirstOfVersion &&
+      a.rollout?.isSideBySide === b.rollout?.isSideBySide &&
+      a.joins === b.joins &&
       a.specHash === b.specHash &&
       // The restart policy only ends an unhealthy container that no update is waiting for.
       (a.rollout?.readyMs === null) === (b.rollout?.readyMs === null) &&
@@ -171,6 +179,9 @@ export function isSameDefinition(a: ServiceObject, b: ServiceObject): boolean {
   return (
     a.spec === b.spec &&
     a.refs === b.refs &&
+    a.image === b.image &&
+    a.run === b.run &&
+    a.keepsTemplates === b.keepsTemplates &&
     a.previous === b.previous &&
     a.versions === b.versions &&
     a.addresses === b.addresses &&

@@ -30,13 +30,14 @@ export function hasProxy(view: View, nodeId: string): boolean {
 }
 
 /** What the proxy of a node serves, sorted by ID. */
-export function routedFor(view: View, nodeId: string): RoutedService[] {
+export function routedFor(view: View, nodeId: string): readonly RoutedService[] {
   return hasProxy(view, nodeId) ? allRouted(view) : [];
 }
 
-export function allRouted(view: View): RoutedService[] {
-  return allOf(view, 'service').flatMap((one) => (isRouted(one) ? routedServiceOf(view, one) : []));
-}
+/** Every node asks for the same. */
+export const allRouted: (view: View) => readonly RoutedService[] = derived((view: View) =>
+  allOf(view, 'service').flatMap((one) => (isRouted(one) ? routedServiceOf(view, one) : [])),
+);
 
 export function routedIdOf(serviceId: string): string {
   return `routes-${serviceId}`;

@@ -1,8 +1,10 @@
+import { derived } from '../../base/derived.ts';
 import type { ReachableService } from '../../model/assignment.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { linkAliasesOf } from '../decide/link-aliases.ts';
 import { stackNamesOf } from '../lower/names.ts';
-import { servicesOfProject, servicesOnNetwork, type View } from '../state/view.ts';
+import { perProject } from '../state/per-project.ts';
+import { get, servicesOfProject, servicesOnNetwork, type View } from '../state/view.ts';
 
 /**
  * The services with a virtual address on one of these networks, regardless of the nodes of their tasks.
@@ -13,15 +15,41 @@ export function reachableServices(view: View, networkIds: Iterable<string>): Rea
   for (const networkId of networkIds)
     for (const service of servicesOnNetwork(view, networkId))
       if (hasAddressOn(service, networkId)) found.set(service.id, service);
-  const links = new Map<string, ReadonlyMap<string, readonly string[]>>();
   return [...found.values()]
     .sort((a, b) => (a.id < b.id ? -1 : 1))
-    .map((service) => {
-      const { id, name, projectName, addresses = [] } = service;
-      const aliases = links.get(projectName) ?? linkAliasesOf(servicesOfProject(view, projectName));
-      links.set(projectName, aliases);
-      return { id, name, projectName, addresses, aliases: aliasesOf(service, aliases.get(name) ?? []) };
-    });
+    .map((one) => describeService(view, one));
+}
+
+/** undefined unless it has a virtual address on one of these networks. */
+export function reachableService(
+  view: View,
+  id: string,
+  networkIds: ReadonlySet<string>,
+): ReachableService | undefined {
+  const service = get(view, 'service', id);
+  if (service === undefined || service.desired === 'removed') return undefined;
+  return service.addresses?.some((one) => networkIds.has(one.networkId)) === true
+    ? describeService(view, service)
+    : undefined;
+}
+
+const linksOf = perProject((view, projectName) => linkAliasesOf(servicesOfProject(view, projectName)));
+/** By the names that others link it as. Many nodes get the same one. */
+const described = derived((_: ServiceObject) => new Map<string, ReachableService>());
+
+function describeService(view: View, service: ServiceObject): ReachableService {
+  const { id, name, projectName, addresses = [] } = service;
+  const links = linksOf(view, projectName).get(name) ?? [];
+  const known = described(service);
+  const one = known.get(links.join()) ?? {
+    id,
+    name,
+    projectName,
+    addresses,
+    aliases: aliasesOf(service, links),
+  };
+  known.set(links.join(), one);
+  return one;
 }
 
 function hasAddressOn({ desired, addresses }: ServiceObject, networkId: string): boolean {

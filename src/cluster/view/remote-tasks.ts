@@ -1,10 +1,11 @@
+import { derived } from '../../base/derived.ts';
 import type {
   ClusterNode,
   RemoteEntrance,
   RemoteTask,
   RemoteTaskState,
 } from '../../model/assignment.ts';
-import type { NetworkObject, ServiceObject } from '../../model/objects.ts';
+import type { NetworkObject, NodeObject, ServiceObject } from '../../model/objects.ts';
 import { isRouted } from '../../model/routes.ts';
 import type { TaskAttachment, TaskObject } from '../../model/task-object.ts';
 import { isLost } from '../decide/facts.ts';
@@ -14,15 +15,19 @@ import { stackNamesOf } from '../lower/names.ts';
 import { isEncrypted } from '../lower/network-options.ts';
 import { isSuccessor } from '../lower/rotation.ts';
 import { hasEnded } from '../state/node-use.ts';
-import { allOf, get, type View } from '../state/view.ts';
+import { get, type View } from '../state/view.ts';
 
-/** The nodes that networks span, sorted by ID. */
-export function clusterNodes(view: View): ClusterNode[] {
-  return allOf(view, 'node').flatMap(({ id, hostname, number, address, overlay }) =>
-    number === undefined || address === null || overlay === undefined
-      ? []
-      : [{ id, hostname, number, address, ...overlay }],
-  );
+/** null if networks don't span it. */
+export function clusterNodeOf({
+  id,
+  hostname,
+  number,
+  address,
+  overlay,
+}: NodeObject): ClusterNode | null {
+  return number === undefined || address === null || overlay === undefined
+    ? null
+    : { id, hostname, number, address, ...overlay };
 }
 
 /**
@@ -32,16 +37,38 @@ export function clusterNodes(view: View): ClusterNode[] {
 export function remoteTaskOf(
   view: View,
   task: TaskObject,
-  forNode: { readonly nodeId: string; readonly networkIds: { readonly has: (id: string) => boolean } },
+  forNode: { readonly nodeId: string; readonly networkIds: ReadonlySet<string> },
 ): RemoteTask | null {
+  const described = task.nodeId === forNode.nodeId ? null : describeTask(view, task);
+  const seen = described === null ? null : seenFrom(described, forNode.networkIds);
+  return seen?.attachments.length === 0 && seen.entrance === null ? null : seen;
+}
+
+/** By the IDs of the networks that are left. Many nodes get the same one. */
+const narrowed = derived((_: RemoteTask) => new Map<string, RemoteTask>());
+
+/** A container without its addresses on networks that a node doesn't use. */
+export function seenFrom(task: RemoteTask, networkIds: ReadonlySet<string>): RemoteTask {
+  const attachments = task.attachments.filter((one) => networkIds.has(one.networkId));
+  const key = attachments.map((one) => one.networkId).join();
+  const seen = narrowed(task).get(key) ?? { ...task, attachments };
+  narrowed(task).set(key, seen);
+  return seen;
+}
+
+/** All that other nodes may have to know about a container; null if there is nothing. */
+export function describeTask(view: View, task: TaskObject): RemoteTask | null {
   const { id, nodeId, serviceId, serviceName, containerId, containerName } = task;
-  if (nodeId === null || nodeId === forNode.nodeId || !task.isAllocated) return null;
+  if (nodeId === null || !task.isAllocated) return null;
   const stackNames = stackNamesOf(task, get(view, 'service', serviceId)?.spec);
-  const attachments = task.attachments.flatMap(({ networkId, ip, ip6, aliases }) =>
-    forNode.networkIds.has(networkId) && get(view, 'network', networkId)?.blocks !== undefined
-      ? [{ networkId, ip, ip6, aliases: [...aliases, ...stackNames] }]
-      : [],
-  );
+  const attachments = task.attachments
+    .filter((one) => get(view, 'network', one.networkId)?.blocks !== undefined)
+    .map(({ networkId, ip, ip6, aliases }) => ({
+      networkId,
+      ip,
+      ip6,
+      aliases: stackNames.length === 0 ? aliases : aliases.concat(stackNames),
+    }));
   const entrance = entranceOf(view, task);
   if (attachments.length === 0 && entrance === null) return null;
   return {
@@ -109,8 +136,4 @@ export function stateOf(view: View, task: TaskObject): RemoteTaskState {
   return isInContact && (status.health === 'none' || status.health === 'healthy')
     ? 'serving'
     : 'running';
-}
-
-export function isSameRemoteTask(a: RemoteTask, b: RemoteTask): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
 }

@@ -1,35 +1,41 @@
+import { AssignmentHash } from '../../model/assignment-hash.ts';
 import type { AssignedTask, ReachableService, SentObjects, SentTask } from '../../model/assignment.ts';
 import type { ConfigObject, NetworkObject, SecretObject, VolumeObject } from '../../model/objects.ts';
-import type { StoreEvent } from '../../model/transaction.ts';
-import { get, servicesOfProject, servicesOnNetwork, type View } from '../state/view.ts';
+import { get, servicesOnNetwork, tasksOfNode, type View } from '../state/view.ts';
 import {
   assignedTask,
-  assignmentOf,
-  isSameDefinition,
-  isSameNetwork,
-  isSameTask,
   isLeavingNode,
+  isSameTask,
+  leavingVolumes,
   networksOf,
   volumesOf,
 } from './assignment.ts';
-import { isSameService, reachableServices } from './reachable.ts';
+import type { Digest } from './digest.ts';
+import { ByAudience, type Directory, type DirectoryChanges } from './directory.ts';
+import { isSameService, reachableService } from './reachable.ts';
 import { replace } from './replace.ts';
-import { TrackedIngress } from './tracked-ingress.ts';
+import { sharedKeys } from './shared-keys.ts';
+import { type ForProxy, TrackedIngress } from './tracked-ingress.ts';
 import { TrackedOverlay } from './tracked-overlay.ts';
 
-/** An update for a node: new and changed objects, and the IDs of those that it no longer needs. */
-export type ObjectChanges = SentObjects & { readonly gone: readonly string[] };
+/**
+ * An update for a node: new and changed objects, the IDs of those that it no longer needs, and the hash of all that it
+ * has afterwards.
+ */
+export type ObjectChanges = SentObjects & { readonly gone: readonly string[]; readonly hash: string };
 
 /**
  * What one node has been sent, and how commits change that.
- * Invariant: `whole` with all later changes applied in order equals `assignmentOf`. The cost depends only on
- * the events and on the objects that refer to them, not on the number of tasks of the node or the cluster.
+ * Invariant: `initial` with all later changes applied in order equals `assignmentOf`. The cost depends only on
+ * the changes that concern the node, not on the number of tasks of the node or the cluster.
  */
 export class TrackedAssignment {
   readonly #nodeId: string;
+  readonly #hash = new AssignmentHash();
   readonly #tasks = new Map<string, AssignedTask>();
-  readonly #tasksOfService = new Map<string, Set<string>>();
   readonly #networks = new Map<string, NetworkObject>();
+  /** The keys of `#networks`; replaced when they change. */
+  #networkIds: ReadonlySet<string> = new Set();
   readonly #volumes = new Map<string, VolumeObject>();
   readonly #services = new Map<string, ReachableService>();
   readonly #overlay: TrackedOverlay;
@@ -39,58 +45,54 @@ export class TrackedAssignment {
   /** How many tasks name a network, a volume, a secret or a config. */
   readonly #users = new Map<string, number>();
 
-  constructor(nodeId: string) {
+  constructor(nodeId: string, directory: Directory) {
     this.#nodeId = nodeId;
-    this.#overlay = new TrackedOverlay(nodeId, this.#networks);
+    this.#overlay = new TrackedOverlay(nodeId, directory, this.#hash);
     this.#ingress = new TrackedIngress(nodeId);
   }
 
-  /** Must be called once, first. */
-  initial(view: View): SentObjects {
-    const {
-      tasks,
-      networks,
-      volumes,
-      services = [],
-      nodes = [],
-      remoteTasks: chunks = [],
-      routed = [],
-    } = assignmentOf(view, this.#nodeId);
-    const remoteTasks = chunks.flat();
+  /** Must be called once, first, with the view of the directory's last update. */
+  initial(view: View): ObjectChanges {
     const touched = new Touched();
-    for (const one of tasks) this.#keep(one, touched);
-    for (const one of networks) this.#networks.set(one.id, one);
-    for (const one of volumes) this.#volumes.set(one.id, one);
-    for (const one of services) this.#services.set(one.id, one);
-    this.#overlay.begin({ nodes, remoteTasks });
-    const data = this.#changedData(view, touched, []);
-    return {
-      tasks: tasks.map(withoutData),
-      networks,
-      volumes,
-      services,
-      nodes,
-      remoteTasks,
-      ...this.#ingress.initial(view, routed),
-      ...data,
-    };
+    for (const { id } of tasksOfNode(view, this.#nodeId)) touched.tasks.add(id);
+    for (const { id } of leavingVolumes(view, this.#nodeId)) touched.volumes.add(id);
+    const listed = { nodes: [], taskIds: new Set<string>(), batches: new ByAudience<never>() };
+    return this.#changes(view, { touched, listed, forProxy: this.#ingress.initial(view), gone: [] });
   }
 
-  /** The changes to send after these events, as of `view`, which may be newer; null: none. */
-  after(view: View, events: readonly StoreEvent[]): ObjectChanges | null {
+  /** The changes to send, as of `view`; null: none. */
+  after(view: View, digest: Digest, listed: DirectoryChanges): ObjectChanges | null {
+    if (!this.#isConcerned(digest, listed)) return null;
     const touched = new Touched();
-    for (const event of events) {
-      this.#note(event, touched);
-      this.#overlay.note(view, event);
-      this.#ingress.note(view, event);
-    }
+    for (const id of digest.tasksByNode.get(this.#nodeId) ?? []) touched.tasks.add(id);
+    for (const id of sharedKeys(this.#users, digest.networkIds)) touched.networks.add(id);
+    for (const networkId of sharedKeys(this.#networks, digest.servicesByNetwork))
+      for (const id of digest.servicesByNetwork.get(networkId) ?? []) touched.services.add(id);
+    for (const [id, volume] of digest.volumes)
+      if (this.#volumes.has(id) || this.#users.has(id) || isLeavingNode(volume, this.#nodeId))
+        touched.volumes.add(id);
     const gone: string[] = [];
+    const forProxy = this.#ingress.changes(view, digest, gone);
+    const changes = this.#changes(view, { touched, listed, forProxy, gone });
+    const hasAny = Object.values(changes).some((list) => Array.isArray(list) && list.length > 0);
+    return hasAny || Object.keys(forProxy).length > 0 ? changes : null;
+  }
+
+  /** Most commits concern few of a thousand nodes. */
+  #isConcerned(digest: Digest, { nodes, batches }: DirectoryChanges): boolean {
+    return (
+      digest.tasksByNode.has(this.#nodeId) ||
+      digest.isForAll ||
+      nodes.length + batches.ofEveryone.size > 0 ||
+      [digest.networkIds, digest.servicesByNetwork, batches.ofNetwork].some(
+        (ids) => sharedKeys(this.#users, ids).length > 0,
+      )
+    );
+  }
+
+  #changes(view: View, { touched, listed, forProxy, gone }: Causes): ObjectChanges {
     const tasks = [...touched.tasks].sort().flatMap((id) => this.#changedTask(view, id, touched, gone));
-    const networks = [...touched.networks].sort().flatMap((id) => {
-      const now = this.#users.has(id) ? get(view, 'network', id) : undefined;
-      if (this.#networks.has(id) !== (now !== undefined)) this.#overlay.touchNetwork(view, id);
-      return replace(this.#networks, id, now, gone);
-    });
+    const networks = this.#changedNetworks(view, touched, gone);
     const volumes = [...touched.volumes].sort().flatMap((id) => {
       const volume = get(view, 'volume', id);
       const concerns =
@@ -98,24 +100,31 @@ export class TrackedAssignment {
       return replace(this.#volumes, id, concerns ? volume : undefined, gone);
     });
     const services = this.#changedServices(view, touched, gone);
-    const { nodes, remoteTasks } = this.#overlay.changes(view, gone);
-    const forProxy = this.#ingress.changes(view, gone);
-    const { secrets, configs } = this.#changedData(view, touched, gone);
-    const lists = [tasks, networks, volumes, services, nodes, remoteTasks, secrets, configs, gone];
-    return lists.every((list) => list.length === 0) && Object.keys(forProxy).length === 0
-      ? null
-      : {
-          tasks: tasks.map(withoutData),
-          networks,
-          volumes,
-          services,
-          nodes,
-          remoteTasks,
-          ...forProxy,
-          secrets,
-          configs,
-          gone,
-        };
+    const own = { tasks: tasks.map(withoutData), networks, volumes, services };
+    const data = this.#changedData(view, touched, gone);
+    const { revision } = view;
+    const others = this.#overlay.changes(listed, { revision, networkIds: this.#networkIds }, gone);
+    const hash = this.#hash.after({ ...own, ...forProxy, ...data }, gone, revision);
+    return { ...own, ...others, ...forProxy, ...data, gone, hash };
+  }
+
+  /** Also touches the services on networks that the node begins or ceases to use. */
+  #changedNetworks(view: View, touched: Touched, gone: string[]): NetworkObject[] {
+    const networks = [...touched.networks]
+      .sort()
+      .flatMap((id) =>
+        replace(this.#networks, id, this.#users.has(id) ? get(view, 'network', id) : undefined, gone),
+      );
+    const toggled = new Set(
+      [...touched.networks].filter((id) => this.#networks.has(id) !== this.#networkIds.has(id)),
+    );
+    if (toggled.size === 0) return networks;
+    this.#networkIds = new Set(this.#networks.keys());
+    for (const id of toggled)
+      for (const one of servicesOnNetwork(view, id)) touched.services.add(one.id);
+    for (const { id, addresses } of this.#services.values())
+      if (addresses.some((one) => toggled.has(one.networkId))) touched.services.add(id);
+    return networks;
   }
 
   /** Each secret is sent once, and only to a node with a task that uses it. */
@@ -132,92 +141,30 @@ export class TrackedAssignment {
     };
   }
 
-  /**
-   * NOTE: the content of secrets and configs never changes, and a project's directory is only a label, so
-   * neither causes an update.
-   */
-  #note(event: StoreEvent, touched: Touched): void {
-    const { object } = event;
-    const previous = event.kind === 'put' ? event.previous : null;
-    switch (object.kind) {
-      case 'task':
-        if (object.nodeId === this.#nodeId || this.#tasks.has(object.id)) touched.tasks.add(object.id);
-        return;
-      case 'service':
-        if (previous?.kind === 'service' && isSameDefinition(previous, object)) return;
-        for (const id of this.#tasksOfService.get(object.id) ?? []) touched.tasks.add(id);
-        // A service's link is another service's alias.
-        if (this.#networks.size > 0) touched.projects.add(object.projectName);
-        if (this.#services.has(object.id)) touched.services.add(object.id);
-        return;
-      case 'network':
-        if (previous?.kind === 'network' && isSameNetwork(previous, object)) return;
-        if (this.#users.has(object.id)) touched.networks.add(object.id);
-        return;
-      case 'volume':
-        if (
-          this.#volumes.has(object.id) ||
-          this.#users.has(object.id) ||
-          isLeavingNode(object, this.#nodeId)
-        )
-          touched.volumes.add(object.id);
-        return;
-      default:
-    }
-  }
-
   #changedTask(view: View, id: string, touched: Touched, gone: string[]): AssignedTask[] {
     const task = get(view, 'task', id);
     const before = this.#tasks.get(id);
     if (task === undefined || task.nodeId !== this.#nodeId) {
       if (before === undefined) return [];
-      this.#drop(before, touched);
+      this.#tasks.delete(id);
+      this.#count(before, -1, touched);
       gone.push(id);
       return [];
     }
     const now = assignedTask(view, task);
     if (before !== undefined && isSameTask(before, now)) return [];
-    this.#keep(now, touched);
+    this.#tasks.set(id, now);
+    this.#count(now, 1, touched);
     if (before !== undefined) this.#count(before, -1, touched);
     return [now];
   }
 
   #changedServices(view: View, touched: Touched, gone: string[]): ReachableService[] {
-    const ids = new Set(touched.services);
-    for (const name of touched.projects)
-      for (const one of servicesOfProject(view, name)) ids.add(one.id);
-    for (const networkId of touched.networks) {
-      for (const one of servicesOnNetwork(view, networkId)) ids.add(one.id);
-      for (const one of this.#services.values())
-        if (one.addresses.some((at) => at.networkId === networkId)) ids.add(one.id);
-    }
-    if (ids.size === 0) return [];
-    const services = [...ids].map((id) => get(view, 'service', id)).filter((one) => one !== undefined);
-    const networkIds = services
-      .flatMap((one) => (one.addresses ?? []).map((at) => at.networkId))
-      .filter((id) => this.#networks.has(id));
-    const reachable = new Map(reachableServices(view, new Set(networkIds)).map((one) => [one.id, one]));
-    return [...ids].sort().flatMap((id) => {
-      const [now, before] = [reachable.get(id), this.#services.get(id)];
+    return [...touched.services].sort().flatMap((id) => {
+      const [now, before] = [reachableService(view, id, this.#networkIds), this.#services.get(id)];
       if (now !== undefined && before !== undefined && isSameService(now, before)) return [];
       return replace(this.#services, id, now, gone);
     });
-  }
-
-  #keep(one: AssignedTask, touched: Touched): void {
-    this.#tasks.set(one.task.id, one);
-    const known = this.#tasksOfService.get(one.service.id);
-    if (known === undefined) this.#tasksOfService.set(one.service.id, new Set([one.task.id]));
-    else known.add(one.task.id);
-    this.#count(one, 1, touched);
-  }
-
-  #drop(one: AssignedTask, touched: Touched): void {
-    this.#tasks.delete(one.task.id);
-    const known = this.#tasksOfService.get(one.service.id);
-    known?.delete(one.task.id);
-    if (known?.size === 0) this.#tasksOfService.delete(one.service.id);
-    this.#count(one, -1, touched);
   }
 
   #count(one: AssignedTask, step: 1 | -1, touched: Touched): void {
@@ -246,8 +193,14 @@ class Touched {
   readonly services = new Set<string>();
   readonly secrets = new Set<string>();
   readonly configs = new Set<string>();
-  readonly projects = new Set<string>();
 }
+
+type Causes = {
+  readonly touched: Touched;
+  readonly listed: DirectoryChanges;
+  readonly forProxy: ForProxy;
+  readonly gone: string[];
+};
 
 function withoutData({ secrets, configs, ...one }: AssignedTask): SentTask {
   return {

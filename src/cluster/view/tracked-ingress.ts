@@ -1,9 +1,10 @@
+import { derived } from '../../base/derived.ts';
 import type { CertificateChanges, RoutedService } from '../../model/ingress.ts';
 import { isRouted } from '../../model/routes.ts';
-import type { StoreEvent } from '../../model/transaction.ts';
 import { get, type View } from '../state/view.ts';
+import type { Digest } from './digest.ts';
 import { ingressCertificates } from './ingress-certificates.ts';
-import { hasProxy, routedIdOf, routedServiceOf } from './ingress.ts';
+import { hasProxy, routedFor, routedIdOf, routedServiceOf } from './ingress.ts';
 import { replace } from './replace.ts';
 
 /** What an assignment has for the proxy. Both keys are missing if there is nothing to say. */
@@ -12,51 +13,39 @@ export type ForProxy = {
   readonly certificates?: CertificateChanges;
 };
 
-/** The part of `TrackedAssignment` for the node's proxy. Call `note` for each event, then `changes`. */
+const textOf = derived((routed: RoutedService) => JSON.stringify(routed));
+
+/** The part of `TrackedAssignment` for the node's proxy. */
 export class TrackedIngress {
   readonly #nodeId: string;
   readonly #routed = new Map<string, RoutedService>();
   #certificateIds: ReadonlySet<string> = new Set();
   #acmeThumbprint: string | null = null;
-  /** IDs of services that may have changed. */
-  #touched = new Set<string>();
-  #areCertificatesTouched = false;
 
   constructor(nodeId: string) {
     this.#nodeId = nodeId;
   }
 
-  initial(view: View, routed: readonly RoutedService[]): ForProxy {
+  initial(view: View): ForProxy {
+    const routed = routedFor(view, this.#nodeId);
     for (const one of routed) this.#routed.set(one.id, one);
     return this.#forProxy(view, routed, true);
   }
 
-  note(view: View, event: StoreEvent): void {
-    const { object } = event;
-    if (object.kind === 'task' || object.kind === 'service') {
-      const id = object.kind === 'task' ? object.serviceId : object.id;
-      if (!this.#routed.has(routedIdOf(id)) && !isRouted(get(view, 'service', id))) return;
-      this.#touched.add(id);
-      this.#areCertificatesTouched ||= object.kind === 'service';
-    } else if (object.kind === 'node') {
-      for (const one of this.#routed.values()) this.#touched.add(one.serviceId);
-    } else if (object.kind === 'record' || object.kind === 'secret') this.#areCertificatesTouched = true;
-  }
-
   /** Returns what is new, and adds the IDs of services without routes to `gone`. */
-  changes(view: View, gone: string[]): ForProxy {
-    const [ids, withCertificates] = [[...this.#touched].sort(), this.#areCertificatesTouched];
-    this.#touched = new Set();
-    this.#areCertificatesTouched = false;
+  changes(view: View, digest: Digest, gone: string[]): ForProxy {
+    const known = digest.hasNodes ? [...this.#routed.values()].map((one) => one.serviceId) : [];
+    const ids = [...new Set([...digest.routedServiceIds, ...known])].sort();
     const routed = ids.flatMap((serviceId) => {
       const id = routedIdOf(serviceId);
       const service = hasProxy(view, this.#nodeId) ? get(view, 'service', serviceId) : undefined;
       const now =
         service !== undefined && isRouted(service) ? routedServiceOf(view, service) : undefined;
-      if (JSON.stringify(now) === JSON.stringify(this.#routed.get(id))) return [];
+      const before = this.#routed.get(id);
+      if (now !== undefined && before !== undefined && textOf(now) === textOf(before)) return [];
       return replace(this.#routed, id, now, gone);
     });
-    return this.#forProxy(view, routed, withCertificates);
+    return this.#forProxy(view, routed, digest.hasCertificates);
   }
 
   #forProxy(view: View, routed: readonly RoutedService[], withCertificates: boolean): ForProxy {

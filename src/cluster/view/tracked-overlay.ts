@@ -1,117 +1,134 @@
+import type { AssignmentHash } from '../../model/assignment-hash.ts';
 import type { ClusterNode, RemoteTask } from '../../model/assignment.ts';
-import { isRouted } from '../../model/routes.ts';
-import type { TaskObject } from '../../model/task-object.ts';
-import type { StoreEvent } from '../../model/transaction.ts';
-import { get, tasksOfNode, tasksOfService, tasksOnNetwork, type View } from '../state/view.ts';
-import { isSameDefinition, type OverlayObjects, overlayObjects } from './assignment.ts';
-import { clusterNodes, isSameRemoteTask, remoteTaskOf } from './remote-tasks.ts';
-import { replace } from './replace.ts';
+import type { OverlayObjects } from './assignment.ts';
+import type {
+  Audience,
+  Batch,
+  Difference,
+  Directory,
+  DirectoryChanges,
+  Group,
+  ListedTask,
+} from './directory.ts';
+import { seenFrom } from './remote-tasks.ts';
+import { sharedKeys } from './shared-keys.ts';
+
+/** The networks of a node's own containers; null if networks don't span the node, so it knows no others. */
+type Networks = ReadonlySet<string> | null;
+
+/** One assignment while it is being made. */
+type Update = {
+  readonly revision: number;
+  readonly before: Networks;
+  readonly now: Networks;
+  readonly remoteTasks: RemoteTask[];
+  readonly gone: string[];
+};
 
 /**
- * The part of `TrackedAssignment` about other nodes and the containers there. Call `note` for each event, then
- * `changes`. On a laptop it is always empty.
+ * The part of `TrackedAssignment` about other nodes and the containers there. It keeps nothing for each of them,
+ * which would take nodes × containers: the node has all of the directory that it is an audience of, and got each item
+ * when that last changed, or when the node's networks did. So it has to follow every update of the directory.
  */
 export class TrackedOverlay {
   readonly #nodeId: string;
-  /** The networks of the node's own containers. */
-  readonly #networkIds: { readonly has: (id: string) => boolean; readonly keys: () => Iterable<string> };
-  readonly #nodes = new Map<string, ClusterNode>();
-  readonly #remoteTasks = new Map<string, RemoteTask>();
-  /** IDs of tasks that may have changed. */
-  #touched = new Set<string>();
-  #hasNewNodes = false;
+  readonly #directory: Directory;
+  readonly #hash: AssignmentHash;
+  #networks: Networks = null;
+  /** When it got everything. */
+  #sinceRevision = 0;
 
-  constructor(
-    nodeId: string,
-    networkIds: { readonly has: (id: string) => boolean; readonly keys: () => Iterable<string> },
-  ) {
+  constructor(nodeId: string, directory: Directory, hash: AssignmentHash) {
     this.#nodeId = nodeId;
-    this.#networkIds = networkIds;
+    this.#directory = directory;
+    this.#hash = hash;
   }
 
-  begin({ nodes, remoteTasks }: OverlayObjects): void {
-    for (const one of nodes) this.#nodes.set(one.id, one);
-    for (const one of remoteTasks) this.#remoteTasks.set(one.id, one);
+  /**
+   * Returns what is new, adds the IDs of what is no longer needed to `gone`, and records both in the hash.
+   * `networkIds`: the same object as long as they stay the same.
+   */
+  changes(
+    changed: DirectoryChanges,
+    { revision, networkIds }: { readonly revision: number; readonly networkIds: ReadonlySet<string> },
+    gone: string[],
+  ): OverlayObjects {
+    const before = this.#networks;
+    const now = this.#directory.nodes.has(this.#nodeId) ? networkIds : null;
+    if (before === null && now === null) return { nodes: [], remoteTasks: [] };
+    if (before === null) this.#sinceRevision = revision;
+    const update: Update = { revision, before, now, remoteTasks: [], gone };
+    const nodes = this.#changedNodes(changed, update);
+    const { batches, taskIds } = changed;
+    const used = before === now ? networkIds : networkIds.union(before ?? networkIds);
+    for (const batch of new Set([
+      ...batches.ofEveryone,
+      ...batches.on(sharedKeys(used, batches.ofNetwork)),
+    ]))
+      this.#changeTasks(batch, update);
+    for (const group of this.#changedGroups(update)) {
+      const tasks: Difference<ListedTask>[] = [];
+      for (const one of group.tasks.values())
+        if (one.revision < revision || !taskIds.has(one.value.id)) tasks.push({ before: one, now: one });
+      this.#changeTasks({ before: group, now: group, tasks }, update);
+      if (before !== null && isKnown(group, now)) group.sentAt.set(this.#nodeId, revision);
+      else group.sentAt.delete(this.#nodeId);
+    }
+    this.#networks = now;
+    return { nodes, remoteTasks: update.remoteTasks };
   }
 
-  note(view: View, event: StoreEvent): void {
-    const { object } = event;
-    const previous = event.kind === 'put' ? event.previous : null;
-    if (object.kind === 'task') {
-      if (this.#concerns(view, object)) this.#touched.add(object.id);
-    } else if (object.kind === 'service') {
-      if (previous?.kind !== 'service' || !isSameDefinition(previous, object))
-        for (const task of tasksOfService(view, object.id))
-          if (this.#concerns(view, task)) this.#touched.add(task.id);
-    } else if (object.kind === 'node') {
-      this.#hasNewNodes = true;
-      if (previous?.kind === 'node' && previous.status !== object.status)
-        this.#touchKnown(tasksOfNode(view, object.id));
-    } else if (object.kind === 'network' && previous?.kind === 'network') {
-      const isNew = previous.blocks === undefined && object.blocks !== undefined;
-      if (isNew) this.touchNetwork(view, object.id);
+  #changedNodes({ nodes }: DirectoryChanges, { revision, before, now, gone }: Update): ClusterNode[] {
+    const differences = [...nodes];
+    if (before === null || now === null) {
+      const changed = new Set(nodes.map((one) => one.now));
+      for (const one of this.#directory.nodes.values())
+        if (!changed.has(one)) differences.push({ before: one, now: one });
+    }
+    const sent: ClusterNode[] = [];
+    for (const one of differences) {
+      const known = before === null ? undefined : one.before;
+      if (known !== undefined)
+        this.#hash.toggle(known.hashed, Math.max(known.revision, this.#sinceRevision));
+      if (now !== null && one.now !== undefined) {
+        this.#hash.toggle(one.now.hashed, revision);
+        sent.push(one.now.value);
+      } else if (known !== undefined) gone.push(known.value.id);
+    }
+    return sent;
+  }
+
+  /** Those whose containers the node sees differently, because its own networks have changed. */
+  #changedGroups({ before, now }: Update): Iterable<Group> {
+    const { groups } = this.#directory;
+    if (before === now) return [];
+    return before === null || now === null
+      ? new Set([...groups.ofEveryone, ...groups.on(before ?? now ?? [])])
+      : new Set(groups.on(before.symmetricDifference(now)));
+  }
+
+  /** NOTE: the loop runs for nodes × containers. */
+  #changeTasks(
+    batch: Omit<Batch, keyof Audience>,
+    { revision, remoteTasks, gone, ...networks }: Update,
+  ): void {
+    const [nodeId, hash] = [this.#nodeId, this.#hash];
+    const knew = batch.before !== undefined && isKnown(batch.before, networks.before);
+    const knows = batch.now !== undefined && isKnown(batch.now, networks.now);
+    const sentRevision = Math.max(batch.before?.sentAt.get(nodeId) ?? 0, this.#sinceRevision);
+    const onlyOn =
+      batch.now?.networkIds.every((id) => networks.now?.has(id)) === true ? null : networks.now;
+    for (const { before, now } of batch.tasks) {
+      const wasKnown = knew && before !== undefined && before.value.nodeId !== nodeId;
+      if (wasKnown) hash.toggle(before.hashed, Math.max(before.revision, sentRevision));
+      if (knows && now !== undefined && now.value.nodeId !== nodeId) {
+        hash.toggle(now.hashed, revision);
+        remoteTasks.push(onlyOn === null ? now.value : seenFrom(now.value, onlyOn));
+      } else if (wasKnown) gone.push(before.value.id);
     }
   }
+}
 
-  /** Call this when the node begins or ceases to use a network. */
-  touchNetwork(view: View, networkId: string): void {
-    if (this.#nodes.size > 0)
-      for (const one of tasksOnNetwork(view, networkId)) this.#touched.add(one.id);
-  }
-
-  /** Returns what is new, and adds the IDs of what is no longer needed to `gone`. */
-  changes(view: View, gone: string[]): OverlayObjects {
-    const wasPart = this.#nodes.has(this.#nodeId);
-    const nodes = this.#hasNewNodes ? this.#changedNodes(view, gone) : [];
-    const isPart = this.#nodes.has(this.#nodeId);
-    if (isPart !== wasPart) {
-      const all = overlayObjects(view, this.#nodeId, new Set(this.#networkIds.keys())).remoteTasks;
-      for (const id of [...this.#remoteTasks.keys(), ...all.map((one) => one.id)]) this.#touched.add(id);
-    }
-    const ids = [...this.#touched].sort();
-    this.#touched = new Set();
-    this.#hasNewNodes = false;
-    return { nodes, remoteTasks: ids.flatMap((id) => this.#changedTask(view, id, { gone, isPart })) };
-  }
-
-  #changedTask(
-    view: View,
-    id: string,
-    { gone, isPart }: { readonly gone: string[]; readonly isPart: boolean },
-  ): RemoteTask[] {
-    const task = isPart ? get(view, 'task', id) : undefined;
-    const forNode = { nodeId: this.#nodeId, networkIds: this.#networkIds };
-    const now = task === undefined ? null : remoteTaskOf(view, task, forNode);
-    const before = this.#remoteTasks.get(id);
-    if (now !== null && before !== undefined && isSameRemoteTask(now, before)) return [];
-    return replace(this.#remoteTasks, id, now ?? undefined, gone);
-  }
-
-  #changedNodes(view: View, gone: string[]): ClusterNode[] {
-    const all = clusterNodes(view);
-    const isPart = all.some((one) => one.id === this.#nodeId);
-    const now = new Map(isPart ? all.map((one) => [one.id, one]) : []);
-    return [...new Set([...this.#nodes.keys(), ...now.keys()])].sort().flatMap((id) => {
-      const [node, before] = [now.get(id), this.#nodes.get(id)];
-      if (node !== undefined && JSON.stringify(node) === JSON.stringify(before)) return [];
-      return replace(this.#nodes, id, node, gone);
-    });
-  }
-
-  /** Whether the node has to know about a container on another node, or did so before. */
-  #concerns(view: View, { id, nodeId, serviceId, attachments, ports }: TaskObject): boolean {
-    return (
-      nodeId !== null &&
-      nodeId !== this.#nodeId &&
-      this.#nodes.size > 0 &&
-      (this.#remoteTasks.has(id) ||
-        attachments.some((one) => this.#networkIds.has(one.networkId)) ||
-        ports.some((one) => one.isOnEveryNode) ||
-        isRouted(get(view, 'service', serviceId)))
-    );
-  }
-
-  #touchKnown(tasks: readonly TaskObject[]): void {
-    for (const { id } of tasks) if (this.#remoteTasks.has(id)) this.#touched.add(id);
-  }
+function isKnown({ isEveryone, networkIds }: Audience, networks: Networks): boolean {
+  return networks !== null && (isEveryone || networkIds.some((id) => networks.has(id)));
 }

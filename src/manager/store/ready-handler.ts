@@ -199,7 +199,11 @@ export class ReadyHandler {
     const position = { index: entry.index, term: entry.term };
     this.#options.snapshotter.count(entry.data.length);
     if (entry.kind === 'normal') {
-      const decoded = decodeTransaction(entry.data, this.#context.options.featureLevel);
+      const decoded = decodeTransaction(
+        entry.data,
+        this.#context.options.featureLevel,
+        this.#current.state.view,
+      );
       const applied = applyNormal(this.#current.state, position, decoded);
       this.#current.state = applied.state;
       this.#context.env.observe?.applied(entry, this.#current.state);

@@ -1,4 +1,5 @@
 import type { StoredObject } from '../../model/objects.ts';
+import type { TaskObject } from '../../model/task-object.ts';
 
 /** The maximum number of services that have a sample to compare with; above it, the cache starts over. */
 const samplesMax = 1024;
@@ -9,17 +10,25 @@ const samplesMax = 1024;
  * side effects.
  */
 export class SharedValues {
-  readonly #samples: Map<string, StoredObject> = new Map();
+  readonly #samples: Map<string, TaskObject> = new Map();
 
-  /** `object` is new and belongs to the caller: values in it are replaced by equal ones of another task. */
-  share(object: StoredObject): StoredObject {
-    if (object.kind !== 'task') return object;
+  /**
+   * `object` is new and belongs to the caller: values in it are replaced by equal ones of its previous version, so that
+   * a comparison of references tells what has changed, or by those of another task.
+   */
+  share(object: StoredObject, previous?: StoredObject): StoredObject {
+    if (object.kind !== 'task') return previous === undefined ? object : sharedWith(object, previous);
     const sample = this.#samples.get(object.serviceId);
-    if (sample !== undefined) return shareWith(object, sample) === sample ? sample : object;
-    if (this.#samples.size >= samplesMax) this.#samples.clear();
+    if (sample === undefined && this.#samples.size >= samplesMax) this.#samples.clear();
     this.#samples.set(object.serviceId, object);
-    return object;
+    if (previous === undefined) return sample === undefined ? object : sharedWith(object, sample);
+    shareWith(object.status, sample?.status);
+    return sharedWith(object, previous);
   }
+}
+
+function sharedWith(object: StoredObject, sample: StoredObject): StoredObject {
+  return shareWith(object, sample) === sample ? sample : object;
 }
 
 /** Returns `sample` if it equals `value`; otherwise `value`, with its equal parts taken from the sample. */

@@ -1,5 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
+import { get, type View } from '../../cluster/state/view.ts';
 import type { Change, Transaction, Outcome } from '../../model/transaction.ts';
 import type { StoredObject } from '../../model/objects.ts';
 import type { ObjectKind } from '../../model/object-base.ts';
@@ -57,10 +58,10 @@ export function stampTime(bytes: Uint8Array, timeMs: number): void {
 
 /**
  * Decodes an entry. An entry with a higher feature level than this version's must stop the member: if it were
- * skipped, members would differ.
+ * skipped, members would differ. `view`: the state that it is applied to, which its objects share unchanged values with.
  * Errors: MANAGER_FEATURE_LEVEL, MANAGER_ENTRY_UNKNOWN.
  */
-export function decodeTransaction(bytes: Uint8Array, levelMax: number): Transaction {
+export function decodeTransaction(bytes: Uint8Array, levelMax: number, view?: View): Transaction {
   checkEntryLevel(bytes, levelMax);
   const idBytes = bytes[9] ?? 0;
   const buffer = bufferOf(bytes);
@@ -69,7 +70,7 @@ export function decodeTransaction(bytes: Uint8Array, levelMax: number): Transact
   return {
     requestId: buffer.toString('utf8', 10, 10 + idBytes),
     timeMs: buffer.readDoubleLE(1),
-    changes: value.map(parseChange),
+    changes: value.map((one) => parseChange(one, view)),
   };
 }
 
@@ -112,12 +113,13 @@ const sharedValues = new SharedValues();
  * Checks the fields that applying an entry relies on; the content of an object was checked before it was
  * proposed.
  */
-function parseChange(value: unknown): Change {
+function parseChange(value: unknown, view: View | undefined): Change {
   if (typeof value !== 'object' || value === null || !('kind' in value) || !('ifVersion' in value))
     throw unreadable('a change misses a field');
   const { kind, ifVersion } = value;
   if (ifVersion !== null && typeof ifVersion !== 'number') throw unreadable('a version is not a number');
-  if (kind === 'put' && 'object' in value) return { kind, object: parseObject(value.object), ifVersion };
+  if (kind === 'put' && 'object' in value)
+    return { kind, object: parseObject(value.object, view), ifVersion };
   if (
     kind === 'remove' &&
     'objectKind' in value &&
@@ -130,7 +132,7 @@ function parseChange(value: unknown): Change {
   throw unreadable(`a change of kind ${String(kind)}`);
 }
 
-export function parseObject(value: unknown): StoredObject {
+export function parseObject(value: unknown, view?: View): StoredObject {
   if (
     typeof value !== 'object' ||
     value === null ||
@@ -141,7 +143,7 @@ export function parseObject(value: unknown): StoredObject {
   ) {
     throw unreadable('an object misses its kind or id');
   }
-  return sharedValues.share(value as StoredObject);
+  return sharedValues.share(value as StoredObject, view && get(view, value.kind, value.id));
 }
 
 export function parseOutcome(value: unknown): Outcome {

@@ -1,0 +1,106 @@
+import { expect, test } from 'vitest';
+import { silentLog } from '../../src/base/log.ts';
+import { runAtOnce } from '../../src/base/pacer.ts';
+import { patch } from '../../src/cluster/decide/draft.ts';
+import { leaderGraceMs } from '../../src/cluster/decide/node-health.ts';
+import { decideReport } from '../../src/cluster/decide/report.ts';
+import { applyTransaction } from '../../src/cluster/state/apply.ts';
+import { allOf, taskOfContainer, tasksOfNode } from '../../src/cluster/state/view.ts';
+import { Assignments } from '../../src/cluster/view/assignments.ts';
+import type { ObjectChanges } from '../../src/cluster/view/tracked-assignment.ts';
+import { Outbox } from '../../src/manager/outbox.ts';
+import { Publisher } from '../../src/manager/publisher.ts';
+import { decodeTransaction, encodeTransaction } from '../../src/manager/store/transaction-codec.ts';
+import type { Change } from '../../src/model/transaction.ts';
+import { deployment, service, World } from '../cluster/world.ts';
+
+// What a large cluster costs, as far as it can be counted. `make bench ONLY=scale` measures the rest.
+
+/** An application has a container on each node. */
+function cluster(nodeCount: number): World {
+  const world = new World();
+  for (let number = 2; number <= nodeCount; number += 1) world.join(`node${number}`);
+  world.connectNetworks();
+  world.up(deployment({ web: service({ scale: nodeCount }) }));
+  world.settle();
+  return world;
+}
+
+/** Connects all nodes. `commit` takes the way of the store, and returns what the nodes are sent. */
+function connected({ view: first }: World) {
+  let view = first;
+  const assignments = new Assignments(view);
+  const sent: ObjectChanges[] = [];
+  runAtOnce(assignments.round(view));
+  for (const { id } of allOf(view, 'node')) assignments.add(view, id, (changes) => sent.push(changes));
+  const commit = (changes: readonly Change[]): ObjectChanges[] => {
+    const bytes = encodeTransaction({ requestId: `at ${view.revision}`, timeMs: 0, changes }, 1);
+    const applied = applyTransaction(view, view.revision + 1, decodeTransaction(bytes, 1, view));
+    ({ view } = applied);
+    assignments.note(view, applied.events);
+    runAtOnce(assignments.round(view));
+    return sent.splice(0);
+  };
+  return { wholes: sent.splice(0), commit };
+}
+
+test('all nodes get the same objects for other nodes, containers and services, so the leader keeps them once', () => {
+  const { wholes } = connected(cluster(10));
+  const counts = (['nodes', 'remoteTasks', 'services'] as const).map((key) => {
+    const all = wholes.flatMap((one): readonly object[] => one[key] ?? []);
+    return [all.length, new Set(all).size];
+  });
+  expect(counts.flat()).toEqual([100, 10, 90, 10, 10, 1]);
+});
+
+test('a report is not sent back to its node, nor is a service whose definition stays the same', () => {
+  const world = cluster(3);
+  const { commit } = connected(world);
+  const [task = expect.unreachable()] = tasksOfNode(world.view, 'node1');
+  const sent = commit([patch<'task'>(task, { status: { ...task.status, health: 'unhealthy' } })]);
+  expect(sent.flatMap((one) => [one.tasks.length, one.remoteTasks?.length])).toEqual([0, 1, 0, 1]);
+  expect(
+    commit(allOf(world.view, 'service').map((one) => patch<'service'>(one, { replicas: 4 }))),
+  ).toEqual([]);
+});
+
+test('a node that reports to a new leader what is stored already writes nothing', () => {
+  const { view } = cluster(2);
+  const tasks = tasksOfNode(view, 'node1').map(({ id, status }) => ({
+    taskId: id,
+    status: structuredClone(status),
+  }));
+  expect(tasks).toHaveLength(1);
+  expect(decideReport(view, { nodeId: 'node1', tasks, removedVolumes: [] })).toEqual([]);
+});
+
+test('a container is found by its ID, also among others that begin alike', () => {
+  const { view } = cluster(3);
+  for (const task of allOf(view, 'task')) {
+    expect(taskOfContainer(view, task.containerId)).toBe(task);
+    expect(taskOfContainer(view, task.containerId.slice(0, 12))).toBeNull();
+  }
+});
+
+test('a hundred nodes get one update for a series of commits, and 5 s more to find a new leader', () => {
+  const world = cluster(100);
+  const timers: (() => void)[] = [];
+  const clock = {
+    monotonicMs: () => 0,
+    after: (_: number, fn: () => void) => (timers.push(fn), () => undefined),
+  };
+  const outbox = new Outbox({ clock, log: silentLog });
+  const publisher = new Publisher({ view: () => world.view, outbox, clock });
+  const revisions: number[] = [];
+  for (const { id } of allOf(world.view, 'node'))
+    publisher.subscribe(id, (_, { revision }) => revisions.push(revision));
+  revisions.length = 0;
+  world.onCommit = (events) => publisher.committed(events);
+  for (const node of allOf(world.view, 'node').slice(0, 20))
+    world.decide(() => [patch<'node'>(node, { hostname: `renamed-${node.id}` })]);
+  let sentBefore: readonly number[] = [];
+  outbox.add(() => void (sentBefore = [...revisions]));
+  timers.shift()?.();
+  expect([sentBefore.length, sentBefore.at(-1), timers.length]).toEqual([200, world.view.revision, 0]);
+  expect(leaderGraceMs(world.view)).toBe(11_000);
+});
