@@ -1,0 +1,240 @@
+import { randomBytes } from 'node:crypto';
+import { createServer } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { connect, createSecureContext, type SecureContext } from 'node:tls';
+import { Inbox } from '../../../src/agent/inbox.ts';
+import { type Client, createClient } from '../../../src/api/client.ts';
+import { answerCall, openSession } from '../../../src/api/membership.ts';
+import { AppError } from '../../../src/base/app-error.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { programVersion } from '../../../src/base/version.ts';
+import { managerAddress } from '../../../src/membership/addresses.ts';
+import { firstLeader, withinTime } from '../../../src/membership/managers.ts';
+import type { Membership } from '../../../src/membership/membership.ts';
+import type { Assignment, Authority, HeldObjects, SentTask } from '../../../src/model/assignment.ts';
+import type { NetworkObject } from '../../../src/model/objects.ts';
+import type { TaskState, TaskStatus } from '../../../src/model/task-object.ts';
+import { realClock as clock } from '../../../src/os/real-clock.ts';
+import { realRandom } from '../../../src/os/real-random.ts';
+import {
+  type HttpTransport,
+  type SwitchedConnection,
+  transportOver,
+} from '../../../src/wire/http-client.ts';
+import { tlsOptionsOf } from '../../../src/wire/node-tls.ts';
+import { AgentLink } from '../../../src/wire/session-link.ts';
+import type { Framing, NodeFacts } from '../../../src/wire/session.ts';
+import { overWebSocket } from '../../../src/wire/web-socket.ts';
+
+/** What all agents of a process have done so far. */
+export type Counts = {
+  /** Sessions that have got their first assignment. */
+  sessions: number;
+  tasks: number;
+  running: number;
+  /** Tasks that were to stop or to be removed. */
+  ended: number;
+  /** Assignments whose hash was wrong. */
+  mismatches: number;
+  receivedBytes: number;
+};
+
+/** As in agent/task-resources.ts and membership/managers.ts. */
+const waitMsMax = { announce: 1_000, dial: 5_000 };
+const image = { id: `sha256:${'0'.repeat(64)}`, hasVolumes: false, hasHealthcheck: false };
+/** The leader only asks for problems with firewalls. */
+const callServer = createServer((request, response) =>
+  request.resume().on('end', () => response.end('[]')),
+);
+
+/**
+ * A node without an engine or a network. It has the real session of an agent, and sends what one sends: it introduces
+ * itself with what it has, confirms assignments, and reports each container as starting, and as running once the other
+ * nodes know it.
+ */
+export class SimulatedAgent {
+  readonly #facts: NodeFacts;
+  readonly #counts: Counts;
+  readonly #context: SecureContext;
+  readonly #link: AgentLink;
+  /** null: it skips what assignments say about other nodes, which would take most of this process's time. */
+  readonly #inbox: Inbox | null;
+  readonly #tasks = new Map<string, { readonly sent: SentTask; status: TaskStatus }>();
+  readonly #networks = new Map<string, NetworkObject>();
+  /** Task → the revision that the other nodes have to apply. */
+  readonly #starting = new Map<string, number>();
+  #managers: readonly string[];
+  #authority: Authority | null = null;
+
+  constructor(
+    { identity, credentials, managers, advertiseAddress }: Membership,
+    options: { readonly hostname: string; readonly counts: Counts; readonly readsAll: boolean },
+  ) {
+    this.#facts = {
+      nodeId: identity.nodeId,
+      hostname: options.hostname,
+      os: 'linux',
+      architecture: 'amd64',
+      cpuCount: 16,
+      memoryBytes: 64e9,
+      daemonVersion: programVersion,
+      bootId: 'boot',
+      hostSubnets: ['198.18.0.0/15'],
+      address: managerAddress(advertiseAddress).host,
+      overlay: { publicKey: randomBytes(32).toString('base64') },
+    };
+    this.#counts = options.counts;
+    this.#context = createSecureContext(tlsOptionsOf(credentials));
+    this.#managers = managers;
+    this.#inbox = options.readsAll ? new Inbox() : null;
+    this.#link = new AgentLink({
+      dial: (signal) => this.#dial(signal),
+      onManagers: (known) => void (this.#managers = known.managers),
+      onCall: (callId) => void this.#answer(callId).catch(() => undefined),
+      onRole: () => undefined,
+      clock,
+      random: realRandom,
+      log: silentLog,
+    });
+    this.#link.onMessage((message) => {
+      if (message.kind === 'assignment') this.#follow(message.assignment);
+      else if (message.kind === 'applied-everywhere') this.#start(message.revision);
+    });
+    this.#link.onOpen(() => {
+      this.#link.send({ kind: 'hello', facts: this.#facts, held: this.#held(), hasSamples: true });
+      this.#report([...this.#tasks.keys()]);
+    });
+  }
+
+  #follow(assignment: Assignment): void {
+    const { authority, tasks, networks, gone } = assignment;
+    const { revision } = authority;
+    this.#authority = authority;
+    if (assignment.isWhole) this.#counts.sessions += 1;
+    if (this.#inbox?.take(assignment) === null) this.#counts.mismatches += 1;
+    for (const one of networks) this.#networks.set(one.id, one);
+    for (const id of gone) this.#networks.delete(id);
+    this.#counts.ended += tasks.filter(({ task }) =>
+      ['stopped', 'removed'].includes(task.desired),
+    ).length;
+    const added = tasks.filter(({ task }) => task.desired === 'running' && !this.#tasks.has(task.id));
+    for (const sent of added) {
+      this.#tasks.set(sent.task.id, { sent, status: statusOf(sent.task.status, 'starting') });
+      this.#starting.set(sent.task.id, revision);
+    }
+    this.#counts.tasks += added.length;
+    this.#link.send({ kind: 'applied', revision });
+    if (added.length === 0) return;
+    this.#report(added.map(({ task }) => task.id));
+    this.#link.send({ kind: 'ask-applied', revision });
+    clock.after(waitMsMax.announce, () => this.#start(revision));
+  }
+
+  #start(revision: number): void {
+    const ids = [...this.#starting].filter(([, needed]) => needed <= revision).map(([id]) => id);
+    for (const id of ids) {
+      const task = this.#tasks.get(id);
+      if (task !== undefined) task.status = statusOf(task.status, 'running');
+      this.#starting.delete(id);
+    }
+    this.#counts.running += ids.length;
+    this.#report(ids);
+  }
+
+  #report(ids: readonly string[]): void {
+    const tasks = ids.flatMap((taskId) => {
+      const status = this.#tasks.get(taskId)?.status;
+      return status === undefined ? [] : [{ taskId, status }];
+    });
+    if (tasks.length > 0)
+      this.#link.send({
+        kind: 'report',
+        report: { nodeId: this.#facts.nodeId, tasks, removedVolumes: [] },
+      });
+  }
+
+  #held(): HeldObjects | null {
+    if (this.#authority === null) return null;
+    return {
+      authority: this.#authority,
+      bootId: this.#facts.bootId,
+      networks: [...this.#networks.values()],
+      volumes: [],
+      tasks: [...this.#tasks.values()].map(
+        ({ sent: { secretIds: _, configIds: __, ...one }, status }) => ({
+          ...one,
+          task: { ...one.task, status },
+          secrets: [],
+          configs: [],
+        }),
+      ),
+    };
+  }
+
+  /** Like `dialLeader`, but from the node's own address: a manager limits the handshakes of each. */
+  async #dial(signal: AbortSignal): Promise<SwitchedConnection> {
+    const ask = (address: string, ended: AbortSignal): Promise<SwitchedConnection> =>
+      withinTime({ clock, signal: ended, ms: waitMsMax.dial }, (limit) =>
+        createClient(overWebSocket(this.#transport(address))).connect(openSession, {}, limit),
+      );
+    const { framing, ...connection } = await firstLeader({
+      managers: this.#managers,
+      clock,
+      signal,
+      ask,
+    });
+    if (framing === undefined) throw new Error('the session is not a WebSocket');
+    const counted: Framing = (onPayload, onProblem) =>
+      framing((payload) => {
+        this.#counts.receivedBytes += payload.length;
+        onPayload(this.#inbox === null ? withoutOthers(payload) : payload);
+      }, onProblem);
+    return { ...connection, framing: counted };
+  }
+
+  async #answer(callId: string): Promise<void> {
+    const client: Client<SwitchedConnection> = createClient(this.#transport(this.#managers[0] ?? ''));
+    const { socket, head } = await client.connect(answerCall, { callId });
+    if (head.length > 0) socket.unshift(head);
+    callServer.emit('connection', socket);
+    socket.resume();
+  }
+
+  #transport(address: string): HttpTransport<Duplex> {
+    const options = {
+      ...managerAddress(address),
+      localAddress: this.#facts.address,
+      secureContext: this.#context,
+      checkServerIdentity: () => undefined,
+    };
+    const error = (): AppError =>
+      new AppError({ code: 'WIRE_NO_MANAGER', message: `${address} is silent` });
+    return transportOver({
+      dial: () => connect(options),
+      openEvent: 'secureConnect',
+      unreachable: error,
+      lost: error,
+    });
+  }
+}
+
+function statusOf(before: TaskStatus, state: TaskState): TaskStatus {
+  return {
+    ...before,
+    state,
+    desired: 'running',
+    image,
+    startedMs: state === 'running' ? Date.now() : null,
+  };
+}
+
+/** An assignment without its lists from `services` up to `secrets`. */
+function withoutOthers(payload: Buffer): Buffer {
+  const [start, end] = [payload.indexOf('"services":['), payload.lastIndexOf('"secrets":[')];
+  if (start < 0 || end < start) return payload;
+  return Buffer.concat([
+    payload.subarray(0, start),
+    Buffer.from('"services":[],'),
+    payload.subarray(end),
+  ]);
+}
