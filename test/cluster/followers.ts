@@ -55,9 +55,13 @@ export function comparable({ tasks, networks, remoteTasks = [], ...others }: Nod
   return {
     ...others,
     remoteTasks: remoteTasks.flat(),
-    networks: networks.map(
-      ({ addressCursor: _, blockCursors: __, version: ___, updatedMs: ____, ...one }) => one,
-    ),
+    networks: networks.map((one) => ({
+      ...one,
+      addressCursor: null,
+      blockCursors: {},
+      version: 0,
+      updatedMs: 0,
+    })),
     tasks: tasks.map(({ task, ...one }) => {
       const { id, desired, restartCount, stopGraceMs, specHash, containerName, attachments, ports } =
         task;

@@ -81,7 +81,7 @@ export class SimulatedAgent {
       bootId: 'boot',
       hostSubnets: ['198.18.0.0/15'],
       address: managerAddress(advertiseAddress).host,
-      overlay: { publicKey: randomBytes(32).toString('base64') },
+      overlay: { publicKey: randomBytes(32).toString('base64'), acceptsDirect: true },
     };
     this.#counts = options.counts;
     this.#context = createSecureContext(tlsOptionsOf(credentials));
@@ -160,14 +160,10 @@ export class SimulatedAgent {
       bootId: this.#facts.bootId,
       networks: [...this.#networks.values()],
       volumes: [],
-      tasks: [...this.#tasks.values()].map(
-        ({ sent: { secretIds: _, configIds: __, ...one }, status }) => ({
-          ...one,
-          task: { ...one.task, status },
-          secrets: [],
-          configs: [],
-        }),
-      ),
+      tasks: [...this.#tasks.values()].map(({ sent, status }) => {
+        const { secretIds: _, configIds: __, ...one } = sent;
+        return { ...one, task: { ...one.task, status }, secrets: [], configs: [] };
+      }),
     };
   }
 
