@@ -142,8 +142,9 @@ mutations: node_modules  ## Check that the tests detect each known bug: [SEEDS=m
 EPISODES ?= 50
 MANAGERS ?= 3
 .PHONY: chaos
-chaos: node_modules  ## Test real managers with kill -9, SIGSTOP, partitions, full disks and sync errors: EPISODES=n MANAGERS=3|5 (root)
-	@node test/chaos/run.ts $(EPISODES) $(MANAGERS) $(SEED)
+chaos: node_modules  ## Test real managers with kill -9, SIGSTOP, partitions, full disks and sync errors: EPISODES=n MANAGERS=3|5 [STORE=etcd] (root)
+	$(if $(filter etcd,$(STORE)),@scripts/need.sh etcd=etcd-server etcdctl=etcd-client openssl=openssl)
+	@node test/chaos/run$(if $(filter etcd,$(STORE)),-etcd).ts $(EPISODES) $(MANAGERS) $(SEED)
 
 .PHONY: build-crash
 build-crash: build  ## Kill the daemon during builds and pushes: [KILLS=n] (root)

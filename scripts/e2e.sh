@@ -10,7 +10,7 @@ scripts/need.sh docker-registry=docker-registry ssh-agent=openssh-client cc=gcc 
   pgrep=procps iptables-legacy=iptables wireguard-go=wireguard-go ping=iputils-ping conntrack=conntrack \
   vde_switch=vde-switch wirefilter=vde-wirefilter skopeo=skopeo ufw=ufw firewalld=firewalld \
   dbus-daemon=dbus-daemon /usr/sbin/sshd=openssh-server sudo=sudo rsync=rsync restic=restic \
-  pebble=pebble prometheus=prometheus etcd=etcd-server \
+  pebble=pebble prometheus=prometheus etcd=etcd-server etcdctl=etcd-client \
   /usr/lib/chromium/chromium=chromium /usr/share/fonts/opentype/inter=fonts-inter zsh=zsh fish=fish runc=runc \
   /usr/sbin/haproxy=haproxy openssl=openssl \
   /usr/bin/ansible-playbook=ansible-core /usr/lib/python3/dist-packages/requests=python3-requests \

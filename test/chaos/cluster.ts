@@ -22,6 +22,8 @@ export class ChaosCluster {
   readonly root: string;
   readonly tag: string;
   readonly managers: Manager[] = [];
+  /** Set before `grow`, to keep the store in etcd. */
+  etcd: ProcessSetup['etcd'];
   readonly #isIsolated: boolean;
 
   constructor(root: string, isIsolated: boolean) {
@@ -166,6 +168,7 @@ export class Manager {
       identity: this.identity,
       snapshotEntries: 400,
       isQuiet: true,
+      etcd: this.#cluster.etcd,
     };
     const args = [join(import.meta.dirname, 'store-process.ts'), JSON.stringify(setup)];
     this.exitCode = null;

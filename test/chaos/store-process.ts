@@ -4,11 +4,12 @@ import { AppError } from '../../src/base/app-error.ts';
 import { jsonLog } from '../../src/base/log.ts';
 import { parseObject } from '../../src/manager/store/transaction-codec.ts';
 import type { Identity } from '../../src/manager/store/identity.ts';
-import { openStore } from '../../src/manager/store/open-store.ts';
+import { openStore, type OpenStoreOptions } from '../../src/manager/store/open-store.ts';
 import { wsPeers } from '../../src/manager/store/peer-link.ts';
 import { clusterLimits } from '../../src/manager/store/store-limits.ts';
 import { realClock } from '../../src/os/real-clock.ts';
 import { realRandom } from '../../src/os/real-random.ts';
+import type { EtcdSetup } from './etcd-process.ts';
 
 /**
  * One manager's store as a process, for fault injection and benchmarks: `node store-process.ts '{…}'`.
@@ -24,6 +25,7 @@ export type ProcessSetup = {
   readonly identity: Identity | null;
   readonly snapshotEntries: number;
   readonly isQuiet: boolean;
+  readonly etcd?: EtcdSetup | undefined;
 };
 
 const setup: ProcessSetup = JSON.parse(process.argv[2] ?? '{}');
@@ -33,7 +35,7 @@ const log = jsonLog({
   level: setup.isQuiet ? 'error' : 'info',
 });
 const isAlone = setup.port === 0;
-const store = await openStore({
+const options: OpenStoreOptions = {
   dir: setup.dir,
   clock: realClock,
   random: realRandom,
@@ -54,7 +56,11 @@ const store = await openStore({
     process.stderr.write(`${JSON.stringify({ fatal: error.code, message: error.message })}\n`);
     process.exit(9);
   },
-});
+};
+const store =
+  setup.etcd === undefined
+    ? await openStore(options)
+    : await (await import('./etcd-process.ts')).openInEtcd(setup.etcd, options);
 
 const server = createServer((socket) => {
   let rest = '';
@@ -111,7 +117,7 @@ function handle(line: string, reply: (text: string) => void, socket: Socket): vo
   else if (request.status === true)
     answer({
       status: store.status(),
-      raft: store.node.core.status(),
+      raft: 'node' in store ? store.node.core.status() : null,
       metrics: store.metrics(),
       memory: process.memoryUsage().rss,
     });

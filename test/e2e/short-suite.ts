@@ -42,6 +42,7 @@ export const shortSuite: readonly string[] = Object.entries({
     'join',
     'managers',
   ],
+  etcd: ['contract'],
   ingress: ['cluster', 'proxy', 'updates'],
   ui: ['one-machine'],
   docker: ['containers'],

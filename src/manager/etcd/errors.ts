@@ -117,7 +117,7 @@ export function full(): AppError {
     message: "etcd's quota is used up: nothing can be changed",
     hint:
       'etcdctl compact REVISION (see etcdctl endpoint status -w json), etcdctl defrag --cluster, etcdctl alarm disarm; ' +
-      'and run etcd with --auto-compaction-retention=1h',
+      'run etcd with --auto-compaction-retention=1h, and if that is not enough, with a higher --quota-backend-bytes',
   });
 }
 

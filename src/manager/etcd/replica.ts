@@ -100,7 +100,9 @@ export class Replica {
     if (!containsPosition(head.position, log, this.position)) throw rewound();
 
     const isBehind = !this.#isLoaded || this.position.records < head.position.records;
-    const state = isBehind ? await readSnapshot(etcd, { head, sealer, revision }) : null;
+    // NOTE: a log that was rewound and then continued may have more records than before, but fewer entries.
+if (isBehind && head.index < appliedIndex(this.state)) throw rewound();
+const state = isBehind ? await readSnapshot(etcd, { head, sealer, revision }) : null;
     const records = await fetchRecords(etcd, {
       listed,
       after: isBehind ? head.position : this.position,

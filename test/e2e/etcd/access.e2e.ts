@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { silentLog } from '../../../src/base/log.ts';
 import { Secret } from '../../../src/base/secret.ts';
 import type { EtcdAccess } from '../../../src/manager/etcd/access.ts';
 import { checkEtcd, type EtcdCheck } from '../../../src/manager/etcd/check-etcd.ts';
@@ -104,11 +105,13 @@ describe('access', () => {
   });
 
   test('an expired token is replaced without losing the connection', async () => {
-    const { store } = await stores.first({ leaseSeconds: 300 });
+    const warnings: string[] = [];
+const log = { ...silentLog, warn: (event: string) => void warnings.push(event) };
+const { store } = await stores.first({ leaseSeconds: 300, log });
     await realClock.sleep(2_500);
     const { term } = store.leadership();
     expect((await store.propose([putConfig('a', '1')], { fence: term })).kind).toBe('applied');
-    expect(store.problem()).toBeNull();
+expect(warnings).toEqual([]);
   });
 
   test('a permission that is revoked is an alarm until it is back', async () => {
