@@ -46,7 +46,7 @@ export type LabEtcd = {
 
 const startMsMax = 60_000;
 
-/** Starts the members of a real etcd, with TLS, client certificates and authentication. Needs etcd, etcdctl and openssl. */
+/** Starts a real etcd with TLS, client certificates and authentication. Needs etcd, etcdctl and openssl. */
 export async function startEtcd(options: LabEtcdOptions): Promise<LabEtcd> {
   const { dir } = options;
   mkdirSync(dir, { recursive: true });

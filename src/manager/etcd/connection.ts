@@ -259,7 +259,7 @@ export class EtcdConnection {
   }
 }
 
-/** With `hasleader`, a member that is cut off from the others fails calls and ends watches, instead of falling silent. */
+/** With `hasleader`, a member without a leader fails calls and ends watches, instead of falling silent. */
 function metadataOf(token: string): Metadata {
   return [['hasleader', 'true'], ...(token === '' ? [] : [['token', token] as const])];
 }

@@ -21,7 +21,7 @@ export type CreateEtcdStoreOptions = OfCluster & {
 };
 
 /**
- * Creates a cluster at a free prefix, completely or not at all. It can be repeated until a manager has opened the store.
+ * Creates a cluster at a free prefix, completely or not at all. It can be repeated until the store is opened.
  * Errors: MANAGER_ETCD_PREFIX_TAKEN, and those of `checkEtcd`.
  */
 export function createEtcdStore(options: CreateEtcdStoreOptions): Promise<void> {

@@ -34,7 +34,9 @@ export function errorOfCall({ status }: RpcError, endpoint: string, access: Etcd
     return new AppError({
       code: 'MANAGER_ETCD_DENIED',
       message: `${user} may not read and write ${prefix} in etcd at ${endpoint}`,
-      hint: `etcdctl role grant-permission ROLE --prefix=true readwrite ${prefix}, and etcdctl user grant-role USER ROLE`,
+      hint:
+        `etcdctl role grant-permission ROLE --prefix=true readwrite ${prefix}, ` +
+        'and etcdctl user grant-role USER ROLE',
     });
   if (/request is too large|larger than max/.test(text))
     return new AppError({
@@ -96,7 +98,9 @@ export function unreachable(why: string, { tls }: EtcdAccess): AppError {
   return new AppError({
     code: 'MANAGER_ETCD_UNREACHABLE',
     message: `${unreachableText}${why}`,
-    hint: `check that a majority of etcd's members runs (etcdctl endpoint health), and that they are reachable ${tls === null ? 'without' : 'with'} TLS`,
+    hint:
+      "check that a majority of etcd's members runs (etcdctl endpoint health), " +
+      `and that they are reachable ${tls === null ? 'without' : 'with'} TLS`,
   });
 }
 
@@ -116,8 +120,9 @@ export function full(): AppError {
     code: 'MANAGER_STORE_FULL',
     message: "etcd's quota is used up: nothing can be changed",
     hint:
-      'etcdctl compact REVISION (see etcdctl endpoint status -w json), etcdctl defrag --cluster, etcdctl alarm disarm; ' +
-      'run etcd with --auto-compaction-retention=1h, and if that is not enough, with a higher --quota-backend-bytes',
+      'etcdctl compact REVISION (see etcdctl endpoint status -w json), etcdctl defrag --cluster, ' +
+      'etcdctl alarm disarm; run etcd with --auto-compaction-retention=1h, and if that is not enough, ' +
+      'with a higher --quota-backend-bytes',
   });
 }
 
@@ -133,7 +138,7 @@ export function missing({ prefix }: Keys): AppError {
   return new AppError({
     code: 'MANAGER_ETCD_MISSING',
     message: `etcd has no cluster at ${prefix}`,
-    hint: `check that the endpoints belong to the right etcd. If its data is lost, and a manager still runs or you have a backup: ${moveHint}`,
+    hint: `check that the endpoints belong to the right etcd. If its data is lost, on a manager that runs: ${moveHint}`,
   });
 }
 
@@ -157,7 +162,8 @@ export function rewound(): AppError {
   return new AppError({
     code: 'MANAGER_ETCD_REWOUND',
     message:
-      'etcd has lost changes that this manager has seen, as after a restore of an older snapshot: this manager writes nothing',
+      'etcd has lost changes that this manager has seen, as after a restore of an older snapshot: ' +
+      'this manager writes nothing',
     hint: `a manager that is still running has the lost changes. To continue: ${moveHint}`,
   });
 }
@@ -195,4 +201,4 @@ export function alarmOf(name: string, { message, hint }: AppError): string {
 }
 
 export const authOff =
-  "etcd-auth-off: etcd asks for no password, so everyone who can connect can delete the cluster's data; etcdctl auth enable";
+  'etcd-auth-off: etcd asks for no password, so everyone who can connect can delete the cluster; etcdctl auth enable';

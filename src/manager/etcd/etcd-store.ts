@@ -320,7 +320,8 @@ export class EtcdStore implements MemberStore {
       link.current?.isAuthOff === true ? authOff : null,
       this.#history.alarm,
       sizeBytes >= limits.stateBytesMax * 0.8
-        ? `state-near-limit: the state has reached ${mb(sizeBytes)} of ${mb(limits.stateBytesMax)} MB; remove unused projects`
+        ? `state-near-limit: the state has reached ${mb(sizeBytes)} of ${mb(limits.stateBytesMax)} MB; ` +
+          'remove unused projects'
         : null,
     ].filter((one) => one !== null);
   }

@@ -56,8 +56,9 @@ export class HistoryCheck {
     const bytes = replica.position.bytes - this.#mark.bytes;
     this.alarm =
       bytes >= keptBytesMax || (keptMs >= keptMsMax && records >= limits.snapshotEntries)
-        ? `etcd-no-compaction: etcd keeps the history of ${Math.round(keptMs / 3_600_000)} hours, with ${Math.round(bytes / 1e6)} MB ` +
-          'of this cluster, and stops when its quota is used up; run it with --auto-compaction-retention=1h'
+        ? `etcd-no-compaction: etcd keeps the history of ${Math.round(keptMs / 3_600_000)} hours, ` +
+          `with ${Math.round(bytes / 1e6)} MB of this cluster, and stops when its quota is used up; ` +
+          'run it with --auto-compaction-retention=1h'
         : null;
   }
 }

@@ -61,7 +61,7 @@ export class Keys {
   }
 
   isChunk(key: string): boolean {
-    return isWithin(key, this.chunks) && /^[0-9a-f]{16}\/\d+$/.test(key.slice(this.chunks.key.length));
+    return isInDir(key, this.chunks) && /^[0-9a-f]{16}\/\d+$/.test(key.slice(this.chunks.key.length));
   }
 
   /** The chunks of all snapshots except this one. */
@@ -79,7 +79,7 @@ export function under(dir: string): KeyRange {
   return { key: dir, rangeEnd: `${dir.slice(0, -1)}0` };
 }
 
-export function isWithin(key: string, range: KeyRange): boolean {
+export function isInDir(key: string, range: KeyRange): boolean {
   return key.startsWith(range.key);
 }
 

@@ -35,8 +35,8 @@ const final: readonly string[] = [
 ];
 
 /**
- * Keeps one connection to etcd, on which the replica has caught up and watches. Whatever goes wrong with it, the remedy is
- * the same: connect to the next member, and catch up again.
+ * Keeps one connection to etcd, on which the replica has caught up and watches. Every failure has the same
+ * remedy: connect to the next member, and catch up again.
  */
 export class Link {
   /** null while there is none. */

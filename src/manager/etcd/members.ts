@@ -23,7 +23,7 @@ export function isAlive({ replica, keys }: EtcdContext, memberId: MemberId): boo
 }
 
 /**
- * Changes the members, on any manager. Managers don't vote, so there are no learners, and one running manager is enough.
+ * Changes the members, on any manager. Managers don't vote, so there are no learners, and one that runs is enough.
  * Errors: MANAGER_MEMBER_REFUSED, MANAGER_QUORUM_AT_RISK, MANAGER_FEATURE_LEVEL, and those of a proposal.
  */
 export async function changeMembers(
@@ -90,7 +90,8 @@ export function planMemberEntry(
   if (featureLevel < state.featureLevel) throw tooOld(call, state.featureLevel);
   if (!memberIdShape.test(memberId) || address === '' || address.length > addressCharsMax)
     throw refused(
-      `a member has an id of 1 to ${memberIdCharsMax} letters, digits, dots and dashes and an address of 1 to ${addressCharsMax} characters`,
+      `a member has an id of 1 to ${memberIdCharsMax} letters, digits, dots and dashes ` +
+        `and an address of 1 to ${addressCharsMax} characters`,
     );
   if (known === undefined && state.removed.length + state.members.size >= removedMax)
     throw fullOfRemoved(state.removed.length);

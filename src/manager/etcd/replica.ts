@@ -16,7 +16,7 @@ import {
 import type { Commit } from '../store/store.ts';
 import type { EtcdConnection } from './connection.ts';
 import { damaged, missing, rewound } from './errors.ts';
-import { isWithin, keyAfter, type KeyRange, type Keys, recordBytesOf, writerDirOf } from './keys.ts';
+import { isInDir, keyAfter, type KeyRange, type Keys, recordBytesOf, writerDirOf } from './keys.ts';
 import type { KeyValue, WatchEvent } from './messages.ts';
 import {
   type ClusterHead,
@@ -101,8 +101,8 @@ export class Replica {
 
     const isBehind = !this.#isLoaded || this.position.records < head.position.records;
     // NOTE: a log that was rewound and then continued may have more records than before, but fewer entries.
-if (isBehind && head.index < appliedIndex(this.state)) throw rewound();
-const state = isBehind ? await readSnapshot(etcd, { head, sealer, revision }) : null;
+    if (isBehind && head.index < appliedIndex(this.state)) throw rewound();
+    const state = isBehind ? await readSnapshot(etcd, { head, sealer, revision }) : null;
     const records = await fetchRecords(etcd, {
       listed,
       after: isBehind ? head.position : this.position,
@@ -120,8 +120,8 @@ const state = isBehind ? await readSnapshot(etcd, { head, sealer, revision }) : 
     const { keys } = this.#options;
     events.forEach(({ isDelete, kv }, at) => {
       if (kv === null) return;
-      if (isWithin(kv.key, keys.heads)) this.#setHead(kv.key, isDelete ? undefined : kv);
-      else if (isWithin(kv.key, keys.log) && !isDelete) this.#apply(kv);
+      if (isInDir(kv.key, keys.heads)) this.#setHead(kv.key, isDelete ? undefined : kv);
+      else if (isInDir(kv.key, keys.log) && !isDelete) this.#apply(kv);
       if (events[at + 1]?.kv?.modRevision !== kv.modRevision) this.steps.call();
     });
   }

@@ -106,12 +106,12 @@ describe('access', () => {
 
   test('an expired token is replaced without losing the connection', async () => {
     const warnings: string[] = [];
-const log = { ...silentLog, warn: (event: string) => void warnings.push(event) };
-const { store } = await stores.first({ leaseSeconds: 300, log });
+    const log = { ...silentLog, warn: (event: string) => void warnings.push(event) };
+    const { store } = await stores.first({ leaseSeconds: 300, log });
     await realClock.sleep(2_500);
     const { term } = store.leadership();
     expect((await store.propose([putConfig('a', '1')], { fence: term })).kind).toBe('applied');
-expect(warnings).toEqual([]);
+    expect(warnings).toEqual([]);
   });
 
   test('a permission that is revoked is an alarm until it is back', async () => {

@@ -4,7 +4,7 @@ import { alarmsOf, EtcdStores, eventually } from './stores.ts';
 
 const stores = new EtcdStores(3);
 
-test('a manager keeps its term while its member of etcd hangs, and says so when that member has no leader', async () => {
+test('a manager keeps its term while its member of etcd hangs, and reports an etcd without a leader', async () => {
   const { etcd } = stores;
   const statuses = JSON.parse(await etcd.ctl('endpoint', 'status', '-w', 'json'));
   const leads = (endpoint: string): boolean =>

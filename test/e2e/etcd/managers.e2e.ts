@@ -1,6 +1,7 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { get } from '../../../src/cluster/state/view.ts';
 import type { EtcdAccess } from '../../../src/manager/etcd/access.ts';
+import { EtcdConnection } from '../../../src/manager/etcd/connection.ts';
 import { clusterLimits } from '../../../src/manager/store/store-limits.ts';
 import type { Commit, Leadership } from '../../../src/manager/store/store.ts';
 import { realClock } from '../../../src/os/real-clock.ts';
@@ -92,6 +93,20 @@ describe('several managers', () => {
 });
 
 describe('an interrupted connection', () => {
+  test('a watch that stops without an error is replaced', async () => {
+    const first = await stores.first(lasting);
+    const watch = vi.spyOn(EtcdConnection.prototype, 'watch');
+    onTestFinished(() => watch.mockRestore());
+    // The next call of the spy is the real one again.
+    watch.mockImplementationOnce(function (this: EtcdConnection, range, startRevision) {
+      return this.watch(range, startRevision, () => undefined);
+    });
+    const { store } = await stores.join(first);
+    await first.store.propose([putConfig('a', '1')]);
+    expect(valueIn(store, 'a')).toBeUndefined();
+    expect(get(await store.read(), 'config', 'a')?.dataBase64).toBe('1');
+  });
+
   test('a leader that is cut off steps down before another one leads, and comes back as a follower', async () => {
     const direct = stores.options().access;
     const { relay, access } = await relayed(direct);
@@ -112,7 +127,7 @@ describe('an interrupted connection', () => {
     expect(valueIn(first.store, 'a')).toBeUndefined();
   });
 
-  test('etcd refuses the write of a leader that does not know that its term has ended, but not one without a fence', async () => {
+  test('etcd refuses the fenced write of a leader that has missed the end of its term, but no other', async () => {
     const direct = stores.options().access;
     const { relay, access } = await relayed(direct);
     const first = await stores.first({ access, ...lasting });

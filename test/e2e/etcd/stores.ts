@@ -30,7 +30,7 @@ export type Opened = {
   readonly fatal: AppError[];
 };
 
-/** Real etcd for the tests of a file. Each cluster has a prefix of its own, and its stores are closed after the test. */
+/** Real etcd for the tests of a file. Each cluster has its own prefix, and its stores are closed after the test. */
 export class EtcdStores {
   readonly dir: string = mkdtempSync(join(tmpdir(), 'etcd-'));
   #etcd: LabEtcd | null = null;

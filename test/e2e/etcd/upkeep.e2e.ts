@@ -30,7 +30,7 @@ test('history that nobody compacts is an alarm, and stays; the alarm ends with a
   expect(alarmsOf(store)).toEqual([]);
 });
 
-test('an etcd restored from an older snapshot is noticed, also after a restart, and a backup has what it lost', async () => {
+test('a restore of etcd is noticed, also after a restart, and a backup has what it lost', async () => {
   const first = await stores.first(short);
   const stopped = await stores.join(first);
   const { store } = first;
@@ -55,6 +55,16 @@ test('an etcd restored from an older snapshot is noticed, also after a restart, 
   expect(get(state.view, 'config', 'a')?.dataBase64).toBe('new');
   expect(get((await readEtcdState(first.options)).view, 'config', 'a')?.dataBase64).toBe('old');
   expect(first.fatal).toEqual([]);
+});
+
+test('a prefix that is deleted is an alarm; the manager keeps its state, and writes nothing', async () => {
+  const { store, options } = await stores.first();
+  await store.propose([putConfig('a', '1')]);
+  await stores.etcd.ctl('del', '--prefix', options.access.prefix);
+  await eventually(() => store.problem()?.code === 'MANAGER_ETCD_MISSING');
+  expect(alarmsOf(store)).toEqual(['etcd-unusable']);
+  expect(valueIn(store, 'a')).toBe('1');
+  expect(await stores.keysOf(options)).toEqual([]);
 });
 
 test('with a full quota, refused writes are absent, reads and starts work, and the hint repairs it', async () => {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Secret } from '../../../src/base/secret.ts';
-import { isWithin, keyAfter, Keys, recordBytesOf, tokenOf } from '../../../src/manager/etcd/keys.ts';
+import { isInDir, keyAfter, Keys, recordBytesOf, tokenOf } from '../../../src/manager/etcd/keys.ts';
 import {
   decodeCluster,
   decodeRecord,
@@ -68,7 +68,10 @@ describe('a sealed value', () => {
 describe('a record', () => {
   test('returns its transactions, and is refused if it ends within one', () => {
     const transactions = fc.array(
-      fc.record({ requestId: fc.string(), text: fc.string({ unit: fc.constantFrom('a', 'ü', '\n', '😀') }) }),
+      fc.record({
+        requestId: fc.string(),
+        text: fc.string({ unit: fc.constantFrom('a', 'ü', '\n', '😀') }),
+      }),
       { minLength: 1 },
     );
     fc.assert(
@@ -116,7 +119,7 @@ describe('keys', () => {
     expect(all.filter((key) => key >= keys.watched.key && key < keys.watched.rangeEnd)).toEqual(watched);
     expect(
       all.filter(
-        (key) => !keys.own.some((one) => ('rangeEnd' in one ? isWithin(key, one) : one.key === key)),
+        (key) => !keys.own.some((one) => ('rangeEnd' in one ? isInDir(key, one) : one.key === key)),
       ),
     ).toEqual([]);
   });
