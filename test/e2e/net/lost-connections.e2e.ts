@@ -5,6 +5,7 @@ import {
   clusterState,
   containerIp,
   containerIp6,
+  keysOf,
   type Nodes,
   openNodes,
   startPeers,
@@ -16,6 +17,7 @@ import {
 const numbers = [1, 2, 4];
 const vip = { ip: '10.1.255.1', ip6: 'fd00:a::ff:1' };
 let cluster: Nodes;
+let keys: ReadonlyMap<number, string>;
 let peers: ReadonlyMap<string, Peer>;
 const peer = (name: string): Peer => peers.get(name) ?? expect.unreachable();
 const node = (n: number) => cluster.nodes.get(n) ?? expect.unreachable();
@@ -32,7 +34,8 @@ function stateOf(
   const names = { names: ['echo'], tasksName: 'tasks.echo', reverseName: 'echo.a' };
   const state = clusterState(n, {
     numbers: more.numbers ?? numbers,
-    isEncrypted: () => false,
+    isEncrypted: () => true,
+    keys,
     entrancePorts: [81],
     services: [{ networkId: 'a', ...vip, ...names, members, whenEmpty: 'hold' }],
     publishedPorts: (['ip', 'ip6'] as const).map((family) => ({
@@ -77,6 +80,7 @@ const accepted = (): string =>
 
 beforeAll(async () => {
   cluster = openNodes(numbers);
+  keys = await keysOf(cluster);
   await Promise.all(numbers.map((n) => node(n).apply(stateOf(n, 2))));
   peers = await startPeers(cluster);
   for (const [from, host, port] of ways) await peer(from).do({ op: 'open', name: host, host, port });
