@@ -1,7 +1,7 @@
 #!/bin/bash
 # Boots a Debian machine with cgroup v2 and tests Flotilla in it, including a power cut while the example runs.
 # Last line: N passed, N failed.
-#   run.sh [CHECK…]   runs these groups of checks (see the end of this file), or all of them
+#   run.sh [CHECK…]   runs these groups of checks (see the end of this file), or all except `throughput`
 #   VM_ACCEL (kvm if /dev/kvm works, otherwise tcg)   VM_MEMORY (4G)   VM_CPUS (2)   VM_SUITE (trixie)
 #   VM_DIR (/var/cache/flotilla/vm)   VM_LIMIT: seconds for each boot (14400)
 #   VM_TESTS: words for vitest instead of a suite's directory, such as files or `test/e2e/product --shard=1/2`
@@ -68,7 +68,7 @@ if [ $# = 0 ] || [[ " $* " == *" package "* ]]; then
   "$(packaging/find-node.sh)" build/share.ts
   PACKAGE_FORMATS=deb PACKAGE_LEVEL=1 packaging/build.sh "$work/flotilla" amd64 >/dev/null
 fi
-if [ $# = 0 ] || [[ " $* " == *" throughput "* ]]; then
+if [[ " $* " == *" throughput "* ]]; then
   scripts/need.sh iperf3=iperf3
   mkdir "$work/flotilla/iperf3"
   cp "$(command -v iperf3)" $(ldd "$(command -v iperf3)" | grep -oE '/\S+/lib(iperf|sctp)\S+') "$work/flotilla/iperf3/"
@@ -149,7 +149,7 @@ reboot() {  # reboot NAME
 
 plain=init=/usr/local/sbin/plain-init
 : >"$work/all"
-all='package no-memory systemd commands powercut plain plain-powercut engine product network throughput'
+all='package no-memory systemd commands powercut plain plain-powercut engine product network'
 checks=("$@")
 [ ${#checks[@]} -gt 0 ] || read -ra checks <<<"$all"
 for check in "${checks[@]}"; do
@@ -167,7 +167,7 @@ for check in "${checks[@]}"; do
     powercut) power_cut 'a power cut' ;;
     plain-powercut) power_cut 'a power cut without systemd' "$plain" ;;
     *)
-      echo "unknown check $check; there are: $all" >&2
+      echo "unknown check $check; there are: $all throughput" >&2
       exit 2
       ;;
   esac
