@@ -143,18 +143,32 @@ test('without etcd, containers keep running and commands say why they fail, also
   expect(await seenBy(node(1))).toBe('alone');
 }, 90_000);
 
+/** Adds a user to etcd, and returns the command that makes managers use it. */
+async function setUser(name: string): Promise<readonly string[]> {
+  password = `password-of-${name}`;
+  await etcd.ctl('user', 'add', `${name}:${password}`);
+  await etcd.ctl('user', 'grant-role', name, 'flotilla');
+  return ['swarm', 'set-store', ...withPassword(), '--store-user', name];
+}
+
 test('set-store refuses another prefix, and gives all managers new settings', async () => {
   const other = await node(1).run(['swarm', 'set-store', ...withPassword('other')], { input: password });
   expect(other.stderr).toContain('/flotilla/other is empty');
-  password = 'the-second-password';
-  await etcd.ctl('user', 'add', `second:${password}`);
-  await etcd.ctl('user', 'grant-role', 'second', 'flotilla');
-  const given = [...withPassword(), '--store-user', 'second'];
-  const printed = await node(1).ok(['swarm', 'set-store', ...given], { input: `${password}\n` });
+  const printed = await node(1).ok(await setUser('second'), { input: `${password}\n` });
   expect(printed).toBe('These managers use the new settings: node1, node2\n');
   await etcd.ctl('user', 'delete', 'flotilla');
   await settled(node(2), 'mmw');
   await change(node(2), 'second');
+});
+
+test('a manager that has missed new settings is named, and takes them while it is locked out', async () => {
+  await stopDaemon(node(2));
+  const command = await setUser('third');
+  expect(await node(1).ok(command, { input: password })).toMatch(/on the others.*: node2 /);
+  await etcd.ctl('user', 'delete', 'second');
+  expect((await node(2).run(['node', 'ls'])).stderr).toContain('does not accept the password');
+  await node(2).ok(command, { input: password });
+  await settled(node(2), 'mmw');
 });
 
 test('a demoted leader loses the settings, and a promoted one is locked like the others', async () => {
@@ -203,7 +217,7 @@ test('a backup moves the swarm to the embedded store', async () => {
 }, 90_000);
 
 test('a backup moves the swarm to etcd', async () => {
-  await move('again', ['--store', ...withPassword('again'), '--store-user', 'second']);
+  await move('again', ['--store', ...withPassword('again'), '--store-user', 'third']);
   expect(await node(2).ok(['store', 'status'])).toContain('/flotilla/again');
 }, 90_000);
 
