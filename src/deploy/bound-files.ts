@@ -7,7 +7,10 @@ import { errorName } from '../os/libc.ts';
 import { readPlainFile } from '../os/plain-file.ts';
 
 type File = { readonly path: string; readonly base64: string; readonly mode: number };
-type Bound = { readonly files: readonly File[]; readonly isPrivate: boolean };
+type Unread = { readonly whyNot: string };
+type Bound =
+  | { readonly name: string; readonly files: readonly File[]; readonly isPrivate: boolean }
+  | Unread;
 type Places = { readonly workingDir: string; readonly except: string };
 
 /** In base64, this is still less than the 1 MiB of a ConfigMap. */
@@ -24,11 +27,16 @@ export async function readBoundFiles(project: Project, places: Places): Promise<
   const secretFiles = Object.values(project.secrets ?? {}).map((one) => one.file);
   const found = new Map<string, Bound>();
   for (const source of sources) {
-    if (!isWithin(places.workingDir, source)) continue;
-    const files = await filesAt(source, places.except).catch((error: unknown) => {
-      if (errorName(error) === 'EACCES') return [];
-      throw error;
-    });
+    const files = isWithin(places.workingDir, source)
+      ? await filesAt(source, places.except).catch((error: unknown) => {
+          if (errorName(error) === 'EACCES') return { whyNot: "it can't be read" };
+          throw error;
+        })
+      : { whyNot: 'it is outside of the project' };
+    if ('whyNot' in files) {
+      found.set(source, files);
+      continue;
+    }
     const isPrivate = files.some(({ path, mode }) => {
       const whole = join(source, path);
       return (
@@ -37,15 +45,14 @@ export async function readBoundFiles(project: Project, places: Places): Promise<
         /\.env\b|\.key$|\.pem$/.test(basename(whole))
       );
     });
-    if (files.length > 0) found.set(source, { files, isPrivate });
+    found.set(source, { name: relative(places.workingDir, source), files, isPrivate });
   }
   return found;
 }
 
-/** Empty if there is too much, or anything other than directories and readable regular files. */
-async function filesAt(source: string, except: string): Promise<File[]> {
+async function filesAt(source: string, except: string): Promise<File[] | Unread> {
   const top = await fileFacts(source);
-  if (top === null) return [];
+  if (top === null) return { whyNot: 'it does not exist' };
   const files: File[] = [];
   let [leftBytes, entries] = [bytesMax, 0];
   for await (const { path, kind } of top.kind === 'dir'
@@ -53,14 +60,17 @@ async function filesAt(source: string, except: string): Promise<File[]> {
     : [{ path: source, kind: top.kind }]) {
     if (isWithin(except, path) && !isWithin(except, source)) continue;
     entries += 1;
-    if (entries > entriesMax) return [];
+    if (entries > entriesMax) return { whyNot: `it has more than ${entriesMax} entries` };
     if (kind === 'dir') continue;
-    const read = kind === 'file' ? readPlainFile(path, { maxBytes: leftBytes }) : null;
-    // Kubernetes keeps names that start with two dots for itself.
-    if (read?.kind !== 'file' || relative(source, path).startsWith('..')) return [];
+    if (kind !== 'file') return { whyNot: `${path} is a link or a special file` };
+    if (relative(source, path).startsWith('..'))
+      return { whyNot: `Kubernetes reserves the name of ${path}` };
+    const read = readPlainFile(path, { maxBytes: leftBytes });
+    if (read.kind !== 'file')
+      return { whyNot: `it has more than ${bytesMax / 1024} KiB, or can't be read` };
     leftBytes -= read.content.length;
     const mode = (await fileFacts(path))?.mode ?? 0;
     files.push({ path: relative(source, path), base64: base64FromBytes(read.content), mode });
   }
-  return files;
+  return files.length > 0 ? files : { whyNot: 'it has no files' };
 }

@@ -58,6 +58,8 @@ export type LoadOptions = {
   readonly contents?: { readonly withDependencies: boolean };
   /** A content that can't be read is a warning, and is left out. */
   readonly areContentsOptional?: boolean;
+  /** `env_file` stays in the services, beside the variables that it has added. */
+  readonly keepsEnvFiles?: boolean;
 };
 
 /** Errors: ProjectError, CLI_NO_COMPOSE_FILE, CLI_NO_SUCH_SERVICE. */
@@ -68,7 +70,7 @@ export async function* loadProject(
   const named = [...options.services, ...Object.keys(options.scale ?? {})];
   const { found, reader } = findFiles(source, source);
   const phases = {
-    discardEnvFiles: true,
+    discardEnvFiles: options.keepsEnvFiles !== true,
     dropUnused: true,
     checkContainerNames: options.isStack !== true,
   };

@@ -1,6 +1,7 @@
 import type { JsonRecord } from '../base/record.ts';
-import type { Hook, NullableStringMap, Service } from '../model/project.ts';
+import type { Hook, Service } from '../model/project.ts';
 import { type Conversion, type Path, secondsOf, unlessEmpty, type Workload } from './conversion.ts';
+import { literal, variablesOf } from './variables.ts';
 
 /** The container of a service, without its mounts and ports. */
 export function containerOf(conversion: Conversion, workload: Workload): JsonRecord {
@@ -11,7 +12,7 @@ export function containerOf(conversion: Conversion, workload: Workload): JsonRec
     imagePullPolicy: pullPolicyOf(workload),
     ...commandLine(workload),
     workingDir: service.working_dir,
-    env: variablesOf(workload, service.environment, []),
+    env: variablesOf(conversion, workload, { added: {}, path: [] }),
     stdin: service.stdin_open,
     tty: service.tty,
     resources: resourcesOf(workload),
@@ -36,7 +37,7 @@ export function stepsOf(conversion: Conversion, workload: Workload): JsonRecord[
       image: step.image === undefined || isBuilt ? imageOf(conversion, step.image ?? key) : step.image,
       args: step.command?.map(literal),
       workingDir: step.working_dir ?? service.working_dir,
-      env: variablesOf(workload, { ...service.environment, ...step.environment }, path),
+      env: variablesOf(conversion, workload, { added: step.environment ?? {}, path }),
       securityContext: securityOf(workload, { ...common, ...own, privileged: undefined, ...step }, path),
     };
   });
@@ -46,11 +47,6 @@ function imageOf({ project }: Conversion, key: string): string {
   return project.services[key]?.image || `${project.name}-${key}`;
 }
 
-/** Kubernetes replaces `$(NAME)` and `$$` in commands, probes and variables, but not in hooks. */
-function literal(text: string): string {
-  return text.replaceAll(/\$(?=[$(])/g, () => '$$');
-}
-
 function commandLine({ service: { entrypoint, command }, list }: Workload): JsonRecord {
   const args = unlessEmpty((command ?? []).map(literal));
   if (entrypoint === null) return { args };
@@ -58,20 +54,6 @@ function commandLine({ service: { entrypoint, command }, list }: Workload): Json
   if (args === undefined)
     list(['entrypoint'], "the image's entrypoint can only be cleared with a `command`");
   return { command: args };
-}
-
-function variablesOf(
-  { list }: Workload,
-  environment: NullableStringMap | undefined,
-  path: Path,
-): JsonRecord[] | undefined {
-  const variables = Object.entries(environment ?? {}).flatMap(([name, value]) => {
-    if (value === null) return [];
-    if (/^[ -<>-~]+$/.test(name)) return [{ name, value: literal(value) }];
-    list([...path, 'environment', name], 'Kubernetes rejects this name');
-    return [];
-  });
-  return unlessEmpty(variables);
 }
 
 const pullPolicies = new Map([

@@ -15,6 +15,8 @@ export type Manifest = JsonRecord & {
 
 /** The files of a bind mount. `path` is relative to its source, and empty if that is the file. */
 export type BoundFiles = {
+  /** The source, relative to the project. */
+  readonly name: string;
   readonly files: readonly { readonly path: string; readonly base64: string; readonly mode: number }[];
   /** They belong in a Secret. */
   readonly isPrivate: boolean;
@@ -25,8 +27,8 @@ export type ConvertInput = {
   /** Base64, by key in the project. Those that can't be read are missing. */
   readonly secretData: Readonly<Record<string, string>>;
   readonly configData: Readonly<Record<string, string>>;
-  /** By the source of the mount. Other bind mounts become paths of the node. */
-  readonly boundFiles: ReadonlyMap<string, BoundFiles>;
+  /** By the source of the mount. Those that were not read become paths of the node. */
+  readonly boundFiles: ReadonlyMap<string, BoundFiles | { readonly whyNot: string }>;
 };
 
 const apiVersions = {

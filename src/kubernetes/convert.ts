@@ -7,6 +7,7 @@ import { listedKeys } from './verdicts.ts';
 import { addWorkload, kindOf } from './workload.ts';
 
 export type Converted = {
+  readonly namespace: string;
   /** By the name of a file. In the order of these names, an object comes after those that it needs. */
   readonly files: ReadonlyMap<string, Manifest>;
   readonly gaps: readonly Gap[];
@@ -43,6 +44,7 @@ export function convertProject(input: ConvertInput): Converted {
     for (const workload of workloads.values()) step(conversion, workload);
   const files = [...manifests.values()].map((one) => [fileNameOf(one), one] as const);
   return {
+    namespace,
     files: new Map(files.toSorted(([a], [b]) => (a < b ? -1 : 1))),
     gaps: [...new Map(gaps.map((one) => [JSON.stringify(one), one])).values()],
   };

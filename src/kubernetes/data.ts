@@ -64,9 +64,21 @@ export function metadataOf(
   return { labels, annotations: unlessEmpty(annotations) };
 }
 
+/**
+ * The directory of a claim that is mounted. A new disk has `lost+found` in its root, and databases refuse a directory that
+ * isn't empty. Storage that exists is mounted as it is.
+ */
+export function dataDirectoryOf({ project }: Conversion, key: string): string | undefined {
+  const volume = project.volumes?.[key] ?? {};
+  return volume.external === true || isSharedVolume(volume) ? undefined : 'data';
+}
+
+function isSharedVolume(volume: Volume): boolean {
+  return volume['x-shared'] === true || /^(?:nfs4?|cifs)$/.test(volume.driver_opts?.['type'] ?? '');
+}
+
 function claimOf({ workloads, gaps }: Conversion, key: string, volume: Volume): JsonRecord {
-  const isShared =
-    volume['x-shared'] === true || /^(?:nfs4?|cifs)$/.test(volume.driver_opts?.['type'] ?? '');
+  const isShared = isSharedVolume(volume);
   const users = [...workloads.values()].filter(({ service }) =>
     service.volumes?.some((one) => one.type === 'volume' && one.source === key),
   );
@@ -79,7 +91,7 @@ function claimOf({ workloads, gaps }: Conversion, key: string, volume: Volume): 
     hasSeveralPods && !isShared ? '; its pods must be on one node, unless it is `x-shared`' : '';
   gaps.push({
     path: ['volumes', key],
-    reason: `its data is not copied: the claim asks for ${claimSize}, and starts empty${sharing}`,
+    reason: `its data is not copied: the claim asks for ${claimSize}, starts empty and belongs to root${sharing}`,
   });
   return {
     accessModes: [isShared ? 'ReadWriteMany' : 'ReadWriteOnce'],

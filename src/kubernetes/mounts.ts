@@ -1,10 +1,9 @@
 import { cleanPath } from '../base/clean-path.ts';
-import { sha256Hex } from '../base/sha256.ts';
 import type { JsonRecord } from '../base/record.ts';
 import type { Mount } from '../model/project.ts';
 import { byteQuantity } from './container.ts';
 import { add, type BoundFiles, type Conversion, type Path, type Workload } from './conversion.ts';
-import { contentKey, dataObjectOf, fileKeyOf, filesBody } from './data.ts';
+import { contentKey, dataDirectoryOf, dataObjectOf, fileKeyOf, filesBody } from './data.ts';
 
 /** `content` changes with the files that the manifests hold for it. */
 type Mounted = {
@@ -18,8 +17,8 @@ type Mounted = {
 export type Mounts = {
   readonly volumes: readonly JsonRecord[];
   readonly volumeMounts: readonly JsonRecord[];
-  /** For an annotation of the pod, which is then replaced when a file changes. */
-  readonly contentHash: string | undefined;
+  /** Those of the files that the manifests hold. */
+  readonly contents: readonly string[];
 };
 
 export function mountsOf(conversion: Conversion, workload: Workload): Mounts {
@@ -39,7 +38,6 @@ export function mountsOf(conversion: Conversion, workload: Workload): Mounts {
     'emptyDir' in volume ? index : JSON.stringify(volume),
   );
   const nameAt = (index: number): string => `mount-${sources.indexOf(sources[index] ?? index) + 1}`;
-  const contents = all.flatMap((one) => one.content ?? []);
   return {
     volumes: all
       .map(({ volume }, index) => ({ name: nameAt(index), ...volume }))
@@ -49,7 +47,7 @@ export function mountsOf(conversion: Conversion, workload: Workload): Mounts {
       mountPath: one.target,
       ...one.options,
     })),
-    contentHash: contents.length === 0 ? undefined : sha256Hex(contents.join(' ')),
+    contents: all.flatMap((one) => one.content ?? []),
   };
 }
 
@@ -74,7 +72,14 @@ function mountOf(conversion: Conversion, workload: Workload, index: number): Mou
     return { ...common, volume: { emptyDir: {} } };
   }
   const claimName = dataObjectOf(conversion, 'volumes', source);
-  return { ...common, volume: { persistentVolumeClaim: { claimName } } };
+  const inClaim = [dataDirectoryOf(conversion, source), subPath]
+    .filter((one) => one !== undefined)
+    .join('/');
+  return {
+    ...common,
+    options: { readOnly, subPath: inClaim || undefined },
+    volume: { persistentVolumeClaim: { claimName } },
+  };
 }
 
 type Source = Omit<Mounted, 'path' | 'target'>;
@@ -85,12 +90,13 @@ function bindOf(
   { mount, path }: { readonly mount: Mount; readonly path: Path },
 ): Source {
   const { source = '', read_only: readOnly, bind: { propagation = '' } = {} } = mount;
-  const bound = conversion.boundFiles.get(source);
-  if (bound !== undefined && (readOnly === true || bound.files[0]?.path === '')) {
+  const bound = conversion.boundFiles.get(source) ?? { whyNot: 'it was not read' };
+  if ('files' in bound && (readOnly === true || bound.files[0]?.path === '')) {
     if (readOnly !== true) list(path, 'the container gets a copy of the file, which it cannot change');
-    return copyOf(conversion, source, bound);
+    return copyOf(conversion, bound);
   }
-  list(path, `${source} must exist on the node; only small, read-only parts of the project are copied`);
+  const why = 'whyNot' in bound ? bound.whyNot : 'it is writable: add `:ro` for a copy';
+  list(path, `${source} must exist on the node. It is not copied, because ${why}`);
   const isTwoWay = propagation.endsWith('shared');
   if (isTwoWay && service.privileged !== true)
     list([...path, 'bind', 'propagation'], 'only a privileged container passes mounts to the node');
@@ -99,10 +105,9 @@ function bindOf(
   return { volume: { hostPath: { path: source } }, options: { readOnly, mountPropagation } };
 }
 
-function copyOf(conversion: Conversion, source: string, { files, isPrivate }: BoundFiles): Source {
+function copyOf(conversion: Conversion, { name: source, files, isPrivate }: BoundFiles): Source {
   const kind = isPrivate ? 'Secret' : 'ConfigMap';
-  const place = [...conversion.boundFiles.keys()].indexOf(source) + 1;
-  const name = conversion.names.of(kind, source.split('/').at(-1) ?? '', `files-${place}`);
+  const name = conversion.names.of(kind, source, 'files');
   const contents = files.map(({ path, base64 }, index) => [fileKeyOf(path, index), base64] as const);
   add(conversion, { kind, name }, filesBody(kind, contents));
   const items = files.map(({ path, mode }, index) => ({

@@ -1,5 +1,7 @@
 import { parseIp } from '../base/cidr.ts';
 import type { JsonRecord } from '../base/record.ts';
+import { sha256Hex } from '../base/sha256.ts';
+import type { Service } from '../model/project.ts';
 import { containerOf, idOf, stepsOf } from './container.ts';
 import { type Conversion, secondsOf, selectorOf, unlessEmpty, type Workload } from './conversion.ts';
 import { mountsOf } from './mounts.ts';
@@ -7,6 +9,7 @@ import { isDnsLabel, isDnsName, isLabelKey, splitLabels } from './names.ts';
 import { placementOf } from './placement.ts';
 import { addPolicies, networkLabelsOf } from './policies.ts';
 import { containerPortsOf } from './services.ts';
+import { privateVariablesOf } from './variables.ts';
 import { waitsOf } from './waits.ts';
 
 /** The template of a workload's pods. Adds the objects that they refer to. */
@@ -18,7 +21,10 @@ export function podOf(conversion: Conversion, workload: Workload, restartPolicy:
   const steps = stepsOf(conversion, workload).map((step) => ({ ...step, volumeMounts }));
   addPolicies(conversion, workload, { needsApiServer: waits.containers.length > 0 });
   return {
-    metadata: podMetadata(conversion, workload, mounts.contentHash),
+    metadata: podMetadata(conversion, workload, [
+      ...mounts.contents,
+      ...privateVariablesOf(service).flat(),
+    ]),
     spec: {
       restartPolicy,
       containers: [
@@ -40,10 +46,11 @@ export function podOf(conversion: Conversion, workload: Workload, restartPolicy:
   };
 }
 
+/** The pods are replaced when the `contents` of their ConfigMaps and Secrets change. */
 function podMetadata(
   conversion: Conversion,
   workload: Workload,
-  contentHash: string | undefined,
+  contents: readonly string[],
 ): JsonRecord {
   const { service, list } = workload;
   const { labels, annotations } = splitLabels(service.labels, (key, reason) =>
@@ -58,7 +65,7 @@ function podMetadata(
     annotations: unlessEmpty({
       ...annotations,
       ...Object.fromEntries(own),
-      'flotilla.io/files': contentHash,
+      'flotilla.io/files': contents.length === 0 ? undefined : sha256Hex(contents.join(' ')),
     }),
   };
 }
@@ -96,9 +103,19 @@ function podSecurity({ service, list }: Workload): JsonRecord {
   return {
     // Without it, a pod has no filter of system calls, unlike a container here.
     seccompProfile: { type: 'RuntimeDefault' },
+    ...volumeGroupOf(service),
     supplementalGroups: unlessEmpty(groups),
     sysctls: unlessEmpty(sysctls),
   };
+}
+
+/** A claim belongs to root. This lets another user write to it. */
+function volumeGroupOf({ user = '', volumes = [] }: Service): JsonRecord {
+  const [uid, gid = uid] = user.split(':').map(idOf);
+  const isWriting = volumes.some((one) => one.type === 'volume' && one.source && one.read_only !== true);
+  return isWriting && uid !== undefined && uid > 0
+    ? { fsGroup: gid, fsGroupChangePolicy: 'OnRootMismatch' }
+    : {};
 }
 
 function namespacesOf({ service, list }: Workload): JsonRecord {

@@ -226,7 +226,7 @@ describe('objects', () => {
       '.env': 'A=1',
     });
     const first = await convert(dir);
-    expect(first.get('ConfigMap', 'site-files-1')).toMatchObject({
+    expect(first.get('ConfigMap', 'site-files')).toMatchObject({
       data: { '0-a-css': 'body {}' },
       binaryData: { '1-logo-png': 'if8=' },
     });
@@ -239,7 +239,51 @@ describe('objects', () => {
     ]);
     expect((await convert(dir)).objects).toEqual(first.objects);
     writeFileSync(join(dir, 'big'), 'x'.repeat(2 ** 20));
-    expect((await convert(dir)).stderr).toContain(`${dir}/big must exist on the node`);
+    const { stderr } = await convert(dir);
+    expect(stderr).toContain(
+      `${dir}/big must exist on the node. It is not copied, because it has more than 700 KiB`,
+    );
+    expect(stderr).toContain(
+      `${dir}/data must exist on the node. It is not copied, because it is writable`,
+    );
+  });
+
+  test("a mount of one service doesn't change another one", async () => {
+    const other = '  z: {image: a, volumes: ["./b.conf:/b:ro"]}';
+    const files = { 'a.conf': 'a', 'b.conf': 'b' };
+    const before = await convert(folder({ ...app(other), ...files }));
+    const after = await convert(
+      folder({ ...app(`  a: {image: a, volumes: ["./a.conf:/a:ro"]}\n${other}`), ...files }),
+    );
+    expect(after.get('Deployment', 'z')).toEqual(before.get('Deployment', 'z'));
+    expect(Object.values(after.get('ConfigMap', 'b-conf-files').data)).toEqual(['b']);
+  });
+
+  test('a new claim is mounted below its root, and a user can write to it', async () => {
+    const mounts = '[own:/a, given:/b, {type: volume, source: own, target: /c, volume: {subpath: x}}]';
+    const volumes = 'volumes: {own: {}, given: {external: true}}';
+    const { get } = await convert(
+      folder(app(`  a: {image: a, user: "1000:2000", volumes: ${mounts}}\n${volumes}`)),
+    );
+    const { containers, securityContext } = get('StatefulSet', 'a').spec.template.spec;
+    expect(containers[0].volumeMounts.map((one) => one.subPath)).toEqual(['data', undefined, 'data/x']);
+    expect(securityContext).toMatchObject({ fsGroup: 2000, fsGroupChangePolicy: 'OnRootMismatch' });
+  });
+
+  test('the variables of a service with an env file are in a Secret, whose changes replace the pods', async () => {
+    const service = app(
+      '  a: {image: a, env_file: a.env, pre_start: [{command: x, environment: {KEY: own}}]}',
+    );
+    const { get, objects } = await convert(folder({ ...service, 'a.env': "KEY='sk $(x)'" }));
+    const { template } = get('Deployment', 'a').spec;
+    expect(get('Secret', 'a-environment').data).toEqual({ KEY: btoa('sk $(x)') });
+    expect(template.spec.containers[0].env).toEqual([
+      { name: 'KEY', valueFrom: { secretKeyRef: { name: 'a-environment', key: 'KEY' } } },
+    ]);
+    expect(template.spec.initContainers[0].env).toEqual([{ name: 'KEY', value: 'own' }]);
+    expect(unresolved(objects)).toEqual([]);
+    const changed = await convert(folder({ ...service, 'a.env': 'KEY=other' }));
+    expect(changed.get('Deployment', 'a').spec.template.metadata).not.toEqual(template.metadata);
   });
 });
 
@@ -263,6 +307,7 @@ describe('the directory', () => {
     const { stdout, stderr, get } = await convert(dir, '-o=out', '-y');
     expect(stdout).toContain('Removed out/2-b.deployment.yaml');
     expect(get('Deployment', 'b')).toBeUndefined();
+    expect(stderr).toContain('kubectl delete --namespace app deployment b');
     expect(stderr).toContain('out/mine.yaml is not from this project');
     expect(readFileSync(join(dir, 'out/mine.yaml'), 'utf8')).toBe('kind: Pod');
   });

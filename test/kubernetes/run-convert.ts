@@ -64,6 +64,10 @@ export function unresolved(objects): string[] {
       if (configMap) need('ConfigMap', configMap.name, hasKeys(configMap.items));
       if (claim) need('PersistentVolumeClaim', claim.claimName);
     }
+    for (const { valueFrom } of [...spec.containers, ...(spec.initContainers ?? [])].flatMap(
+      (one) => one.env ?? [],
+    ))
+      if (valueFrom) need('Secret', valueFrom.secretKeyRef.name, hasKeys([valueFrom.secretKeyRef]));
     if (spec.serviceAccountName) need('ServiceAccount', spec.serviceAccountName);
     if (spec.runtimeClassName) need('RuntimeClass', spec.runtimeClassName);
     for (const { args } of (spec.initContainers ?? []).filter((one) => one.command?.[0] === 'kubectl')) {

@@ -26,6 +26,8 @@ export const cliCodes = {
   CLI_FILE_UNWRITABLE: 'The output file cannot be written.',
   CLI_NOT_CONVERTED: 'A key is not carried over to the manifests for Kubernetes, or only in part.',
   CLI_FOREIGN_FILE: 'The output directory has a file that was not written for this project.',
+  CLI_STALE_OBJECT:
+    'An object of an earlier conversion is gone from the manifests, and may still be in the cluster.',
   CLI_INSTALL:
     'Flotilla could not be installed on a machine, or its node is not ready for that or after it.',
   CLI_INTERRUPTED: 'The command was interrupted; the operation continues in the background.',

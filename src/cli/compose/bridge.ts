@@ -23,6 +23,7 @@ export async function convert(context: CliContext, flags: ComposeFlags, output: 
     services: [],
     contents: { withDependencies: true },
     areContentsOptional: true,
+    keepsEnvFiles: true,
   });
   const { deployment, files } = await followDeploy(loading, {
     context,
@@ -54,6 +55,11 @@ export async function convert(context: CliContext, flags: ComposeFlags, output: 
         ...locate(path.map(String)),
       };
     }),
+    ...stale.map((name): Diagnostic => ({
+      ...warning,
+      code: 'CLI_STALE_OBJECT',
+      ...staleText(name, converted.namespace),
+    })),
     ...foreign.map((name): Diagnostic => {
       const message = `${join(output, name)} is not from this project, but kubectl would apply it, too`;
       return { ...warning, code: 'CLI_FOREIGN_FILE', message };
@@ -69,4 +75,17 @@ export async function convert(context: CliContext, flags: ComposeFlags, output: 
     ...stale.map((one) => line(removed, one)),
   ];
   await context.out.write(lines.join(''));
+}
+
+/** In: the name of a file, `STAGE-NAME.KIND.yaml`. */
+function staleText(
+  file: string,
+  namespace: string,
+): { readonly message: string; readonly hint: string } {
+  const [name, kind] = file.slice(2).split('.');
+  const data = kind === 'persistentvolumeclaim' ? ', with its data' : '';
+  return {
+    message: `the ${kind} ${name} is gone from the project, but \`kubectl apply\` leaves it in the cluster`,
+    hint: `to delete it${data}: kubectl delete --namespace ${namespace} ${kind} ${name}`,
+  };
 }

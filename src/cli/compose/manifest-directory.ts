@@ -8,6 +8,7 @@ import {
   removeFile,
   writeFileWhole,
 } from '../../os/files.ts';
+import { errorName } from '../../os/libc.ts';
 
 type Plan = {
   /** Files of an earlier run that this one doesn't write. */
@@ -59,7 +60,7 @@ async function inDirectory(dir: string, work: () => Promise<void>): Promise<void
     if (!(error instanceof Error) || !('errno' in error)) throw error;
     throw new AppError({
       code: 'CLI_FILE_UNWRITABLE',
-      message: `${dir} can't be written: ${error.message}`,
+      message: `${dir} can't be written: ${errorName(error) === 'ENOTDIR' ? 'it is not a directory' : error.message}`,
       hint: 'choose a directory that you can write to with --output',
     });
   }
