@@ -180,7 +180,7 @@ export class Dispatch {
       outbox: this.#outbox,
       publisher: this.#publisher,
       hasSamples,
-      onIntroduced: () => this.#watch.begin(),
+      onIntroduced: () => this.#watch.connected(nodeId),
       onAssigned: () => this.#confirmations.assigned(),
     });
     this.#sessions.set(nodeId, session);

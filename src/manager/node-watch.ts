@@ -1,6 +1,11 @@
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
-import { type Contacts, decideNodeHealth, leaderGraceMs } from '../cluster/decide/node-health.ts';
+import {
+  type Contacts,
+  crowdGraceMs,
+  decideNodeHealth,
+  leaderGraceMs,
+} from '../cluster/decide/node-health.ts';
 import { allOf } from '../cluster/state/view.ts';
 import type { Planner } from './planner.ts';
 import type { ClusterStore } from './store/store.ts';
@@ -27,6 +32,8 @@ export class NodeWatch {
   readonly #unsubscribe: () => void;
   #leadsSinceMs: number;
   #notBeforeMs = 0;
+  /** Each node extends a grace period once, so that one that keeps connecting hides no other's failure. */
+  readonly #arrived = new Set<string>();
   /** The last check, by both clocks; null if no other one is planned. */
   #last: Pick<Contacts, 'nowMs' | 'timeMs'> | null = null;
   #cancelTimer = (): void => undefined;
@@ -38,12 +45,20 @@ export class NodeWatch {
     this.#leadsSinceMs = options.clock.monotonicMs();
     this.#unsubscribe = options.store.onLeadership((leadership) => {
       if (leadership.isLeader) this.#leadsSinceMs = options.clock.monotonicMs();
+      this.#arrived.clear();
       this.check();
     });
   }
 
-  /** Call this when a node has connected. */
-  begin(): void {
+  /** Call this when a node has connected. While a large cluster's nodes are arriving, the others may be in the queue. */
+  connected(nodeId: string): void {
+    const [view, nowMs] = [this.#options.store.view(), this.#options.clock.monotonicMs()];
+    const isInGrace = nowMs < Math.max(this.#notBeforeMs, this.#leadsSinceMs + leaderGraceMs(view));
+    if (!isInGrace) this.#arrived.clear();
+    else if (!this.#arrived.has(nodeId)) {
+      this.#arrived.add(nodeId);
+      this.#notBeforeMs = Math.max(this.#notBeforeMs, nowMs + crowdGraceMs(view));
+    }
     if (this.#last === null) this.check();
   }
 
@@ -95,8 +110,10 @@ export class NodeWatch {
     const [nowMs, timeMs] = [clock.monotonicMs(), clock.nowMs()];
     const last = this.#last ?? { nowMs, timeMs };
     // NOTE: the monotonic clock stands still while a machine is suspended.
-    if (Math.max(nowMs - last.nowMs, timeMs - last.timeMs) > stallMs)
+    if (Math.max(nowMs - last.nowMs, timeMs - last.timeMs) > stallMs) {
       this.#notBeforeMs = nowMs + leaderGraceMs(store.view());
+      this.#arrived.clear();
+    }
     const membersMs = new Map(
       allOf(store.view(), 'node').flatMap(({ id, memberId }) => {
         const atMs = memberId === undefined ? null : store.heardMs(memberId);

@@ -10,6 +10,7 @@ import type { KnownManagers } from '../wire/session-shape.ts';
 import { caRotation } from './ca-rotation.ts';
 import { managersOf } from './leader.ts';
 import type { NodeCalls } from './node-calls.ts';
+import { SessionTurns } from './session-turns.ts';
 
 /** The connections that nodes open to the leader. */
 export type AgentSessions = {
@@ -37,6 +38,7 @@ export function agentSessions({
 }): AgentSessions {
   const { admission, queries } = manager;
   const sessions = new Set<RemoteAgent>();
+  const turns = new SessionTurns(clock);
   const told = new WeakSet<RemoteAgent>();
   const isLeader = (): boolean => store.leadership().isLeader;
   const rotate = caRotation({ manager, sessions, isLeader, nodeId, log });
@@ -64,12 +66,28 @@ export function agentSessions({
   });
   return {
     open: (peer, connection) => {
-      const end = managerEnd({ connection, peer, clock, log });
+      let leave = (): void => undefined;
+      const end = managerEnd({
+        connection,
+        peer,
+        clock,
+        log,
+        whenToRead: (read) => void (leave = turns.take(peer.nodeId, read)),
+      });
       sessions.add(end);
       calls.add(end);
-      end.onClose(() => sessions.delete(end));
+      end.onClose(() => {
+        sessions.delete(end);
+        leave();
+      });
       end.tellManagers(knownManagers());
-      manager.connectAgent(end);
+      manager.connectAgent({
+        ...end,
+        send: (message) => {
+          end.send(message);
+          if (message.kind === 'assignment') turns.end(peer.nodeId);
+        },
+      });
       check(end);
       rotate();
     },

@@ -32,6 +32,8 @@ export function managerEnd(options: {
   readonly peer: SessionPeer;
   readonly clock: Clock;
   readonly log: Log;
+  /** As in `openChannel`. */
+  readonly whenToRead?: (read: () => void) => void;
 }): RemoteAgent {
   const { peer, log } = options;
   const validator = validatorOf(validators, 'agent');

@@ -26,6 +26,8 @@ type ChannelOptions = {
   readonly silentBeatsMax: number;
   /** Whether each heartbeat is answered at once. NOTE: never by both ends. */
   readonly answersBeats: boolean;
+  /** Gets the function that starts to read; until then, only heartbeats are sent. Missing: it reads at once. */
+  readonly whenToRead?: ((read: () => void) => void) | undefined;
   readonly onMessage: (value: unknown) => void;
   readonly onClose: (reason: string) => void;
 };
@@ -41,6 +43,7 @@ export function openChannel(options: ChannelOptions): MessageChannel {
   let reason = 'the other end closed the connection';
   let heardMs = clock.monotonicMs();
   let silentBeats = 0;
+  let isReading = false;
   let cancelBeat = (): void => undefined;
   let probes: (() => void)[] = [];
   const end = (why: string): void => {
@@ -54,7 +57,7 @@ export function openChannel(options: ChannelOptions): MessageChannel {
   };
   const beat = (): void => {
     if (silentBeats >= options.silentBeatsMax) return end('the other end does not respond');
-    silentBeats += 1;
+    if (isReading) silentBeats += 1;
     write(nothing);
     cancelBeat = clock.after(beatMs, beat, true);
   };
@@ -83,7 +86,16 @@ export function openChannel(options: ChannelOptions): MessageChannel {
     probes = [];
     for (const onResponse of answered) onResponse();
   });
-  socket.resume();
+  const read = (): void => {
+    isReading = true;
+    heardMs = clock.monotonicMs();
+    socket.resume();
+  };
+  if (options.whenToRead === undefined) read();
+  else {
+    socket.pause();
+    options.whenToRead(read);
+  }
   beat();
   return {
     send: (value) => write([JSON.stringify(value)]),

@@ -178,6 +178,24 @@ test('a new leader gives nodes time to connect', async () => {
   expect([one.status('a'), one.status('b')]).toEqual(['ready', 'down']);
 });
 
+test('a new leader of many nodes waits as long as others arrive, but not for one that keeps connecting', async () => {
+  const ids = Array.from({ length: 40 }, (_, index) => `n${index}`);
+  const one = await setup(...ids);
+  const lines = await Promise.all(ids.map((id) => one.connect(id)));
+  one.store.setLeader(false);
+  for (const line of lines) line.close();
+  one.store.setLeader(true);
+  for (const id of ids.slice(1, 13)) {
+    await one.elapse(1_000);
+    await one.connect(id);
+  }
+  await one.elapse(1_500);
+  await one.connect('n1');
+  expect(one.status('n0')).toBe('ready');
+  await one.elapse(1_000);
+  expect(one.status('n0')).toBe('down');
+});
+
 test('heartbeats outside of the session keep a node ready, also when the session ends', async () => {
   const one = await setup('a');
   const line = await one.connect('a');

@@ -12,12 +12,14 @@ export function downAfterMs(view: View): number {
   return 3 * heartbeatMsOf(view) + 500;
 }
 
-/** What a busy leader manages: each takes a TLS handshake, and a complete assignment of up to megabytes. */
-const sessionsPerSecond = 20;
+/** What a large cluster adds to `leaderGraceMs`: each node needs a TLS handshake, and an assignment of megabytes. */
+export function crowdGraceMs(view: View): number {
+  return 1_000 * Math.floor(view.tables.node.size / 20);
+}
 
 /** Nodes have this long to connect to a leader that is new or has stalled, so that it moves no tasks. */
 export function leaderGraceMs(view: View): number {
-  return downAfterMs(view) + 2_500 + 1_000 * Math.floor(view.tables.node.size / sessionsPerSecond);
+  return downAfterMs(view) + 2_500 + crowdGraceMs(view);
 }
 
 /** A living member of the store responds to a new leader within this time. */
