@@ -42,7 +42,7 @@ export type LargeCluster = {
 
 const agentsSubnet = '198.19.0.0/16';
 const nodesPerToken = 100;
-const waitMsMax = 300_000;
+const waitMsMax = 600_000;
 const requestsAtOnce = 50;
 
 /** Managers that run no containers, and one more machine for all simulated agents. */
