@@ -36,9 +36,7 @@ export async function checkTarget(
     message:
       `${urlOf(access)} has the state of ` +
       (holds.clusterId === clusterId ? 'this swarm from before its restore' : 'another swarm'),
-    hint:
-      'choose another prefix, or join that swarm; if nobody needs it any more: ' +
-      `etcdctl del --prefix ${access.prefix}`,
+    hint: `choose another prefix; if nobody needs that state any more: etcdctl del --prefix ${access.prefix}`,
   });
 }
 

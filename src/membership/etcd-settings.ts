@@ -89,7 +89,10 @@ function decoded<T>(problem: string, decode: () => T): T {
   try {
     return decode();
   } catch {
-    throw invalid(`${problem} in PEM format`, 'such a file begins with -----BEGIN');
+    throw invalid(
+      `${problem} in PEM format`,
+      'the first line of a certificate has BEGIN CERTIFICATE, and that of a key PRIVATE KEY',
+    );
   }
 }
 

@@ -56,10 +56,12 @@ export async function askToReturn(
   };
 }
 
-export function inCluster(): AppError {
+export function inCluster(
+  hint: string = 'to leave it and join another one: flotilla swarm leave',
+): AppError {
   return new AppError({
     code: 'DAEMON_IN_CLUSTER',
     message: 'this node is already part of a swarm',
-    hint: 'to leave it and join another one: flotilla swarm leave',
+    hint,
   });
 }

@@ -67,7 +67,7 @@ function describe({
         'sudo apt-get install -t bookworm-backports wireguard-go'
       : 'install wireguard-go 0.0.20250522 or later';
     return [
-      'not in the kernel, and wireguard-go has no offloads: traffic between nodes is several times slower',
+      'not in the kernel, and wireguard-go has no offloads: encrypted traffic between nodes is several times slower',
       `${kernel}; or ${install}${links.length === 0 ? '' : `; then run: ${recreate}`}`,
     ];
   }

@@ -55,6 +55,8 @@ export const swarmActions: readonly Action[] = [
     const { membership, facts, daemon } = context;
     const addresses =
       membership === null ? addressesOf(body, null) : keptAddresses(body, membership.now);
+    if (membership !== null && membership.now.isRestored !== true && body.store !== undefined)
+      throw inCluster('to move it to etcd, see "Move a swarm to the other store" in docs/etcd.md');
     if (membership !== null) await checkRestored(context, membership.now, addresses);
     checkPools(body.settings);
     const moveToEtcd =

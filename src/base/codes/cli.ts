@@ -30,5 +30,6 @@ export const cliCodes = {
     'An object of an earlier conversion is gone from the manifests, and may still be in the cluster.',
   CLI_INSTALL:
     'Flotilla could not be installed on a machine, or its node is not ready for that or after it.',
+  CLI_PARTLY_DONE: 'The command has not reached all nodes; it names the others.',
   CLI_INTERRUPTED: 'The command was interrupted; the operation continues in the background.',
 } as const;

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { type EtcdSettings, setSwarmStore } from '../../api/swarm.ts';
+import { AppError } from '../../base/app-error.ts';
 import { text, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -65,7 +66,9 @@ async function runSetStore({ args: [url = ''], options }: Parsed, context: CliCo
   await untilReady(client);
   await context.out.write(`These managers use the new settings: ${changed.join(', ')}\n`);
   if (missed.length > 0)
-    await context.out.write(
-      `Run this command on the others, too, unless you have: ${missed.join(', ')}\n`,
-    );
+    throw new AppError({
+      code: 'CLI_PARTLY_DONE',
+      message: `these managers may still have the old settings: ${missed.join(', ')}`,
+      hint: 'run this command on each of them, unless you have',
+    });
 }

@@ -24,12 +24,7 @@ export async function checkEtcd(options: ConnectOptions): Promise<EtcdCheck> {
     const etcd = all.find((one) => one.failure === null);
     if (etcd === undefined || errors.some((one) => one.code !== 'MANAGER_ETCD_UNREACHABLE'))
       throw errorOfAll(errors, options.access);
-    const { keys } = etcd;
-    // No key has this revision, but etcd checks the permissions for both outcomes.
-    await etcd.txn({
-      compare: [isUnchanged(keys.tail, -1)],
-      success: [put(keys.cluster, ''), put(keys.writer('-'), '')],
-    });
+    await tryWriting(etcd);
     const holder = await holderOf(etcd);
     return {
       holds: holder === null ? null : { clusterId: holder.clusterId, incarnation: holder.incarnation },
@@ -38,6 +33,15 @@ export async function checkEtcd(options: ConnectOptions): Promise<EtcdCheck> {
   } finally {
     for (const one of all) one.close();
   }
+}
+
+/** Writes nothing: no key has this revision, but etcd checks the permissions and its quota for both outcomes. */
+export async function tryWriting(etcd: EtcdConnection): Promise<void> {
+  const { keys } = etcd;
+  await etcd.txn({
+    compare: [isUnchanged(keys.tail, -1)],
+    success: [put(keys.cluster, ''), put(keys.writer('-'), '')],
+  });
 }
 
 /**

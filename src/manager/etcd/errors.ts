@@ -22,7 +22,7 @@ export function errorOfCall({ status }: RpcError, endpoint: string, access: Etcd
     return new AppError({
       code: 'MANAGER_ETCD_LOGIN',
       message: `etcd at ${endpoint} does not accept the password of ${user}`,
-      hint: 'check the name and the password: etcdctl --user NAME endpoint health',
+      hint: 'check both: etcdctl --user NAME endpoint health; if they have changed: flotilla swarm set-store',
     });
   if (text.includes('user name is empty'))
     return new AppError({
@@ -71,7 +71,7 @@ export function errorOfSocket(
   if (!isOfTls) return unreachable(`${endpoint}: ${socketReasons[code] ?? message}`, access);
   return new AppError({
     code: 'MANAGER_ETCD_TLS',
-    message: `TLS with etcd at ${endpoint} failed: ${reason ?? message}`,
+    message: `TLS with etcd at ${endpoint} failed: ${(reason ?? message ?? '').replace(/; .*Node\.js.*/, '')}`,
     hint: tlsHint(code),
     cause: error,
   });
@@ -100,7 +100,7 @@ export function unreachable(why: string, { tls }: EtcdAccess): AppError {
     message: `${unreachableText}${why}`,
     hint:
       "check that a majority of etcd's members runs (etcdctl endpoint health), " +
-      `and that they are reachable ${tls === null ? 'without' : 'with'} TLS`,
+      (tls === null ? 'and give --store-ca if they use TLS' : 'and that they use TLS'),
   });
 }
 

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { Listeners } from '../store/current-state.ts';
+import { tryWriting } from './check-etcd.ts';
 import type { EtcdConnection } from './connection.ts';
 import { removed } from './errors.ts';
 import { isPresent, put } from './messages.ts';
@@ -17,6 +18,7 @@ export type LeaseOptions = {
 /** Shares of the lease's time. The rest after `trusted` allows for clocks with different speeds. */
 export const leaseShares = { renewEvery: 0.2, response: 0.4, trusted: 0.8 } as const;
 const revokeMsMax = 1_000;
+const renewalsPerQuotaCheck = 5;
 
 /** This manager's lease in etcd, with the key that shows that it is alive. */
 export class Lease {
@@ -24,12 +26,13 @@ export class Lease {
   id = 0;
   /** The revision of this process's first write, which no other process has; 0 before that. */
   startRevision = 0;
-  /** etcd has refused the last write because of its quota. */
+  /** etcd has refused the last write, or a trial of one, because of its quota. */
   isFull = false;
   /** It has become valid or invalid. */
   readonly changes: Listeners<void> = new Listeners();
   readonly #options: LeaseOptions;
   #untilMs = -Infinity;
+  #renewals = 0;
   #isAnnounced = false;
   #isRevoked = false;
   #cancelTimer: () => void = () => undefined;
@@ -55,6 +58,7 @@ export class Lease {
       if (this.id === 0) await this.#grant(etcd);
       // While etcd is full, this write finds out when it has room again.
       if (!this.#isAnnounced || this.isFull) await this.#announce(etcd);
+      else if ((this.#renewals += 1) % renewalsPerQuotaCheck === 0) await tryWriting(etcd);
     } catch (error) {
       if (!isAppError(error, 'MANAGER_STORE_FULL')) throw error;
       this.isFull = true;

@@ -164,10 +164,14 @@ test('set-store refuses another prefix, and gives all managers new settings', as
 test('a manager that has missed new settings is named, and takes them while it is locked out', async () => {
   await stopDaemon(node(2));
   const command = await setUser('third');
-  expect(await node(1).ok(command, { input: password })).toMatch(/on the others.*: node2 /);
+  expect(await node(1).run(command, { input: password })).toMatchObject({
+    code: 1,
+    stdout: 'These managers use the new settings: node1\n',
+    stderr: expect.stringContaining('the old settings: node2 '),
+  });
   await etcd.ctl('user', 'delete', 'second');
   expect((await node(2).run(['node', 'ls'])).stderr).toContain('does not accept the password');
-  await node(2).ok(command, { input: password });
+  expect((await node(2).run(command, { input: password })).stdout).toContain('new settings: node2');
   await settled(node(2), 'mmw');
 });
 

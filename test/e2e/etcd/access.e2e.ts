@@ -51,7 +51,7 @@ describe('access', () => {
       'TLS',
       /belong together/,
     ],
-    ['no TLS', () => ({ tls: null }), 'UNREACHABLE', /closed the connection.*without TLS/],
+    ['no TLS', () => ({ tls: null }), 'UNREACHABLE', /closed the connection.*--store-ca/],
     ['a prefix without permission', () => ({ prefix: '/other' }), 'DENIED', /readwrite \/other\//],
     ['an endpoint without a host', () => ({ endpoints: [':1'] }), 'UNREACHABLE', /not HOST:PORT/],
   ];

@@ -70,6 +70,7 @@ test('a prefix that is deleted is an alarm; the manager keeps its state, and wri
 test('with a full quota, refused writes are absent, reads and starts work, and the hint repairs it', async () => {
   const first = await stores.first(short);
   const second = await stores.join(first);
+  const idle = (await stores.join(first)).store;
   await second.store.close();
   const { store } = first;
   for (let at = 0; at < 10; at += 1) await stores.etcd.ctl('put', `/ballast${at}`, 'x'.repeat(120_000));
@@ -91,12 +92,13 @@ test('with a full quota, refused writes are absent, reads and starts work, and t
   await expect(started.propose([putConfig('b', 'x')])).rejects.toMatchObject({
     code: 'MANAGER_STORE_FULL',
   });
-  for (const one of [store, started]) expect(alarmsOf(one)).toEqual(['etcd-full']);
+  await eventually(() => idle.problem() !== null);
+  for (const one of [store, started, idle]) expect(alarmsOf(one)).toEqual(['etcd-full']);
 
   await stores.etcd.ctl('del', '--prefix', '/ballast');
   await stores.compact();
   await stores.etcd.ctl('defrag');
   await stores.etcd.ctl('alarm', 'disarm');
-  await eventually(() => store.problem() === null && started.problem() === null);
+  await eventually(() => [store, started, idle].every((one) => one.problem() === null));
   expect((await started.propose([putConfig('b', 'x')])).kind).toBe('applied');
 });
