@@ -5,7 +5,7 @@ import type { Queries } from '../../src/manager/queries.ts';
 import type { NetworkObject } from '../../src/model/objects.ts';
 import type { StoreEvent } from '../../src/model/transaction.ts';
 
-type Commit = (nowMs: number, ...names: readonly string[]) => void;
+type Commit = (nowMs: number, ...names: readonly (string | readonly string[])[]) => void;
 
 /** A log of networks that are created. */
 function openLog(): {
@@ -43,7 +43,7 @@ function openLog(): {
     timers,
     commit: (at, ...names) => {
       nowMs = at;
-      listener(names.map((name) => ({ kind: 'put', object: networkOf(name), previous: null })));
+      listener(names.flat().map((name) => ({ kind: 'put', object: networkOf(name), previous: null })));
     },
   };
 }
@@ -54,6 +54,15 @@ async function read(log: EventLog, range: Partial<EventRange>): Promise<string> 
   for await (const event of log.read(all, new AbortController().signal)) found.push(event);
   return found.map((one) => `${one.timeMs} ${one.id}`).join(', ');
 }
+
+test('a commit may have more events than a call takes arguments', async () => {
+  const { log, commit } = openLog();
+  commit(
+    1,
+    Array.from({ length: 150_000 }, (_, index) => `n${index}`),
+  );
+  expect(await read(log, { projectName: 'n149999', sinceMs: 0, untilMs: 1 })).toBe('1 n149999');
+});
 
 test('past events can be read by time and application', async () => {
   const { log, commit } = openLog();

@@ -93,12 +93,8 @@ async function commandLines({ machine }: RealManager): Promise<BenchLine[]> {
   return lines;
 }
 
-/** By application: listing all tasks at once keeps a leader busy for long enough to cause an election. */
 async function placements({ client }: RealManager): Promise<Set<string>> {
-  const found = new Set<string>();
-  for (let index = 0; index < large.applications; index += 1)
-    for (const one of await client.call(listTasks, { project: `app${index}` }))
-      found.add(`${one.id} ${one.nodeId}`);
+  const found = new Set((await client.call(listTasks, {})).map((one) => `${one.id} ${one.nodeId}`));
   if (found.size < tasksOf(large)) throw new Error(`only ${found.size} tasks are listed`);
   return found;
 }

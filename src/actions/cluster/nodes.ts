@@ -2,6 +2,7 @@ import { inspectNode, listNodes, type NodeSummary, removeNode, updateNode } from
 import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { listVolumes } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { createPacer, slicesOf } from '../../base/pacer.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { StoreStatus } from '../../manager/store/store.ts';
 import { releaseManager } from '../../membership/role.ts';
@@ -49,14 +50,20 @@ export const nodeActions: readonly Action[] = [
     const nodeId = node === undefined ? null : find(context, node, caller).id;
     const isMeant = (task: Pick<TaskObject, 'nodeId'>): boolean =>
       nodeId === null || task.nodeId === nodeId;
-    return newestFirst(queries.tasks(project ?? null))
-      .filter((task) => service === undefined || task.serviceName === service)
-      .flatMap((task) => [
-        ...(isMeant(task) ? [taskSummary(queries, task)] : []),
-        ...(former ? (task.former ?? []) : [])
-          .filter(isMeant)
-          .map((one) => formerSummary(queries, task, one)),
-      ]);
+    const summariesOf = (task: TaskObject): TaskSummary[] => [
+      ...(isMeant(task) ? [taskSummary(queries, task)] : []),
+      ...(former ? (task.former ?? []) : [])
+        .filter(isMeant)
+        .map((one) => formerSummary(queries, task, one)),
+    ];
+    const pace = createPacer(context.clock);
+    const all = await pace(() => queries.tasks(project ?? null));
+    const tasks = await pace(() =>
+      newestFirst(all.filter((one) => service === undefined || one.serviceName === service)),
+    );
+    const parts: TaskSummary[][] = [];
+    for (const slice of slicesOf(tasks)) parts.push(await pace(() => slice.flatMap(summariesOf)));
+    return parts.flat();
   }),
 ];
 

@@ -44,12 +44,17 @@ export class EventLog {
       const events = changes.flatMap((change) => this.#located(change, eventsOfChange(change, facts)));
       for (const { kind, object } of changes)
         if (kind === 'remove' && object.kind === 'service') this.#services.delete(object.id);
-      this.add(...events);
+      this.#addAll(events);
     });
   }
 
   /** Adds events that are not derived from the store. */
   add(...events: readonly EventMessage[]): void {
+    this.#addAll(events);
+  }
+
+  /** NOTE: a snapshot can bring more events than a call takes arguments. */
+  #addAll(events: readonly EventMessage[]): void {
     if (events.length === 0) return;
     const ordered = inOrder(this.#kept, events);
     this.#kept = [...this.#kept, ...ordered].slice(-keptMax);

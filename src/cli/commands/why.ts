@@ -18,14 +18,15 @@ export const whyCommand: Definition = defineCommand('why', runWhy, (command) =>
 async function runWhy({ args: names }: Parsed, context: CliContext): Promise<void> {
   const [name = ''] = names;
   const client = await context.daemon();
+  const all = await client.call(listServices, {});
+  const named = all.filter((one) => one.serviceName === name || serviceNameOf(one) === name);
   // NOTE: `ps` only knows the containers of this node, and a service that waits for a node has none.
-  const tasks = (await client.call(listTasks, {})).filter(
+  const tasks = (named.length > 0 ? [] : await client.call(listTasks, {})).filter(
     (one) => one.containerName === name || (name !== '' && one.containerId.startsWith(name)),
   );
-  const services = (await client.call(listServices, {})).filter(
+  const services = all.filter(
     (service) =>
-      service.serviceName === name ||
-      serviceNameOf(service) === name ||
+      named.includes(service) ||
       tasks.some(
         (one) => one.projectName === service.projectName && one.serviceName === service.serviceName,
       ),

@@ -51,7 +51,7 @@ export class Draft {
       changes,
     });
     this.#view = applied.view;
-    this.#events.push(...applied.events);
+    for (const event of applied.events) this.#events.push(event);
     return true;
   }
 

@@ -5,6 +5,7 @@ import type { NodeObject, VolumeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { hasEnded } from '../state/node-use.ts';
+import { perNodes } from '../state/per-nodes.ts';
 import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
 import { afterLoss } from './ended-tasks.ts';
 import { currentData, inheritData, withoutData } from './locations/node-data.ts';
@@ -50,8 +51,10 @@ export function nodeReference(
   view: View,
   { id, hostname }: Pick<NodeObject, 'id' | 'hostname'>,
 ): string {
-  return allOf(view, 'node').some((one) => one.id !== id && one.hostname === hostname) ? id : hostname;
+  return (nodesByHostname(view).get(hostname) ?? []).some((one) => one.id !== id) ? id : hostname;
 }
+
+const nodesByHostname = perNodes((nodes) => Map.groupBy(nodes, (one) => one.hostname));
 
 /**
  * The node as which a machine has joined again after it left the cluster: it has the same name, and joined after the

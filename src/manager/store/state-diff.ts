@@ -18,7 +18,7 @@ export function diffViews(before: View, after: View): StoreEvent[] {
     for (const [id, object] of before.tables[kind]) {
       if (!after.tables[kind].has(id)) found.push({ id, event: { kind: 'remove', object } });
     }
-    events.push(...found.sort((a, b) => (a.id < b.id ? -1 : 1)).map((one) => one.event));
+    for (const { event } of found.sort((a, b) => (a.id < b.id ? -1 : 1))) events.push(event);
   }
   return events;
 }
