@@ -116,10 +116,13 @@ async function leaderLines(cluster: LargeCluster, { note }: BenchContext): Promi
   await sleep(5_000);
   const before = await placements(first);
   const versions = new Map((await first.client.call(listNodes, {})).map((one) => [one.id, one.version]));
-  const { sessions, receivedBytes } = cluster.counts();
+  const { term, receivedBytes } = cluster.counts();
   const watches = others.map(stopwatch);
   first.machine.signalDaemon('SIGKILL');
-  await cluster.until('all agents were back', () => cluster.counts().sessions >= sessions + large.nodes);
+  await cluster.until(
+    'all agents were back',
+    () => cluster.counts().term > term && cluster.counts().inTerm === large.nodes,
+  );
   const [back = { seconds: NaN, cpuSeconds: NaN }] = watches
     .map((since) => since())
     .sort((a, b) => b.cpuSeconds - a.cpuSeconds);

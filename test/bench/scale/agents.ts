@@ -6,7 +6,16 @@ import { type Counts, SimulatedAgent } from './simulated-agent.ts';
 
 const [manager = '', count = '0', ...tokens] = process.argv.slice(2);
 const joinsAtOnce = 20;
-const counts: Counts = { sessions: 0, tasks: 0, running: 0, ended: 0, mismatches: 0, receivedBytes: 0 };
+const counts: Counts = {
+  sessions: 0,
+  term: 0,
+  inTerm: 0,
+  tasks: 0,
+  running: 0,
+  ended: 0,
+  mismatches: 0,
+  receivedBytes: 0,
+};
 const agents: SimulatedAgent[] = [];
 const numbers = Array.from({ length: Number(count) }, (_, index) => index).values();
 

@@ -30,6 +30,9 @@ import { overWebSocket } from '../../../src/wire/web-socket.ts';
 export type Counts = {
   /** Sessions that have got their first assignment. */
   sessions: number;
+  /** The highest term that any has heard of, and how many have had their assignment in it. */
+  term: number;
+  inTerm: number;
   tasks: number;
   running: number;
   /** Tasks that were to stop or to be removed. */
@@ -109,6 +112,10 @@ export class SimulatedAgent {
   #follow(assignment: Assignment): void {
     const { authority, tasks, networks, gone } = assignment;
     const { revision } = authority;
+    if (authority.term > this.#counts.term)
+      [this.#counts.term, this.#counts.inTerm] = [authority.term, 0];
+    if (authority.term === this.#counts.term && authority.term !== this.#authority?.term)
+      this.#counts.inTerm += 1;
     this.#authority = authority;
     if (assignment.isWhole) this.#counts.sessions += 1;
     if (this.#inbox?.take(assignment) === null) this.#counts.mismatches += 1;
