@@ -94,14 +94,15 @@ export class Snapshotter {
   }
 
   maybeStart(): void {
-    const { snapshotEntries, snapshotBytes } = this.#limits();
-    if (this.#entriesSince < snapshotEntries && this.#bytesSince < snapshotBytes) return;
+    const { snapshotEntries, snapshotBytes, snapshotBytesMin } = this.#limits();
     // NOTE: a large state is only written after several times its size in log entries, so that frequent
     // writes don't cause it over and over.
-    const isExpensive =
-      this.#newestBytes > smallBytes &&
-      this.#bytesSince < Math.min(this.#newestBytes * expensiveBytesFactor, snapshotBytes);
-    if (isExpensive && this.#entriesSince < snapshotEntries * expensiveEntriesFactor) return;
+    const dueBytes = Math.min(
+      Math.max(this.#newestBytes * expensiveBytesFactor, snapshotBytesMin),
+      snapshotBytes,
+    );
+    const dueEntries = snapshotEntries * (this.#newestBytes > smallBytes ? expensiveEntriesFactor : 1);
+    if (this.#entriesSince < dueEntries && this.#bytesSince < dueBytes) return;
     if (this.#member.env.clock.monotonicMs() >= this.#notBeforeMs) this.#start();
   }
 
@@ -216,7 +217,9 @@ export class Snapshotter {
       });
       log.setSnapshot(meta);
       const { trailingEntries, trailingBytes } = this.#limits();
-      log.compact(log.trailingFrom(meta.index, trailingEntries, trailingBytes));
+      // A member that is further behind gets the snapshot, which is smaller.
+      const keptBytes = Math.min(trailingBytes, Math.max(info.sizeBytes, smallBytes));
+      log.compact(log.trailingFrom(meta.index, trailingEntries, keptBytes));
       this.#clean(this.#older?.index ?? 0);
       this.#finish(null);
     });

@@ -16,6 +16,8 @@ export type StoreLimits = {
   /** A snapshot is created after this many entries or bytes of entries. */
   readonly snapshotEntries: number;
   readonly snapshotBytes: number;
+  /** The log is kept in memory, so a small state gets its snapshot after this much already. */
+  readonly snapshotBytesMin: number;
   /** A member that has just started has more important things to do. */
   readonly snapshotDelayMs: number;
   /** Entries kept in memory before a snapshot, for members that are slightly behind. */
@@ -53,6 +55,7 @@ export const clusterLimits: StoreLimits = {
   electionSpreadTicks: 6,
   snapshotEntries: 10_000,
   snapshotBytes: 64 * 1024 * 1024,
+  snapshotBytesMin: 4 * 1024 * 1024,
   snapshotDelayMs: 5000,
   trailingEntries: 5_000,
   trailingBytes: 16 * 1024 * 1024,

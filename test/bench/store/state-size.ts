@@ -34,7 +34,11 @@ if (verb === 'fill') {
 } else if (verb === 'prepare') {
   const count = Number(first);
   const task = runningTasks(count);
-  const store = await openAlone(dir, { snapshotEntries: 1_000_000, snapshotBytes: 1e12 });
+  const store = await openAlone(dir, {
+    snapshotEntries: 1_000_000,
+    snapshotBytes: 1e12,
+    snapshotBytesMin: 1e12,
+  });
   await leads(store);
   for (let at = 0; at < count; at += 200)
     await store.propose(
@@ -53,7 +57,11 @@ if (verb === 'fill') {
   say({ snapshotBytes });
 } else {
   const began = performance.now();
-  const store = await openAlone(dir, { snapshotEntries: 1_000_000, snapshotBytes: 1e12 });
+  const store = await openAlone(dir, {
+    snapshotEntries: 1_000_000,
+    snapshotBytes: 1e12,
+    snapshotBytesMin: 1e12,
+  });
   await leads(store);
   await store.read();
   const ms = performance.now() - began;

@@ -5,7 +5,7 @@ import type { Secret } from '../../../src/base/secret.ts';
 import { get } from '../../../src/cluster/state/view.ts';
 import type { OpenedStore } from '../../../src/manager/store/opened-store.ts';
 import type { Commit } from '../../../src/manager/store/store.ts';
-import { laptopLimits } from '../../../src/manager/store/store-limits.ts';
+import { clusterLimits, laptopLimits } from '../../../src/manager/store/store-limits.ts';
 import type { StoreLimits } from '../../../src/manager/store/store-limits.ts';
 import { featureLevelOwn } from '../../../src/manager/store/store-state.ts';
 import { putConfig } from '../../fakes/config-object.ts';
@@ -77,6 +77,14 @@ describe('a store with one voter', () => {
     expect([...read.tables.config].length).toBe(50);
     expect(new Map(read.tables.config)).toEqual(new Map(view.tables.config));
     expect(await again.propose([put('c0', 'again')])).toMatchObject({ kind: 'applied' });
+  });
+
+  test('a small state keeps little of its log in memory', async () => {
+    const store = await open({ ...clusterLimits, snapshotDelayMs: 0 });
+    for (let round = 0; round < 50; round += 1)
+      await store.propose([put('a', `${round}`.padEnd(100_000, 'x'))]);
+    await expect.poll(() => store.status().snapshotIndex).toBeGreaterThan(40);
+    expect(store.status().snapshotIndex - store.node.log.firstIndex()).toBeLessThan(12);
   });
 
   test('a watch returns every change after a revision in order, and rejects one that is too old', async () => {
