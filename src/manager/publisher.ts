@@ -15,7 +15,7 @@ type PublisherOptions = {
  * The time between two rounds, for each hundred nodes that the first one had changes for. Otherwise, a leader would do
  * little else than tell a thousand nodes about each commit.
  */
-const restMsPerHundred = 50;
+const restMsPerHundred = 150;
 
 /**
  * Sends the assignments of all nodes through the outbox. Whatever is added to the outbox after a commit runs after all
