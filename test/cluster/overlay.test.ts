@@ -12,7 +12,7 @@ import { block6Of } from '../../src/cluster/lower/block6.ts';
 import { lowerPeers } from '../../src/cluster/lower/overlay.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from '../../src/cluster/view/assignment.ts';
-import { clusterNodes } from '../../src/cluster/view/remote-tasks.ts';
+import { clusterNodeOf } from '../../src/cluster/view/remote-tasks.ts';
 import type { NetworkObject } from '../../src/model/objects.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';
 import type { Service } from '../../src/model/project.ts';
@@ -260,9 +260,11 @@ test('numbers of removed nodes are reused after all others', () => {
 test('a node gets packets without VXLAN from when it reports that it accepts them, until it is downgraded', () => {
   const world = cluster();
   const direct = (): string[] =>
-    lowerPeers(clusterNodes(world.view), [], []).flatMap((one) =>
-      one.isDirect === true ? one.nodeId : [],
-    );
+    lowerPeers(
+      allOf(world.view, 'node').flatMap((one) => clusterNodeOf(one) ?? []),
+      [],
+      [],
+    ).flatMap((one) => (one.isDirect === true ? one.nodeId : []));
   const old = { publicKey: 'key of node2' };
   const overlay = { ...old, acceptsDirect: true };
   const facts = { ...node, nodeId: 'node2', hostname: 'node2', address: '198.51.100.2' };

@@ -3,7 +3,7 @@ import { isAppError } from '../../base/app-error.ts';
 import type { Check } from '../../os/doctor-disk.ts';
 import type { ApiClient } from '../context.ts';
 
-/** Whether a manager can use etcd, and its alarms: those that stop all changes fail. Nothing with the embedded store. */
+/** Whether a manager can use etcd. Alarms fail if they stop all changes. Nothing with the embedded store. */
 export async function etcdChecks(client: ApiClient): Promise<readonly Check[]> {
   const base = { name: 'etcd', isOk: false, isRequired: false };
   try {
