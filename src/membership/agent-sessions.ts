@@ -55,14 +55,17 @@ export function agentSessions({
     told.add(session);
     session.tellRole();
   };
-  queries.onCommit((events) => {
-    // NOTE: a node that was removed is disconnected immediately.
-    if (events.some(({ object }) => object.kind === 'node')) for (const one of sessions) check(one);
-    rotate();
+  const announceManagers = (): void => {
     const next = knownManagers();
     if (JSON.stringify(next) === known) return;
     known = JSON.stringify(next);
     for (const one of sessions) one.tellManagers(next);
+  };
+  queries.onCommit((events) => {
+    // NOTE: a node that was removed is disconnected immediately.
+    if (events.some(({ object }) => object.kind === 'node')) for (const one of sessions) check(one);
+    rotate();
+    announceManagers();
   });
   return {
     open: (peer, connection) => {
@@ -74,6 +77,8 @@ export function agentSessions({
         log,
         whenToRead: (read) => void (leave = turns.take(peer.nodeId, read)),
       });
+      // NOTE: a change of the store's members is no commit, but a node with a new role connects again.
+      announceManagers();
       sessions.add(end);
       calls.add(end);
       end.onClose(() => {
