@@ -156,7 +156,8 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const git: Git = gitOnDemand(config, dispatch.context, dispatch);
   const web: Web = webOnDemand(config, parts, { dispatch, isLimited, serveWebhook: git.serveWebhook });
   listener?.serve(nativeRoutes(dispatch, { via: 'peer', nodeId }));
-  const agent = await starting;
+  // NOTE: before anything acts on the state: an older one lacks policies, and the users of images and volumes.
+  const [agent] = await Promise.all([starting, member.whenReplayed()]);
   callServer.replaceRoutes(nativeRoutes(dispatch, { via: 'direct', nodeId }));
   const stopKeys = followKeys(options, { member, manager, queries });
   const stopCertificates = keepHostCertificates(parts, config.acme);

@@ -1,12 +1,9 @@
 import type { AppError } from '../base/app-error.ts';
-import type { Clock } from '../base/clock.ts';
-import type { Log } from '../base/log.ts';
-import type { Random } from '../base/random.ts';
-import type { Secret } from '../base/secret.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
+import { whenReplayed } from '../manager/store/replayed.ts';
 import { lockDataDir } from '../os/data-dir-lock.ts';
 import { checkListen, ClusterListener } from '../server/cluster-listener.ts';
-import type { EtcdLink } from '../membership/etcd-link.ts';
+import type { EtcdLink, MemberOptions } from '../membership/etcd-link.ts';
 import { hasLostStore, OwnMembership, removeFormerStores, usesEtcd } from '../membership/membership.ts';
 import { roleChange } from '../membership/role.ts';
 import { writeNodeId } from '../membership/identity.ts';
@@ -21,21 +18,13 @@ export type OwnMember = {
   readonly store: ManagerStore | null;
   /** Only on a manager that uses etcd. */
   readonly etcd: EtcdLink | undefined;
+  /** Resolves when the store has the state from before the daemon's start. */
+  readonly whenReplayed: () => Promise<void>;
   readonly closeStore: () => Promise<void> | void;
   /** Takes the role that the cluster has for this node. Out: whether it is a new one. */
   readonly takeRole: () => Promise<boolean>;
   /** From now on, it is no error that the others have removed this node. */
   readonly expectRemoval: () => void;
-};
-
-type MemberOptions = {
-  readonly rootDir: string;
-  readonly unlockKey: Secret | null;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Log;
-  readonly onFatal: (error: AppError) => void;
-  readonly restart: () => void;
 };
 
 /**
@@ -98,6 +87,8 @@ export async function openMember(options: MemberOptions): Promise<OwnMember> {
     listener,
     store,
     etcd,
+    whenReplayed: async () =>
+      store === null || etcd !== undefined ? undefined : whenReplayed(store, clock),
     // NOTE: a worker has no store, but uses the same lock.
     closeStore: etcd?.close ?? store?.close ?? lockDataDir(`${rootDir}/store`),
     takeRole,

@@ -17,9 +17,9 @@ import { accessOf, expiryMsOf, urlOf } from './etcd-settings.ts';
 import { type OwnMembership, storeDirOf } from './membership.ts';
 import type { Quorum } from './quorum.ts';
 
-type Options = {
+/** What a manager needs to open either kind of store. */
+export type MemberOptions = {
   readonly rootDir: string;
-  readonly membership: OwnMembership;
   readonly unlockKey: Secret | null;
   readonly clock: Clock;
   readonly random: Random;
@@ -28,6 +28,8 @@ type Options = {
   /** Restarts the daemon within its process. */
   readonly restart: () => void;
 };
+
+type Options = MemberOptions & { readonly membership: OwnMembership };
 
 type EtcdStore = MemberStore & { readonly problem: () => AppError | null };
 

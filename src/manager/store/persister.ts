@@ -110,9 +110,10 @@ export class Persister {
         kind: 'hardState',
         hardState: { ...hardState, commit: Math.min(hardState.commit, this.#savedCommit) },
       });
-    const tail: LogItem[] = hardState === null ? [] : [{ kind: 'hardState', hardState }];
-    if (hardState !== null) {
-      this.#savedCommit = hardState.commit;
+    const latest = hardState ?? this.#unsaved;
+    const tail: LogItem[] = latest === null ? [] : [{ kind: 'hardState', hardState: latest }];
+    if (latest !== null) {
+      this.#savedCommit = latest.commit;
       this.#unsaved = null;
     }
     groups.forEach((entries, at) => {

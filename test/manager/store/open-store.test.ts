@@ -1,13 +1,15 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import type { Secret } from '../../../src/base/secret.ts';
 import { get } from '../../../src/cluster/state/view.ts';
 import type { OpenedStore } from '../../../src/manager/store/opened-store.ts';
+import { whenReplayed } from '../../../src/manager/store/replayed.ts';
 import type { Commit } from '../../../src/manager/store/store.ts';
 import { clusterLimits, laptopLimits } from '../../../src/manager/store/store-limits.ts';
 import type { StoreLimits } from '../../../src/manager/store/store-limits.ts';
 import { featureLevelOwn } from '../../../src/manager/store/store-state.ts';
+import { realClock } from '../../../src/os/real-clock.ts';
 import { putConfig } from '../../fakes/config-object.ts';
 import { useTestStores } from './test-stores.ts';
 
@@ -26,6 +28,19 @@ describe('a store with one voter', () => {
     const again = await open();
     expect(get(await again.read(), 'config', 'a')?.dataBase64).toBe('one');
     expect(get(again.view(), 'config', 'a')?.version).toBe(outcome.revision);
+  });
+
+  test('after a crash, its log knows of all commits but the last, and it has that one when it is replayed', async () => {
+    const store = await open();
+    const revisions = [];
+    for (const name of ['a', 'b', 'c']) revisions.push((await store.propose([put(name, 'x')])).revision);
+    const dir = join(stores.dir(), 'crashed');
+    for (const name of readdirSync(stores.dir()))
+      cpSync(join(stores.dir(), name), join(dir, name), { recursive: true });
+    const again = await stores.open({ dir, limits: { ...laptopLimits, applyEntriesMax: 1 } });
+    expect(again.status().commitIndex).toBe(revisions[1]);
+    await whenReplayed(again, realClock);
+    expect([...again.view().tables.config].length).toBe(3);
   });
 
   test('a change that expects another version changes nothing, and names the object', async () => {
