@@ -1,3 +1,4 @@
+import { callLeader } from '../../api/membership.ts';
 import type { Control, ControlResponse } from '../../manager/control.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import type { ManagerContext } from '../context.ts';
@@ -15,13 +16,27 @@ export async function imageGateOf(
   return new (await import('./gate.ts')).ImageGate(context, policies, caller);
 }
 
+/**
+ * The gate for a change. A manager that doesn't lead may lack the newest policy, for example after its restart, so it
+ * catches up first. Errors: those of `Links.toLeader`.
+ */
+export async function currentGateOf(
+  context: ManagerContext,
+  caller: GateCaller,
+): Promise<ImageGate | null> {
+  const { links, store } = context;
+  if (links !== null && !store.leadership().isLeader)
+    await links.toLeader(callLeader, () => store.read({ signal: caller.signal }));
+  return imageGateOf(context, caller);
+}
+
 /** Errors: those of `ImageGate`. */
 export async function admitRollback(
   context: ManagerContext,
   caller: GateCaller,
   deployment: PreparedDeployment | null,
 ): Promise<void> {
-  const gate = await imageGateOf(context, caller);
+  const gate = await currentGateOf(context, caller);
   await gate?.checkStored(Object.entries(deployment?.versions ?? {}), { isScanned: true });
 }
 
@@ -40,7 +55,7 @@ export async function admitStart(
     readonly services: readonly string[] | ((control: Control) => Promise<ControlResponse>);
   },
 ): Promise<void> {
-  const gate = await imageGateOf(context, caller);
+  const gate = await currentGateOf(context, caller);
   if (gate === null) return;
   const names =
     typeof services === 'function'

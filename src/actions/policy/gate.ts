@@ -1,6 +1,7 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
+import { furtherImagesOf } from '../../model/borrowed.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { type ImagePolicy, policyFor } from '../../model/image-policy.ts';
 import type { PinnedImage, ServiceVersion } from '../../model/objects.ts';
@@ -73,8 +74,12 @@ export class ImageGate {
    */
   async *admit(
     deployment: PreparedDeployment,
+    { isDryRun }: { readonly isDryRun: boolean },
   ): AsyncGenerator<ChangeEvent, PreparedDeployment, undefined> {
-    const admitted = this.#admit(deployment);
+    if (isDryRun) return this.pinAsPlanned(deployment);
+    const admitted = this.#pin(deployment, (use) =>
+      this.#check(use, { isScanned: true, isStored: false }),
+    );
     const slow = Promise.withResolvers<null>();
     const cancel = this.#context.clock.after(1_000, () => slow.resolve(null));
     if ((await Promise.race([admitted, slow.promise]).finally(cancel)) !== null) return admitted;
@@ -85,7 +90,20 @@ export class ImageGate {
     return result;
   }
 
-  async #admit(deployment: PreparedDeployment): Promise<PreparedDeployment> {
+  /** For a dry run, which checks nothing here, but must not show a deployed digest as a change. */
+  pinAsPlanned(deployment: PreparedDeployment): Promise<PreparedDeployment> {
+    const deployed = this.#context.queries
+      .services(deployment.project.name)
+      .flatMap((one) => furtherImagesOf(one.spec).map(({ reference }) => reference));
+    return this.#pin(deployment, async ({ key, reference, pin }) =>
+      key !== 'image' && deployed.some((one) => one.startsWith(`${reference}@`)) ? pin : null,
+    );
+  }
+
+  async #pin(
+    deployment: PreparedDeployment,
+    pinOf: (use: ImageUse) => Promise<PinnedImage | null>,
+  ): Promise<PreparedDeployment> {
     const images = { ...deployment.images };
     const [services, serviceHashes] = [
       { ...deployment.project.services },
@@ -97,7 +115,7 @@ export class ImageGate {
     let isChanged = false;
     await this.#each(await this.#usesOf(deployment), async (use) => {
       const { serviceName: name } = use;
-      const pin = await this.#check(use, { isScanned: true, isStored: false });
+      const pin = await pinOf(use);
       if (pin === null) return;
       if (use.key === 'image') {
         isChanged ||= pin.id !== use.pin?.id || pin.digest !== use.pin.digest;

@@ -16,7 +16,7 @@ import { refuseProxyConflicts, routeEvents } from '../ingress/in-deployments.ts'
 import { missingFilesOf } from './missing-files.ts';
 import { trafficWarnings } from '../networks/traffic.ts';
 import { preflight, startedServices } from './preflight.ts';
-import { admitRollback, admitStart, imageGateOf } from '../policy/admit.ts';
+import { admitRollback, admitStart, currentGateOf, imageGateOf } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { storedLogins } from '../images/image-transfers.ts';
 import { isLimited } from '../../model/user.ts';
@@ -88,8 +88,8 @@ export async function* up(
   const relocated =
     located.missingFiles?.length === 0 ? located : await locate(context, deployment, caller);
   const pinned = { ...relocated, images: fetched };
-  const gate = isDryRun ? null : await imageGateOf(context, caller);
-  const admitted = gate === null ? pinned : yield* gate.admit(pinned);
+  const gate = await (isDryRun ? imageGateOf : currentGateOf)(context, caller);
+  const admitted = gate === null ? pinned : yield* gate.admit(pinned, { isDryRun });
   const isSame =
     relocated === located && admitted === pinned && JSON.stringify(fetched) === JSON.stringify(images);
   const { name } = deployment.project;
@@ -97,7 +97,7 @@ export async function* up(
   const change = async (): ReturnType<typeof control.deploy> => {
     const result = await control.deploy(admitted, isSame ? checked : undefined);
     if (!isDryRun && deployment.run === undefined) choice.renewTags();
-    if (deployment.run === undefined) whenKept = gate?.keepImages();
+    if (!isDryRun && deployment.run === undefined) whenKept = gate?.keepImages();
     return result;
   };
   const services = new Set(startedServices(deployment).map(([serviceName]) => serviceName));
@@ -201,7 +201,9 @@ async function plan(context: ManagerContext, given: Deployment, caller: Caller):
   const choice = new ImageChoice(context, deployment, { ...caller, isDryRun: true });
   const { control } = dryRun;
   for await (const _ of check({ ...context, control }, located, { ...caller, choice, isDryRun: true }));
-  await control.deploy({ ...located, images: choice.pins() });
+  const pinned = { ...located, images: choice.pins() };
+  const gate = await imageGateOf(context, caller);
+  await control.deploy((await gate?.pinAsPlanned(pinned)) ?? pinned);
   return {
     images: await missingImages(context.engine, deployment, choice.settled()),
     ...dryRun.plan(deployment.project.name),

@@ -298,6 +298,7 @@ describe('a policy', () => {
     images.registry.requests.length = 0;
     await compose('up', '-d');
     expect(await containers()).toBe(before);
+    expect(await compose('up', '--plan')).not.toContain('recreate');
     await compose('rollback');
     expect(images.registry.requests).toEqual([]);
   });
