@@ -129,7 +129,10 @@ async function runStore({ args, options }: Parsed, context: CliContext): Promise
     case 'verify':
       return show(await offline(['verify', dir], context));
     default:
-      if (options['rejoin'] === true) return show(await offline(['rejoin', dir], context));
+      if (options['rejoin'] === true) {
+        show(await offline(['rejoin', dir], context));
+        return isJson ? undefined : context.err.write(afterRejoin);
+      }
       if (options['yes'] !== true) {
         throw new AppError({
           code: 'CLI_USAGE',
@@ -142,6 +145,10 @@ async function runStore({ args, options }: Parsed, context: CliContext): Promise
       return show(await offline(['recover', dir], context));
   }
 }
+
+const afterRejoin =
+  'The store is set aside. To continue from a backup: flotilla store restore FILE\n' +
+  'Otherwise, start the daemon. If the swarm has other managers, demote this node there, and promote it again.\n';
 
 /** '' for the store of this machine's daemon, which is in one of two places. */
 function otherDir(given: unknown, { cwd, env }: CliContext): string {

@@ -80,7 +80,7 @@ describe('the store is lost while containers are running', () => {
       await compose_('exec', '-T', 'web', 'sh', '-c', 'echo precious | tee /scratch/file > /data/file');
       const before = await rows();
       await world.killDaemon();
-      await world.ok(['store', 'recover', '--rejoin']);
+      expect((await world.ok(['store', 'recover', '--rejoin'])).stderr).toContain('store restore FILE');
       await isWhole(before);
     },
   );
