@@ -5,7 +5,7 @@ const pollMs = { first: 10, most: 250 };
 
 type IdleParts = {
   readonly clock: Clock;
-  /** The IDs of the tasks that this node's proxy sends requests to, or has some in flight on; null if that is unknown. */
+  /** The IDs of the tasks that this node's proxy sends requests to, or has some in flight on; null if unknown. */
   readonly busy: () => Promise<ReadonlySet<string> | null>;
 };
 
@@ -15,7 +15,7 @@ type Wait = {
   readonly resolve: (isIdle: boolean) => void;
 };
 
-/** Waits until this node's proxy has finished with containers. However many stop at once, it is only asked once for all. */
+/** Waits until this node's proxy has finished with containers. It is asked once for all that stop together. */
 export class IdleWatch {
   readonly #parts: IdleParts;
   readonly #waits = new Set<Wait>();

@@ -36,7 +36,7 @@ const checkMs = 20;
 /** One stop of a container. `round` tells its answers from those about an earlier stop. */
 type Drain = { readonly round: number; isIdleHere: boolean; isIdleElsewhere: boolean };
 
-/** Keeps containers running while any proxy has requests for them, and answers the leader's questions about requests. */
+/** Keeps containers running while any proxy has requests for them, and tells the leader about requests. */
 export class Traffic {
   readonly #parts: TrafficParts;
   readonly #idle: IdleWatch;

@@ -103,7 +103,8 @@ export const initSwarm = operation({
   permission: 'admin',
   runsOn: 'here',
   summary:
-    'Make this node the first manager of a cluster. Its applications keep running. With `store`, the state moves to etcd',
+    'Make this node the first manager of a cluster. Its applications keep running. ' +
+    'With `store`, the state moves to etcd',
   body: message(object({ ...addresses, settings: optional(settings), store: optional(etcdSettings) })),
   response: message(object({ nodeId: text, address: text })),
 });

@@ -37,7 +37,9 @@ export async function scanEach(
   return scans;
 }
 
-/** Prints them as the flags of `declareScanFlags` say. Exits with 1 if an image was not scanned, and with 2 on findings. */
+/**
+ * Prints them as the flags of `declareScanFlags` say. Exits with 1 if an image was not scanned, and with 2 on findings.
+ */
 export async function reportScans(
   context: CliContext,
   all: readonly ImageScan[],

@@ -1,4 +1,5 @@
-// The process that the daemon starts to deploy the text of compose files, or a commit: actions/projects/source-process.ts.
+// The process that the daemon starts to deploy the text of compose files, or a commit:
+// actions/projects/source-process.ts.
 import { type Client, createClient } from '../api/client.ts';
 import { isAppError } from '../base/app-error.ts';
 import { socketPathOf } from '../base/daemon-dirs.ts';

@@ -65,8 +65,8 @@ export function metadataOf(
 }
 
 /**
- * The directory of a claim that is mounted. A new disk has `lost+found` in its root, and databases refuse a directory that
- * isn't empty. Storage that exists is mounted as it is.
+ * The directory of a claim that is mounted. A new disk has `lost+found` in its root, and databases refuse a directory
+ * that isn't empty. Storage that exists is mounted as it is.
  */
 export function dataDirectoryOf({ project }: Conversion, key: string): string | undefined {
   const volume = project.volumes?.[key] ?? {};

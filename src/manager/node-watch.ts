@@ -50,7 +50,9 @@ export class NodeWatch {
     });
   }
 
-  /** Call this when a node has connected. While a large cluster's nodes are arriving, the others may be in the queue. */
+  /**
+   * Call this when a node has connected. While a large cluster's nodes are arriving, the others may be in the queue.
+   */
   connected(nodeId: string): void {
     const [view, nowMs] = [this.#options.store.view(), this.#options.clock.monotonicMs()];
     const isInGrace = nowMs < Math.max(this.#notBeforeMs, this.#leadsSinceMs + leaderGraceMs(view));

@@ -6,7 +6,10 @@ import type { ManagerEnd, ManagerMessage } from '../wire/session.ts';
 type End = Pick<ManagerEnd, 'send' | 'unsentBytes'>;
 
 const busyMsMax = 30;
-/** What may wait for the network; most of it is shared. A node that has not taken its part after `slowMs` holds up nobody. */
+/**
+ * What may wait for the network; most of it is shared. A node that has not taken its part after `slowMs` holds up
+ * nobody.
+ */
 const unsent = { bytesMax: 64 * 1024 * 1024, slowMs: 1_000, checkMs: 5 };
 
 /**

@@ -173,8 +173,8 @@ export class OwnMembership {
   }
 
   /**
-   * Like `remove`, for the last manager, which stays the same node. `movesStore`: it has joined, and the closed store of
-   * the cluster takes the place of that from before, which is set aside.
+   * Like `remove`, for the last manager, which stays the same node. `movesStore`: it has joined, and the closed store
+   * of the cluster takes the place of that from before, which is set aside.
    */
   async continueAlone({ movesStore }: { readonly movesStore: boolean }): Promise<void> {
     const rootDir = this.#rootDir;

@@ -43,7 +43,8 @@ export type WireguardChange = {
 
 /**
  * Takes addresses from the peers that have them. NOTE: if a peer's list was replaced, its other addresses would be
- * unreachable for a moment, and only recent versions can remove a single one. So they go to a peer that is then removed.
+ * unreachable for a moment, and only recent versions can remove a single one. So they go to a peer that is then
+ * removed.
  */
 export async function removeAllowedIps(link: WireguardLink, allowedIps: readonly Cidr[]): Promise<void> {
   const publicKey = publicKeyOf(makeWireguardKey());

@@ -11,8 +11,8 @@ const spareMax = 256;
 
 /**
  * Sends messages in small pieces, one after the other. A TLS connection keeps a buffer as large as its largest write
- * for as long as it is open, which would be gigabytes for a thousand sessions. Texts are only joined and encoded when it
- * is their turn, so those that many connections wait to send are in memory once.
+ * for as long as it is open, which would be gigabytes for a thousand sessions. Texts are only joined and encoded when
+ * it is their turn, so those that many connections wait to send are in memory once.
  */
 export class PieceWriter {
   readonly #send: SendPiece;

@@ -122,8 +122,10 @@ function chosen(snapshots: readonly Snapshot[], { from, snapshot, command }: Ste
       list,
     );
   if (found.tags.includes(dump) === (command !== undefined)) return found;
+  const content =
+    command === undefined ? 'a dump, which needs --load' : 'files, which --load is not for';
   throw failure(
-    `snapshot ${found.id.slice(0, 8)} has ${command === undefined ? 'a dump, which needs --load' : 'files, which --load is not for'}`,
+    `snapshot ${found.id.slice(0, 8)} has ${content}`,
     `to choose another one with --snapshot: ${list}`,
   );
 }
@@ -150,7 +152,8 @@ async function inContainer<T>(
   const [user, ...others] = running.filter((one) => one.name === (container ?? one.name));
   if (user === undefined || others.length > 0)
     throw failure(
-      `the command needs one running container with volume ${name}; there are: ${running.map((one) => one.name).join(', ') || 'none'}`,
+      `the command needs one running container with volume ${name}; there are: ` +
+        (running.map((one) => one.name).join(', ') || 'none'),
       running.length === 0 ? 'start its service first' : 'choose one with --container',
     );
   const argv = ['sh', '-c', command];

@@ -17,8 +17,8 @@ export const nothingObserved: Observation = { observedMs: 0, canary: none, previ
 /** Fewer errors never reject a version: they may be those of one client. */
 const errorsMin = 3;
 /**
- * In standard deviations. The counts are looked at every second, and each look is a chance of a false alarm, so an early
- * verdict needs more than the last one, which has a one-sided confidence of 99 %.
+ * In standard deviations. The counts are looked at every second, and each look is a chance of a false alarm, so an
+ * early verdict needs more than the last one, which has a one-sided confidence of 99 %.
  */
 const deviations = { early: 3.5, last: 2.33 };
 

@@ -10,8 +10,9 @@ import { updateOrderOf, type UpdatePolicy } from './update-config.ts';
 
 /*
  * The trial of a new version in an update. Its first containers run beside those that they replace, and only count as
- * ready once the trial is over. Until then, the update treats them like any that are not healthy yet: the old ones stay,
- * and a failure removes the new ones. manager/canary-watch.ts counts the requests, and canary-verdict.ts judges them.
+ * ready once the trial is over. Until then, the update treats them like any that are not healthy yet: the old ones
+ * stay, and a failure removes the new ones. manager/canary-watch.ts counts the requests, and canary-verdict.ts judges
+ * them.
  */
 
 /** For an update that begins. There is none for a rollback, or for a version that already serves. */

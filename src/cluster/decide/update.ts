@@ -290,7 +290,9 @@ function earliest(times: readonly number[], nowMs: number): number | null {
   return later.length === 0 ? null : Math.min(...later);
 }
 
-/** Whether a container accepts requests: it runs, listens on the ports of its routes, and has passed its health check. */
+/**
+ * Whether a container accepts requests: it runs, listens on the ports of its routes, and has passed its health check.
+ */
 export function isReady(task: TaskObject, service: ServiceObject): boolean {
   const { status } = task;
   if (task.isDone) return true;

@@ -213,7 +213,8 @@ export class Membership {
     const { address, memberId } = options;
     if (this.#isAnnouncing || softState().leader === null || !memberIds(state().conf).includes(memberId))
       return;
-    // A single member stays at its level until a change needs more, so that the former version can still open its store.
+    // A single member stays at its level until a change needs more, so that the former version can still open its
+    // store.
     const featureLevel =
       memberIds(state().conf).length > 1 ? options.featureLevel : state().featureLevel;
     const known = state().members.get(memberId);

@@ -58,8 +58,8 @@ export function stampTime(bytes: Uint8Array, timeMs: number): void {
 
 /**
  * Decodes an entry. An entry with a higher feature level than this version's must stop the member: if it were
- * skipped, members would differ. `view`: the state that it is applied to, which its objects share unchanged values with.
- * Errors: MANAGER_FEATURE_LEVEL, MANAGER_ENTRY_UNKNOWN.
+ * skipped, members would differ. `view`: the state that it is applied to, which its objects share unchanged values
+ * with. Errors: MANAGER_FEATURE_LEVEL, MANAGER_ENTRY_UNKNOWN.
  */
 export function decodeTransaction(bytes: Uint8Array, levelMax: number, view?: View): Transaction {
   checkEntryLevel(bytes, levelMax);

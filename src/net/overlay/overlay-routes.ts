@@ -247,7 +247,8 @@ export function overlayRouteKey(route: OverlayRoute): string {
 
 /** Everything else about it. */
 export function overlayRouteFacts({ kind, via, tunnel }: OverlayRoute): string {
-  return `${kind} ${via} ${tunnel === undefined || tunnel === null ? '' : `${hex(tunnel.ip ?? Uint8Array.of())} ${tunnel.mtu}`}`;
+  const through = tunnel == null ? '' : `${hex(tunnel.ip ?? Uint8Array.of())} ${tunnel.mtu}`;
+  return `${kind} ${via} ${through}`;
 }
 
 function hex(bytes: Uint8Array): string {
