@@ -125,7 +125,10 @@ export function parseConfig(text: string | null, file: string): Given {
     record(registries['mirrors'] ?? {}, 'registries.mirrors', errors),
   ))
     mirrors[host] = texts(urls, `registries.mirrors.${host}`, errors);
-  const insecure = texts(registries['insecure'] ?? [], 'registries.insecure', errors);
+  // As with Docker, an entry may be written like the URL of a mirror.
+  const insecure = texts(registries['insecure'] ?? [], 'registries.insecure', errors).map((one) =>
+    one.replace(/^https?:\/\/|\/$/g, ''),
+  );
   for (const mirror of refusedMirrors({ mirrors, insecure }))
     errors.push(
       `registries.mirrors: ${mirror} must be an https URL, or an http URL of a host on loopback or in ` +

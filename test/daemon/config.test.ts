@@ -92,6 +92,11 @@ describe('the configuration of the daemon', () => {
     });
   });
 
+  test('an insecure registry may be written as a URL', () => {
+    const text = JSON.stringify({ registries: { insecure: ['http://a.test:5000/', 'https://b.test'] } });
+    expect(parseConfig(text, 'config.json').registries.insecure).toEqual(['a.test:5000', 'b.test']);
+  });
+
   test('a proxy in the file takes precedence over the environment, and an empty one disables it', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'flotilla-config-'));
     const file = join(dir, 'config.json');

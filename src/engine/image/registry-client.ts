@@ -7,6 +7,7 @@ import type { Log } from '../../base/log.ts';
 import type { Random } from '../../base/random.ts';
 import { acceptedManifests } from './manifest.ts';
 import type { Descriptor } from './manifest.ts';
+import { errorName } from '../../os/libc.ts';
 import type { CredentialSource } from '../../os/registry-credentials.ts';
 import { endpointsOf } from './registry-endpoints.ts';
 import type { Endpoint, RegistrySettings } from './registry-endpoints.ts';
@@ -124,7 +125,8 @@ export function openRegistryClient(options: RegistryOptions): RegistryClient {
         return await requestFrom(endpoint, reference.path, read);
       } catch (error) {
         if (!isAppError(error)) throw error;
-        failures.push(error);
+        const isPlainNext = !endpoint.isMirror && !endpoint.checksCertificate;
+        if (!isPlainNext || errorName(error.cause) !== 'EPROTO') failures.push(error);
         // After a response over HTTPS, the registry is not tried without TLS.
         if (!endpoint.isMirror && error.code !== 'ENGINE_REGISTRY_DOWN') break;
       }

@@ -139,6 +139,15 @@ function unreachableError(
       hint: `save the certificate of that authority as /etc/docker/certs.d/${base.host}/ca.crt`,
       cause: error,
     });
+  if (errorName(error) === 'EPROTO' && url.origin === base.origin)
+    return new AppError({
+      code: 'ENGINE_REGISTRY_DOWN',
+      message: `${subject('host')} does not answer with TLS (EPROTO)`,
+      hint:
+        `if it uses plain HTTP, add "${base.host}" to registries.insecure in /etc/flotilla/config.json, ` +
+        'and restart the daemon',
+      cause: error,
+    });
   const reason = errorName(error) ?? (error instanceof Error ? error.message : String(error));
   const via = proxy === null ? '' : ` through the proxy ${proxy.name}`;
   return new AppError({

@@ -284,6 +284,18 @@ describe('an unreliable registry', () => {
     expect(await Promise.all(pulls)).toEqual(Array(3).fill('ENGINE_PULL_CANCELLED'));
   });
 
+  test('a registry without TLS needs a setting, and with it, only its answer is reported', async () => {
+    const host = registry.host.replace('127.0.0.1', '0.0.0.0');
+    await expect(images.pull({ reference: `${host}/missing` })).rejects.toMatchObject({
+      message: expect.stringContaining('does not answer with TLS'),
+      hint: expect.stringContaining(`add "${host}" to registries.insecure`),
+    });
+    await reopen({ registries: { mirrors: {}, insecure: [host] } });
+    await expect(images.pull({ reference: `${host}/missing` })).rejects.toMatchObject({
+      message: `${host}/missing:latest can't be pulled: ${host} has no image missing:latest`,
+    });
+  });
+
   test('an unreachable registry is named', async () => {
     await registry.close();
     await reopen({ registries: { mirrors: {}, insecure: [] } });
