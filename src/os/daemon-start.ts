@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { resolve as resolvePath } from 'node:path';
 import { AppError } from '../base/app-error.ts';
 import type { Check } from './doctor-disk.ts';
@@ -47,6 +47,7 @@ export function startDaemon(options: {
   mkdirSync(options.logDir, { recursive: true, mode: 0o700 });
   const logFile = resolvePath(options.logDir, 'daemon.log');
   const log = openSync(logFile, 'a', 0o600);
+  const earlierBytes = fstatSync(log).size;
   // NOTE: in the same session, a Ctrl-C in the terminal would also reach the daemon. It runs in `/` to keep
   // no other directory busy.
   const child = spawn(
@@ -66,7 +67,7 @@ export function startDaemon(options: {
       new AppError({
         code: 'OS_DAEMON_START',
         message: `the daemon failed to start: ${why}`,
-        hint: lastLines(logFile),
+        hint: lastLines(logFile, earlierBytes),
       });
     child.once('error', (error) => reject(failure(error.message)));
     child.once('exit', (code, signal) => {
@@ -137,9 +138,12 @@ export function startService(): Promise<void> {
   });
 }
 
-function lastLines(file: string): string {
+/** Lines of earlier daemons are left out if this one has added any. */
+function lastLines(file: string, earlierBytes: number): string {
   try {
-    return `the end of ${file}:\n${readFileSync(file, 'utf8')
+    const log = readFileSync(file);
+    return `the end of ${file}:\n${log
+      .toString('utf8', log.length > earlierBytes ? earlierBytes : 0)
       .trimEnd()
       .split('\n')
       .slice(-5)

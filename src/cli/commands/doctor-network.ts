@@ -20,6 +20,9 @@ export async function packetChecks(
       : await client.call(checkNodeNetwork, {});
   } catch (error) {
     if (!isAppError(error)) throw error;
+    const [, mistakes] = error.message.split('DAEMON_BAD_CONFIG: ');
+    if (mistakes !== undefined)
+      return [{ name: 'configuration', isOk: false, isRequired: true, found: mistakes, fix: null }];
     return unchecked(error.message, error.hint ?? null);
   }
 }

@@ -44,9 +44,9 @@ async function runDoctor({ options }: Parsed, context: CliContext): Promise<void
       context.out.write(`${one.isOk ? '✔' : one.isRequired ? '✘' : '!'} ${one.name}: ${one.found}\n`);
       if (one.fix !== null) context.out.write(`    fix: ${one.fix}\n`);
     }
+    const absent = missing.length === 0 ? 'not running; the next command starts it' : 'not running';
     context.out.write(
-      `${client === null ? '!' : '✔'} daemon: ` +
-        `${client !== null ? 'running' : (refusal?.message ?? 'not running; the next command starts it')}\n`,
+      client === null ? `! daemon: ${refusal?.message ?? absent}\n` : '✔ daemon: running\n',
     );
     if (refusal?.hint !== undefined) context.out.write(`    fix: ${refusal.hint}\n`);
     context.out.write(

@@ -348,6 +348,12 @@ describe('problems around the daemon', () => {
     expect(ran.stderr).toContain('DAEMON_BAD_CONFIG');
     expect(ran.stderr).toContain('registreis');
     expect(ran.stderr).toContain('logLevel');
+    const again = await other(['ps'], '');
+    expect(again.stderr.match(/DAEMON_BAD_CONFIG/g)).toHaveLength(1);
+    expect(await other(['doctor'], '')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/✘ configuration: .*registreis.*daemon: not running\n/s),
+    });
   }, 30_000);
 
   test('users without access to the socket are told how to get it; without root, no daemon is started', async () => {
