@@ -1,13 +1,14 @@
 #!/bin/sh
 # For `flotilla node add` and `flotilla swarm upgrade`: runs on-node.sh as root on a machine.
 #   over-ssh.sh DESTINATION PACKAGE [OPTION OF SSH…]
-# An empty DESTINATION is this machine, an empty PACKAGE a copy of this installation. The variables NODE_… of on-node.sh
-# travel as files, so that no command line shows them and no shell interprets them.
+# An empty DESTINATION is this machine, an empty PACKAGE a copy of this installation; with `--check`, it only logs in.
+# The variables NODE_… of on-node.sh travel as files, so that no command line shows them and no shell interprets them.
 set -eu
 . "${0%/*}/common.sh"
 destination=$1 package=$2
 shift 2
 [ -z "$destination" ] || has ssh || fail "ssh is not installed: sudo apt-get install -y openssh-client"
+[ "$package" != --check ] || exec ssh "$@" -o ConnectTimeout=20 -n -T -- "$destination" true
 work=$(mktemp -d /var/tmp/flotilla.XXXXXXXX)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM

@@ -26,6 +26,7 @@ export type Package = { readonly path: string; readonly version: string; readonl
 
 /** What a file of `make package` says about itself. Errors: OS_PACKAGE. */
 export async function readPackage(path: string): Promise<Package> {
+  if (!existsSync(path)) throw new AppError({ code: 'OS_PACKAGE', message: `no such file: ${path}` });
   const { code, stdout, stderr } = await run(
     path.endsWith('.deb')
       ? ['dpkg-deb', '--show', '--showformat=${Package}-${Version}-linux-${Architecture}/', path]

@@ -167,7 +167,9 @@ function unreachable(address: NodeAddress, cause: unknown): AppError {
   return new AppError({
     code: 'WIRE_NO_MANAGER',
     message: `no manager responds at ${addressText(address)} (${code})`,
-    hint: 'check the address, that its daemon runs, and that no firewall closes the port',
+    hint:
+      'check the address, that its daemon runs, and that no firewall closes the port' +
+      (code === 'ETIMEDOUT' ? `; with ufw, run there: sudo ufw allow ${address.port}` : ''),
     cause,
   });
 }

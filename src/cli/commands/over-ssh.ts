@@ -72,16 +72,23 @@ async function runUpgrade({ args, options }: Parsed, context: CliContext): Promi
   );
   const steps = planUpgrade(await client.call(listNodes, {}), chosen, packages);
   const unlockKey = await unlockKeyOf(client);
+  const destinationOf = (node: NodeSummary): string =>
+    node.isSelf && client.remoteHost === undefined ? '' : (node.address ?? node.hostname);
+  // The first node is left out, because nothing has changed if it fails.
+  for (const { node } of steps.slice(1)) {
+    const destination = destinationOf(node);
+    const check = ['over-ssh.sh', destination, '--check', ...sshArguments(options)];
+    if (destination !== '' && !(await runPackaging(check, context.env)))
+      throw failure(
+        `nothing was upgraded, because ssh can't log in to ${node.hostname} at ${destination}`,
+        `settings in ~/.ssh/config and known_hosts must cover ${destination}; or use --ssh-user and --ssh-option`,
+      );
+  }
   for (const [index, { node, path, version }] of steps.entries()) {
     const name = node.hostname;
     await context.out.write(`Upgrading ${name} from ${node.daemonVersion} to ${version}\n`);
     const isInstalled = await runPackaging(
-      [
-        'over-ssh.sh',
-        node.isSelf && client.remoteHost === undefined ? '' : (node.address ?? name),
-        path,
-        ...sshArguments(options),
-      ],
+      ['over-ssh.sh', destinationOf(node), path, ...sshArguments(options)],
       {
         ...context.env,
         NODE_ID: node.id,

@@ -78,6 +78,11 @@ test('swarm upgrade stops at the first failure, and otherwise upgrades and unloc
   await ok(first, 'flotilla service create --name idle --mode global busybox sleep infinity');
   const before = await containers();
   const upgrade = `flotilla swarm upgrade ${ssh} --ssh-user admin ${tarball}`;
+  await ok(third, 'mv /etc/ssh/keys /etc/ssh/no-keys');
+  expect((await sh(first, upgrade)).stderr).toContain(
+    "nothing was upgraded, because ssh can't log in to node3",
+  );
+  await ok(third, 'mv /etc/ssh/no-keys /etc/ssh/keys');
   await ok(second, 'mv /etc/sudoers.d/admin /etc/ssh');
   const stopped = await sh(first, upgrade);
   expect(stopped).toMatchObject({
