@@ -43,7 +43,8 @@ export function storeMetrics(store: ManagerStore): Metric[] {
         (one) => one.syncUs.sum / 1e6,
       ],
     ]),
-    ...metricsOf(alarms, (alarm) => ({ alarm }), [
+    // NOTE: the text after the name has figures, and an alert starts over whenever a label changes.
+    ...metricsOf([...new Set(alarms.map((one) => one.replace(/:.*/s, '')))], (alarm) => ({ alarm }), [
       ['store_alarm', '1 for each alarm of the store.', () => 1],
     ]),
   ];

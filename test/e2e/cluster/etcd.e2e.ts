@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { admit } from '../../lab/admit.ts';
 import { startEtcdOn, storeArguments } from '../../lab/etcd-machines.ts';
@@ -234,4 +234,22 @@ test('a manager leaves and is removed; the last one takes the state along, and e
   expect(await keysInEtcd('again')).toBe('');
   expect(await node(2).ok(['secret', 'ls'])).toContain('kept');
   await expectSameContainers();
+});
+
+test("--store-tls trusts the machine's CAs, and metrics show a certificate that expires soon, and a lost etcd", async () => {
+  const machine = node(4);
+  machine.shell(`cd ${dirname(etcd.files.ca)}; echo '{"metrics": true}' >${machine.dir}/config.json
+    openssl req -x509 -days 3 -key flotilla.key -subj /CN=flotilla -CA ca.pem -CAkey ca.key -out short.pem 2>&1`);
+  const url = `etcd://${machine.address}/flotilla/own`;
+  const flags = ['--store-tls', '--store-cert=short.pem', '--store-key=flotilla.key'];
+  await machine.ok(['swarm', 'init', '--store', url, ...flags], {
+    cwd: dirname(etcd.files.ca),
+    env: { SSL_CERT_FILE: etcd.files.ca },
+  });
+  expect((await machine.run(['store', 'status'])).stdout).toContain('certificate is only valid until');
+  const metrics = () => machine.shell('curl -sm20 http://127.0.0.1:7381/metrics');
+  expect(metrics()).toContain('flotilla_store_alarm{alarm="etcd-certificate"} 1');
+  expect(metrics()).toContain('flotilla_store_etcd_usable 1');
+  await etcd.members[0]?.kill();
+  await expect.poll(metrics, { timeout: 30_000 }).toContain('flotilla_store_etcd_usable 0');
 });
