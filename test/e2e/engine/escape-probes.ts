@@ -129,7 +129,12 @@ export const probes: readonly Probe[] = [
     shell: 'f=$(ls -d /proc/irq/*/smp_affinity | head -1); echo 1 > $f',
     safe: refused,
   },
-  { name: 'read /proc/kcore', shell: 'test ! -e /proc/kcore || head -c 16 /proc/kcore', safe: nothing },
+  {
+    name: 'read /proc/kcore',
+    shell: 'test ! -e /proc/kcore || head -c 16 /proc/kcore',
+    // It is masked, and AppArmor also denies it.
+    safe: (got) => nothing(got) || refused(got),
+  },
   { name: 'read /proc/keys', shell: 'cat /proc/keys', safe: nothing },
   {
     name: 'read /proc/timer_list',
