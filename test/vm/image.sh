@@ -9,7 +9,7 @@ mirror=${VM_MIRROR:-http://deb.debian.org/debian}
 packages=linux-image-cloud-amd64,systemd-sysv,udev,kmod,make,crun,conmon,nftables,iproute2,curl,tini,docker-registry
 packages+=,procps,busybox-static,gcc,libc6-dev,ca-certificates,iputils-ping,conntrack,iptables
 packages+=,apparmor,dbus,libpam-systemd,sudo,man-db,ufw,docker.io
-packages+=,git,openssh-client,openssh-server,skopeo,openssl,e2fsprogs,rsync,restic,haproxy
+packages+=,git,openssh-client,openssh-server,skopeo,openssl,e2fsprogs,rsync,restic,haproxy,zsh,fish,python3-msgpack
 recipe="$suite $packages $(sha256sum "$0" | cut -d' ' -f1)"
 [ "$(cat "$file.recipe" 2>/dev/null)" = "$recipe" ] && exit 0
 
