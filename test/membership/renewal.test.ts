@@ -1,4 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -30,7 +31,8 @@ beforeEach(() => {
   nowMs = Date.parse('2030-01-01');
   timers = [];
 });
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
+// A renewal that has begun still writes its files.
+afterEach(() => rm(dir, { recursive: true, force: true, maxRetries: 10 }));
 
 function elapse(ms: number): void {
   nowMs += ms;
