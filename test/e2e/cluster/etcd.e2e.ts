@@ -239,9 +239,9 @@ test('a manager leaves and is removed; the last one takes the state along, and e
 test("--store-tls trusts the machine's CAs, and metrics show a certificate that expires soon, and a lost etcd", async () => {
   const machine = node(4);
   machine.shell(`cd ${dirname(etcd.files.ca)}; echo '{"metrics": true}' >${machine.dir}/config.json
-    openssl req -x509 -days 3 -key flotilla.key -subj /CN=flotilla -CA ca.pem -CAkey ca.key -out short.pem 2>&1`);
+    openssl req -x509 -days 3 -key root.key -subj /CN=root -CA ca.pem -CAkey ca.key -out short.pem 2>&1`);
   const url = `etcd://${machine.address}/flotilla/own`;
-  const flags = ['--store-tls', '--store-cert=short.pem', '--store-key=flotilla.key'];
+  const flags = ['--store-tls', '--store-cert=short.pem', '--store-key=root.key'];
   await machine.ok(['swarm', 'init', '--store', url, ...flags], {
     cwd: dirname(etcd.files.ca),
     env: { SSL_CERT_FILE: etcd.files.ca },
