@@ -42,7 +42,7 @@ export function fakeExec(machine: Machine, world: World): Containers['exec'] {
       later(() => {
         print(`${index}`);
         later(() => {
-          const isFailing = options.argv.at(-1) === 'dump-and-fail';
+          const isFailing = options.argv.join().endsWith('dump-and-fail');
           if (!isFailing) print(' end');
           end(isFailing ? 1 : 0);
         });

@@ -14,7 +14,7 @@ import { requireProgram } from '../../os/programs/program-pipe.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { backUp } from '../../os/programs/restic.ts';
 import type { Context } from '../context.ts';
-import { backupFailure, containerFor, runDump, strictly } from '../volume-data/container-command.ts';
+import { backupFailure, containerFor, runDump } from '../volume-data/container-command.ts';
 import { dump, volumeOn } from '../volume-data/restic-steps.ts';
 import { whileStopped } from '../volume-data/volume-users.ts';
 
@@ -93,7 +93,7 @@ export async function saveDump(
   const { name, command, tags } = step;
   const origin = originOf(await volumeOn(context, name));
   const { id, sizeBytes } = await runDump(
-    { ...repository, engine, container: containerFor(engine, step), command: strictly(command) },
+    { ...repository, engine, container: containerFor(engine, step), command },
     (input) =>
       backUp(repository, { name: dump, input }, [...tags, ...tagsOf({ volume: name, origin }), dump]),
   );

@@ -40,8 +40,7 @@ export function runDump<T>(
   wanted: ContainerCommand,
   save: (output: AsyncIterable<Uint8Array>) => Promise<T>,
 ): Promise<T> {
-  const command = hasPipe(wanted.command) ? strictly(wanted.command) : wanted.command;
-  return inContainer({ ...wanted, command }, {}, async (session) => {
+  return inContainer({ ...wanted, command: strictly(wanted.command) }, {}, async (session) => {
     const output = new PassThrough();
     let messages = '';
     session.onOutput((stream, chunk) => {

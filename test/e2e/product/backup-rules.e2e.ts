@@ -75,17 +75,15 @@ test('the snapshots of a volume that was replaced or has shrunk are kept', { tim
   expect(events.stdout).toMatch(/volume backup app_data .*schedule=data/);
 });
 
-test('a dump that fails before a pipe leaves no snapshot', { timeout }, async () => {
-  const failed = await production.run([
-    'volume',
-    'backup',
-    '--dump',
-    'cat /missing | gzip; echo',
-    'app_data',
-  ]);
-  expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining("can't open '/missing'") });
-  expect(snapshotCount()).toBe(4);
-});
+test.for(['cat /missing | gzip; echo', 'cat /missing; echo stale'])(
+  'the failed dump `%s` leaves no snapshot',
+  { timeout },
+  async (dump) => {
+    const failed = await production.run(['volume', 'backup', '--dump', dump, 'app_data']);
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining("can't open '/missing'") });
+    expect(snapshotCount()).toBe(4);
+  },
+);
 
 test('a load never sees the end of an incomplete dump', { timeout }, async () => {
   await production.ok(['volume', 'backup', '--dump', 'seq 500000', 'app_data']);
