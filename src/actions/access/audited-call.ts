@@ -1,9 +1,11 @@
+import { listProjectBackups } from '../../api/app-backups.ts';
 import { sendBuildContext } from '../../api/builds.ts';
 import { inspectContainer, statInContainer } from '../../api/containers.ts';
 import { listTrafficProblems } from '../../api/networks.ts';
 import type { Operation } from '../../api/operation.ts';
 import { operations } from '../../api/operations.ts';
 import { resizeContainer, resizeExec } from '../../api/sessions.ts';
+import { listVolumeSnapshots } from '../../api/storage.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isRecord, type JsonRecord } from '../../base/record.ts';
 import { type AuditEntry, refusalCodes, unnamed } from '../../model/access/audit.ts';
@@ -18,7 +20,7 @@ import { deploySource } from '../../api/sources.ts';
 
 type Parts = Pick<NodeParts, 'audit' | 'clock' | 'queries'>;
 
-/** Steps of other calls, which have their own entries. */
+/** Steps of other calls, which have their own entries, and lists that a page reads whenever it is opened. */
 const minor: readonly Operation[] = [
   sendBuildContext,
   statInContainer,
@@ -27,6 +29,8 @@ const minor: readonly Operation[] = [
   resizeExec,
   listVariables,
   readVariables,
+  listProjectBackups,
+  listVolumeSnapshots,
 ];
 const startedAfterMs = 1_000;
 

@@ -105,6 +105,11 @@ test.for(forUsers)(
   },
 );
 
+test('no list is recorded, so open pages cannot push changes out of the audit log', () => {
+  const lists = Object.entries(operations).filter(([name]) => name.startsWith('list'));
+  expect(lists.filter(([, one]) => isAudited(one)).map(([name]) => name)).toEqual([]);
+});
+
 test('an operation without a rule is only for admins', async () => {
   const allowed = await Promise.all(roles.map((role) => isAllowed(unruled, tokens[role], 'shop')));
   expect(allowed).toEqual([false, false, true]);
