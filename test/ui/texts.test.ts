@@ -23,8 +23,8 @@ test.for([
     'to deploy again: press “Deploy again” in the tab Repository',
   ],
   [
-    'correct what `flotilla git logs shop` shows, and push again',
-    'correct what the output of the run shows, and push again',
+    'correct what `flotilla git logs shop` shows; if that needs no push, run `flotilla git sync shop`',
+    'correct what the output of the run shows; if that needs no push, press “Deploy again” in the tab Repository',
   ],
   [
     'to see the output: flotilla compose -p shop logs --previous',

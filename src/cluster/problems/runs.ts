@@ -150,7 +150,9 @@ export function* failedGitRuns({ view }: Facts): Iterable<Finding> {
         sinceMs: last.endedMs,
         cause: `run ${last.number} has failed, so ${last.commit?.slice(0, 7) ?? 'the newest commit'} is not deployed`,
         detail: last.message,
-        fix: `correct what \`flotilla git logs ${projectName}\` shows, and push again`,
+        fix:
+          `correct what \`flotilla git logs ${projectName}\` shows; ` +
+          `if that needs no push, run \`flotilla git sync ${projectName}\``,
       };
   }
 }

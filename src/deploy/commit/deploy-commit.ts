@@ -42,7 +42,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     [],
     parent === null ? projectName : `${parent} --for previews`,
   );
-  yield* describeFiles(job, loaded);
+  yield* describeFiles(job, loaded, parent ?? projectName);
   // A test that has no variables gets an empty `.env`, where the application gets its own.
   const forTest = {
     ...source,
@@ -92,13 +92,14 @@ async function* loadCheckout(
   }
 }
 
-async function* describeFiles(job: CommitJob, { deployment }: LoadedProject): Reporting {
+/** `owner`: the application that has the settings of the repository. A preview has none of its own. */
+async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, owner: string): Reporting {
   const files = deployment.configFiles.map((one) => one.replace(`${job.dir}/`, ''));
   for (const text of summaryOf(deployment.project, files)) yield { kind: 'note', text };
   const names = namesIn(job.dir);
   const override = job.files.length === 0 ? overrideNames.find((one) => names.has(one)) : undefined;
   if (override === undefined) return;
-  const update = `flotilla git update ${job.projectName} --file ${files[0]}`;
+  const update = `flotilla git update ${owner} --file ${files[0]}`;
   if (!files.includes(override))
     yield {
       kind: 'note',

@@ -100,7 +100,8 @@ function layOut(
       ...lacks.map((one) => `the revision lacks ${one}`),
       ...absent.map((path) => `the revision has no copy of ${path}, which stays where it is`),
       ...Object.keys(source.builds).map(
-        (name) => `the revision has no build context for service ${name}`,
+        (name) =>
+          `the revision has no build context for service ${name}; you only need that to build its image again`,
       ),
       ...kept.flatMap(([path]) =>
         nameOf(path) === join('outside', path)

@@ -133,7 +133,9 @@ describe('an edit', () => {
       reasons: [{ code: 'CLI_BUILD_CHANGED', hint: 'make this change in the repository' }],
     });
     const { warnings } = await writeProject(shop.revision(), { projectName: 'shop', dir: directory() });
-    expect(warnings).toEqual(['the revision has no build context for service web']);
+    expect(warnings).toEqual([
+      'the revision has no build context for service web; you only need that to build its image again',
+    ]);
   });
 
   test('can mount a file that it adds, but none that the revision lacks', async () => {

@@ -68,6 +68,7 @@ test('a branch runs beside production, with its own data, variables and image, a
     Dockerfile: 'FROM busybox\nCOPY version /\n',
     version: 'main',
     'compose.yaml': composeFile(),
+    'compose.override.yaml': 'services: {}',
   });
   await ok('env set shop --for previews MODE=draft');
   await ok(
@@ -80,7 +81,9 @@ test('a branch runs beside production, with its own data, variables and image, a
   // The branch appears with its commit, so that it gets only one run.
   const commit = await pushTo('other', { version: 'cart' });
   await shop.git('branch', 'feature/cart', 'other');
-  expect(await untilRun(commit)).toContain('Published ports: none');
+  const log = await untilRun(commit);
+  expect(log).toContain('Published ports: none');
+  expect(log).toContain('flotilla git update shop --file');
   await untilPreviews('feature/cart:deployed\n');
   const script = 'echo $(cat /version) $(ls /data) $PASSWORD $MODE $FLOTILLA_PREVIEW_BRANCH';
   expect(await inWeb(cart, script)).toBe('cart draft feature/cart\n');

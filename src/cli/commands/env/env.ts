@@ -88,8 +88,13 @@ async function change(
       .map((name) => `${name}\n`)
       .join(''),
   );
-  if (place.set === 'production')
-    await context.err.write(`The next deployment of ${place.project} applies this change.\n`);
+  const next = {
+    production: `The next deployment of ${place.project} applies this change.`,
+    tests: `The next test of ${place.project} gets this change.`,
+    previews:
+      'The next run of each preview applies this change. To start one: flotilla git sync PREVIEW',
+  };
+  await context.err.write(`${next[place.set]}\n`);
 }
 
 async function runLs(parsed: Parsed, context: CliContext): Promise<void> {
