@@ -115,7 +115,8 @@ const clusterVolume = named(
   'ClusterVolume',
   'A volume on a node. `node`: null if no node has it yet. `sizeBytes`: null if its node has not answered, or if it ' +
     'mounts other storage. `standby`: the node and the time of its standby copy. `isRestored`: its last backup ' +
-    'is the one that it was restored from.',
+    'is the one that it was restored from. `formerBackupMs`: its files have no backup, but the files that they ' +
+    'replaced have one of this time.',
   object({
     name: text,
     projectName: nullable(text),
@@ -126,6 +127,7 @@ const clusterVolume = named(
     sizeBytes: nullable(number),
     lastBackupMs: nullable(number),
     isRestored: optional(flag),
+    formerBackupMs: optional(number),
     standby: nullable(object({ node: nullable(text), timeMs: nullable(number) })),
   }),
 );

@@ -65,6 +65,8 @@ async function promoteAfterRestore(operator: Operator): Promise<void> {
   if ((await succeed(operator, `volume promote --yes ${volume}`)).includes(warning))
     world.fail('standby', 'no copy was made after the restore');
   await world.pass(3_000);
+  if (!(await succeed(operator, 'volume ls --all-nodes')).includes('ago (of its former files)'))
+    world.fail('backup', 'after the promotion, the list hides the backups of the volume');
   await succeed(operator, `volume restore ${volume}`);
   const machine = await turnOff(operator);
   if (!(await succeed(operator, `volume promote --yes ${volume}`)).includes(warning))

@@ -69,7 +69,7 @@ async function namesHint({ repository }: Archive): Promise<string> {
 function asCopy(command: Command, saved: Manifest, project: string): Manifest {
   const { backup, dropped } = underName(saved, project);
   if (dropped.length > 0)
-    warn(command, `${project} is a copy, so it does without: ${dropped.join(', ')}`);
+    warn(command, `${project} is a copy, so these settings are left out: ${dropped.join(', ')}`);
   const taken = backup.parts.find((one) => isOfOther(command, one, project));
   if (taken !== undefined)
     throw backupFailure(`volume ${taken.name} belongs to another application`, 'choose another name');

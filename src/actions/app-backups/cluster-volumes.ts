@@ -52,10 +52,8 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
   const all = [...found, ...unseen].map(({ nodeId, origin, ...one }): ClusterVolume => {
     const record = records.find(({ name }) => name === one.name);
     const owner = queries.get('service', one.labels[slotLabel]?.split('/')[0] ?? '');
-    const backup = backups.find(
-      ({ origins }) =>
-        Object.hasOwn(origins, one.name) && origins[one.name] === (origin ?? origins[one.name]),
-    );
+    const ofName = backups.filter(({ origins }) => Object.hasOwn(origins, one.name));
+    const backup = ofName.find(({ origins }) => origins[one.name] === (origin ?? origins[one.name]));
     const standby = standbys.find(({ volume }) => volume === one.name && record?.nodeId === nodeId);
     return {
       ...one,
@@ -63,6 +61,7 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
       node: nodes.find(({ id }) => id === nodeId)?.hostname ?? null,
       lastBackupMs: backup?.timeMs ?? null,
       ...(backup?.isRestored === true ? { isRestored: true } : {}),
+      ...(backup === undefined && ofName[0] !== undefined ? { formerBackupMs: ofName[0].timeMs } : {}),
       standby: standby === undefined ? null : { node: standby.node, timeMs: standby.timeMs },
     };
   });

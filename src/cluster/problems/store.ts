@@ -71,7 +71,8 @@ export function* storeAlarms(facts: Facts): Iterable<Finding> {
 }
 
 function alarmFix(name: string, hosts: string): string {
-  if (name === 'two-voters') return 'add a third manager: `flotilla node promote NODE`';
+  if (name === 'two-voters')
+    return 'add a third manager: promote a worker with `flotilla node promote NODE`, or let another machine join';
   if (name === 'disk-full' || name === 'log-full')
     return `free space on the disk of ${hosts}; \`flotilla system df\` on that machine shows what uses it`;
   if (name === 'removed') return `on ${hosts}, run \`flotilla swarm leave --force\`, and join again`;

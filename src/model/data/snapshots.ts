@@ -134,9 +134,8 @@ export function chooseSnapshot<T extends Tagged>(
   );
   if (former !== undefined)
     warnings.push(
-      "the volume's files were once replaced, as by a restore or a promotion, and this is the last snapshot since " +
-        'then. Usually, it is the right one and nothing needs doing. If the volume was empty or wrong after that ' +
-        `replacement, the last snapshot before it is ${offer(former)}`,
+      'an earlier restore, promotion or removal replaced the data. Usually, nothing needs doing. ' +
+        `If the data has been empty or wrong since then, you may want the older snapshot ${offer(former)}`,
     );
   return { snapshot, warnings };
 }

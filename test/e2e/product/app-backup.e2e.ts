@@ -95,7 +95,7 @@ test('a backup only pauses the containers, and is listed with its volumes', { ti
 test('a copy under another name shares nothing with the original', { timeout }, async () => {
   await write(first, 'two');
   const { stderr } = await first.ok(['compose', '-p', 'copy', 'restore', '--from', 'shop']);
-  expect(stderr).toContain('does without: container_name');
+  expect(stderr).toContain('are left out: container_name');
   expect(await read(first, 'copy')).toBe(all('one'));
   await write(first, 'copy', 'copy');
   await first.ok(['compose', '-p', 'copy', 'down', '-v']);

@@ -39,7 +39,7 @@ const schedule = defineCommand('backup schedule', runSchedule, (command) =>
         .option('--volume <name>', 'Back up this volume with restic'),
     ).option(
       '--dump <command>',
-      'Keep the containers running, and save the output of this shell command',
+      'With --volume: save the output of this shell command instead of the files',
     ),
   ),
 );
@@ -116,6 +116,10 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
     ...(subject.startsWith('store') ? among('stop', 'max-pause') : []),
     ...(subject === 'store' ? among('repo', 'password-file', 'init') : []),
   ];
+  if (misplaced === 'dump' && subject === 'application')
+    throw usage(
+      '--dump does not apply to --application; give the volume `x-backup: {dump: …, load: …}` in the compose file',
+    );
   if (misplaced !== undefined) throw usage(`--${misplaced} does not apply to --${subject}`);
   if (subject === 'store') return { kind: 'store', dir: absolutePath(name ?? '', context.cwd) };
   const repository = await variablesOf(options, context);

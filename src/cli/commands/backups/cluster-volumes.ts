@@ -32,10 +32,20 @@ export async function listOnAllNodes(
 }
 
 function rowOf(
-  { name, projectName, node, sizeBytes, lastBackupMs, isRestored, standby }: ClusterVolume,
+  {
+    name,
+    projectName,
+    node,
+    sizeBytes,
+    lastBackupMs,
+    isRestored,
+    formerBackupMs,
+    standby,
+  }: ClusterVolume,
   nowMs: number,
 ): Row {
   const age = (timeMs: number): string => `${spanText(nowMs - timeMs)} ago`;
+  const former = formerBackupMs === undefined ? 'never' : `${age(formerBackupMs)} (of its former files)`;
   return {
     Name: name,
     Application: projectName ?? '-',
@@ -43,7 +53,7 @@ function rowOf(
     Size: sizeBytes === null ? '-' : humanSize(sizeBytes),
     LastBackup:
       lastBackupMs === null
-        ? 'never'
+        ? former
         : `${age(lastBackupMs)}${isRestored === true ? ' (restored from it)' : ''}`,
     Standby:
       standby === null

@@ -87,7 +87,16 @@ function Volumes({ volumes }: { readonly volumes: readonly ClusterVolume[] }): R
           kind: 'wide',
           cell: (one) => (one.isKept === true ? 'Kept' : one.isInUse ? 'In use' : 'Unused'),
         },
-        { title: 'Last backup', kind: 'wide', cell: (one) => <Ago timeMs={one.lastBackupMs ?? 0} /> },
+        {
+          title: 'Last backup',
+          kind: 'wide',
+          cell: ({ lastBackupMs, formerBackupMs }) => (
+            <>
+              <Ago timeMs={lastBackupMs ?? formerBackupMs ?? 0} />
+              {formerBackupMs !== undefined && ' (of its former files)'}
+            </>
+          ),
+        },
         standbys.length > 0 && {
           title: 'Standby copy',
           kind: 'wide',
