@@ -34,8 +34,6 @@ export const upProject = operation({
       logins: optional(listOf(registryLogin)),
       /** Only reports what would happen; changes nothing. */
       dryRun: optional(flag),
-      /** `service create`: the call fails if the service with the application's name exists by now. */
-      isNew: optional(flag),
     }),
   ),
   response: events(changeEvent),
@@ -46,13 +44,15 @@ export const updateService = operation({
   path: '/v1/projects/{project}/services/{service}',
   permission: 'change',
   runsOn: 'leader',
-  summary: 'Replace the definition of a service. The rest of its application stays as it is',
+  summary: 'Create a service, or replace its definition. The rest of its application stays as it is',
   parameters: { project: text, service: text },
   body: message(
     object({
       spec: serviceShape,
-      /** The version that `spec` is based on. The call fails if the service has another one by now. */
-      version: optional(integer),
+      /** The version that `spec` is based on: the call fails if the service has another one by now. null: it is new. */
+      version: optional(nullable(integer)),
+      /** A new service is no part of a stack. It has the name of its application. */
+      isAlone: optional(flag),
       forceRecreate: optional(flag),
       /** When the registry is asked whether the image's tag has moved; by default, `changed`. */
       resolveImage: optional(oneOf('always', 'changed', 'never')),

@@ -72,7 +72,7 @@ test('`service create -d` does not end before the image is pulled and the servic
   const events = [image, layer, { error }].map((one) => `${JSON.stringify(one)}\n`).join('');
   const swarm = { state: 'inactive', nodeId: 'a', clusterId: null, role: null, managers: [] };
   const answer = (target: string): unknown => {
-    if (target.endsWith('/up')) return Buffer.from(events);
+    if (target.includes('/services/')) return Buffer.from(events);
     return target.endsWith('/swarm') ? swarm : [];
   };
   await expect(answered(serviceCommand, answer, ['create', '-d', 'web'])).rejects.toMatchObject(error);
@@ -114,4 +114,22 @@ test.for([
     'shop_web\n',
   );
   expect(calls).toBe(reads + 2);
+});
+
+test('`service create` stores the service first if the leader has version 0.2.0', async () => {
+  const answers = [
+    new AppError({ code: 'DAEMON_NODE_OUTDATED', message: 'body.version' }),
+    { id: 'a', warnings: [] },
+    Buffer.from('{"kind":"done"}\n'),
+  ];
+  const answer = (target: string): unknown => {
+    if (target === '/v1/swarm')
+      return { state: 'inactive', nodeId: 'a', clusterId: null, role: null, managers: [] };
+    if (target !== '/v1/projects/web/services/web') return services;
+    const next = answers.shift();
+    if (next instanceof AppError) throw next;
+    return next;
+  };
+  const printed = await answered(serviceCommand, answer, ['create', '-d', '--name', 'web', 'nginx']);
+  expect([printed, answers]).toEqual([`${services[0].id}\n`, []]);
 });

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { image, published } from './stack-scene.ts';
+import { deploy, image, published } from './stack-scene.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -22,4 +22,25 @@ test('of two commands that create a service at the same time, one fails', async 
   const made = names.filter((_, index) => ends[index]?.startsWith('ok'));
   const [{ Spec }] = JSON.parse(await run('service inspect web'));
   expect(Spec.TaskTemplate.ContainerSpec.Env).toEqual(made.map((name) => `${name}=1`));
+});
+
+test("`service create` refuses the names that Docker's API refuses, and invalid ones", async () => {
+  const { run, attempt } = await published();
+  await run(deploy);
+  const create = (name: string) => attempt(`service create --name ${name} ${image}`);
+  expect(await create('app')).toContain('the name app is taken by an application');
+  expect(await create('app_web')).toContain('service app_web already exists');
+  expect(await create('a.b')).toContain('"a.b" is not a valid name');
+  expect(await run('service ls --format {{.Name}}')).toBe('app_web');
+});
+
+test('a service gets a network of its own unless it names one, and loses it with `service rm`', async () => {
+  const { run } = await published();
+  await run('network create front');
+  await run(`service create --name web ${image}`);
+  await run(`service create --name proxy --network front ${image}`);
+  const networks = () => run('network ls --filter type=custom --format {{.Name}}');
+  expect(await networks()).toBe('front\nweb_default');
+  await run('service rm web proxy');
+  expect(await networks()).toBe('front');
 });

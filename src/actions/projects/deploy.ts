@@ -35,12 +35,7 @@ export const deployActions: readonly Action[] = [
     return up(
       context,
       { ...caller, logins },
-      {
-        ...ofProject(body.deployment, project),
-        logins: storedLogins(logins),
-        kept: null,
-        ...(body.isNew === true ? { put: { serviceName: project, replaced: '' } } : {}),
-      },
+      { ...ofProject(body.deployment, project), logins: storedLogins(logins), kept: null },
       body,
     );
   }),

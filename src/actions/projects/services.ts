@@ -22,6 +22,7 @@ import { confined } from './deploy.ts';
 import { missingFilesOf } from './missing-files.ts';
 import { admitRollback, admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
+import { checkProjectName } from './project-name.ts';
 import { writeService } from './write-service.ts';
 
 /** Operations on single services of applications. */
@@ -69,7 +70,15 @@ export const serviceActions: readonly Action[] = [
         resolveImage = 'changed',
         logins = [],
       } = body;
-      const wanted = { projectName, serviceName, spec, version, isForced };
+      if (version === null) [projectName, serviceName].forEach(checkProjectName);
+      const wanted = {
+        projectName,
+        serviceName,
+        spec,
+        version,
+        isAlone: body.isAlone === true,
+        isForced,
+      };
       const goal = isJob(spec) ? 'healthy' : 'started';
       return writeService(context, caller, { ...wanted, goal, resolveImage, logins });
     },

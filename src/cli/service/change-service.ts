@@ -1,17 +1,18 @@
 import { updateService } from '../../api/deploy.ts';
+import { putService } from '../../api/service-details.ts';
 import { listServices, rollbackService, type ServiceSummary } from '../../api/services.ts';
+import { withSwarmRestarts } from '../../deploy/as-stack.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Service } from '../../model/project.ts';
 import { text, textList } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { readEnvFile } from '../env-file.ts';
 import { collectText } from '../filters.ts';
-import { createService } from '../../deploy/create-service.ts';
 import { guardedIfKnown, resolvingIfKnown } from '../../deploy/older-leader.ts';
 import { hasOtherNodes } from '../../deploy/other-nodes.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
-import { loginsForPull, loginsOf } from '../registry-logins.ts';
+import { loginsForPull } from '../registry-logins.ts';
 import { runChange } from '../run-change.ts';
 import { isPull } from '../run/follow-run.ts';
 import { findService, readService } from '../service-names.ts';
@@ -23,6 +24,18 @@ import { isAppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 
 type Options = Readonly<Record<string, unknown>>;
+type Resolving = { readonly resolveImage?: 'always' | 'never' };
+
+/** `version`: the one that is replaced; null for a new service, which is an application of the same name. */
+type Written = {
+  readonly project: string;
+  readonly service: string;
+  readonly body: {
+    readonly spec: Service;
+    readonly version: number | null;
+    readonly forceRecreate?: boolean;
+  };
+};
 
 export const updateCommand: Definition = defineCommand('service update', runUpdate, (command) =>
   declareServiceFlags(command, { isUpdate: true })
@@ -59,7 +72,6 @@ async function* update(
   { options, signal }: { readonly options: Options; readonly signal: AbortSignal },
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const client = await context.daemon();
-  const place = { project: service.projectName, service: service.serviceName };
   const { summary, spec, names: known } = await readService(client, service);
   const [image, command] = [text(options['image']), text(options['args'])];
   const changed: Service = {
@@ -70,19 +82,41 @@ async function* update(
     ...(image === null ? {} : { image }),
     ...(command === null ? {} : { command: wordsOf('args', command) }),
   };
-  const logins = await loginsForPull(changed.image === undefined ? [] : [changed.image], context.env, {
+  const place = { project: service.projectName, service: service.serviceName };
+  const body = { spec: changed, version: summary.version, forceRecreate: options['force'] === true };
+  yield* write(
+    context,
+    { ...place, body },
+    { resolving: image === null ? {} : resolvingOf(options), signal },
+  );
+}
+
+/** Stores a definition, with the user's logins for its image, and follows the change. */
+async function* write(
+  context: CliContext,
+  { body: { version, ...given }, ...place }: Written,
+  { resolving, signal }: { readonly resolving: Resolving; readonly signal: AbortSignal },
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const client = await context.daemon();
+  const { image } = given.spec;
+  const logins = await loginsForPull(image === undefined ? [] : [image], context.env, {
     isForOthers: await hasOtherNodes(client),
   });
-  const body = { spec: changed, forceRecreate: options['force'] === true, logins };
-  const resolving = image === null ? {} : { resolveImage: resolvingOf(options) };
+  const guard = version === null ? { version, isAlone: true } : { version };
   yield* resolvingIfKnown((isKnown) =>
-    guardedIfKnown({ version: summary.version }, (version) =>
-      client.events(
-        updateService,
-        { ...place, body: { ...body, ...version, ...(isKnown ? resolving : {}) } },
-        signal,
-      ),
-    ),
+    guardedIfKnown(guard, async function* (known) {
+      // Up to 0.2.0, a leader only creates a service with the call that reports no progress.
+      if (version === null && known !== guard) {
+        const { warnings } = await client.call(
+          putService,
+          { ...place, body: { ...given, logins, version, isAlone: true } },
+          signal,
+        );
+        for (const message of warnings) yield { kind: 'warning', code: 'DAEMON_NODE_OUTDATED', message };
+      }
+      const body = { ...given, logins, ...known, ...(isKnown ? resolving : {}) };
+      yield* client.events(updateService, { ...place, body }, signal);
+    }),
   );
 }
 
@@ -137,16 +171,16 @@ async function runCreate({ args: given, options }: Parsed, context: CliContext):
     { ...options, env: [...lines, ...textList(options['env'])] },
     { isUpdate: false, context },
   );
-  const logins = loginsOf(context.env);
+  const body = { spec: withSwarmRestarts(described), version: null };
   await change(context, options, (signal) =>
-    createService(name, described, { client, logins, signal }, resolvingOf(options)),
+    write(context, { project: name, service: name, body }, { resolving: resolvingOf(options), signal }),
   );
   const made = (await client.call(listServices, { project: name }))[0];
   context.out.write(`${made?.id ?? name}\n`);
 }
 
-function resolvingOf(options: Options): 'always' | 'never' {
-  return options['resolveImage'] === false ? 'never' : 'always';
+function resolvingOf(options: Options): Resolving {
+  return { resolveImage: options['resolveImage'] === false ? 'never' : 'always' };
 }
 
 async function change(
