@@ -1,20 +1,21 @@
 import { Command } from 'commander';
 import { AppError } from '../base/app-error.ts';
 import { nearestWord } from '../base/nearest.ts';
-import type { CliContext } from './context.ts';
+import { type CliContext, ExitWith } from './context.ts';
 import { defineCommand, type Definition, parse, type Parsed } from './define-command.ts';
 import { declareRefusedCommand, notSupported } from './refuse-flags.ts';
 
-/** Commands by name. Each is loaded when it is called. */
-export type Subcommands = Readonly<
-  Record<string, { readonly summary: string; readonly load: () => Promise<Definition> }>
->;
+type Load = () => Promise<Definition>;
+
+/** Commands by name, each with a summary that can be listed without loading it. */
+export type Subcommands = Readonly<Record<string, { readonly summary: string; readonly load: Load }>>;
 
 /** Commands that share a first word, such as `image` and `system`. */
 export type Group = {
   readonly name: string;
   readonly about: string;
-  readonly commands: Subcommands;
+  /** Each is loaded when it is called. Its summary is usually the first sentence of its description. */
+  readonly commands: Readonly<Record<string, Load | Subcommands[string]>>;
   /** Declares options before the command. */
   readonly declare?: (command: Command) => Command;
   readonly aliases?: Readonly<Record<string, string>>;
@@ -27,20 +28,24 @@ export function defineGroup(group: Group): Definition {
     (group.declare ?? ((command: Command) => command))(new Command(`flotilla ${group.name}`))
       .usage('COMMAND')
       .description(group.about)
-      .configureHelp({ formatHelp: () => helpOf(group) })
+      .helpOption(false)
       .passThroughOptions()
       .allowUnknownOption()
       .allowExcessArguments();
+  const describe: Definition['describe'] = (context) => withSubcommands(declared(), group, context);
   return {
     run: async (args, context) => {
       const [given, ...rest] = parse(declared(), args, context).args;
-      if (given === 'help' || given === undefined) return context.out.write(helpOf(group));
+      if (given === undefined || ['help', '--help', '-h'].includes(given)) {
+        await context.out.write(helpOf(group, await describe(context)));
+        throw new ExitWith(0);
+      }
       const name = group.aliases?.[given] ?? given;
       const command = Object.hasOwn(group.commands, name) ? group.commands[name] : undefined;
       if (command === undefined) throw unknownCommand(group, given);
-      await (await command.load()).run(rest, context);
+      await (await (typeof command === 'function' ? command : command.load)()).run(rest, context);
     },
-    describe: (context) => withSubcommands(declared(), group, context),
+    describe,
   };
 }
 
@@ -51,10 +56,17 @@ export async function withSubcommands(
   context: CliContext,
 ): Promise<Command> {
   parent.enablePositionalOptions().helpCommand(false);
-  for (const [name, { summary, load }] of Object.entries(commands)) {
+  for (const [name, entry] of Object.entries(commands)) {
+    const { summary, load } = typeof entry === 'function' ? { load: entry } : entry;
     const command = await (await load()).describe(context);
+    const [sentence = ''] = command.description().split(/\.(?:\s|$)/);
     const others = Object.keys(aliases).filter((alias) => aliases[alias] === name);
-    parent.addCommand(command.name(name).summary(summary).aliases(others));
+    parent.addCommand(
+      command
+        .name(name)
+        .summary(summary ?? sentence)
+        .aliases(others),
+    );
   }
   for (const [name, reason] of Object.entries(notYet)) declareRefusedCommand(parent, name, reason);
   return parent;
@@ -74,11 +86,10 @@ function unknownCommand({ name, commands, notYet = {} }: Group, given: string): 
   });
 }
 
-function helpOf({ name, about, commands }: Group): string {
-  const width = Math.max(...Object.keys(commands).map((one) => one.length));
-  const lines = Object.entries(commands).map(
-    ([one, { summary }]) => `  ${one.padEnd(width + 2)}${summary}\n`,
-  );
+function helpOf({ name, about }: Group, described: Command): string {
+  const commands = described.createHelp().visibleCommands(described);
+  const width = Math.max(...commands.map((one) => one.name().length));
+  const lines = commands.map((one) => `  ${one.name().padEnd(width + 2)}${one.summary()}\n`);
   return (
     `Usage: flotilla ${name} COMMAND\n\n${about}\n\nCommands:\n${lines.join('')}\n` +
     `Run \`flotilla ${name} COMMAND --help\` for more on a command.\n`

@@ -6,42 +6,15 @@ import { defineGroup, type Group } from '../define-group.ts';
 const group: Omit<Group, 'name'> = {
   about: 'Manage builds',
   commands: {
-    build: {
-      summary: 'Build an image from a Dockerfile',
-      load: async () => (await import('./build.ts')).buildCommand,
-    },
-    create: {
-      summary: 'Name a builder: all names refer to this node',
-      load: async () => (await import('./builders.ts')).builderCreateCommand,
-    },
-    imagetools: {
-      summary: 'Read manifests in registries',
-      load: async () => (await import('./registry/manifest.ts')).imagetoolsCommand,
-    },
-    inspect: {
-      summary: 'Show the builder',
-      load: async () => (await import('./builders.ts')).builderInspectCommand,
-    },
-    ls: {
-      summary: 'List builders',
-      load: async () => (await import('./builders.ts')).builderLsCommand,
-    },
-    prune: {
-      summary: 'Remove build cache',
-      load: async () => (await import('./builder-prune.ts')).builderPruneCommand,
-    },
-    rm: {
-      summary: 'Remove names of the builder',
-      load: async () => (await import('./builders.ts')).builderRmCommand,
-    },
-    use: {
-      summary: 'Choose a builder: all names refer to this node',
-      load: async () => (await import('./builders.ts')).builderUseCommand,
-    },
-    version: {
-      summary: 'Show version information',
-      load: async () => (await import('./builders.ts')).builderVersionCommand,
-    },
+    build: async () => (await import('./build.ts')).buildCommand,
+    create: async () => (await import('./builders.ts')).builderCreateCommand,
+    imagetools: async () => (await import('./registry/manifest.ts')).imagetoolsCommand,
+    inspect: async () => (await import('./builders.ts')).builderInspectCommand,
+    ls: async () => (await import('./builders.ts')).builderLsCommand,
+    prune: async () => (await import('./builder-prune.ts')).builderPruneCommand,
+    rm: async () => (await import('./builders.ts')).builderRmCommand,
+    use: async () => (await import('./builders.ts')).builderUseCommand,
+    version: async () => (await import('./builders.ts')).builderVersionCommand,
   },
   aliases: { b: 'build' },
   declare: declareBuilderFlags,

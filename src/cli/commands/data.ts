@@ -29,16 +29,10 @@ function groupOf(kind: Kind): Definition {
     name: kind,
     about: `Manage ${kind}s. Compose files refer to them with \`external: true\``,
     commands: {
-      create: {
-        summary: `Create a ${kind} from a file or standard input`,
-        load: async () => createCommand(kind),
-      },
-      inspect: {
-        summary: `Display detailed information on one or more ${kind}s`,
-        load: async () => inspectCommand(kind),
-      },
-      ls: { summary: `List ${kind}s`, load: async () => lsCommand(kind) },
-      rm: { summary: `Remove one or more ${kind}s`, load: async () => rmCommand(kind) },
+      create: async () => createCommand(kind),
+      inspect: async () => inspectCommand(kind),
+      ls: async () => lsCommand(kind),
+      rm: async () => rmCommand(kind),
     },
     aliases: { list: 'ls', remove: 'rm' },
   });

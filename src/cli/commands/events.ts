@@ -11,7 +11,7 @@ import { capital } from '../print/human.ts';
 
 export const eventsCommand: Definition = defineCommand('events', runEvents, (command) =>
   command
-    .description('Get real time events from the server')
+    .description('Show what happens to containers, images, networks, volumes and services')
     .option('-f, --filter <filter>', `Filter output: ${eventFilters.join(', ')}`, collectText)
     .option('--format <format>', "json or 'TEMPLATE', a Go template")
     .option('--since <string>', 'Also show past events since a timestamp, or a time ago ("42m")')

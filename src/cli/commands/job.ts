@@ -38,10 +38,10 @@ export const jobCommand: Definition = defineGroup({
   name: 'job',
   about: 'Manage the jobs of applications',
   commands: {
-    history: { summary: 'List the last runs of a job', load: async () => history },
-    logs: { summary: 'Fetch the logs of the last run of a job', load: async () => logs },
-    ls: { summary: 'List jobs', load: async () => ls },
-    run: { summary: 'Run a job now', load: async () => run },
+    history: async () => history,
+    logs: async () => logs,
+    ls: async () => ls,
+    run: async () => run,
   },
   aliases: { list: 'ls' },
 });

@@ -5,34 +5,13 @@ export const networkCommand: Definition = defineGroup({
   name: 'network',
   about: 'Manage networks',
   commands: {
-    connect: {
-      summary: 'Connect a container to a network',
-      load: async () => (await import('./network-connect.ts')).networkConnectCommand,
-    },
-    create: {
-      summary: 'Create a network',
-      load: async () => (await import('./network-create.ts')).networkCreateCommand,
-    },
-    disconnect: {
-      summary: 'Disconnect a container from a network',
-      load: async () => (await import('./network-connect.ts')).networkDisconnectCommand,
-    },
-    inspect: {
-      summary: 'Display detailed information on one or more networks',
-      load: async () => (await import('./inspect.ts')).networkInspectCommand,
-    },
-    ls: {
-      summary: 'List networks',
-      load: async () => (await import('./network-ls.ts')).networkLsCommand,
-    },
-    prune: {
-      summary: 'Remove all unused networks',
-      load: async () => (await import('./network-prune.ts')).networkPruneCommand,
-    },
-    rm: {
-      summary: 'Remove one or more networks',
-      load: async () => (await import('./network-rm.ts')).networkRmCommand,
-    },
+    connect: async () => (await import('./network-connect.ts')).networkConnectCommand,
+    create: async () => (await import('./network-create.ts')).networkCreateCommand,
+    disconnect: async () => (await import('./network-connect.ts')).networkDisconnectCommand,
+    inspect: async () => (await import('./inspect.ts')).networkInspectCommand,
+    ls: async () => (await import('./network-ls.ts')).networkLsCommand,
+    prune: async () => (await import('./network-prune.ts')).networkPruneCommand,
+    rm: async () => (await import('./network-rm.ts')).networkRmCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });

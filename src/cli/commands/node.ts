@@ -23,29 +23,14 @@ export const nodeCommand: Definition = defineGroup({
   name: 'node',
   about: 'Manage the nodes of the cluster',
   commands: {
-    add: {
-      summary: 'Install Flotilla on a machine over ssh, and join it to the swarm',
-      load: async () => (await import('./remote/over-ssh.ts')).addCommand,
-    },
-    demote: {
-      summary: 'Demote one or more nodes from manager in the swarm',
-      load: async () => roleCommand('demote'),
-    },
-    inspect: {
-      summary: 'Display detailed information on one or more nodes',
-      load: async () => inspectCommand,
-    },
-    ls: { summary: 'List nodes in the swarm', load: async () => lsCommand },
-    promote: {
-      summary: 'Promote one or more nodes to manager in the swarm',
-      load: async () => roleCommand('promote'),
-    },
-    ps: {
-      summary: 'List tasks running on one or more nodes, defaults to current node',
-      load: async () => psCommand,
-    },
-    rm: { summary: 'Remove one or more nodes from the swarm', load: async () => rmCommand },
-    update: { summary: 'Update a node', load: async () => updateCommand },
+    add: async () => (await import('./remote/over-ssh.ts')).addCommand,
+    demote: async () => roleCommand('demote'),
+    inspect: async () => inspectCommand,
+    ls: async () => lsCommand,
+    promote: async () => roleCommand('promote'),
+    ps: async () => psCommand,
+    rm: async () => rmCommand,
+    update: async () => updateCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });

@@ -42,10 +42,10 @@ export const notifyCommand: Definition = defineGroup({
   name: 'notify',
   about: 'Manage where notifications about problems go',
   commands: {
-    add: { summary: 'Add a receiver of notifications, or replace one', load: async () => add },
-    ls: { summary: 'List the receivers of notifications', load: async () => ls },
-    rm: { summary: 'Remove a receiver', load: async () => rm },
-    test: { summary: 'Send a test message to a receiver', load: async () => test },
+    add: async () => add,
+    ls: async () => ls,
+    rm: async () => rm,
+    test: async () => test,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });

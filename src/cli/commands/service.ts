@@ -25,31 +25,16 @@ export const serviceCommand: Definition = defineGroup({
   name: 'service',
   about: 'Manage the services of applications',
   commands: {
-    create: {
-      summary: 'Create a new service',
-      load: async () => (await import('../service/change-service.ts')).createCommand,
-    },
-    inspect: {
-      summary: 'Display detailed information on one or more services',
-      load: async () => inspectCommand,
-    },
-    logs: { summary: 'Fetch the logs of a service or task', load: async () => logsCommand },
-    ls: { summary: 'List services', load: async () => lsCommand },
-    ps: { summary: 'List the tasks of one or more services', load: async () => psCommand },
-    rebalance: {
-      summary: 'Move containers to emptier nodes',
-      load: async () => (await import('../service/rebalance.ts')).rebalanceCommand,
-    },
-    rm: { summary: 'Remove one or more services', load: async () => rmCommand },
-    rollback: {
-      summary: "Revert changes to a service's configuration",
-      load: async () => (await import('../service/change-service.ts')).rollbackCommand,
-    },
-    scale: { summary: 'Scale one or multiple replicated services', load: async () => scaleCommand },
-    update: {
-      summary: 'Update a service',
-      load: async () => (await import('../service/change-service.ts')).updateCommand,
-    },
+    create: async () => (await import('../service/change-service.ts')).createCommand,
+    inspect: async () => inspectCommand,
+    logs: async () => logsCommand,
+    ls: async () => lsCommand,
+    ps: async () => psCommand,
+    rebalance: async () => (await import('../service/rebalance.ts')).rebalanceCommand,
+    rm: async () => rmCommand,
+    rollback: async () => (await import('../service/change-service.ts')).rollbackCommand,
+    scale: async () => scaleCommand,
+    update: async () => (await import('../service/change-service.ts')).updateCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });

@@ -20,18 +20,12 @@ export const stackCommand: Definition = defineGroup({
   name: 'stack',
   about: 'Manage applications as `docker stack` does; `flotilla compose` manages the same ones',
   commands: {
-    config: {
-      summary: 'Outputs the final config file, after doing merges and interpolations',
-      load: async () => configCommand,
-    },
-    deploy: {
-      summary: 'Deploy a new stack or update an existing stack',
-      load: async () => deployCommand,
-    },
-    ls: { summary: 'List stacks', load: async () => lsCommand },
-    ps: { summary: 'List the tasks in the stack', load: async () => psCommand },
-    rm: { summary: 'Remove one or more stacks', load: async () => rmCommand },
-    services: { summary: 'List the services in the stack', load: async () => servicesCommand },
+    config: async () => configCommand,
+    deploy: async () => deployCommand,
+    ls: async () => lsCommand,
+    ps: async () => psCommand,
+    rm: async () => rmCommand,
+    services: async () => servicesCommand,
   },
   aliases: { up: 'deploy', list: 'ls', down: 'rm', remove: 'rm' },
 });

@@ -1,44 +1,35 @@
+import type { Command } from 'commander';
 import { addPermits, listPermits, removePermits } from '../../../api/permits.ts';
 import type { CliContext } from '../../context.ts';
-import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
-import { defineGroup } from '../../define-group.ts';
+import type { Definition, Parsed } from '../../define-command.ts';
+import { defineGroup, verb } from '../../define-group.ts';
 import { formatRows } from '../../print/rows.ts';
 
-const summaries = {
-  add: "Permit a project's deployers to use something, such as path=/srv/data or capability=NET_ADMIN",
-  ls: 'List permits',
-  rm: 'Withdraw permits',
-};
+const withPermits = (command: Command): Command => command.argument('<project>').argument('<permit...>');
 
 export const permitCommand: Definition = defineGroup({
   name: 'permit',
   about: 'Manage what deployers may use of the host and of other projects',
   commands: {
-    add: { summary: summaries.add, load: async () => withPermits('add', add) },
-    ls: {
-      summary: summaries.ls,
-      load: async () =>
-        defineCommand('permit ls', list, (command) =>
-          command
-            .description(summaries.ls)
-            .argument('[project]')
-            .option(
-              '--format <format>',
-              "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template",
-              'table',
-            ),
+    ...verb(
+      'permit add',
+      "Permit a project's deployers to use something, such as path=/srv/data or capability=NET_ADMIN",
+      add,
+      withPermits,
+    ),
+    ...verb('permit ls', 'List permits', list, (command) =>
+      command
+        .argument('[project]')
+        .option(
+          '--format <format>',
+          "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template",
+          'table',
         ),
-    },
-    rm: { summary: summaries.rm, load: async () => withPermits('rm', remove) },
+    ),
+    ...verb('permit rm', 'Withdraw permits', remove, withPermits),
   },
   aliases: { list: 'ls', remove: 'rm' },
 });
-
-function withPermits(verb: 'add' | 'rm', action: typeof add): Definition {
-  return defineCommand(`permit ${verb}`, action, (command) =>
-    command.description(summaries[verb]).argument('<project>').argument('<permit...>'),
-  );
-}
 
 async function add({ args: [project = '', ...permits] }: Parsed, context: CliContext): Promise<void> {
   await (await context.daemon()).call(addPermits, { project, permits });

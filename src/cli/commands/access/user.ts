@@ -80,7 +80,7 @@ export const userCommand: Definition = defineGroup({
     ...verb('user rm', 'Remove users, and revoke their tokens', runRemove, (command) =>
       command.argument('<user...>'),
     ),
-    token: { summary: 'Manage tokens: create, ls, rm', load: async () => tokenCommand },
+    token: async () => tokenCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });

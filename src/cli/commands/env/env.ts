@@ -41,9 +41,9 @@ export const envCommand: Definition = defineGroup({
   name: 'env',
   about: 'Manage the variables of applications',
   commands: {
-    ls: { summary: 'List variables', load: async () => ls },
-    rm: { summary: 'Remove variables', load: async () => rm },
-    set: { summary: 'Set variables', load: async () => set },
+    ls: async () => ls,
+    rm: async () => rm,
+    set: async () => set,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });

@@ -18,7 +18,7 @@ const noLists =
 export const manifestCommand: Definition = defineGroup({
   name: 'manifest',
   about: 'Read manifests in registries',
-  commands: { inspect: { summary, load: async () => manifestInspect } },
+  commands: { inspect: async () => manifestInspect },
   notYet: { annotate: noLists, create: noLists, push: noLists, rm: noLists },
 });
 
@@ -26,7 +26,7 @@ export const imagetoolsCommand: Definition = defineGroup({
   name: 'buildx imagetools',
   about: 'Read manifests in registries',
   declare: declareBuilderFlags,
-  commands: { inspect: { summary, load: async () => imagetoolsInspect } },
+  commands: { inspect: async () => imagetoolsInspect },
   notYet: { create: noLists },
 });
 

@@ -18,23 +18,15 @@ import { signerText } from '../../print/signer-text.ts';
 import { formatTable } from '../../print/table.ts';
 import { declareSigners, signersOf } from '../../signer-flags.ts';
 
-const summaries = {
-  set: 'Demand signatures or a scan for the images of some repositories',
-  ls: 'List the policies and their exceptions',
-  rm: 'Remove policies',
-  allow: 'Let images with a vulnerability be deployed for some time',
-  disallow: 'Remove an exception for a vulnerability',
-};
-
 export const imagePolicyCommand: Definition = defineGroup({
   name: 'image policy',
   about: 'Decide which images may be deployed',
   commands: {
-    set: { summary: summaries.set, load: async () => setCommand },
-    ls: { summary: summaries.ls, load: async () => listCommand },
-    rm: { summary: summaries.rm, load: async () => removeCommand },
-    allow: { summary: summaries.allow, load: async () => allowCommand },
-    disallow: { summary: summaries.disallow, load: async () => disallowCommand },
+    set: async () => setCommand,
+    ls: async () => listCommand,
+    rm: async () => removeCommand,
+    allow: async () => allowCommand,
+    disallow: async () => disallowCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });
@@ -43,7 +35,9 @@ const thresholds = ['none', ...severities] as const;
 
 const setCommand = defineCommand('image policy set', set, (command) =>
   declareSigners(command)
-    .description(`${summaries.set}: one repository, those that start with PREFIX*, or '*'`)
+    .description(
+      "Demand signatures or a scan for the images of some repositories. The pattern is one repository, PREFIX*, or '*'",
+    )
     .argument('<pattern>')
     .option('--unsigned', 'Demand no signature, even if a wider pattern does')
     .addOption(
@@ -57,7 +51,7 @@ const setCommand = defineCommand('image policy set', set, (command) =>
 
 const listCommand = defineCommand('image policy ls', list, (command) =>
   command
-    .description(summaries.ls)
+    .description('List the policies and their exceptions')
     .addOption(
       new Option('--format <format>', 'The output format').choices(['table', 'json']).default('table'),
     ),
@@ -71,7 +65,7 @@ const removeCommand = defineCommand(
       await context.out.write(`${pattern}\n`);
     }
   },
-  (command) => command.description(summaries.rm).argument('<patterns...>'),
+  (command) => command.description('Remove policies').argument('<patterns...>'),
 );
 
 const declareException = (command: Command): Command =>
@@ -81,7 +75,7 @@ const declareException = (command: Command): Command =>
 
 const allowCommand = defineCommand('image policy allow', allow, (command) =>
   declareException(command)
-    .description(summaries.allow)
+    .description('Let images with a vulnerability be deployed for some time')
     .option('--expires <when>', 'Required: a duration such as 30d or 12h, or a date such as 2027-03-01')
     .option('--reason <text>', 'Why it is acceptable', ''),
 );
@@ -94,7 +88,7 @@ const disallowCommand = defineCommand(
     ).call(disallowVulnerability, { id, pattern: String(options['repository']) });
     await context.out.write(`${id}\n`);
   },
-  (command) => declareException(command).description(summaries.disallow),
+  (command) => declareException(command).description('Remove an exception for a vulnerability'),
 );
 
 async function set({ args: [pattern = ''], options }: Parsed, context: CliContext): Promise<void> {
