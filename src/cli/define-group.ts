@@ -103,7 +103,7 @@ export function verb(
   words: string,
   summary: string,
   run: Run,
-  declare: (command: Command) => Command,
+  declare: (command: Command) => Command = (command) => command,
 ): Subcommands {
   const load = async (): Promise<Definition> =>
     defineCommand(words, run, (command) => declare(command.description(summary)));

@@ -14,19 +14,13 @@ import { AppError } from '../../../base/app-error.ts';
 import { type GitRun, stateText } from '../../../model/git.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
-import { defineGroup } from '../../define-group.ts';
+import { defineGroup, verb } from '../../define-group.ts';
 import { spanText } from '../../print/human.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { type Columns, formatRows, type Row } from '../../print/rows.ts';
 import { declareSettings, putSource, queuedText } from './git-settings.ts';
 
 type Declare = Parameters<typeof defineCommand>[2];
-
-function subcommand(name: string, summary: string, action: typeof list, declare: Declare) {
-  const load = async (): Promise<Definition> =>
-    defineCommand(`git ${name}`, action, (one) => declare(one.description(summary)));
-  return { [name]: { summary, load } };
-}
 
 const withFormat: Declare = (command) =>
   command.option(
@@ -39,14 +33,14 @@ export const gitCommand: Definition = defineGroup({
   name: 'git',
   about: 'Deploy applications from git repositories',
   commands: {
-    ...subcommand(
-      'add',
+    ...verb(
+      'git add',
       'Deploy an application from a repository, now and after each push',
       putSource.bind(null, false),
       (one) => declareSettings(one.argument('<name>').argument('<url>')),
     ),
-    ...subcommand(
-      'update',
+    ...verb(
+      'git update',
       'Change the settings of a repository, and deploy it again if they need that',
       putSource.bind(null, true),
       (one) =>
@@ -57,18 +51,18 @@ export const gitCommand: Definition = defineGroup({
           .option('--no-previews', 'Remove all previews with their data, and make no more')
           .option('--no-webhook', 'Refuse webhooks, and forget their secret'),
     ),
-    ...subcommand('ls', 'List repositories', list, withFormat),
-    ...subcommand('previews', 'List the previews of branches', previews, (one) =>
+    ...verb('git ls', 'List repositories', list, withFormat),
+    ...verb('git previews', 'List the previews of branches', previews, (one) =>
       withFormat(one.argument('<name>')),
     ),
-    ...subcommand('runs', 'List the last runs', runs, (one) => withFormat(one.argument('<name>'))),
-    ...subcommand('logs', 'Show the output of a run, by default of the newest one', logs, (one) =>
+    ...verb('git runs', 'List the last runs', runs, (one) => withFormat(one.argument('<name>'))),
+    ...verb('git logs', 'Show the output of a run, by default of the newest one', logs, (one) =>
       one
         .argument('<name>')
         .argument('[run]')
         .option('-f, --follow', 'Follow it to its end, and fail if it does'),
     ),
-    ...subcommand('sync', 'Deploy the newest commit now', sync, (one) =>
+    ...verb('git sync', 'Deploy the newest commit now', sync, (one) =>
       one
         .argument('<name>')
         .option(
@@ -77,18 +71,15 @@ export const gitCommand: Definition = defineGroup({
         )
         .option('-d, --detach', "Don't wait for the run"),
     ),
-    ...subcommand('pause', 'Stop deploying pushes', pause, (one) => one.argument('<name>')),
-    ...subcommand('resume', 'Deploy pushes again, including those of the pause', resume, (one) =>
+    ...verb('git pause', 'Stop deploying pushes', pause, (one) => one.argument('<name>')),
+    ...verb('git resume', 'Deploy pushes again, including those of the pause', resume, (one) =>
       one.argument('<name>'),
     ),
-    ...subcommand('cancel', 'Cancel the runs in progress, and undo their rollout', cancel, (one) =>
+    ...verb('git cancel', 'Cancel the runs in progress, and undo their rollout', cancel, (one) =>
       one.argument('<name>'),
     ),
-    ...subcommand(
-      'rm',
-      'Stop deploying from a repository; the application keeps running',
-      remove,
-      (one) => one.argument('<name>'),
+    ...verb('git rm', 'Stop deploying from a repository; the application keeps running', remove, (one) =>
+      one.argument('<name>'),
     ),
   },
   aliases: { list: 'ls', remove: 'rm' },

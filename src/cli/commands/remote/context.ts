@@ -9,8 +9,8 @@ import { localDaemon } from '../../../os/rootless/own-daemon.ts';
 import { pathExistsSync, listDirSync } from '../../../os/sync-files.ts';
 import { text, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
-import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
-import { defineGroup, type Subcommands } from '../../define-group.ts';
+import type { Definition, Parsed } from '../../define-command.ts';
+import { defineGroup, verb } from '../../define-group.ts';
 import { dockerConfigPath, readDockerConfig } from '../../docker-config.ts';
 import { formatPrinter } from '../../print/go-template.ts';
 import { formatRows } from '../../print/rows.ts';
@@ -29,18 +29,6 @@ import { endpointOf, storeCa } from '../../remote/endpoint.ts';
 
 type Env = CliContext['env'];
 
-function verb(
-  name: string,
-  summary: string,
-  run: (parsed: Parsed, context: CliContext) => Promise<void>,
-  declare: (command: Command) => Command = (command) => command,
-): Subcommands {
-  const definition = defineCommand(`context ${name}`, run, (command) =>
-    declare(command.description(summary)),
-  );
-  return { [name]: { summary, load: () => Promise.resolve(definition) } };
-}
-
 const withEndpoint = (command: Command): Command =>
   command
     .argument('<context>')
@@ -56,15 +44,15 @@ export const contextCommand: Definition = defineGroup({
   name: 'context',
   about: 'Choose the machine that commands go to. The contexts are those of `docker context`',
   commands: {
-    ...verb('create', 'Create a context', runCreate, (command) =>
+    ...verb('context create', 'Create a context', runCreate, (command) =>
       withEndpoint(command).option('--from <context>', 'Copy another context'),
     ),
-    ...verb('inspect', 'Show the settings of contexts', runInspect, (command) =>
+    ...verb('context inspect', 'Show the settings of contexts', runInspect, (command) =>
       command
         .argument('[contexts...]')
         .option('-f, --format <format>', "json or 'TEMPLATE', a Go template"),
     ),
-    ...verb('ls', 'List contexts', runList, (command) =>
+    ...verb('context ls', 'List contexts', runList, (command) =>
       command
         .option(
           '--format <format>',
@@ -73,16 +61,18 @@ export const contextCommand: Definition = defineGroup({
         )
         .option('-q, --quiet', 'Only print their names'),
     ),
-    ...verb('rm', 'Remove contexts', runRemove, (command) =>
+    ...verb('context rm', 'Remove contexts', runRemove, (command) =>
       command
         .argument('<contexts...>')
         .option('-f, --force', 'Also the current one, and those that do not exist'),
     ),
-    ...verb('show', 'Print the name of the current context', async (_, { env, out }) =>
+    ...verb('context show', 'Print the name of the current context', async (_, { env, out }) =>
       out.write(`${currentContextName(env)}\n`),
     ),
-    ...verb('update', 'Change a context', runUpdate, withEndpoint),
-    ...verb('use', 'Make a context the current one', runUse, (command) => command.argument('<context>')),
+    ...verb('context update', 'Change a context', runUpdate, withEndpoint),
+    ...verb('context use', 'Make a context the current one', runUse, (command) =>
+      command.argument('<context>'),
+    ),
   },
   aliases: { list: 'ls', remove: 'rm' },
   notYet: { export: copyHint, import: copyHint },
