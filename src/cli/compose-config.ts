@@ -2,6 +2,7 @@ import { AppError } from '../base/app-error.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import type { Loaded, Phases } from '../spec/input.ts';
 import { load, loadUntyped } from '../spec/load.ts';
+import { wordOf } from './compose/options.ts';
 import { type CliContext, ExitWith } from './context.ts';
 import { plainLine, plainText } from './print/plain-text.ts';
 import { refuse, warn } from './project-diagnostics.ts';
@@ -30,21 +31,15 @@ export async function config(
   given: Options,
 ): Promise<void> {
   const options: Options = { ...given, allResources: flags.allResources };
-  const format = oneOf('--format', options['format'], ['yaml', 'json']);
+  const format = wordOf('--format', options['format'], ['yaml', 'json']) ?? '';
   const source = await withStored(context, { ...flags, cwd: context.cwd, env: context.env });
   const project = findProject(source, source);
   const reader = readerOf(source, project, source.reader);
-  const target = oneOf('--check-target', options['checkTarget'], ['laptop', 'cluster']);
-  if (target !== '') {
+  const target = wordOf('--check-target', options['checkTarget'], ['laptop', 'cluster']);
+  if (target !== undefined) {
     const loaded = await typedProject(context, project, reader, services, options);
     const { checkTarget } = await import('./check-target.ts');
-    const checked = await checkTarget({
-      context,
-      loaded,
-      reader,
-      target: target === 'laptop' ? 'laptop' : 'cluster',
-      format,
-    });
+    const checked = await checkTarget({ context, loaded, reader, target, format });
     await deliver(context, options, checked.text);
     if (checked.isRefused) throw new ExitWith(1);
     return;
@@ -131,16 +126,13 @@ function isView(options: Options): boolean {
 }
 
 async function viewOf(loaded: Loaded, options: Options, format: string): Promise<string> {
-  const graph = oneOf('--graph', options['graph'], ['dot', 'mermaid', 'json']);
-  if (graph !== '') {
+  const graph = wordOf('--graph', options['graph'], ['dot', 'mermaid', 'json']);
+  if (graph !== undefined) {
     const [{ graphOf }, { printGraph }] = await Promise.all([
       import('../graph/graph.ts'),
       import('../graph/print.ts'),
     ]);
-    return printGraph(
-      graphOf(loaded.project),
-      graph === 'dot' ? 'dot' : graph === 'json' ? 'json' : 'mermaid',
-    );
+    return printGraph(graphOf(loaded.project), graph);
   }
   const lists = (['services', 'volumes', 'networks', 'models', 'profiles', 'images'] as const).filter(
     (name) => options[name] === true,
@@ -224,13 +216,4 @@ async function sameNames(loaded: Loaded, options: Options): Promise<Diagnostic[]
     column: 0,
     ...loaded.locate(one.path),
   }));
-}
-
-function oneOf(flag: string, value: unknown, allowed: readonly string[]): string {
-  if (value === undefined) return '';
-  if (typeof value === 'string' && allowed.includes(value)) return value;
-  throw new AppError({
-    code: 'CLI_USAGE',
-    message: `${flag} takes ${allowed.join(' or ')}, not "${String(value)}"`,
-  });
 }

@@ -141,6 +141,6 @@ test('`node ps` shows how earlier containers of a slot ended', async () => {
 test('invalid values of flags are rejected before anything is changed', async () => {
   await expect(run(nodes[0], 'update', '--availability', 'off', 'a')).rejects.toMatchObject({
     code: 'CLI_USAGE',
-    message: '--availability takes active, pause, drain, not "off"',
+    message: '--availability takes active, pause or drain, not "off"',
   });
 });

@@ -4,7 +4,7 @@ import { inspectNetwork } from '../../api/networks.ts';
 import { inspectVolume } from '../../api/volumes.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Shape } from '../../base/shape.ts';
-import { text } from '../compose/options.ts';
+import { text, wordOf } from '../compose/options.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
 import type { swarmKinds } from '../inspect-swarm.ts';
 import { needPlatform, platformFlag } from '../image-platform.ts';
@@ -60,14 +60,8 @@ export const inspectCommand: Definition = defineCommand('inspect', runInspect, (
 );
 
 async function runInspect({ args: names, options }: Parsed, context: CliContext): Promise<void> {
-  const wanted = Object.keys(kinds).filter(
-    (kind) => options['type'] === undefined || options['type'] === kind,
-  );
-  if (wanted.length === 0)
-    throw new AppError({
-      code: 'CLI_USAGE',
-      message: `--type takes ${Object.keys(kinds).join(', ')}, not "${String(options['type'])}"`,
-    });
+  const type = wordOf('--type', options['type'], Object.keys(kinds));
+  const wanted = type === undefined ? Object.keys(kinds) : [type];
   const hasSize = options['size'] === true;
   await inspectAll(names, { wanted, format: text(options['format']), hasSize }, context);
 }

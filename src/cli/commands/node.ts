@@ -1,7 +1,7 @@
 import { inspectNode, listNodes, type NodeSummary, removeNode, updateNode } from '../../api/nodes.ts';
 import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { moveNodeData } from '../../api/volume-data.ts';
-import { usage } from '../compose/options.ts';
+import { usage, wordOf } from '../compose/options.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { dataText } from '../../model/data/data-record.ts';
@@ -98,12 +98,8 @@ const updateCommand = defineCommand('node update', runUpdate, (command) =>
 
 async function runUpdate({ args: names, options }: Parsed, context: CliContext): Promise<void> {
   const [node = ''] = names;
-  const availability = wordOf('--availability', options['availability'], [
-    'active',
-    'pause',
-    'drain',
-  ] as const);
-  const role = wordOf('--role', options['role'], ['worker', 'manager'] as const);
+  const availability = wordOf('--availability', options['availability'], ['active', 'pause', 'drain']);
+  const role = wordOf('--role', options['role'], ['worker', 'manager']);
   const forgottenData = listOf(options['forgetData']).map(cleanPath);
   const client = await context.daemon();
   const isMoving = options['moveData'] === true;
@@ -112,8 +108,8 @@ async function runUpdate({ args: names, options }: Parsed, context: CliContext):
   const updated = await client.call(updateNode, {
     node,
     body: {
-      ...(availability === null ? {} : { availability }),
-      ...(role === null ? {} : { role }),
+      availability,
+      role,
       addedLabels: Object.fromEntries(listOf(options['labelAdd']).map(labelOf)),
       removedLabels: listOf(options['labelRm']),
       ...(forgottenData.length === 0 ? {} : { forgottenData }),
@@ -142,13 +138,6 @@ async function warnOfStaying(node: NodeSummary, context: CliContext): Promise<vo
     context.err.write(`${plainLine(`draining does not move the data on ${node.hostname}: ${data}`)}\n`);
   if (node.data?.some((one) => one.kind !== 'path') === true)
     context.err.write(`to move its volumes: flotilla node update --move-data ${node.hostname}\n`);
-}
-
-function wordOf<T extends string>(flag: string, given: unknown, words: readonly T[]): T | null {
-  if (given === undefined) return null;
-  const found = words.find((one) => one === given);
-  if (found === undefined) throw usage(`${flag} takes ${words.join(', ')}, not "${String(given)}"`);
-  return found;
 }
 
 function listOf(given: unknown): string[] {

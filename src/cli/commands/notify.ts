@@ -1,7 +1,7 @@
 import { listReceivers, putReceiver, removeReceiver, testReceiver } from '../../api/notifications.ts';
 import { counted } from '../../base/units.ts';
 import { receiverTypes } from '../../model/problems/notifications.ts';
-import { text, usage } from '../compose/options.ts';
+import { text, wordOf } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
@@ -56,8 +56,8 @@ async function runAdd(
 ): Promise<void> {
   const listOf = (key: string): string[] => [options[key] ?? []].flat().map(String);
   const body = {
-    type: choice(options, 'type', receiverTypes),
-    severity: choice(options, 'severity', ['warning', 'critical']),
+    type: wordOf('--type', options['type'], receiverTypes),
+    severity: wordOf('--severity', options['severity'], ['warning', 'critical']),
     projects: listOf('app'),
     withReleases: options['releases'] === true,
     to: listOf('to'),
@@ -69,18 +69,6 @@ async function runAdd(
   await context.out.write(`Added ${name} (${type}). Try it: flotilla notify test ${name}\n`);
   if (secret !== undefined)
     await context.out.write(`Its requests are signed with this secret: ${secret}\n`);
-}
-
-function choice<const T extends string>(
-  options: Parsed['options'],
-  key: string,
-  all: readonly T[],
-): T | undefined {
-  const given = text(options[key]);
-  const found = all.find((one) => one === given);
-  if (given !== null && found === undefined)
-    throw usage(`--${key} takes one of ${all.join(', ')}, not "${given}"`);
-  return found;
 }
 
 async function runLs({ options }: Parsed, context: CliContext): Promise<void> {

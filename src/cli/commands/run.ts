@@ -6,7 +6,7 @@ import type { StandaloneContainer } from '../../model/deployment.ts';
 import type { Service } from '../../model/project.ts';
 import { pathExistsSync, writeFresh } from '../../os/sync-files.ts';
 import { absolutePath, isWithin } from '../../base/absolute-path.ts';
-import { text, textList, usage } from '../compose/options.ts';
+import { text, textList, usage, wordOf } from '../compose/options.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { defaultDetachKeys, detachKeys } from '../detach-keys.ts';
 import { collectText } from '../filters.ts';
@@ -70,19 +70,19 @@ function withoutPlace({ code, message, hint, cause }: AppError): AppError {
 type Stream = 'stdin' | 'stdout' | 'stderr';
 
 function run(words: readonly string[], options: Options, context: CliContext): Promise<ExitWith> {
-  const attached = textList(options['attach']).map((one) => one.toLowerCase());
-  const unknown = attached.find((one) => !['stdin', 'stdout', 'stderr'].includes(one));
-  if (unknown !== undefined) throw usage(`--attach takes stdin, stdout or stderr, not "${unknown}"`);
+  const attached = textList(options['attach']).map((one) =>
+    wordOf('--attach', one.toLowerCase(), ['stdin', 'stdout', 'stderr']),
+  );
   if (options['detach'] === true && attached.length > 0)
     throw usage("--attach and --detach can't be combined");
   if (options['rm'] === true && (text(options['restart']) ?? 'no') !== 'no')
     throw usage("--rm and --restart can't be combined");
-  const all: readonly string[] = [
-    ...(options['interactive'] === true ? ['stdin'] : []),
+  const all: readonly Stream[] = [
+    ...(options['interactive'] === true ? (['stdin'] as const) : []),
     'stdout',
     'stderr',
   ];
-  const streams = new Set((attached.length === 0 ? all : attached) as readonly Stream[]);
+  const streams = new Set(attached.length === 0 ? all : attached);
   return start(words, options, {
     context,
     streams: options['detach'] === true ? null : streams,

@@ -2,7 +2,7 @@ import { listServices } from '../../api/services.ts';
 import { listProjects } from '../../api/projects.ts';
 import { listTasks } from '../../api/tasks.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { usage } from '../compose/options.ts';
+import { wordOf } from '../compose/options.ts';
 import { runCompose } from '../compose/program.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
@@ -56,7 +56,8 @@ const deployCommand = defineCommand('stack deploy', runDeploy, (command) =>
 );
 
 async function runDeploy({ args: names, options }: Parsed, context: CliContext): Promise<void> {
-  const resolveImage = resolvingOf(options['resolveImage']);
+  const resolveImage =
+    wordOf('--resolve-image', options['resolveImage'], ['always', 'changed', 'never']) ?? 'always';
   const up = [
     ...(options['quiet'] === true ? ['--progress', 'quiet'] : []),
     ...['-p', names[0] ?? ''],
@@ -75,12 +76,6 @@ async function runDeploy({ args: names, options }: Parsed, context: CliContext):
     const pull = options['resolveImage'] === 'always' ? ['--pull', 'always'] : [];
     return runCompose([...up, ...pull], context, {});
   });
-}
-
-/** When to ask the registry whether a tag has moved. */
-function resolvingOf(given: unknown = 'always'): 'always' | 'changed' | 'never' {
-  if (given === 'always' || given === 'changed' || given === 'never') return given;
-  throw usage(`--resolve-image takes always, changed or never, not "${String(given)}"`);
 }
 
 function filesOf(given: unknown): readonly string[] {

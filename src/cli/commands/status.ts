@@ -1,5 +1,5 @@
 import { getStatus } from '../../api/status.ts';
-import { usage } from '../compose/options.ts';
+import { wordOf } from '../compose/options.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { statusText } from '../print/status-text.ts';
@@ -19,8 +19,7 @@ export async function printStatus(
   context: CliContext,
   { project, format }: { readonly project: string | undefined; readonly format: string },
 ): Promise<void> {
-  if (format !== 'pretty' && format !== 'json')
-    throw usage(`--format takes pretty or json, not "${format}"`);
+  wordOf('--format', format, ['pretty', 'json']);
   const status = await (await context.daemon()).call(getStatus, { project });
   await context.out.write(
     format === 'json' ? `${JSON.stringify(status)}\n` : statusText(status, context.nowMs()),

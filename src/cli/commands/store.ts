@@ -17,6 +17,7 @@ import { errorFromEnvelope, isErrorEnvelope } from '../../base/error-envelope.ts
 import { parseJson } from '../../base/record.ts';
 import { localDaemon } from '../../os/rootless/own-daemon.ts';
 import { run } from '../../os/spawn.ts';
+import { wordOf } from '../compose/options.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { initHelp, repositoryFlags } from './backups/flags.ts';
@@ -113,13 +114,7 @@ async function runStore({ args, options }: Parsed, context: CliContext): Promise
   const [verb = '', ...rest] = args;
   const dir = otherDir(options['dir'], context);
   refuseOtherFlags({ args, options });
-  if (options['format'] !== 'pretty' && options['format'] !== 'json')
-    throw new AppError({
-      code: 'CLI_USAGE',
-      message: `--format takes pretty or json in this version, not "${String(options['format'])}"`,
-      hint: 'flotilla store --help',
-    });
-  const isJson = options['format'] === 'json';
+  const isJson = wordOf('--format', options['format'], ['pretty', 'json']) === 'json';
   const show = (value: unknown): void =>
     void context.out.write(isJson ? `${JSON.stringify(value)}\n` : `${pretty(value)}\n`);
   switch (verb) {

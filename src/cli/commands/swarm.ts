@@ -18,7 +18,7 @@ import {
 import { updateNode } from '../../api/nodes.ts';
 import { durationMs } from '../../base/duration.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { text, usage } from '../compose/options.ts';
+import { text, usage, wordOf } from '../compose/options.ts';
 import { realClock } from '../../os/real-clock.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { readTextInput } from '../open-input.ts';
@@ -167,9 +167,7 @@ const joinTokenCommand = defineCommand('swarm join-token', runJoinToken, (comman
 );
 
 async function runJoinToken({ args: given, options }: Parsed, context: CliContext): Promise<void> {
-  const [role] = given;
-  if (role !== 'worker' && role !== 'manager')
-    throw usage(`join-token takes worker or manager, not "${role ?? ''}"`);
+  const role = wordOf('join-token', given[0] ?? '', ['worker', 'manager']);
   const client = await context.daemon();
   const rotate = options['rotate'] === true;
   if (options['quiet'] === true) {
@@ -198,9 +196,7 @@ const accessTokenCommand = defineCommand('swarm access-token', runAccessToken, (
 );
 
 async function runAccessToken({ options }: Parsed, context: CliContext): Promise<void> {
-  const permission = text(options['permission']);
-  if (permission !== 'read' && permission !== 'change' && permission !== 'admin')
-    throw usage(`--permission takes read, change or admin, not "${permission ?? ''}"`);
+  const permission = wordOf('--permission', String(options['permission']), ['read', 'change', 'admin']);
   const expires = text(options['expires']) ?? '';
   const lifetimeMs = durationMs(expires) ?? 0;
   if (lifetimeMs < minuteMs || lifetimeMs > 366 * 24 * hourMs)

@@ -4,7 +4,7 @@ import { printModes, progressPrinter } from '../print/modes.ts';
 import { withoutOrphans } from '../print/progress.ts';
 import { runChange } from '../run-change.ts';
 import { type RemovedProject, removedProjectOf } from './project-name.ts';
-import { secondsFlag, text, usage } from './options.ts';
+import { secondsFlag, wordOf } from './options.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
 
 export async function down(
@@ -13,8 +13,7 @@ export async function down(
   services: readonly string[],
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const rmi = text(options['rmi']);
-  if (rmi !== null && rmi !== 'local' && rmi !== 'all') throw usage(`invalid value for --rmi: "${rmi}"`);
+  const rmi = wordOf('--rmi', options['rmi'], ['local', 'all']) ?? null;
   const modes = printModes(context, flags);
   const withVolumes = options['volumes'] === true && services.length === 0;
   const project = await removedProjectOf(context, flags, { withVolumes });

@@ -4,7 +4,7 @@ import { spanText } from '../print/human.ts';
 import { formatTable } from '../print/table.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
-import { usage } from './options.ts';
+import { wordOf } from './options.ts';
 
 /** Lists revisions, the newest first: a line for each change. */
 export async function history(
@@ -12,8 +12,7 @@ export async function history(
   flags: ComposeFlags,
   { format }: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  if (format !== 'table' && format !== 'json')
-    throw usage(`--format takes table or json, not "${String(format)}"`);
+  wordOf('--format', format, ['table', 'json']);
   const { name } = await projectNameOf(context, flags);
   const revisions = await (await context.daemon()).call(listRevisions, { project: name });
   if (format === 'json') return void context.out.write(`${JSON.stringify(revisions)}\n`);

@@ -7,7 +7,7 @@ import { formatTable } from '../print/table.ts';
 import { containersOf } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
-import { usage } from './options.ts';
+import { wordOf } from './options.ts';
 
 /** Lists the images of a project's containers. */
 export async function images(
@@ -16,9 +16,7 @@ export async function images(
   services: readonly string[],
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const { format } = options;
-  if (format !== 'table' && format !== 'json')
-    throw usage(`--format takes table or json, not "${String(format)}"`);
+  const format = wordOf('--format', options['format'], ['table', 'json']);
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
   const containers = await containersOf(client, project, services);

@@ -4,16 +4,14 @@ import { swarmStatus } from '../../api/swarm.ts';
 import type { CliContext } from '../context.ts';
 import { readFilters } from '../filters.ts';
 import { formatTable } from '../print/table.ts';
-import { usage } from './options.ts';
+import { wordOf } from './options.ts';
 
 /** Lists projects with a running container, and counts only such containers; with `--all`, with any container. */
 export async function ls(
   context: CliContext,
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const { format } = options;
-  if (format !== 'table' && format !== 'json')
-    throw usage(`--format takes table or json in this version, not "${String(format)}"`);
+  const format = wordOf('--format', options['format'], ['table', 'json']);
   const filters = readFilters(options['filter'], ['name']);
   const isAll = options['all'] === true;
   const client = await context.daemon();

@@ -52,3 +52,21 @@ export function timeFlag(flag: string, value: unknown, nowMs: number): number | 
 export function usage(message: string): AppError {
   return new AppError({ code: 'CLI_USAGE', message });
 }
+
+/** One of `words`; undefined if none was given. Errors: CLI_USAGE. */
+export function wordOf<const Word extends string>(
+  flag: string,
+  value: string,
+  words: readonly Word[],
+): Word;
+export function wordOf<const Word extends string>(
+  flag: string,
+  value: unknown,
+  words: readonly Word[],
+): Word | undefined;
+export function wordOf(flag: string, value: unknown, words: readonly string[]): string | undefined {
+  const word = words.find((one) => one === value);
+  if (word !== undefined || value === undefined) return word;
+  const listed = `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
+  throw usage(`${flag} takes ${listed}, not "${String(value)}"`);
+}

@@ -7,7 +7,7 @@ import { loginsOf } from '../registry-logins.ts';
 import { runChange } from '../run-change.ts';
 import { withServiceLines } from './pull-lines.ts';
 import { projectOf } from './project-source.ts';
-import { text, usage } from './options.ts';
+import { wordOf } from './options.ts';
 import type { ComposeFlags } from './flags.ts';
 
 export async function pull(
@@ -16,9 +16,7 @@ export async function pull(
   services: readonly string[],
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const policy = text(options['policy']) ?? 'always';
-  if (policy !== 'always' && policy !== 'missing')
-    throw usage(`--policy takes missing or always, not "${policy}"`);
+  const policy = wordOf('--policy', options['policy'], ['missing', 'always']) ?? 'always';
   const modes =
     options['quiet'] === true
       ? { ...printModes(context, flags), progress: 'quiet' as const }

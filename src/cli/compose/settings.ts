@@ -4,6 +4,7 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { CliContext } from '../context.ts';
 import { readEnvironment, type ReadContext } from '../../deploy/read-project.ts';
 import type { ComposeFlags, Settings } from './flags.ts';
+import { wordOf } from './options.ts';
 
 /** Variables of Docker Compose that have no effect here, and why. */
 const ignoredSettings: readonly (readonly [name: string, reason: string])[] = [
@@ -34,8 +35,8 @@ export function readSettings(
   const settings: Settings = {
     progress:
       flags.progress ??
-      oneOf('COMPOSE_PROGRESS', valueOf('COMPOSE_PROGRESS'), ['auto', 'tty', 'plain', 'json', 'quiet']),
-    ansi: flags.ansi ?? oneOf('COMPOSE_ANSI', valueOf('COMPOSE_ANSI'), ['never', 'always', 'auto']),
+      wordOf('COMPOSE_PROGRESS', valueOf('COMPOSE_PROGRESS'), ['auto', 'tty', 'plain', 'json', 'quiet']),
+    ansi: flags.ansi ?? wordOf('COMPOSE_ANSI', valueOf('COMPOSE_ANSI'), ['never', 'always', 'auto']),
     buildsMax:
       limitOf('--parallel', flags.parallel) ??
       limitOf('COMPOSE_PARALLEL_LIMIT', valueOf('COMPOSE_PARALLEL_LIMIT')),
@@ -96,15 +97,6 @@ function limitOf(name: string, value: string | undefined): number | undefined {
   if (value === undefined) return undefined;
   if (/^-?\d+$/.test(value)) return Number(value) > 0 ? Number(value) : Infinity;
   throw new AppError({ code: 'CLI_USAGE', message: `${name} must be a whole number, not "${value}"` });
-}
-
-function oneOf(name: string, value: string | undefined, allowed: readonly string[]): string | undefined {
-  if (value === undefined || allowed.includes(value)) return value;
-  throw new AppError({
-    code: 'CLI_USAGE',
-    message: `invalid value "${value}" for ${name}`,
-    hint: `use one of: ${allowed.join(', ')}`,
-  });
 }
 
 function isTrue(value: string | undefined): boolean {

@@ -1,7 +1,7 @@
 import type { DeploymentOptions } from '../../model/deployment.ts';
 import type { ComposeFlags } from './flags.ts';
 import { optionKey } from '../option-key.ts';
-import { scaleFlag, secondsFlag, text, textList, usage } from './options.ts';
+import { scaleFlag, secondsFlag, text, textList, usage, wordOf } from './options.ts';
 
 /** The options of `compose up` and `create`. */
 export type UpOptions = {
@@ -127,9 +127,7 @@ function deploymentOptions(
   services: readonly string[],
   options: Options,
 ): DeploymentOptions {
-  const pull = text(options['pull']);
-  if (pull !== null && pull !== 'always' && pull !== 'missing' && pull !== 'never')
-    throw usage(`--pull takes always, missing or never, not "${pull}"`);
+  const pull = wordOf('--pull', options['pull'], ['always', 'missing', 'never']);
   return {
     services,
     scale: scaleFlag(options['scale']),

@@ -1,15 +1,13 @@
 import { programVersion } from '../../base/version.ts';
 import { dockerRelease } from '../as-docker.ts';
 import type { CliContext } from '../context.ts';
-import { usage } from './options.ts';
+import { wordOf } from './options.ts';
 
 export async function version(
   context: CliContext,
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const format = options['format'] ?? 'pretty';
-  if (format !== 'pretty' && format !== 'json')
-    throw usage(`--format takes pretty or json, not "${String(format)}"`);
+  const format = wordOf('--format', options['format'], ['pretty', 'json']);
   const isDocker = context.isCalledDocker === true;
   const number = isDocker ? dockerRelease.compose : programVersion;
   const marked = isDocker ? `v${number}-flotilla` : number;

@@ -3,7 +3,7 @@ import type { Healthcheck, NullableStringMap, Service } from '../../model/projec
 import { parseDeviceShort } from '../../spec/short/device.ts';
 import { parseExtraHosts } from '../../spec/short/extra-hosts.ts';
 import { parsePortShort } from '../../spec/short/port.ts';
-import { text, textList, usage, wholeNumber } from '../compose/options.ts';
+import { text, textList, usage, wholeNumber, wordOf } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { readDockerConfig } from '../docker-config.ts';
 import { readEnvFile, variablesOf } from '../env-file.ts';
@@ -55,7 +55,7 @@ export function serviceOfFlags(
     healthcheck: healthcheckOf(options),
     security_opt: readSecurityOptions(textList(options['securityOpt']), context.cwd),
     logging: loggingOf(options),
-    pull_policy: pullPolicyOf(options),
+    pull_policy: wordOf('--pull', options['pull'], ['always', 'missing', 'never']) ?? 'missing',
     restart: text(options['restart']) ?? undefined,
     runtime: text(options['runtime']) ?? undefined,
     gpus: gpus === null ? undefined : [gpuRequest(gpus)],
@@ -206,10 +206,4 @@ function loggingOf(options: Options): Service['logging'] {
     ...(driver === null ? {} : { driver }),
     ...(opts === undefined ? {} : { options: opts }),
   };
-}
-
-function pullPolicyOf(options: Options): string {
-  const policy = text(options['pull']) ?? 'missing';
-  if (['always', 'missing', 'never'].includes(policy)) return policy;
-  throw usage(`--pull takes always, missing or never, not "${policy}"`);
 }

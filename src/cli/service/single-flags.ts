@@ -1,5 +1,5 @@
 import type { Deploy, Resource, Service, UpdateConfig } from '../../model/project.ts';
-import { usage } from '../compose/options.ts';
+import { wordOf } from '../compose/options.ts';
 import { bytesOf, durationOf, numberOf, wholeOf, wordsOf } from './read-flag.ts';
 
 /** Returns the fields that a flag changes. */
@@ -193,7 +193,7 @@ function updates(what: 'update' | 'rollback'): readonly SingleFlag[] {
       delay: durationOf(`${what}-delay`, value),
     })),
     one('failure-action <string>', `Action on ${what} failure ("${actions.join('", "')}")`, (value) => ({
-      failure_action: wordOf(`${what}-failure-action`, value, actions),
+      failure_action: wordOf(`--${what}-failure-action`, value, actions),
     })),
     one('max-failure-ratio <float>', `Failure rate to tolerate ${words.during}`, (value) => ({
       max_failure_ratio: numberOf(`${what}-max-failure-ratio`, value),
@@ -202,7 +202,7 @@ function updates(what: 'update' | 'rollback'): readonly SingleFlag[] {
       monitor: durationOf(`${what}-monitor`, value),
     })),
     one('order <string>', `${words.order} ("start-first", "stop-first")`, (value) => ({
-      order: wordOf(`${what}-order`, value, ['start-first', 'stop-first']),
+      order: wordOf(`--${what}-order`, value, ['start-first', 'stop-first']),
     })),
     one(
       'parallelism <uint>',
@@ -210,9 +210,4 @@ function updates(what: 'update' | 'rollback'): readonly SingleFlag[] {
       (value) => ({ parallelism: wholeOf(`${what}-parallelism`, value) }),
     ),
   ];
-}
-
-function wordOf(flag: string, given: string, words: readonly string[]): string {
-  if (words.includes(given)) return given;
-  throw usage(`--${flag} takes ${words.join(', ')}, not "${given}"`);
 }

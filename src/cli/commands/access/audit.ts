@@ -1,6 +1,6 @@
 import { readAudit } from '../../../api/users.ts';
 import { type AuditEntry, auditOutcomes } from '../../../model/access/audit.ts';
-import { text, timeFlag, usage, wholeNumber } from '../../compose/options.ts';
+import { text, timeFlag, wholeNumber, wordOf } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { formatRows, type Row } from '../../print/rows.ts';
@@ -34,9 +34,7 @@ const columns = {
 };
 
 async function runAudit({ options }: Parsed, context: CliContext): Promise<void> {
-  const outcome = auditOutcomes.find((one) => one === options['outcome']);
-  if (outcome === undefined && options['outcome'] !== undefined)
-    throw usage(`--outcome takes one of ${auditOutcomes.join(', ')}, not "${text(options['outcome'])}"`);
+  const outcome = wordOf('--outcome', options['outcome'], auditOutcomes);
   const filter = {
     user: text(options['user']) ?? undefined,
     project: text(options['project']) ?? undefined,

@@ -10,8 +10,8 @@ import {
 } from '../../../api/users.ts';
 import { AppError } from '../../../base/app-error.ts';
 import { durationMs } from '../../../base/duration.ts';
-import { type Role, roles } from '../../../model/access/user.ts';
-import { text, textList, usage } from '../../compose/options.ts';
+import { roles } from '../../../model/access/user.ts';
+import { text, textList, usage, wordOf } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Definition, Parsed } from '../../define-command.ts';
 import { defineGroup, verb } from '../../define-group.ts';
@@ -86,7 +86,7 @@ export const userCommand: Definition = defineGroup({
 });
 
 async function runCreate({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
-  const role = roleOf(options['role']);
+  const role = wordOf('--role', options['role'], roles);
   if (role === undefined) throw usage(`--role is required: ${roleHelp}`);
   const body = {
     name,
@@ -101,7 +101,7 @@ async function runCreate({ args: [name = ''], options }: Parsed, context: CliCon
 async function runInvite({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
   const body = {
     name,
-    role: roleOf(options['role']),
+    role: wordOf('--role', options['role'], roles),
     projects: someOf(options['project']),
     lifetimeMs: lifetimeOf(options['expires']),
   };
@@ -136,7 +136,7 @@ async function runUpdate({ args: [name = ''], options }: Parsed, context: CliCon
   if (named !== undefined && options['allProjects'] === true)
     throw usage('--project and --all-projects exclude each other');
   const body = {
-    role: roleOf(options['role']),
+    role: wordOf('--role', options['role'], roles),
     projects: options['allProjects'] === true ? null : named,
     addedProjects: someOf(options['projectAdd']),
     removedProjects: someOf(options['projectRm']),
@@ -205,13 +205,6 @@ async function runListTokens({ args: [name], options }: Parsed, context: CliCont
   const columns = { ID: 'ID', User: 'USER', Created: 'CREATED', Expires: 'EXPIRES' };
   const format = options['quiet'] === true ? '{{.ID}}' : String(options['format']);
   await context.out.write(formatRows(format, { columns, shown: Object.keys(columns), rows }));
-}
-
-function roleOf(given: unknown): Role | undefined {
-  const role = roles.find((one) => one === given);
-  if (role === undefined && given !== undefined)
-    throw usage(`--role takes ${roleHelp}, not "${text(given)}"`);
-  return role;
 }
 
 function someOf(given: unknown): readonly string[] | undefined {
