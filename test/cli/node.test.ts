@@ -139,6 +139,11 @@ test('`node ps` shows how earlier containers of a slot ended', async () => {
 });
 
 test('invalid values of flags are rejected before anything is changed', async () => {
+  await expect(
+    answered(nodeCommand, null, ['update', '--label-add', '=ssd', 'n1']),
+  ).rejects.toMatchObject({
+    message: 'invalid label "=ssd": empty name',
+  });
   await expect(run(nodes[0], 'update', '--availability', 'off', 'a')).rejects.toMatchObject({
     code: 'CLI_USAGE',
     message: '--availability takes active, pause or drain, not "off"',

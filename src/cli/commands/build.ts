@@ -11,6 +11,7 @@ import {
 } from '../../deploy/build/build-values.ts';
 import type { BuildInput } from '../../deploy/build/build-input.ts';
 import { declareOtherFlags } from '../build/other-flags.ts';
+import { collectText } from '../filters.ts';
 import { notSupported } from '../refuse-flags.ts';
 import { readOutputs, writeOutputs } from '../build/outputs.ts';
 import { runBuild } from '../../deploy/build/run-build.ts';
@@ -22,9 +23,6 @@ import { readPairs } from '../read-pairs.ts';
 import { printModes } from '../print/modes.ts';
 import { followDeploy } from '../follow-deploy.ts';
 import { loginsOf } from '../registry-logins.ts';
-
-/** NOTE: options that start with `--no-` are `true` by default. */
-const collect = (value: string, before: unknown): readonly string[] => [...textList(before), value];
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -74,30 +72,34 @@ function declare(command: Command): Command {
   command
     .description('Build an image from a Dockerfile')
     .argument('<path|url|->')
-    .option('--add-host <host:ip>', 'Add a custom host-to-IP mapping', collect)
-    .option('--build-arg <name=value>', 'Set build-time variables', collect)
+    .option('--add-host <host:ip>', 'Add a custom host-to-IP mapping', collectText)
+    .option('--build-arg <name=value>', 'Set build-time variables', collectText)
     .option(
       '--build-context <name=value>',
       'Additional build contexts: a path, a URL or docker-image://name',
-      collect,
+      collectText,
     )
-    .option('--cache-from <source>', 'External cache sources: an image, or type=registry|local', collect)
-    .option('--cache-to <target>', 'Cache export destinations: type=inline|registry|local', collect)
+    .option(
+      '--cache-from <source>',
+      'External cache sources: an image, or type=registry|local',
+      collectText,
+    )
+    .option('--cache-to <target>', 'Cache export destinations: type=inline|registry|local', collectText)
     .option('--check', 'Check the Dockerfile without building')
     .option('-f, --file <path>', 'Name of the Dockerfile (default: "PATH/Dockerfile")')
     .option('--iidfile <path>', 'Write the image ID to a file')
-    .option('--label <name=value>', 'Set metadata for an image', collect)
+    .option('--label <name=value>', 'Set metadata for an image', collectText)
     .option('--metadata-file <path>', 'Write build result metadata to a file')
     .option(
       '--network <mode>',
       'Set the networking mode for the "RUN" instructions during build: default, none or host',
     )
     .option('--no-cache', 'Do not use cache when building the image')
-    .option('--no-cache-filter <stages>', 'Do not cache specified stages', collect)
+    .option('--no-cache-filter <stages>', 'Do not cache specified stages', collectText)
     .option(
       '-o, --output <target>',
       'Output destination: a directory, "-", or type=local|tar|docker|oci|registry,dest=path',
-      collect,
+      collectText,
     )
     .option('--platform <platform>', 'Set target platform for build')
     .option('--progress <mode>', 'Set type of progress output: auto, plain, tty, quiet or rawjson')
@@ -107,13 +109,13 @@ function declare(command: Command): Command {
     .option(
       '--secret <fields>',
       'Secret to expose to the build: id=token,src=file or id=token,env=NAME',
-      collect,
+      collectText,
     )
     .option('--shm-size <bytes>', 'Shared memory size for build containers')
-    .option('--ssh <id[=socket|key]>', 'SSH agent socket or keys to expose to the build', collect)
-    .option('-t, --tag <name>', 'Name and optionally a tag for the image', collect)
+    .option('--ssh <id[=socket|key]>', 'SSH agent socket or keys to expose to the build', collectText)
+    .option('-t, --tag <name>', 'Name and optionally a tag for the image', collectText)
     .option('--target <stage>', 'Set the target build stage to build')
-    .option('--ulimit <limit>', 'Ulimit options', collect);
+    .option('--ulimit <limit>', 'Ulimit options', collectText);
   return declareOtherFlags(command);
 }
 

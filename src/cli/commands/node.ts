@@ -1,7 +1,7 @@
 import { inspectNode, listNodes, type NodeSummary, removeNode, updateNode } from '../../api/nodes.ts';
 import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { moveNodeData } from '../../api/volume-data.ts';
-import { usage, wordOf } from '../compose/options.ts';
+import { textList, usage, wordOf } from '../compose/options.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { dataText } from '../../model/data/data-record.ts';
@@ -14,6 +14,7 @@ import { inspectedNode, nodeColumns, nodeRow, prettyNode } from '../print/node-t
 import { plainLine } from '../print/plain-text.ts';
 import { formatRows } from '../print/rows.ts';
 import { defineGroup } from '../define-group.ts';
+import { readPairs } from '../read-pairs.ts';
 import { printTasks, taskFilterNames, taskFlags } from '../task-list.ts';
 import { collectText, readFilters } from '../filters.ts';
 import { matchesNode, nodeFilters } from '../../docker/swarm/nodes.ts';
@@ -100,7 +101,7 @@ async function runUpdate({ args: names, options }: Parsed, context: CliContext):
   const [node = ''] = names;
   const availability = wordOf('--availability', options['availability'], ['active', 'pause', 'drain']);
   const role = wordOf('--role', options['role'], ['worker', 'manager']);
-  const forgottenData = listOf(options['forgetData']).map(cleanPath);
+  const forgottenData = textList(options['forgetData']).map(cleanPath);
   const client = await context.daemon();
   const isMoving = options['moveData'] === true;
   if (isMoving && (availability ?? (await client.call(inspectNode, { node })).availability) !== 'drain')
@@ -110,8 +111,8 @@ async function runUpdate({ args: names, options }: Parsed, context: CliContext):
     body: {
       availability,
       role,
-      addedLabels: Object.fromEntries(listOf(options['labelAdd']).map(labelOf)),
-      removedLabels: listOf(options['labelRm']),
+      addedLabels: readPairs('label', options['labelAdd']),
+      removedLabels: textList(options['labelRm']),
       ...(forgottenData.length === 0 ? {} : { forgottenData }),
     },
   });
@@ -138,15 +139,6 @@ async function warnOfStaying(node: NodeSummary, context: CliContext): Promise<vo
     context.err.write(`${plainLine(`draining does not move the data on ${node.hostname}: ${data}`)}\n`);
   if (node.data?.some((one) => one.kind !== 'path') === true)
     context.err.write(`to move its volumes: flotilla node update --move-data ${node.hostname}\n`);
-}
-
-function listOf(given: unknown): string[] {
-  return Array.isArray(given) ? given.map(String) : [];
-}
-
-function labelOf(given: string): readonly [string, string] {
-  const equals = given.indexOf('=');
-  return equals < 0 ? [given, ''] : [given.slice(0, equals), given.slice(equals + 1)];
 }
 
 function roleCommand(verb: 'promote' | 'demote'): Definition {

@@ -1,15 +1,14 @@
 import { listReceivers, putReceiver, removeReceiver, testReceiver } from '../../api/notifications.ts';
 import { counted } from '../../base/units.ts';
 import { receiverTypes } from '../../model/problems/notifications.ts';
-import { text, wordOf } from '../compose/options.ts';
+import { text, textList, wordOf } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
+import { collectText } from '../filters.ts';
 import { readTextInput } from '../open-input.ts';
 import { formatRows } from '../print/rows.ts';
 import { formatHelp } from '../print/run-rows.ts';
-
-const collect = (value: string, before: readonly string[] = []): string[] => [...before, value];
 
 const add = defineCommand('notify add', runAdd, (command) =>
   command
@@ -17,10 +16,10 @@ const add = defineCommand('notify add', runAdd, (command) =>
     .argument('<name>')
     .argument('<url>', 'An http(s) or smtp(s) URL; - reads it from standard input')
     .option('--type <type>', `${receiverTypes.join(', ')} (default: by the URL)`)
-    .option('--app <application>', 'Only this application; can be repeated', collect)
+    .option('--app <application>', 'Only this application; can be repeated', collectText)
     .option('--severity <severity>', 'critical leaves out warnings (default: warning)')
     .option('--releases', 'Also send a message for each release')
-    .option('--to <address>', 'Where e-mail goes; can be repeated', collect)
+    .option('--to <address>', 'Where e-mail goes; can be repeated', collectText)
     .option('--from <address>', 'The sender of e-mail (default: the user in the URL)'),
 );
 
@@ -54,13 +53,12 @@ async function runAdd(
   { args: [name = '', url = ''], options }: Parsed,
   context: CliContext,
 ): Promise<void> {
-  const listOf = (key: string): string[] => [options[key] ?? []].flat().map(String);
   const body = {
     type: wordOf('--type', options['type'], receiverTypes),
     severity: wordOf('--severity', options['severity'], ['warning', 'critical']),
-    projects: listOf('app'),
+    projects: textList(options['app']),
     withReleases: options['releases'] === true,
-    to: listOf('to'),
+    to: textList(options['to']),
     from: text(options['from']) ?? undefined,
     url:
       url === '-' ? (await readTextInput('-', context, { what: 'a URL', maxBytes: 4096 })).trim() : url,

@@ -2,7 +2,7 @@ import { listServices } from '../../api/services.ts';
 import { listProjects } from '../../api/projects.ts';
 import { listTasks } from '../../api/tasks.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { wordOf } from '../compose/options.ts';
+import { textList, wordOf } from '../compose/options.ts';
 import { runCompose } from '../compose/program.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
@@ -79,7 +79,7 @@ async function runDeploy({ args: names, options }: Parsed, context: CliContext):
 }
 
 function filesOf(given: unknown): readonly string[] {
-  return Array.isArray(given) ? given.flatMap((file) => ['-f', String(file)]) : [];
+  return textList(given).flatMap((file) => ['-f', file]);
 }
 
 const configCommand = defineCommand('stack config', runConfig, (command) =>
