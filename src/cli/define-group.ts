@@ -1,9 +1,8 @@
 import { Command } from 'commander';
-import { AppError } from '../base/app-error.ts';
-import { nearestWord } from '../base/nearest.ts';
 import { type CliContext, ExitWith } from './context.ts';
 import { defineCommand, type Definition, parse, type Parsed } from './define-command.ts';
-import { declareRefusedCommand, notSupported } from './refuse-flags.ts';
+import { declareRefusedCommand } from './refuse-flags.ts';
+import { unknownCommand } from './unknown-command.ts';
 
 type Load = () => Promise<Definition>;
 
@@ -42,7 +41,11 @@ export function defineGroup(group: Group): Definition {
       }
       const name = group.aliases?.[given] ?? given;
       const command = Object.hasOwn(group.commands, name) ? group.commands[name] : undefined;
-      if (command === undefined) throw unknownCommand(group, given);
+      if (command === undefined)
+        throw unknownCommand(`flotilla ${group.name}`, given, {
+          known: Object.keys(group.commands),
+          refused: group.notYet,
+        });
       await (await (typeof command === 'function' ? command : command.load)()).run(rest, context);
     },
     describe,
@@ -70,20 +73,6 @@ export async function withSubcommands(
   }
   for (const [name, reason] of Object.entries(notYet)) declareRefusedCommand(parent, name, reason);
   return parent;
-}
-
-function unknownCommand({ name, commands, notYet = {} }: Group, given: string): AppError {
-  const words = ['flotilla', name].join(' ');
-  if (Object.hasOwn(notYet, given)) return notSupported(`${words} ${given}`, notYet[given] ?? '');
-  const nearest = nearestWord(given, Object.keys(commands));
-  return new AppError({
-    code: 'CLI_UNKNOWN_COMMAND',
-    message: `${words} has no command \`${given}\``,
-    hint:
-      nearest === undefined
-        ? `${words} --help lists the commands`
-        : `did you mean \`${words} ${nearest}\`?`,
-  });
 }
 
 function helpOf({ name, about }: Group, described: Command): string {

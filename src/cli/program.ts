@@ -61,7 +61,8 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
   if (name === 'help') return run([...rest, '--help'], context);
   if (name === undefined) return context.out.write(helpPage(root, commands));
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
-  if (command === undefined) throw unknownCommand(name, Object.keys(commands));
+  if (command === undefined)
+    throw unknownCommand('flotilla', name, { known: Object.keys(commands), refused: notYet });
   if (localCommands.includes(name))
     (await import('./remote/stay-local.ts')).stayLocal([name, ...rest], context);
   await (await command.load()).run(rest, context);

@@ -13,16 +13,27 @@ export const notYet: Readonly<Record<string, string>> = {
 /** Commands of `compose` that people type without it. */
 const ofCompose: readonly string[] = ['up', 'down', 'ls'];
 
-/** Explains an unknown command: it is not supported yet, belongs to `compose`, or is misspelled. */
-export function unknownCommand(name: string, known: readonly string[]): AppError {
-  if (Object.hasOwn(notYet, name)) return notSupported(`flotilla ${name}`, notYet[name] ?? '');
-  const nearest = ofCompose.includes(name) ? `compose ${name}` : nearestWord(name, known);
+/**
+ * Explains an unknown command: it is not supported yet, belongs to `compose`, or is misspelled.
+ * `words`: those before it, such as `flotilla image`. `refused`: the commands that are not supported there.
+ */
+export function unknownCommand(
+  words: string,
+  name: string,
+  {
+    known,
+    refused = {},
+  }: { readonly known: readonly string[]; readonly refused?: typeof notYet | undefined },
+): AppError {
+  if (Object.hasOwn(refused, name)) return notSupported(`${words} ${name}`, refused[name] ?? '');
+  const nearest =
+    words === 'flotilla' && ofCompose.includes(name) ? `compose ${name}` : nearestWord(name, known);
   return new AppError({
     code: 'CLI_UNKNOWN_COMMAND',
-    message: `flotilla has no command \`${name}\``,
+    message: `${words} has no command \`${name}\``,
     hint:
       nearest === undefined
-        ? 'run flotilla help to list the commands'
-        : `did you mean \`flotilla ${nearest}\`?`,
+        ? `run ${words} help to list the commands`
+        : `did you mean \`${words} ${nearest}\`?`,
   });
 }

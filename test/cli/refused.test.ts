@@ -3,7 +3,7 @@ import { buildCommand } from '../../src/cli/commands/build.ts';
 import { rmCommand } from '../../src/cli/commands/rm.ts';
 import { refuseGlobalFlags } from '../../src/cli/compose/not-yet.ts';
 import { withoutPulls } from '../../src/cli/print/progress.ts';
-import { unknownCommand } from '../../src/cli/unknown-command.ts';
+import { notYet, unknownCommand } from '../../src/cli/unknown-command.ts';
 import type { ChangeEvent, ProgressEvent } from '../../src/model/progress.ts';
 import { answered } from './answered.ts';
 
@@ -14,7 +14,10 @@ describe('an unknown command', () => {
     ['xyzzy', 'CLI_UNKNOWN_COMMAND', 'run flotilla help to list the commands'],
     ['constructor', 'CLI_UNKNOWN_COMMAND', 'run flotilla help to list the commands'],
   ] as const)('%s', ([word, code, hint]) => {
-    const error = unknownCommand(word, ['compose', 'images', 'ps']);
+    const error = unknownCommand('flotilla', word, {
+      known: ['compose', 'images', 'ps'],
+      refused: notYet,
+    });
     expect(error.code).toBe(code);
     expect(error.hint).toContain(hint);
   });

@@ -1,11 +1,11 @@
 import { Command, CommanderError, Option } from 'commander';
 import { AppError } from '../../base/app-error.ts';
-import { nearestWord } from '../../base/nearest.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { addConfigCommand } from '../compose-config-flags.ts';
 import type { Definition } from '../define-command.ts';
 import { collectText as collect } from '../filters.ts';
 import { acceptValues } from '../switches.ts';
+import { unknownCommand } from '../unknown-command.ts';
 import { addBackupCommands } from './backup-commands.ts';
 import { addBridge } from './bridge-commands.ts';
 import type { ComposeFlags, Settings } from './flags.ts';
@@ -48,14 +48,8 @@ export async function runCompose(
     // Scripts call it without a command to see whether it exists.
     if (error.code === 'commander.help') return context.out.write(program.helpInformation());
     if (error.code === 'commander.helpDisplayed') throw new ExitWith(error.exitCode);
-    if (error.code === 'commander.unknownCommand') {
-      const name = /'(.*?)'/.exec(error.message)?.[1] ?? '';
-      throw new AppError({
-        code: 'CLI_UNKNOWN_COMMAND',
-        message: `flotilla compose has no command \`${name}\``,
-        hint: didYouMean(name, program),
-      });
-    }
+    if (error.code === 'commander.unknownCommand')
+      throw unknownIn(program, /'(.*?)'/.exec(error.message)?.[1] ?? '');
     throw new AppError({
       code: 'CLI_USAGE',
       message: error.message.replace(/^error: /, ''),
@@ -167,25 +161,14 @@ function addHelp(program: Command): void {
         const command = program.commands.find(
           (one) => one.name() === name || one.aliases().includes(name),
         );
-        if (command === undefined)
-          throw new AppError({
-            code: 'CLI_UNKNOWN_COMMAND',
-            message: `flotilla compose has no command \`${name}\``,
-            hint: didYouMean(name, program),
-          });
+        if (command === undefined) throw unknownIn(program, name);
         command.outputHelp();
       }
     });
 }
 
-function didYouMean(name: string, program: Command): string {
-  const nearest = nearestWord(
-    name,
-    program.commands.map((one) => one.name()),
-  );
-  return nearest === undefined
-    ? 'run flotilla compose --help to list the commands'
-    : `did you mean \`flotilla compose ${nearest}\`?`;
+function unknownIn(program: Command, name: string): AppError {
+  return unknownCommand(program.name(), name, { known: program.commands.map((one) => one.name()) });
 }
 
 /** Applies the COMPOSE_… variables, and warns about those that have no effect. */
