@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { containerLogs, inspectContainer } from '../../api/containers.ts';
 import { AppError } from '../../base/app-error.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
-import { text, timeFlag, usage } from '../compose/options.ts';
+import { tailFlag, timeFlag } from '../compose/options.ts';
 import { gatherOutput } from '../gather-output.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { declareIgnored } from '../refuse-flags.ts';
@@ -26,12 +26,9 @@ export function logsFlags(command: Command): Command {
 }
 
 export async function runLogs({ args: names, options }: Parsed, context: CliContext): Promise<void> {
-  const tail = text(options['tail']) ?? 'all';
-  if (tail !== 'all' && !/^\d+$/.test(tail))
-    throw usage(`--tail takes a number of lines or all, not "${tail}"`);
   const range = {
     follow: options['follow'] === true,
-    tail: tail === 'all' ? undefined : Number(tail),
+    tail: tailFlag(options['tail']) ?? undefined,
     since: timeFlag('--since', options['since'], context.nowMs()) ?? undefined,
     until: timeFlag('--until', options['until'], context.nowMs()) ?? undefined,
   };

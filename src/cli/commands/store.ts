@@ -17,7 +17,7 @@ import { errorFromEnvelope, isErrorEnvelope } from '../../base/error-envelope.ts
 import { parseJson } from '../../base/record.ts';
 import { localDaemon } from '../../os/rootless/own-daemon.ts';
 import { run } from '../../os/spawn.ts';
-import { wordOf } from '../compose/options.ts';
+import { usage, wordOf } from '../compose/options.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { initHelp, repositoryFlags } from './backups/flags.ts';
@@ -275,10 +275,6 @@ function failureOf(stderr: string): AppError {
     code: 'BASE_INTERNAL',
     message: `the operation failed without an error message: ${stderr.slice(0, 500)}`,
   });
-}
-
-function usage(message: string, hint: string): AppError {
-  return new AppError({ code: 'CLI_USAGE', message, hint });
 }
 
 function pretty(value: unknown): string {

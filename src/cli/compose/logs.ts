@@ -3,7 +3,7 @@ import { followProject } from '../follow-logs.ts';
 import { gatherOutput } from '../gather-output.ts';
 import { printModes } from '../print/modes.ts';
 import { checkServices, projectNameOf } from './project-name.ts';
-import { text, timeFlag, usage, wholeNumber } from './options.ts';
+import { tailFlag, timeFlag, usage, wholeNumber } from './options.ts';
 import type { ComposeFlags } from './flags.ts';
 
 /** With `-f`, follows until every container has exited. Ctrl-C detaches immediately. */
@@ -14,9 +14,7 @@ export async function logs(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const project = await projectNameOf(context, flags);
-  const tail = text(options['tail']) ?? 'all';
-  if (tail !== 'all' && !/^\d+$/.test(tail))
-    throw usage(`--tail takes a number of lines or all, not "${tail}"`);
+  const tail = tailFlag(options['tail']);
   const client = await context.daemon();
   const isPrevious = options['previous'] === true;
   if (isPrevious && options['follow'] === true) throw usage('--previous and --follow are incompatible');
@@ -36,7 +34,7 @@ export async function logs(
       signal: end.signal,
       isPrevious,
       follow: options['follow'] === true,
-      tail: tail === 'all' ? null : Number(tail),
+      tail,
       since: timeFlag('--since', options['since'], context.nowMs()),
       untilMs: timeFlag('--until', options['until'], context.nowMs()),
       index: wholeNumber('--index', options['index']),

@@ -49,8 +49,8 @@ export function timeFlag(flag: string, value: unknown, nowMs: number): number | 
   return time;
 }
 
-export function usage(message: string): AppError {
-  return new AppError({ code: 'CLI_USAGE', message });
+export function usage(message: string, hint?: string): AppError {
+  return new AppError({ code: 'CLI_USAGE', message, hint });
 }
 
 /** One of `words`; undefined if none was given. Errors: CLI_USAGE. */
@@ -69,4 +69,12 @@ export function wordOf(flag: string, value: unknown, words: readonly string[]): 
   if (word !== undefined || value === undefined) return word;
   const listed = `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
   throw usage(`${flag} takes ${listed}, not "${String(value)}"`);
+}
+
+/** Parses `--tail`. null: all lines. */
+export function tailFlag(value: unknown): number | null {
+  const tail = text(value) ?? 'all';
+  if (tail !== 'all' && !/^\d+$/.test(tail))
+    throw usage(`--tail takes a number of lines or all, not "${tail}"`);
+  return tail === 'all' ? null : Number(tail);
 }
