@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import type { ServiceSummary } from '../api/services.ts';
+import { formatFlag } from './compose/options.ts';
 import type { CliContext } from './context.ts';
-import { formatRows } from './print/rows.ts';
+import { listText } from './print/rows.ts';
 import { serviceColumns, serviceRow } from './print/service-rows.ts';
 import { collectText } from './filters.ts';
 import type { Filters } from '../docker/filters.ts';
@@ -11,7 +12,7 @@ import { matchesService, serviceFilters } from '../docker/swarm/services.ts';
 export function serviceFlags(command: Command): Command {
   return command
     .option('-f, --filter <filter>', `Filter output: ${serviceFilters.join(', ')}`, collectText)
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('-q, --quiet', 'Only display IDs');
 }
 
@@ -22,13 +23,5 @@ export function printServices(
   filters: Filters,
 ): void {
   const rows = services.filter((one) => matchesService(one, filters)).map(serviceRow);
-  context.out.write(
-    options['quiet'] === true
-      ? rows.map((row) => `${row['ID'] ?? ''}\n`).join('')
-      : formatRows(String(options['format']), {
-          columns: serviceColumns,
-          shown: Object.keys(serviceColumns),
-          rows,
-        }),
-  );
+  context.out.write(listText(options, { columns: serviceColumns, rows }));
 }

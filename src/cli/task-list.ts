@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import type { TaskSummary } from '../api/tasks.ts';
+import { formatFlag } from './compose/options.ts';
 import type { CliContext } from './context.ts';
 import { formatRows } from './print/rows.ts';
-import { desiredText, shownTaskFields, taskColumns, taskRows } from './print/task-rows.ts';
+import { desiredText, taskColumns, taskRows } from './print/task-rows.ts';
 import { collectText } from './filters.ts';
 import type { Filters } from '../docker/filters.ts';
 import { matchesTaskSummary } from '../docker/swarm/tasks.ts';
@@ -14,7 +15,7 @@ export const taskFilterNames: readonly string[] = ['desired-state', 'id', 'name'
 export function taskFlags(command: Command): Command {
   return command
     .option('-f, --filter <filter>', `Filter output: ${taskFilterNames.join(', ')}`, collectText)
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('--no-resolve', 'Do not map IDs to Names')
     .option('--no-trunc', 'Do not truncate output')
     .option('-q, --quiet', 'Only display task IDs');
@@ -37,7 +38,5 @@ export function printTasks(
     isTruncated: options['trunc'] !== false,
     isResolved: options['resolve'] !== false,
   });
-  context.out.write(
-    formatRows(String(options['format']), { columns: taskColumns, shown: shownTaskFields, rows }),
-  );
+  context.out.write(formatRows(String(options['format']), { columns: taskColumns, rows }));
 }

@@ -2,6 +2,7 @@ import { createData, type DataSummary, inspectData, listData, removeData } from 
 import { dataFilters, dataJson, matchesData } from '../../docker/swarm/data.ts';
 import { base64FromBytes } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
+import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { inspectEach } from '../inspect-each.ts';
@@ -9,7 +10,7 @@ import { readInput } from '../open-input.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { prettyData } from '../print/data-text.ts';
 import { spanText } from '../print/human.ts';
-import { type Columns, formatRows, type Row } from '../print/rows.ts';
+import { type Columns, listText, type Row } from '../print/rows.ts';
 import { readPairs } from '../read-pairs.ts';
 import { declareRefused } from '../refuse-flags.ts';
 import { defineGroup } from '../define-group.ts';
@@ -87,7 +88,7 @@ function lsCommand(kind: Kind): Definition {
     command
       .description(`List ${kind}s`)
       .option('-f, --filter <filter>', `Filter output: ${dataFilters.join(', ')}`, collectText)
-      .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+      .option(...formatFlag)
       .option('-q, --quiet', 'Only display IDs'),
   );
 }
@@ -96,11 +97,10 @@ async function runLs(kind: Kind, { options }: Parsed, context: CliContext): Prom
   const filters = readFilters(options['filter'], dataFilters);
   const client = await context.daemon();
   const found = (await client.call(listData, { kind })).filter((one) => matchesData(one, filters));
-  if (options['quiet'] === true) return context.out.write(found.map((one) => `${one.id}\n`).join(''));
   const rows = found.map((one) => rowOf(one, Date.now()));
   const shown = ['ID', 'Name', ...(kind === 'secret' ? ['Driver'] : []), 'CreatedAt', 'UpdatedAt'];
   const labels = found.map((one) => one.labels);
-  context.out.write(formatRows(String(options['format']), { columns, shown, rows, labels }));
+  context.out.write(listText(options, { columns, shown, rows, labels }));
 }
 
 function rowOf(one: DataSummary, nowMs: number): Row {

@@ -2,11 +2,12 @@ import { type HistoryEntry, imageHistory } from '../../api/image-transfers.ts';
 import { inspectImage } from '../../api/images.ts';
 import { shorten } from '../../base/shorten.ts';
 import { listedSize } from '../../base/units.ts';
+import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { needPlatform, platformFlag } from '../image-platform.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { spanText } from '../print/human.ts';
-import { type Columns, formatRows, type Row } from '../print/rows.ts';
+import { type Columns, listText, type Row } from '../print/rows.ts';
 import { switchValue } from '../switches.ts';
 
 const columns: Columns = {
@@ -24,7 +25,7 @@ export const historyCommand: Definition = defineCommand('history', runHistory, (
   command
     .description('Show the history of an image')
     .argument('<image>')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('-H, --human [bool]', 'Print sizes and dates in human readable format', 'true')
     .option('--no-trunc', "Don't truncate output")
     .option(...platformFlag)
@@ -42,9 +43,7 @@ async function runHistory({ args: names, options }: Parsed, context: CliContext)
   const rows = entries.map((entry, index) =>
     rowOf(entry, { id: index === 0 ? id : null, isTruncated, isHuman, nowMs: context.nowMs() }),
   );
-  if (options['quiet'] === true)
-    return context.out.write(rows.map((row) => `${row['ID'] ?? ''}\n`).join(''));
-  context.out.write(formatRows(String(options['format']), { columns, shown, rows }));
+  context.out.write(listText(options, { columns, shown, rows }));
 }
 
 type RowOptions = {

@@ -1,4 +1,5 @@
 import { inspectImage, listImages } from '../../api/images.ts';
+import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { declareRefused } from '../refuse-flags.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -14,7 +15,7 @@ export const imagesCommand: Definition = defineCommand('images', runImages, (com
     .option('-a, --all', 'Show all images')
     .option('--digests', 'Show digests')
     .option('-f, --filter <filter>', `Filter output: ${imageFilters.join(', ')}`, collectText)
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('--no-trunc', "Don't truncate output")
     .option('-q, --quiet', 'Only show image IDs'),
 );

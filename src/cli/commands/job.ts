@@ -1,26 +1,25 @@
 import { type ListedJob, listJobs, runJob } from '../../api/schedules.ts';
 import { AppError } from '../../base/app-error.ts';
 import { awaitRun } from '../await-run.ts';
+import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
-import { formatRows } from '../print/rows.ts';
-import { formatHelp, runsText, timetableCells, timetableColumns } from '../print/run-rows.ts';
+import { listText } from '../print/rows.ts';
+import { runsText, timetableCells, timetableColumns } from '../print/run-rows.ts';
 import { jobsNamed } from '../service-names.ts';
 import { logsFlags, runLogs } from './logs.ts';
 import { scopedName } from '../../model/services/names.ts';
 
 const ls = defineCommand('job ls', runLs, (command) =>
-  command
-    .description('List jobs with their next and last runs')
-    .option('--format <format>', formatHelp, 'table'),
+  command.description('List jobs with their next and last runs').option(...formatFlag),
 );
 
 const history = defineCommand('job history', runHistory, (command) =>
   command
     .description('List the last runs of a job')
     .argument('<job>')
-    .option('--format <format>', formatHelp, 'table'),
+    .option(...formatFlag),
 );
 
 const logs = defineCommand('job logs', runJobLogs, (command) =>
@@ -55,9 +54,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
     State: job.state,
     ...timetableCells(job, context.nowMs()),
   }));
-  await context.out.write(
-    formatRows(String(options['format']), { columns, shown: Object.keys(columns), rows }),
-  );
+  await context.out.write(listText(options, { columns, rows }));
 }
 
 async function runHistory({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {

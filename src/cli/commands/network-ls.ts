@@ -1,8 +1,9 @@
 import { type ListedNetwork, listNetworks } from '../../api/networks.ts';
+import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { goTime } from '../print/image-rows.ts';
-import { type Columns, formatRows, type Row } from '../print/rows.ts';
+import { type Columns, listText, type Row } from '../print/rows.ts';
 import { collectText, readFilters } from '../filters.ts';
 import { matchesNetwork, networkFilters } from '../../docker/networks/filters.ts';
 
@@ -22,7 +23,7 @@ export const networkLsCommand: Definition = defineCommand('network ls', runNetwo
   command
     .description('List networks')
     .option('-f, --filter <filter>', `Filter output: ${networkFilters.join(', ')}`, collectText)
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('--no-trunc', 'Do not truncate the output')
     .option('-q, --quiet', 'Only display network IDs'),
 );
@@ -37,11 +38,9 @@ async function runNetworkLs({ options }: Parsed, context: CliContext): Promise<v
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const rows = networks.map((one) => rowOf(one, options['trunc'] !== false));
-  if (options['quiet'] === true)
-    return context.out.write(rows.map((row) => `${row['ID'] ?? ''}\n`).join(''));
   const shown = ['ID', 'Name', 'Driver', 'Scope'];
   const labels = networks.map((one) => one.labels);
-  context.out.write(formatRows(String(options['format']), { columns, shown, rows, labels }));
+  context.out.write(listText(options, { columns, shown, rows, labels }));
 }
 
 function rowOf(one: ListedNetwork, isTruncated: boolean): Row {

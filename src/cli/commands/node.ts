@@ -1,7 +1,7 @@
 import { inspectNode, listNodes, type NodeSummary, removeNode, updateNode } from '../../api/nodes.ts';
 import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { moveNodeData } from '../../api/volume-data.ts';
-import { textList, usage, wordOf } from '../compose/options.ts';
+import { formatFlag, textList, usage, wordOf } from '../compose/options.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { dataText } from '../../model/data/data-record.ts';
@@ -40,7 +40,7 @@ const lsCommand = defineCommand('node ls', runLs, (command) =>
   command
     .description('List nodes in the swarm')
     .option('-f, --filter <filter>', `Filter output: ${nodeFilters.join(', ')}`, collectText)
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('-q, --quiet', 'Only display IDs'),
 );
 

@@ -1,14 +1,13 @@
 import { listReceivers, putReceiver, removeReceiver, testReceiver } from '../../api/notifications.ts';
 import { counted } from '../../base/units.ts';
 import { receiverTypes } from '../../model/problems/notifications.ts';
-import { text, textList, wordOf } from '../compose/options.ts';
+import { formatFlag, text, textList, wordOf } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
 import { collectText } from '../filters.ts';
 import { readTextInput } from '../open-input.ts';
-import { formatRows } from '../print/rows.ts';
-import { formatHelp } from '../print/run-rows.ts';
+import { listText } from '../print/rows.ts';
 
 const add = defineCommand('notify add', runAdd, (command) =>
   command
@@ -24,9 +23,7 @@ const add = defineCommand('notify add', runAdd, (command) =>
 );
 
 const ls = defineCommand('notify ls', runLs, (command) =>
-  command
-    .description('List the receivers of notifications')
-    .option('--format <format>', formatHelp, 'table'),
+  command.description('List the receivers of notifications').option(...formatFlag),
 );
 
 const test = defineCommand('notify test', runTest, (command) =>
@@ -92,9 +89,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
       State: `${failure ?? 'ok'}${waiting === 0 ? '' : ` (${counted(waiting, 'message')} waiting)`}`,
     }),
   );
-  await context.out.write(
-    formatRows(String(options['format']), { columns, shown: Object.keys(columns), rows }),
-  );
+  await context.out.write(listText(options, { columns, rows }));
 }
 
 async function runTest({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {

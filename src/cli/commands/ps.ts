@@ -1,9 +1,9 @@
 import { type ContainerSummary, inspectContainer, listContainers } from '../../api/containers.ts';
 import type { CliContext } from '../context.ts';
-import { wholeNumber } from '../compose/options.ts';
+import { formatFlag, wholeNumber } from '../compose/options.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { containerColumns, containerRow } from '../print/container-rows.ts';
-import { formatRows, type Row } from '../print/rows.ts';
+import { listText, type Row } from '../print/rows.ts';
 import { collectText, readFilters } from '../filters.ts';
 import { containerFilters, containerMatcher, includesStopped } from '../../docker/containers/filters.ts';
 import { serviceNameOf, slotNameOf } from '../../model/services/names.ts';
@@ -15,7 +15,7 @@ export const psCommand: Definition = defineCommand('ps', runPs, (command) =>
     .option('-f, --filter <filter>', `Filter output: ${containerFilters.join(', ')}`, collectText)
     .option('-q, --quiet', 'Only display container IDs')
     .option('--no-trunc', "Don't truncate output")
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('-l, --latest', 'Show the latest created container (includes all states)')
     .option('-n, --last <n>', 'Show n last created containers (includes all states)')
     .option('-s, --size', 'Display total file sizes'),
@@ -44,12 +44,10 @@ async function runPs({ options }: Parsed, context: CliContext): Promise<void> {
   const isTruncated = options['trunc'] !== false;
   const nowMs = context.nowMs();
   const rows = containers.map((one) => rowOf(containerRow(one, { nowMs, isTruncated })));
-  if (options['quiet'] === true)
-    return context.out.write(rows.map((row) => `${row['ID'] ?? ''}\n`).join(''));
   const shown = ['ID', 'Image', 'Command', 'RunningFor', 'Status', 'Ports', 'Names'];
   if (hasSize) shown.push('Size');
   const labels = containers.map(labelsOf);
-  context.out.write(formatRows(format, { columns: containerColumns, shown, rows, labels }));
+  context.out.write(listText(options, { columns: containerColumns, shown, rows, labels }));
 }
 
 /** Only the fields of `docker ps`. */

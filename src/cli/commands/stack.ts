@@ -2,13 +2,13 @@ import { listServices } from '../../api/services.ts';
 import { listProjects } from '../../api/projects.ts';
 import { listTasks } from '../../api/tasks.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { textList, wordOf } from '../compose/options.ts';
+import { formatFlag, textList, wordOf } from '../compose/options.ts';
 import { runCompose } from '../compose/program.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { collectText, readFilters } from '../filters.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
-import { formatRows } from '../print/rows.ts';
+import { listText } from '../print/rows.ts';
 import { declareIgnored } from '../refuse-flags.ts';
 import { defineGroup } from '../define-group.ts';
 import { printServices, serviceFlags } from '../service-list.ts';
@@ -95,9 +95,7 @@ async function runConfig({ options }: Parsed, context: CliContext): Promise<void
 }
 
 const lsCommand = defineCommand('stack ls', runLs, (command) =>
-  command
-    .description('List stacks')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table'),
+  command.description('List stacks').option(...formatFlag),
 );
 
 async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
@@ -111,8 +109,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
     return own.some((one) => one.isAlone) ? [] : [{ Name: name, Services: String(own.length) }];
   });
   const columns = { Name: 'NAME', Services: 'SERVICES' };
-  const shown = Object.keys(columns);
-  context.out.write(formatRows(String(options['format']), { columns, shown, rows }));
+  context.out.write(listText(options, { columns, rows }));
 }
 
 const psCommand = defineCommand('stack ps', runPs, (command) =>

@@ -1,4 +1,5 @@
 import { inspectContainer, listContainers } from '../../api/containers.ts';
+import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { showUsage, type ShownContainer } from '../show-usage.ts';
@@ -8,7 +9,7 @@ export const statsCommand: Definition = defineCommand('stats', runStats, (comman
     .description("Display a live stream of containers' resource usage statistics")
     .argument('[container...]')
     .option('-a, --all', 'Show all containers (default shows just running)')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('--no-stream', 'Disable streaming stats and only pull the first result')
     .option('--no-trunc', 'Do not truncate output'),
 );

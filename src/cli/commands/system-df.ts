@@ -3,6 +3,7 @@ import { listImages } from '../../api/images.ts';
 import { diskUsage } from '../../api/system.ts';
 import { humanSize } from '../../base/units.ts';
 import type { DiskShare } from '../../model/disk-usage.ts';
+import { formatFlag } from '../compose/options.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { detailsOf, detailsText } from '../print/disk-details.ts';
@@ -20,7 +21,7 @@ const columns: Columns = {
 export const systemDfCommand: Definition = defineCommand('system df', runSystemDf, (command) =>
   command
     .description('Show disk usage')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('-v, --verbose', 'Show detailed information on space usage'),
 );
 
@@ -36,7 +37,7 @@ async function runSystemDf({ options }: Parsed, context: CliContext): Promise<vo
     rowOf('Local Volumes', volumes),
     rowOf('Build Cache', buildCache),
   ];
-  context.out.write(formatRows(format, { columns, shown: Object.keys(columns), rows }));
+  context.out.write(formatRows(format, { columns, rows }));
 }
 
 function rowOf(type: string, { totalCount, activeCount, sizeBytes, reclaimableBytes }: DiskShare): Row {

@@ -1,8 +1,9 @@
 import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
+import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { declareRefused } from '../refuse-flags.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
-import { type Columns, formatRows, type Row } from '../print/rows.ts';
+import { type Columns, listText, type Row } from '../print/rows.ts';
 import { labelsText } from './network-ls.ts';
 import { collectText, readFilters } from '../filters.ts';
 import { matchesVolume, volumeFilters } from '../../docker/volumes/volumes.ts';
@@ -20,7 +21,7 @@ export const volumeLsCommand: Definition = defineCommand('volume ls', runVolumeL
     .description('List volumes')
     .option('--all-nodes', 'List the volumes of all nodes, with size, last backup and standby copy')
     .option('-f, --filter <filter>', `Filter output: ${volumeFilters.join(', ')}`, collectText)
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('-q, --quiet', 'Only display volume names'),
 );
 
@@ -40,9 +41,8 @@ export function volumesText(
 ): string {
   const listed = volumes.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const rows = listed.map(rowOf);
-  if (options['quiet'] === true) return rows.map((row) => `${row['Name'] ?? ''}\n`).join('');
   const labels = listed.map((one) => one.labels);
-  return formatRows(String(options['format']), { columns, shown: ['Driver', 'Name'], rows, labels });
+  return listText(options, { columns, shown: ['Driver', 'Name'], rows, labels, key: 'Name' });
 }
 
 function rowOf(one: ListedVolume): Row {

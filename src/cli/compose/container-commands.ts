@@ -3,6 +3,7 @@ import type { CliContext } from '../context.ts';
 import { collectText } from '../filters.ts';
 import { declareIgnored } from '../refuse-flags.ts';
 import type { ComposeFlags } from './flags.ts';
+import { formatFlag } from './options.ts';
 
 /** Declares the commands on existing containers that need no deployment, and `scale`. */
 export function addContainerCommands(
@@ -63,7 +64,7 @@ export function addContainerCommands(
   program
     .command('volumes [services...]')
     .description('List volumes')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('-q, --quiet', 'Only display volume names')
     .action(async (services: string[], options: Record<string, unknown>) =>
       (await import('./volumes.ts')).volumes(context, flags(), services, options),
@@ -132,7 +133,7 @@ export function addContainerCommands(
     .command('stats [service]')
     .description("Display a live stream of containers' resource usage statistics")
     .option('-a, --all', 'Show all containers (default shows just running)')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('--no-stream', 'Disable streaming stats and only pull the first result')
     .option('--no-trunc', 'Do not truncate output')
     .action(async (service: string | undefined, options: Record<string, unknown>) =>

@@ -1,6 +1,13 @@
 import { AppError } from '../../base/app-error.ts';
 import { timeMsOf } from '../../base/duration.ts';
 
+/** The option of the commands that print their list with `listText`. */
+export const formatFlag = [
+  '--format <format>',
+  "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template",
+  'table',
+] as const;
+
 /** Parses the value of an option. */
 export function wholeNumber(flag: string, value: unknown): number | null {
   if (value === undefined) return null;

@@ -6,6 +6,7 @@ import { declareIgnored, declareRefused, declareUnlisted } from '../refuse-flags
 import { declareScanFlags } from '../scan-flags.ts';
 import { addContainerCommands } from './container-commands.ts';
 import type { ComposeFlags } from './flags.ts';
+import { formatFlag } from './options.ts';
 
 function addUp(program: Command, flags: () => ComposeFlags, context: CliContext): void {
   declareRefused(program.command('up [services...]'), {
@@ -243,7 +244,7 @@ export function addReading(program: Command, flags: () => ComposeFlags, context:
     .command('ps [services...]')
     .description('List containers')
     .option('-a, --all', 'Show all stopped containers')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('--filter <filter>', 'Filter services by a property (supported filters: status)', collect)
     .option('--status <status>', 'Filter services by status', collect)
     .option('--services', 'Display services')

@@ -7,8 +7,8 @@ export type Row = Readonly<Record<string, string>>;
 
 export type RowsOptions = {
   readonly columns: Columns;
-  /** The fields of the default table. */
-  readonly shown: readonly string[];
+  /** The fields of the default table; absent: all. */
+  readonly shown?: readonly string[];
   readonly rows: readonly Row[];
   /** The labels of each row, for `{{.Label "name"}}`. */
   readonly labels?: readonly Labels[];
@@ -21,7 +21,10 @@ type Labels = Readonly<Record<string, string>>;
  * `TEMPLATE`.
  * Errors: CLI_TEMPLATE.
  */
-export function formatRows(format: string, { columns, shown, rows, labels }: RowsOptions): string {
+export function formatRows(
+  format: string,
+  { columns, shown = Object.keys(columns), rows, labels }: RowsOptions,
+): string {
   // A shell passes `\t` on unchanged.
   const requested = format.trim().replace(/\\t/g, '\t').replace(/\\n/g, '\n');
   if (requested === '' || requested === 'table') {
@@ -40,6 +43,17 @@ export function formatRows(format: string, { columns, shown, rows, labels }: Row
     headers.split('\t'),
     texts.map((text) => text.split('\t')),
   );
+}
+
+/** The list as the options of a command ask: by `--format`, or with `--quiet` only the field `key` of each row. */
+export function listText(
+  { format, quiet }: Readonly<Record<string, unknown>>,
+  list: RowsOptions & { readonly key?: string },
+): string {
+  const { rows, key = 'ID' } = list;
+  return quiet === true
+    ? rows.map((row) => `${row[key] ?? ''}\n`).join('')
+    : formatRows(String(format), list);
 }
 
 function methodsOf(labels: Labels | undefined): Methods {

@@ -17,8 +17,6 @@ export const taskColumns: Columns = {
   Ports: 'PORTS',
 };
 
-export const shownTaskFields: readonly string[] = Object.keys(taskColumns);
-
 const errorLengthMax = 30;
 
 export function taskRows(

@@ -1,9 +1,9 @@
 import { readAudit } from '../../../api/users.ts';
 import { type AuditEntry, auditOutcomes } from '../../../model/access/audit.ts';
-import { text, timeFlag, wholeNumber, wordOf } from '../../compose/options.ts';
+import { formatFlag, text, timeFlag, wholeNumber, wordOf } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
-import { formatRows, type Row } from '../../print/rows.ts';
+import { listText, type Row } from '../../print/rows.ts';
 
 export const auditCommand: Definition = defineCommand('audit', runAudit, (command) =>
   command
@@ -17,7 +17,7 @@ export const auditCommand: Definition = defineCommand('audit', runAudit, (comman
     .option('--since <string>', 'Only entries since a timestamp, or a time ago ("42m")')
     .option('--until <string>', 'Only entries until a timestamp, or a time ago')
     .option('-n, --tail <number>', 'Only the last entries')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table'),
+    .option(...formatFlag),
 );
 
 const columns = {
@@ -47,7 +47,7 @@ async function runAudit({ options }: Parsed, context: CliContext): Promise<void>
   const rows: Row[] = [];
   for await (const entry of (await context.daemon()).events(readAudit, filter)) rows.push(rowOf(entry));
   const shown = Object.keys(columns).filter((one) => one !== 'Token');
-  await context.out.write(formatRows(String(options['format']), { columns, shown, rows }));
+  await context.out.write(listText(options, { columns, shown, rows }));
 }
 
 function rowOf(entry: AuditEntry): Row {

@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
 import { addPermits, listPermits, removePermits } from '../../../api/permits.ts';
+import { formatFlag } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Definition, Parsed } from '../../define-command.ts';
 import { defineGroup, verb } from '../../define-group.ts';
-import { formatRows } from '../../print/rows.ts';
+import { listText } from '../../print/rows.ts';
 
 const withPermits = (command: Command): Command => command.argument('<project>').argument('<permit...>');
 
@@ -18,13 +19,7 @@ export const permitCommand: Definition = defineGroup({
       withPermits,
     ),
     ...verb('permit ls', 'List permits', list, (command) =>
-      command
-        .argument('[project]')
-        .option(
-          '--format <format>',
-          "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template",
-          'table',
-        ),
+      command.argument('[project]').option(...formatFlag),
     ),
     ...verb('permit rm', 'Withdraw permits', remove, withPermits),
   },
@@ -49,7 +44,5 @@ async function list({ args: [project], options }: Parsed, context: CliContext): 
   const found = await (await context.daemon()).call(listPermits, { project });
   const rows = found.flatMap((one) => one.permits.map((Permit) => ({ Project: one.project, Permit })));
   const columns = { Project: 'PROJECT', Permit: 'PERMIT' };
-  await context.out.write(
-    formatRows(String(options['format']), { columns, shown: Object.keys(columns), rows }),
-  );
+  await context.out.write(listText(options, { columns, rows }));
 }

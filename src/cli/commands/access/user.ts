@@ -11,13 +11,13 @@ import {
 import { AppError } from '../../../base/app-error.ts';
 import { durationMs } from '../../../base/duration.ts';
 import { roles } from '../../../model/access/user.ts';
-import { text, textList, usage, wordOf } from '../../compose/options.ts';
+import { formatFlag, text, textList, usage, wordOf } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Definition, Parsed } from '../../define-command.ts';
 import { defineGroup, verb } from '../../define-group.ts';
 import { eachName } from '../../each-name.ts';
 import { collectText } from '../../filters.ts';
-import { formatRows } from '../../print/rows.ts';
+import { listText } from '../../print/rows.ts';
 
 const roleHelp = 'viewer, deployer or admin';
 const forToken = (command: Command): Command =>
@@ -26,9 +26,7 @@ const forToken = (command: Command): Command =>
     .option('--expires <duration>', 'Validity period of the token, such as 12h or 90d', '90d')
     .option('-q, --quiet', 'Only display the token');
 const forList = (command: Command, quiet: string): Command =>
-  command
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
-    .option('-q, --quiet', quiet);
+  command.option(...formatFlag).option('-q, --quiet', quiet);
 
 const tokenCommand = defineGroup({
   name: 'user token',
@@ -181,8 +179,7 @@ async function runList({ options }: Parsed, context: CliContext): Promise<void> 
     Tokens: 'TOKENS',
     Expires: 'EXPIRES',
   };
-  const format = options['quiet'] === true ? '{{.Name}}' : String(options['format']);
-  await context.out.write(formatRows(format, { columns, shown: Object.keys(columns), rows }));
+  await context.out.write(listText(options, { columns, rows, key: 'Name' }));
 }
 
 async function runListTokens({ args: [name], options }: Parsed, context: CliContext): Promise<void> {
@@ -203,8 +200,7 @@ async function runListTokens({ args: [name], options }: Parsed, context: CliCont
     })),
   );
   const columns = { ID: 'ID', User: 'USER', Created: 'CREATED', Expires: 'EXPIRES' };
-  const format = options['quiet'] === true ? '{{.ID}}' : String(options['format']);
-  await context.out.write(formatRows(format, { columns, shown: Object.keys(columns), rows }));
+  await context.out.write(listText(options, { columns, rows }));
 }
 
 function someOf(given: unknown): readonly string[] | undefined {

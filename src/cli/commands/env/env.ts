@@ -1,13 +1,12 @@
 import { type Command, Option } from 'commander';
 import { changeVariables, listVariables } from '../../../api/revisions.ts';
 import { type Variable, type VariableSet, variableSets } from '../../../model/revisions/variables.ts';
-import { textList, usage } from '../../compose/options.ts';
+import { formatFlag, textList, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { defineGroup } from '../../define-group.ts';
 import { collectText } from '../../filters.ts';
-import { formatRows } from '../../print/rows.ts';
-import { formatHelp } from '../../print/run-rows.ts';
+import { listText } from '../../print/rows.ts';
 import { readDotenvFiles } from './dotenv-files.ts';
 
 function declare(command: Command, about: string): Command {
@@ -26,11 +25,7 @@ const set = defineCommand('env set', runSet, (command) =>
 );
 
 const ls = defineCommand('env ls', runLs, (command) =>
-  declare(command, 'List the variables of an application').option(
-    '--format <format>',
-    formatHelp,
-    'table',
-  ),
+  declare(command, 'List the variables of an application').option(...formatFlag),
 );
 
 const rm = defineCommand('env rm', runRm, (command) =>
@@ -107,9 +102,7 @@ async function runLs(parsed: Parsed, context: CliContext): Promise<void> {
       Value: isSecret === true ? '***' : value,
       Note: [isSecret && 'secret', isInherited && 'inherited'].filter(Boolean).join(', '),
     }));
-  await context.out.write(
-    formatRows(String(parsed.options['format']), { columns, shown: Object.keys(columns), rows }),
-  );
+  await context.out.write(listText(parsed.options, { columns, rows }));
 }
 
 function placeOf({ args: [project = ''], options }: Parsed): {

@@ -1,3 +1,4 @@
+import type { Command } from 'commander';
 import {
   cancelGitRuns,
   type GitSource,
@@ -12,22 +13,16 @@ import {
 } from '../../../api/git.ts';
 import { AppError } from '../../../base/app-error.ts';
 import { type GitRun, stateText } from '../../../model/git.ts';
+import { formatFlag } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
-import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
+import type { Definition, Parsed } from '../../define-command.ts';
 import { defineGroup, verb } from '../../define-group.ts';
 import { spanText } from '../../print/human.ts';
 import { plainLine } from '../../print/plain-text.ts';
-import { type Columns, formatRows, type Row } from '../../print/rows.ts';
+import { type Columns, listText, type Row } from '../../print/rows.ts';
 import { declareSettings, putSource, queuedText } from './git-settings.ts';
 
-type Declare = Parameters<typeof defineCommand>[2];
-
-const withFormat: Declare = (command) =>
-  command.option(
-    '--format <format>',
-    "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template",
-    'table',
-  );
+const withFormat = (command: Command): Command => command.option(...formatFlag);
 
 export const gitCommand: Definition = defineGroup({
   name: 'git',
@@ -105,9 +100,7 @@ async function list({ options }: Parsed, context: CliContext): Promise<void> {
     PublicKey: one.publicKey ?? '',
   }));
   const all = { ...columns, PublicKey: 'PUBLIC KEY' };
-  await context.out.write(
-    formatRows(String(options['format']), { columns: all, shown: Object.keys(columns), rows }),
-  );
+  await context.out.write(listText(options, { columns: all, shown: Object.keys(columns), rows }));
   for (const { project, problem } of sources)
     if (problem !== undefined) await context.err.write(`warning: ${project}: ${plainLine(problem)}\n`);
 }
@@ -129,9 +122,7 @@ async function previews({ args: [project = ''], options }: Parsed, context: CliC
     URL: one.urls.join(', '),
   }));
   const columns = { Name: 'NAME', Branch: 'BRANCH', Commit: 'COMMIT', State: 'STATE', URL: 'URL' };
-  await context.out.write(
-    formatRows(String(options['format']), { columns, shown: Object.keys(columns), rows }),
-  );
+  await context.out.write(listText(options, { columns, rows }));
   const { problem } =
     (await client.call(listGitSources, {})).find((one) => one.project === project) ?? {};
   if (problem !== undefined) await context.err.write(`warning: ${plainLine(problem)}\n`);
@@ -158,9 +149,7 @@ async function runs({ args: [project = ''], options }: Parsed, context: CliConte
     Error: plainLine(run.message?.split('\n')[0] ?? ''),
   });
   const rows = (await (await context.daemon()).call(listGitRuns, { project })).map(rowOf);
-  await context.out.write(
-    formatRows(String(options['format']), { columns: runColumns, shown: Object.keys(runColumns), rows }),
-  );
+  await context.out.write(listText(options, { columns: runColumns, rows }));
 }
 
 async function logs({ args: [project = '', run], options }: Parsed, context: CliContext): Promise<void> {

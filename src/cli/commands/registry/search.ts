@@ -1,11 +1,11 @@
 import { searchImages } from '../../../api/image-transfers.ts';
 import { shorten } from '../../../base/shorten.ts';
-import { wholeNumber } from '../../compose/options.ts';
+import { formatFlag, wholeNumber } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { collectText, readFilters } from '../../filters.ts';
 import { plainLine } from '../../print/plain-text.ts';
-import { formatRows } from '../../print/rows.ts';
+import { listText } from '../../print/rows.ts';
 import { loginsForPull } from '../../registry-logins.ts';
 import { searchFilters, searchMatcher } from '../../../docker/images/filters.ts';
 
@@ -17,7 +17,7 @@ export const searchCommand: Definition = defineCommand('search', runSearch, (com
     .description('Search Docker Hub, or the registry that the term starts with, for images')
     .argument('<term>')
     .option('-f, --filter <filter>', 'Filter output: stars, is-official', collectText)
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('--limit <number>', 'How many results to ask for, from 1 to 100')
     .option('--no-trunc', 'Show whole descriptions'),
 );
@@ -35,7 +35,5 @@ async function runSearch({ args: [term = ''], options }: Parsed, context: CliCon
     StarCount: String(one.stars),
     IsOfficial: one.isOfficial ? '[OK]' : '',
   }));
-  await context.out.write(
-    formatRows(String(options['format']), { columns, shown: Object.keys(columns), rows }),
-  );
+  await context.out.write(listText(options, { columns, rows }));
 }

@@ -7,7 +7,7 @@ import { ensureDir, readTextIfThere, removeTree, writeFileWhole } from '../../..
 import { readConfig, writeConfig } from '../../../os/registry-credentials.ts';
 import { localDaemon } from '../../../os/rootless/own-daemon.ts';
 import { pathExistsSync, listDirSync } from '../../../os/sync-files.ts';
-import { text, usage } from '../../compose/options.ts';
+import { formatFlag, text, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Definition, Parsed } from '../../define-command.ts';
 import { defineGroup, verb } from '../../define-group.ts';
@@ -53,13 +53,7 @@ export const contextCommand: Definition = defineGroup({
         .option('-f, --format <format>', "json or 'TEMPLATE', a Go template"),
     ),
     ...verb('context ls', 'List contexts', runList, (command) =>
-      command
-        .option(
-          '--format <format>',
-          "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template",
-          'table',
-        )
-        .option('-q, --quiet', 'Only print their names'),
+      command.option(...formatFlag).option('-q, --quiet', 'Only print their names'),
     ),
     ...verb('context rm', 'Remove contexts', runRemove, (command) =>
       command
