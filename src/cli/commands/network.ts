@@ -10,7 +10,7 @@ export const networkCommand: Definition = defineGroup({
     disconnect: async () => (await import('./network-connect.ts')).networkDisconnectCommand,
     inspect: async () => (await import('./inspect.ts')).networkInspectCommand,
     ls: async () => (await import('./network-ls.ts')).networkLsCommand,
-    prune: async () => (await import('./network-prune.ts')).networkPruneCommand,
+    prune: async () => (await import('./prune.ts')).networkPruneCommand,
     rm: async () => (await import('./network-rm.ts')).networkRmCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },

@@ -9,7 +9,7 @@ export const systemCommand: Definition = defineGroup({
     'dial-stdio': async () => (await import('./remote/stdio.ts')).dialStdioCommand,
     events: async () => (await import('./events.ts')).eventsCommand,
     info: async () => (await import('./info.ts')).infoCommand,
-    prune: async () => (await import('./system-prune.ts')).systemPruneCommand,
+    prune: async () => (await import('./prune.ts')).systemPruneCommand,
     'serve-stdio': async () => (await import('./remote/stdio.ts')).serveStdioCommand,
   },
 });

@@ -11,7 +11,7 @@ export const volumeCommand: Definition = defineGroup({
     ls: async () => (await import('./volume-ls.ts')).volumeLsCommand,
     move: async () => (await import('./backups/volume-data.ts')).volumeMoveCommand,
     promote: async () => (await import('./volume-promote.ts')).volumePromoteCommand,
-    prune: async () => (await import('./volume-prune.ts')).volumePruneCommand,
+    prune: async () => (await import('./prune.ts')).volumePruneCommand,
     restore: async () => (await import('./backups/volume-data.ts')).volumeRestoreCommand,
     rm: async () => (await import('./volume-rm.ts')).volumeRmCommand,
   },
