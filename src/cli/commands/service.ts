@@ -1,7 +1,6 @@
-import { listServices, scaleProject, type ServiceSummary } from '../../api/services.ts';
+import { listServices } from '../../api/services.ts';
 import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { isAppError } from '../../base/app-error.ts';
-import { usage } from '../compose/options.ts';
 import { runCompose } from '../compose/program.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
@@ -9,16 +8,13 @@ import { readFilters } from '../filters.ts';
 import { declareIgnored } from '../refuse-flags.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { inspectEach } from '../inspect-each.ts';
-import { printModes, progressPrinter } from '../print/modes.ts';
 import { prettyService } from '../print/service-pretty.ts';
 import { inspectedService } from '../print/service-text.ts';
-import { runChange } from '../run-change.ts';
 import { defineGroup } from '../define-group.ts';
 import { printServices, serviceFlags } from '../service-list.ts';
 import { findService, findTask, readService } from '../service-names.ts';
 import { printTasks, taskFilterNames, taskFlags } from '../task-list.ts';
 import { serviceFilters } from '../../docker/swarm/services.ts';
-import { serviceNameOf } from '../../model/services/names.ts';
 
 /** `flotilla service …`, with the flags, columns and texts of `docker service`. */
 export const serviceCommand: Definition = defineGroup({
@@ -33,7 +29,7 @@ export const serviceCommand: Definition = defineGroup({
     rebalance: async () => (await import('../service/rebalance.ts')).rebalanceCommand,
     rm: async () => rmCommand,
     rollback: async () => (await import('../service/change-service.ts')).rollbackCommand,
-    scale: async () => scaleCommand,
+    scale: async () => (await import('../service/change-service.ts')).scaleCommand,
     update: async () => (await import('../service/change-service.ts')).updateCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },
@@ -139,57 +135,4 @@ async function runRm({ args: names }: Parsed, context: CliContext): Promise<void
     await runCompose(['-p', projectName, 'down', ...chosen], context);
     context.out.write(`${name}\n`);
   });
-}
-
-const scaleCommand = defineCommand('service scale', runScale, (command) =>
-  command
-    .description(
-      'Scale one or multiple replicated services.\nThe number is kept until a compose file specifies ' +
-        'another one',
-    )
-    .argument('<service=replicas...>')
-    .option('-d, --detach', 'Exit immediately instead of waiting for the service to converge'),
-);
-
-async function runScale({ args: given, options }: Parsed, context: CliContext): Promise<void> {
-  const requested = given.map(scaleOf);
-  const client = await context.daemon();
-  await eachName(
-    context,
-    requested.map((one) => one.name),
-    async (name) => {
-      const replicas = requested.find((one) => one.name === name)?.replicas ?? 0;
-      const service = await findService(client, name);
-      await scale(context, service, { replicas, isDetached: options['detach'] === true });
-    },
-  );
-}
-
-function scaleOf(given: string): { readonly name: string; readonly replicas: number } {
-  const [name = '', replicas = '', ...rest] = given.split('=');
-  if (name === '' || !/^\d+$/.test(replicas) || rest.length > 0)
-    throw usage(`the argument must be SERVICE=REPLICAS, not "${given}"`);
-  return { name, replicas: Number(replicas) };
-}
-
-async function scale(
-  context: CliContext,
-  service: ServiceSummary,
-  { replicas, isDetached }: { readonly replicas: number; readonly isDetached: boolean },
-): Promise<void> {
-  const client = await context.daemon();
-  const body = { replicas: { [service.serviceName]: replicas } };
-  const input = { project: service.projectName, body };
-  if (isDetached) {
-    const watch = new AbortController();
-    for await (const event of client.events(scaleProject, input, watch.signal)) {
-      // The first event comes once the change is stored.
-      if (event.kind !== 'warning') break;
-    }
-    watch.abort();
-  } else {
-    const printer = progressPrinter(context, printModes(context, {}), 'scale');
-    await runChange({ context, printer, call: (signal) => client.events(scaleProject, input, signal) });
-  }
-  context.out.write(`${serviceNameOf(service)} scaled to ${replicas}\n`);
 }

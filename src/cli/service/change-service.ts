@@ -1,11 +1,12 @@
 import { updateService } from '../../api/deploy.ts';
 import { putService } from '../../api/service-details.ts';
-import { listServices, rollbackService, type ServiceSummary } from '../../api/services.ts';
+import { listServices, rollbackService, scaleProject, type ServiceSummary } from '../../api/services.ts';
 import { withSwarmRestarts } from '../../deploy/as-stack.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Service } from '../../model/project.ts';
-import { text, textList } from '../compose/options.ts';
+import { text, textList, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
+import { eachName } from '../each-name.ts';
 import { readEnvFile } from '../env-file.ts';
 import { collectText } from '../filters.ts';
 import { guardedIfKnown, resolvingIfKnown } from '../../deploy/older-leader.ts';
@@ -179,6 +180,42 @@ async function runCreate({ args: given, options }: Parsed, context: CliContext):
   context.out.write(`${made?.id ?? name}\n`);
 }
 
+export const scaleCommand: Definition = defineCommand('service scale', runScale, (command) =>
+  command
+    .description(
+      'Scale one or multiple replicated services.\nThe number is kept until a compose file specifies ' +
+        'another one',
+    )
+    .argument('<service=replicas...>')
+    .option('-d, --detach', 'Exit immediately instead of waiting for the service to converge'),
+);
+
+async function runScale({ args: given, options }: Parsed, context: CliContext): Promise<void> {
+  const requested = given.map(scaleOf);
+  const client = await context.daemon();
+  await eachName(
+    context,
+    requested.map((one) => one.name),
+    async (name) => {
+      const replicas = requested.find((one) => one.name === name)?.replicas ?? 0;
+      const service = await findService(client, name);
+      const input = {
+        project: service.projectName,
+        body: { replicas: { [service.serviceName]: replicas } },
+      };
+      await change(context, options, (signal) => client.events(scaleProject, input, signal), 'scale');
+      await context.out.write(`${serviceNameOf(service)} scaled to ${replicas}\n`);
+    },
+  );
+}
+
+function scaleOf(given: string): { readonly name: string; readonly replicas: number } {
+  const [name = '', replicas = '', ...rest] = given.split('=');
+  if (name === '' || !/^\d+$/.test(replicas) || rest.length > 0)
+    throw usage(`the argument must be SERVICE=REPLICAS, not "${given}"`);
+  return { name, replicas: Number(replicas) };
+}
+
 function resolvingOf(options: Options): Resolving {
   return { resolveImage: options['resolveImage'] === false ? 'never' : 'always' };
 }
@@ -187,16 +224,18 @@ async function change(
   context: CliContext,
   options: Options,
   call: (signal: AbortSignal) => AsyncIterable<ChangeEvent>,
+  verb: 'up' | 'scale' = 'up',
 ): Promise<void> {
   if (options['detach'] === true) {
     const watch = new AbortController();
     for await (const event of call(watch.signal)) {
+      // The first other event comes once the change is stored.
       if (event.kind !== 'warning' && !isPull(event)) break;
     }
     return watch.abort();
   }
   const progress = options['quiet'] === true ? { progress: 'quiet' } : {};
-  const printer = progressPrinter(context, printModes(context, progress), 'up');
+  const printer = progressPrinter(context, printModes(context, progress), verb);
   await runChange({ context, printer, call });
 }
 
