@@ -11,6 +11,7 @@ import { findProject, runLoader } from '../deploy/read-project.ts';
 import type { ProjectFlags, Reader, ReadContext } from '../deploy/read-project.ts';
 import { readerOf } from '../deploy/revisions/dotenv-reader.ts';
 import { withStored } from './stored-source.ts';
+import { writeOutputFile } from './write-chunks.ts';
 
 /** What `config` needs from its caller. */
 export type ConfigContext = ReadContext & {
@@ -59,20 +60,8 @@ export async function config(
 
 async function deliver(context: ConfigContext, options: Options, text: string): Promise<void> {
   if (options['quiet'] === true) return;
-  if (typeof options['output'] === 'string') {
-    const { writeFileDurable } = await import('../os/files.ts');
-    try {
-      await writeFileDurable(options['output'], text, 0o644);
-    } catch (error) {
-      throw new AppError({
-        code: 'CLI_FILE_UNWRITABLE',
-        message:
-          `${options['output']} can't be written: ` +
-          `${error instanceof Error ? error.message : String(error)}`,
-        hint: 'choose a file in a directory that you can write to',
-      });
-    }
-  } else context.out.write(text);
+  if (typeof options['output'] === 'string') await writeOutputFile(options['output'], text);
+  else context.out.write(text);
 }
 
 type Found = ReturnType<typeof findProject>;

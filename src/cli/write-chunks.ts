@@ -1,4 +1,4 @@
-import { AppError } from '../base/app-error.ts';
+import { AppError, messageOf } from '../base/app-error.ts';
 import { writeBytes } from '../os/byte-files.ts';
 import { statFileSync } from '../os/sync-files.ts';
 import { absolutePath } from '../base/absolute-path.ts';
@@ -38,6 +38,20 @@ export async function writeChunks(
       code: 'CLI_FILE_UNWRITABLE',
       message: `${file} can't be written: ${error.message}`,
       cause: error,
+    });
+  }
+}
+
+/** Writes a text to the file that a flag names. Errors: CLI_FILE_UNWRITABLE. */
+export async function writeOutputFile(path: string, text: string): Promise<void> {
+  const { writeFileDurable } = await import('../os/files.ts');
+  try {
+    await writeFileDurable(path, text, 0o644);
+  } catch (error) {
+    throw new AppError({
+      code: 'CLI_FILE_UNWRITABLE',
+      message: `${path} can't be written: ${messageOf(error)}`,
+      hint: 'choose a file in an existing directory that you can write to',
     });
   }
 }

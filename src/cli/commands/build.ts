@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { AppError } from '../../base/app-error.ts';
 import { parseImageName } from '../../base/image-reference.ts';
 import { parseExtraHosts } from '../../spec/short/extra-hosts.ts';
 import {
@@ -23,6 +22,7 @@ import { readPairs } from '../read-pairs.ts';
 import { printModes } from '../print/modes.ts';
 import { followDeploy } from '../follow-deploy.ts';
 import { loginsOf } from '../registry-logins.ts';
+import { writeOutputFile } from '../write-chunks.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -124,26 +124,15 @@ async function writeFacts(
   options: Options,
   { image, references }: { readonly image: string; readonly references: readonly string[] },
 ): Promise<void> {
-  const write = async (path: string | null, content: string): Promise<void> => {
-    if (path === null) return;
-    const { writeFileDurable } = await import('../../os/files.ts');
-    try {
-      await writeFileDurable(path, content, 0o644);
-    } catch (error) {
-      throw new AppError({
-        code: 'CLI_FILE_UNWRITABLE',
-        message: `${path} can't be written: ${error instanceof Error ? error.message : String(error)}`,
-        hint: 'choose a file in an existing directory that you can write to',
-      });
-    }
-  };
-  await write(text(options['iidfile']), image);
+  const [idFile, metadataFile] = [text(options['iidfile']), text(options['metadataFile'])];
+  if (idFile !== null) await writeOutputFile(idFile, image);
   const metadata = {
     'containerimage.config.digest': image,
     'containerimage.digest': image,
     'image.name': references.join(','),
   };
-  await write(text(options['metadataFile']), `${JSON.stringify(metadata, null, 2)}\n`);
+  if (metadataFile !== null)
+    await writeOutputFile(metadataFile, `${JSON.stringify(metadata, null, 2)}\n`);
 }
 
 function buildInputFrom(
