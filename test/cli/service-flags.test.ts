@@ -81,3 +81,11 @@ test.for([
 ])('an invalid value is rejected: %s %s', ([flag = '', value = '']) => {
   expect(() => read(bare, false, [flag, value])).toThrow(expect.objectContaining({ code: 'CLI_USAGE' }));
 });
+
+test('`--network` has the fields that it has for `run`, and ignores none', () => {
+  const { networks } = read(bare, false, ['--network', 'name=front,alias=www,alias=shop']);
+  expect(networks).toEqual({ front: { aliases: ['www', 'shop'] } });
+  expect(() => read(bare, false, ['--network', 'name=front,colour=red'])).toThrow(
+    '"colour" is not supported',
+  );
+});

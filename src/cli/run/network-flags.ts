@@ -25,7 +25,7 @@ export function networksOf(options: Options): Pick<Service, 'networks' | 'networ
 }
 
 /** `proxy`, or `name=proxy,alias=web,ip=10.0.0.5`. */
-function networkOf(given: string): [string, ServiceNetwork] {
+export function networkOf(given: string): [string, ServiceNetwork] {
   if (!given.includes('=')) return [given === 'default' ? defaultNetwork : given, {}];
   const fields = csvFields(given);
   if (!fields.ok) throw usage(`--network ${given}: ${fields.message}`);

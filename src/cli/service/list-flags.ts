@@ -1,11 +1,12 @@
 import { parseUlimit } from '../../base/units.ts';
-import type { Port, Service } from '../../model/project.ts';
+import type { Port, Service, ServiceNetwork } from '../../model/project.ts';
 import { parseExtraHosts } from '../../spec/short/extra-hosts.ts';
 import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
 import { longMount } from '../run/mount-flag.ts';
+import { networkOf } from '../run/network-flags.ts';
 import { fileOf, portsOf, read } from './read-flag.ts';
 import { deployOf } from './single-flags.ts';
 
@@ -82,7 +83,7 @@ export const listFlags: readonly ListFlag[] = [
     value: 'network',
     about: 'network',
     add: (values, { networks }) => ({
-      networks: { ...networks, ...Object.fromEntries(values.map((one) => [networkNameOf(one), null])) },
+      networks: { ...networks, ...Object.fromEntries(values.map(attachmentOf)) },
     }),
     remove: (names, { networks }) => ({ networks: without(networks, names) }),
   },
@@ -212,15 +213,13 @@ function without<Value>(
   return Object.fromEntries(Object.entries(known ?? {}).filter(([name]) => !names.includes(name)));
 }
 
-function networkNameOf(given: string): string {
-  if (!given.includes('=')) return given;
-  const name = /(?:^|,)name=([^,]+)/.exec(given)?.[1];
-  if (name === undefined) throw usage(`--network ${given}: the name is missing`);
-  return name;
-}
-
 function hostsOf(values: readonly string[]): readonly string[] {
   const parsed = parseExtraHosts(values);
   if (parsed.ok) return parsed.value;
   throw usage(`--host: ${parsed.message}`);
+}
+
+/** A name by itself may be a key of the compose file, such as `default`. */
+function attachmentOf(given: string): readonly [string, ServiceNetwork | null] {
+  return given.includes('=') ? networkOf(given) : [given, null];
 }
