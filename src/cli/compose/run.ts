@@ -11,6 +11,7 @@ import { readPairs } from '../read-pairs.ts';
 import { loginsOf } from '../registry-logins.ts';
 import { followRun, isPull } from '../run/follow-run.ts';
 import { volumeMount } from '../run/mount-flag.ts';
+import { read } from '../service/read-flag.ts';
 import { envLines, withEnvFiles } from './env-from-file.ts';
 import type { ComposeFlags } from './flags.ts';
 import { text, textList, usage } from './options.ts';
@@ -125,11 +126,7 @@ function addedBy(
   const { cwd, env } = context;
   const lines = envLines(context, flags, options);
   return {
-    ports: textList(options['publish']).flatMap((one) => {
-      const parsed = parsePortShort(one);
-      if (!parsed.ok) throw usage(`--publish ${one}: ${parsed.message}`);
-      return parsed.value;
-    }),
+    ports: textList(options['publish']).flatMap((one) => read('publish', one, parsePortShort)),
     environment: withEnvFiles(variablesOf(lines, env), textList(options['envFromFile']), cwd),
     labels: readPairs('label', [...textList(options['label']), ...textList(options['labels'])]),
     volumes: [...textList(options['volume']), ...textList(options['volumes'])].map((one) =>

@@ -1,14 +1,13 @@
-import { canonicalBytes, parseUlimit } from '../../base/units.ts';
+import { canonicalBytes } from '../../base/units.ts';
 import type { Healthcheck, NullableStringMap, Service } from '../../model/project.ts';
 import { parseDeviceShort } from '../../spec/short/device.ts';
-import { parseExtraHosts } from '../../spec/short/extra-hosts.ts';
 import { parsePortShort } from '../../spec/short/port.ts';
 import { text, textList, usage, wholeNumber, wordOf } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { readDockerConfig } from '../docker-config.ts';
 import { readEnvFile, variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
-import { read } from '../service/read-flag.ts';
+import { hostsOf, read, ulimitsOf } from '../service/read-flag.ts';
 import { gpuRequest } from './gpu-flag.ts';
 import { longMount, volumeMount } from './mount-flag.ts';
 import { networksOf } from './network-flags.ts';
@@ -47,7 +46,7 @@ export function serviceOfFlags(
     },
     ports: textList(options['publish']).flatMap((one) => read('publish', one, parsePortShort)),
     expose: list(options['expose']),
-    extra_hosts: hostsOf(options),
+    extra_hosts: list(hostsOf('add-host', textList(options['addHost']))),
     external_links: list(options['link'])?.map((one) => one.replace(/^\//, '')),
     dns: list(options['dns']),
     dns_opt: list([...textList(options['dnsOption']), ...textList(options['dnsOpt'])]),
@@ -121,10 +120,7 @@ export function resourcesOf(
     wholeNumber(`--${flag}`, value) ?? undefined;
   const cpus = text(options['cpus']);
   if (cpus !== null && !(Number(cpus) >= 0)) throw usage(`--cpus takes a number, not "${cpus}"`);
-  const ulimits = textList(options['ulimit']).map((one) => {
-    const { name, soft, hard } = read('ulimit', one, parseUlimit);
-    return [name, { soft, hard }] as const;
-  });
+  const ulimits = list(options['ulimit']);
   return {
     cpu_period: number('cpu-period', options['cpuPeriod']),
     cpu_quota: number('cpu-quota', options['cpuQuota']),
@@ -137,7 +133,7 @@ export function resourcesOf(
     oom_score_adj: number('oom-score-adj', options['oomScoreAdj']),
     pids_limit: number('pids-limit', options['pidsLimit']),
     shm_size: bytesOf('shm-size', options['shmSize']),
-    ulimits: ulimits.length === 0 ? undefined : Object.fromEntries(ulimits),
+    ulimits: ulimits && ulimitsOf(ulimits),
     devices: list(options['device'])?.map((one) => read('device', one, parseDeviceShort)),
     device_cgroup_rules: list(options['deviceCgroupRule']),
   };
@@ -174,14 +170,6 @@ function processOf(options: Options): Partial<{ [Key in keyof Service]: Service[
     user: text(options['user']) ?? undefined,
     working_dir: text(options['workdir']) ?? undefined,
   };
-}
-
-function hostsOf(options: Options): readonly string[] | undefined {
-  const hosts = list(options['addHost']);
-  if (hosts === undefined) return undefined;
-  const parsed = parseExtraHosts(hosts);
-  if (parsed.ok) return parsed.value;
-  throw usage(`--add-host: ${parsed.message}`);
 }
 
 function healthcheckOf(options: Options): Healthcheck | undefined {

@@ -1,13 +1,11 @@
-import { parseUlimit } from '../../base/units.ts';
 import type { Port, Service, ServiceNetwork } from '../../model/project.ts';
-import { parseExtraHosts } from '../../spec/short/extra-hosts.ts';
 import { usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { variablesOf } from '../env-file.ts';
 import { readPairs } from '../read-pairs.ts';
 import { longMount } from '../run/mount-flag.ts';
 import { networkOf } from '../run/network-flags.ts';
-import { fileOf, portsOf, read } from './read-flag.ts';
+import { fileOf, hostsOf, portsOf, ulimitsOf } from './read-flag.ts';
 import { deployOf } from './single-flags.ts';
 
 export type ListChange = (
@@ -117,10 +115,10 @@ export const listFlags: readonly ListFlag[] = [
     value: 'list',
     about: 'custom host-to-IP mapping (host:ip)',
     add: (values, { extra_hosts: hosts = [] }) => ({
-      extra_hosts: [...new Set([...hosts, ...hostsOf(values)])],
+      extra_hosts: [...new Set([...hosts, ...hostsOf('host', values)])],
     }),
     remove: (values, { extra_hosts: hosts = [] }) => {
-      const gone = hostsOf(values);
+      const gone = hostsOf('host', values);
       return { extra_hosts: hosts.filter((one) => !gone.includes(one)) };
     },
   },
@@ -135,17 +133,7 @@ export const listFlags: readonly ListFlag[] = [
     name: 'ulimit',
     value: 'ulimit',
     about: 'ulimit option',
-    add: (values, { ulimits }) => ({
-      ulimits: {
-        ...ulimits,
-        ...Object.fromEntries(
-          values.map((one) => {
-            const { name, soft, hard } = read('ulimit', one, parseUlimit);
-            return [name, { soft, hard }];
-          }),
-        ),
-      },
-    }),
+    add: (values, { ulimits }) => ({ ulimits: { ...ulimits, ...ulimitsOf(values) } }),
     remove: (names, { ulimits }) => ({ ulimits: without(ulimits, names) }),
   },
 ];
@@ -211,12 +199,6 @@ function without<Value>(
   names: readonly string[],
 ): Readonly<Record<string, Value>> {
   return Object.fromEntries(Object.entries(known ?? {}).filter(([name]) => !names.includes(name)));
-}
-
-function hostsOf(values: readonly string[]): readonly string[] {
-  const parsed = parseExtraHosts(values);
-  if (parsed.ok) return parsed.value;
-  throw usage(`--host: ${parsed.message}`);
 }
 
 /** A name by itself may be a key of the compose file, such as `default`. */

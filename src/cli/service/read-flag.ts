@@ -1,8 +1,9 @@
-import { csvFields } from '../../base/csv.ts';
 import { formatDuration, parseDuration } from '../../base/duration.ts';
 import type { Parsed } from '../../base/parsed.ts';
-import { canonicalBytes } from '../../base/units.ts';
-import type { FileReference, Port } from '../../model/project.ts';
+import { canonicalBytes, parseUlimit } from '../../base/units.ts';
+import { pairs } from '../../deploy/build/build-values.ts';
+import type { FileReference, Port, Service } from '../../model/project.ts';
+import { parseExtraHosts } from '../../spec/short/extra-hosts.ts';
 import { parsePortShort } from '../../spec/short/port.ts';
 import { splitShellWords } from '../../spec/short/shell-words.ts';
 import { usage } from '../compose/options.ts';
@@ -42,7 +43,7 @@ export function wordsOf(flag: string, given: string): readonly string[] {
 /** `8080:80/tcp`, or `published=8080,target=80,mode=host`. Source: docker/cli, opts/port.go. */
 export function portsOf(given: string): readonly Port[] {
   if (!given.includes('=')) return read('publish', given, parsePortShort);
-  const fields = fieldsOf('publish', given);
+  const fields = pairs(given, 'publish');
   const target = wholeOf('publish target', fields.get('target') ?? '');
   const published = fields.get('published');
   return [
@@ -58,7 +59,7 @@ export function portsOf(given: string): readonly Port[] {
 /** `key`, or `source=key,target=/etc/key,uid=0,gid=0,mode=0400`. */
 export function fileOf(flag: 'secret' | 'config', given: string): FileReference {
   if (!given.includes('=')) return { source: given, ...targetOf(flag, given) };
-  const fields = fieldsOf(flag, given);
+  const fields = pairs(given, flag);
   const source = fields.get('source') ?? fields.get('src') ?? '';
   if (source === '') throw usage(`--${flag} ${given}: the source is missing`);
   const target = fields.get('target');
@@ -77,12 +78,13 @@ function targetOf(flag: 'secret' | 'config', source: string): Pick<FileReference
   return flag === 'secret' ? { target: `/run/secrets/${source}` } : {};
 }
 
-function fieldsOf(flag: string, given: string): ReadonlyMap<string, string> {
-  return new Map(
-    read(flag, given, csvFields).map((field) => {
-      const cut = field.indexOf('=');
-      if (cut < 0) throw usage(`--${flag} ${given}: "${field}" has no value`);
-      return [field.slice(0, cut).toLowerCase(), field.slice(cut + 1)];
-    }),
-  );
+export function hostsOf(flag: string, given: readonly string[]): readonly string[] {
+  const parsed = parseExtraHosts(given);
+  if (parsed.ok) return parsed.value;
+  throw usage(`--${flag}: ${parsed.message}`);
+}
+
+export function ulimitsOf(given: readonly string[]): NonNullable<Service['ulimits']> {
+  const limits = given.map((one) => read('ulimit', one, parseUlimit));
+  return Object.fromEntries(limits.map(({ name, soft, hard }) => [name, { soft, hard }]));
 }
