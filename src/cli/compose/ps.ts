@@ -1,13 +1,13 @@
 import { type ContainerSummary, listContainers } from '../../api/containers.ts';
+import { containerStates } from '../../docker/containers/filters.ts';
 import type { CliContext } from '../context.ts';
+import { readFilters } from '../filters.ts';
 import { composeColumns, containerRow } from '../print/container-rows.ts';
 import { commandText } from '../print/human.ts';
 import { formatRows } from '../print/rows.ts';
 import { checkServices, projectNameOf } from './project-name.ts';
-import { text, textList, usage } from './options.ts';
+import { text, textList } from './options.ts';
 import type { ComposeFlags } from './flags.ts';
-
-const states = ['paused', 'restarting', 'removing', 'running', 'dead', 'created', 'exited'];
 
 export async function ps(
   context: CliContext,
@@ -16,15 +16,17 @@ export async function ps(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const format = text(options['format']) ?? 'table';
-  const wanted = wantedStates(options);
+  const filters = readFilters(options['filter'], ['status']);
+  filters.add('status', textList(options['status']));
+  filters.checkOneOf('status', containerStates);
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
   await checkServices(client, project, services);
-  const all = wanted.length > 0 || options['all'] === true;
+  const all = filters.has('status') || options['all'] === true;
   const containers = (await client.call(listContainers, { project: project.name, all }))
     .map((one) => ({ ...one, serviceName: serviceOf(one) }))
     .filter((one) => services.length === 0 || services.includes(one.serviceName ?? ''))
-    .filter((one) => wanted.length === 0 || wanted.includes(one.state))
+    .filter((one) => filters.equals('status', one.state))
     // Containers of `compose run` are only listed with `--all`.
     .filter((one) => options['all'] === true || one.labels['com.docker.compose.oneoff'] !== 'True')
     .filter(
@@ -57,18 +59,6 @@ export async function ps(
 /** A container of `compose run` has a service of its own; it is shown with the one that it was made from. */
 function serviceOf({ labels, serviceName }: ContainerSummary): string | null {
   return labels['com.docker.compose.service'] ?? serviceName;
-}
-
-function wantedStates(options: Readonly<Record<string, unknown>>): readonly string[] {
-  const fromFilters = textList(options['filter']).map((filter) => {
-    const status = /^status=(.+)$/.exec(filter)?.[1];
-    if (status === undefined) throw usage(`unknown filter "${filter}": only status=… is supported`);
-    return status;
-  });
-  const wanted = [...textList(options['status']), ...fromFilters];
-  const unknown = wanted.find((one) => !states.includes(one));
-  if (unknown !== undefined) throw usage(`unknown status "${unknown}": ${states.join(', ')}`);
-  return wanted;
 }
 
 /** One JSON object per line, with the fields of Docker Compose. */

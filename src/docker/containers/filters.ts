@@ -21,7 +21,15 @@ export const containerFilters: readonly string[] = [
   'volume',
 ];
 
-const states = ['created', 'running', 'paused', 'restarting', 'removing', 'exited', 'dead'];
+export const containerStates: readonly string[] = [
+  'created',
+  'running',
+  'paused',
+  'restarting',
+  'removing',
+  'exited',
+  'dead',
+];
 
 /** Finds the objects that filters name. */
 type Lookup = {
@@ -39,7 +47,7 @@ export async function containerMatcher(
   filters: Filters,
   lookup: Lookup,
 ): Promise<(container: ContainerSummary) => boolean> {
-  filters.checkOneOf('status', states);
+  filters.checkOneOf('status', containerStates);
   filters.checkOneOf('health', ['none', 'starting', 'healthy', 'unhealthy']);
   filters.check('exited', (one) => /^-?\d+$/.test(one), 'an exit code');
   for (const name of ['expose', 'publish'])
