@@ -14,6 +14,7 @@ import { type Action, action, managerAction } from './action.ts';
 import type { Caller } from './caller.ts';
 import type { Context, ManagerContext } from './context.ts';
 import { pruneEvent } from './events/prune-event.ts';
+import { notFound } from './not-found.ts';
 import { inspectStandby, standbyStatusOf } from './standby/statuses.ts';
 
 export const volumeActions: readonly Action[] = [
@@ -199,11 +200,7 @@ function warnIfElsewhere(context: Context, name: string, warn: Caller['warn']): 
 export async function findVolume(engine: Engine, name: string): Promise<VolumeInfo> {
   const volume = await engine.volumes.get(name);
   if (volume !== null) return volume;
-  throw new AppError({
-    code: 'DAEMON_VOLUME_NOT_FOUND',
-    message: `no such volume: ${name}`,
-    hint: 'flotilla volume ls lists the volumes',
-  });
+  throw notFound('volume', name);
 }
 
 function inspect({ name, mountpoint, labels, options, createdMs }: VolumeInfo) {

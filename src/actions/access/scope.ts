@@ -5,6 +5,7 @@ import { hasProject } from '../../model/access/has-project.ts';
 import type { User } from '../../model/access/user.ts';
 import { findAnywhere } from '../containers/summaries.ts';
 import type { Context } from '../context.ts';
+import { ambiguousContainer, notFound } from '../not-found.ts';
 import type { AuditedCall } from './audited-call.ts';
 
 type Owned = { readonly name: string; readonly projectName: string | null };
@@ -97,14 +98,8 @@ export class Scope {
             )
             .map((one) => one.containerId);
     if (first !== undefined && second === undefined) return first;
-    const error = new AppError({
-      code: 'DAEMON_CONTAINER_NOT_FOUND',
-      message:
-        second === undefined
-          ? `no such container: ${reference}`
-          : `${reference} matches the IDs of several containers`,
-      hint: 'flotilla ps -a lists all containers',
-    });
+    const error =
+      second === undefined ? notFound('container', reference) : ambiguousContainer(reference);
     throw meant === null
       ? error
       : this.hidden(error, queries.taskOfContainer(meant)?.projectName ?? null);

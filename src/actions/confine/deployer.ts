@@ -1,6 +1,5 @@
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import type { WantedImage } from '../../api/images.ts';
-import { AppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import { ownerOfObject, repositoryOf } from '../../model/confine/names.ts';
 import { needsOf } from '../../model/confine/needs.ts';
@@ -12,6 +11,7 @@ import { hasProject } from '../../model/access/has-project.ts';
 import type { User } from '../../model/access/user.ts';
 import { findContainer, isHere, taskNamed } from '../containers/summaries.ts';
 import type { Context } from '../context.ts';
+import { notFound } from '../not-found.ts';
 import { knownProjects, permitsOf, projectOfService, projectsOf } from './holdings.ts';
 import { type Asking, askingWith, ImageReach } from './images.ts';
 import { Reach } from './reach.ts';
@@ -102,10 +102,7 @@ export class Deployer {
       ? queries.taskOfContainer(findContainer(engine, reference).id)
       : taskNamed(queries, reference);
     if (task !== null) return task;
-    throw new AppError({
-      code: 'DAEMON_CONTAINER_NOT_FOUND',
-      message: `no such container: ${reference}`,
-    });
+    throw notFound('container', reference);
   }
 
   #projectOf({ serviceId }: TaskObject, reference: string): string {

@@ -1,4 +1,4 @@
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { isAppError } from '../../base/app-error.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { commandLineOf } from '../../model/command-line.ts';
@@ -8,6 +8,7 @@ import type { Service } from '../../model/project.ts';
 import { publishedIps } from '../../model/published-ips.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { ContainerSummary } from '../../api/containers.ts';
+import { ambiguousContainer, notFound } from '../not-found.ts';
 import { labelsOf } from './container-labels.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
 
@@ -84,14 +85,7 @@ export function findContainer(engine: Engine, given: string): ContainerInfo {
   const [byPrefix, second] = all.filter((one) => reference.length > 0 && one.id.startsWith(reference));
   const found = named ?? (second === undefined ? byPrefix : undefined);
   if (found === undefined) {
-    throw new AppError({
-      code: 'DAEMON_CONTAINER_NOT_FOUND',
-      message:
-        second === undefined
-          ? `no such container: ${reference}`
-          : `${reference} matches the IDs of several containers`,
-      hint: 'flotilla ps -a lists all containers',
-    });
+    throw second === undefined ? notFound('container', reference) : ambiguousContainer(reference);
   }
   return found;
 }

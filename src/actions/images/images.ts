@@ -19,6 +19,7 @@ import type { ImageInfo, PullProgress } from '../../model/container.ts';
 import type { ChangeEvent, ProgressEvent } from '../../model/progress.ts';
 import { type Action, action } from '../action.ts';
 import { EventQueue } from '../event-queue.ts';
+import { notFound } from '../not-found.ts';
 import { credentialsOf } from './image-transfers.ts';
 
 export const imageActions: readonly Action[] = [
@@ -26,11 +27,7 @@ export const imageActions: readonly Action[] = [
   action(inspectImage, async ({ engine }, { name }) => {
     const image = await engine.images.get(name);
     if (image !== null) return await inspected(engine, image);
-    throw new AppError({
-      code: 'DAEMON_IMAGE_NOT_FOUND',
-      message: `no such image: ${name}`,
-      hint: 'flotilla images lists the local images',
-    });
+    throw notFound('image', name);
   }),
   action(removeImage, ({ engine }, { name, force }) =>
     engine.images.remove(name, { force: force === true }),

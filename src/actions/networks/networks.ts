@@ -19,6 +19,7 @@ import { defaultNetwork } from '../../model/standalone.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import type { Context } from '../context.ts';
 import { pruneEvent } from '../events/prune-event.ts';
+import { notFound } from '../not-found.ts';
 import { networkOverlaps } from './network-overlaps.ts';
 import { findAnywhere } from '../containers/summaries.ts';
 
@@ -191,11 +192,7 @@ export function networkOf(queries: Queries, reference: string): NetworkObject | 
 function findNetwork(queries: Queries, reference: string): NetworkObject {
   const found = networkOf(queries, reference);
   if (found !== undefined) return found;
-  throw new AppError({
-    code: 'DAEMON_NETWORK_NOT_FOUND',
-    message: `no such network: ${reference}`,
-    hint: 'flotilla network ls lists the networks',
-  });
+  throw notFound('network', reference);
 }
 
 function inspect(network: ShownNetwork, queries: Queries, isShown: (containerId: string) => boolean) {

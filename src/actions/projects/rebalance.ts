@@ -4,6 +4,7 @@ import type { ServiceObject } from '../../model/objects.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { ManagerContext } from '../context.ts';
 import { storedNameOf } from '../../model/services/names.ts';
+import { serviceNotFound } from '../not-found.ts';
 
 /** A large image may have to be pulled, and a slow program to start. */
 const moveMsMax = 15 * 60_000;
@@ -30,12 +31,7 @@ export const rebalanceAction: Action = managerAction(
   ): AsyncGenerator<Event, void, undefined> {
     const { queries, control, clock } = context;
     const service = queries.services(project).find((one) => one.name === name);
-    if (service === undefined)
-      throw new AppError({
-        code: 'CLUSTER_SERVICE_NOT_FOUND',
-        message: `${project} has no such service: ${name}`,
-        hint: 'flotilla service ls',
-      });
+    if (service === undefined) throw serviceNotFound(project, name);
     const hostname = (nodeId: string): string => queries.get('node', nodeId)?.hostname ?? nodeId;
     const doneSlots: number[] = [];
     while (!signal.aborted) {

@@ -7,7 +7,6 @@ import {
   type ServiceDetails,
   type TaskDetails,
 } from '../../api/service-details.ts';
-import { AppError } from '../../base/app-error.ts';
 import type { Control } from '../../manager/control.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { FormerVersion, NetworkObject, ServiceObject } from '../../model/objects.ts';
@@ -17,6 +16,7 @@ import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { type Action, managerAction } from '../action.ts';
 import { formerSummary, newestFirst, taskSummary } from '../cluster/nodes.ts';
 import { isNodeDown } from '../containers/summaries.ts';
+import { serviceNotFound } from '../not-found.ts';
 import { summaryOf } from './services.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { writeService } from './write-service.ts';
@@ -67,12 +67,7 @@ export const serviceDetailActions: readonly Action[] = [
   ),
   managerAction(deleteService, async ({ queries, control }, { project: projectName, service: name }) => {
     const present = queries.services(projectName).filter((one) => one.desired !== 'removed');
-    if (!present.some((one) => one.name === name))
-      throw new AppError({
-        code: 'CLUSTER_SERVICE_NOT_FOUND',
-        message: `${projectName} has no such service: ${name}`,
-        hint: 'flotilla service ls',
-      });
+    if (!present.some((one) => one.name === name)) throw serviceNotFound(projectName, name);
     // Swarm's clients remove the networks of a stack themselves, and fail if those are gone.
     const externalNetworks = queries
       .all('network')

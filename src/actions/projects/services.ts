@@ -6,7 +6,6 @@ import {
   scaleProject,
   type ServiceSummary,
 } from '../../api/services.ts';
-import { AppError } from '../../base/app-error.ts';
 import { derived } from '../../base/derived.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { isJob, isOfStack } from '../../model/services/service-kinds.ts';
@@ -18,6 +17,7 @@ import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { type Action, managerAction } from '../action.ts';
 import { noteScaledToZero, refuseDuringRestore } from '../app-backups/exclusive.ts';
 import { isNodeDown } from '../containers/summaries.ts';
+import { serviceNotFound } from '../not-found.ts';
 import { confined } from './deploy.ts';
 import { missingFilesOf } from './missing-files.ts';
 import { admitRollback, admitStart } from '../policy/admit.ts';
@@ -38,12 +38,7 @@ export const serviceActions: readonly Action[] = [
   }),
   managerAction(inspectService, async ({ queries }, { project, service }) => {
     const found = queries.services(project).find((one) => one.name === service);
-    if (found === undefined)
-      throw new AppError({
-        code: 'CLUSTER_SERVICE_NOT_FOUND',
-        message: `${project} has no such service: ${service}`,
-        hint: 'flotilla service ls',
-      });
+    if (found === undefined) throw serviceNotFound(project, service);
     const previous = queries.rollbackVersion(found);
     return {
       summary: summaryOf(

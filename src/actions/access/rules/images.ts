@@ -5,6 +5,7 @@ import { AppError } from '../../../base/app-error.ts';
 import { familiarName, parseReference } from '../../../base/image-reference.ts';
 import { projectLabel } from '../../../model/services/compose-labels.ts';
 import type { ImageInfo } from '../../../model/container.ts';
+import { notFound } from '../../not-found.ts';
 import { hideArguments, hideCommand, hideInConfig, hideVariables } from '../hidden-values.ts';
 import { adminOnly, anyUser, type Rule, rule } from '../rule.ts';
 import type { Scope } from '../scope.ts';
@@ -91,7 +92,7 @@ export function isUsable(image: ImageInfo, scope: Scope): boolean {
 export async function requireImage(name: string, scope: Scope): Promise<ImageInfo> {
   const image = await scope.context.engine.images.get(name);
   if (image !== null && isUsable(image, scope)) return image;
-  throw notFound(name, image, scope);
+  throw hiddenImage(name, image, scope);
 }
 
 async function checkImage({ name }: { readonly name: string }, scope: Scope): Promise<void> {
@@ -106,18 +107,14 @@ async function checkImages(names: readonly string[], scope: Scope): Promise<void
     const prefix = `${parsed.ok && parsed.value.tag === undefined ? familiarName(parsed.value) : name}:`;
     const tagged = all.filter((one) => one.tags.some((tag) => tag.startsWith(prefix)));
     const other = tagged.find((one) => !isUsable(one, scope));
-    if (other !== undefined) throw notFound(name, other, scope);
+    if (other !== undefined) throw hiddenImage(name, other, scope);
     if (tagged.length === 0 || (await scope.context.engine.images.get(name)) !== null)
       await requireImage(name, scope);
   }
 }
 
-function notFound(name: string, image: ImageInfo | null, scope: Scope): AppError {
-  const error = new AppError({
-    code: 'DAEMON_IMAGE_NOT_FOUND',
-    message: `no such image: ${name}`,
-    hint: 'flotilla images lists the local images',
-  });
+function hiddenImage(name: string, image: ImageInfo | null, scope: Scope): AppError {
+  const error = notFound('image', name);
   // `up` asks for images that others happen to use, too: that is no refusal.
   const labelled = image?.config.labels[projectLabel];
   return labelled === undefined ? error : scope.hidden(error, labelled);

@@ -7,6 +7,7 @@ import { moveNodeData, moveVolume } from '../../../api/volume-data.ts';
 import * as volumes from '../../../api/volumes.ts';
 import { AppError } from '../../../base/app-error.ts';
 import { networkOf } from '../../networks/networks.ts';
+import { notFound } from '../../not-found.ts';
 import { hideValues } from '../hidden-values.ts';
 import { adminOnly, ofProject, type Rule, rule } from '../rule.ts';
 import type { Scope } from '../scope.ts';
@@ -107,11 +108,7 @@ export function hasNetwork(scope: Scope, id: string): boolean {
 function networkId(scope: Scope, reference: string, isOwn: typeof hasNetwork): string {
   const found = networkOf(scope.context.queries, reference);
   if (found !== undefined && isOwn(scope, found.id)) return found.id;
-  const error = new AppError({
-    code: 'DAEMON_NETWORK_NOT_FOUND',
-    message: `no such network: ${reference}`,
-    hint: 'flotilla network ls lists the networks',
-  });
+  const error = notFound('network', reference);
   throw found === undefined ? error : scope.hidden(error, scope.ownerOf(found));
 }
 
@@ -135,11 +132,7 @@ export function volumeOwner(scope: Scope, name: string): string | null {
 async function checkVolume({ name }: { readonly name: string }, scope: Scope): Promise<void> {
   const owner = volumeOwner(scope, name);
   if (scope.has(owner)) return;
-  const error = new AppError({
-    code: 'DAEMON_VOLUME_NOT_FOUND',
-    message: `no such volume: ${name}`,
-    hint: 'flotilla volume ls lists the volumes',
-  });
+  const error = notFound('volume', name);
   const exists = owner !== null || (await scope.context.engine.volumes.get(name)) !== null;
   throw exists ? scope.hidden(error, owner) : error;
 }
