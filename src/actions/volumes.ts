@@ -1,4 +1,11 @@
-import { createVolume, inspectVolume, listVolumes, pruneVolumes, removeVolume } from '../api/volumes.ts';
+import {
+  createVolume,
+  inspectedVolume,
+  inspectVolume,
+  listVolumes,
+  pruneVolumes,
+  removeVolume,
+} from '../api/volumes.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import { randomHexId } from '../base/ids.ts';
 import type { Engine } from '../engine/engine.ts';
@@ -29,14 +36,14 @@ export const volumeActions: readonly Action[] = [
   action(inspectVolume, async (context, { name }, { warn }) => {
     warnIfElsewhere(context, name, warn);
     const standby = standbyStatusOf(context, name);
-    if (standby === null) return inspect(await findVolume(context.engine, name));
+    if (standby === null) return inspectedVolume(await findVolume(context.engine, name));
     // The age of the copy matters most when the node with the volume is down.
     const record = recordOf(context.queries, name);
     const volume =
       record === undefined
         ? await findVolume(context.engine, name)
         : ((await context.engine.volumes.get(name)) ?? { ...record, mountpoint: '' });
-    return { ...inspect(volume), Standby: inspectStandby(standby, context.clock.nowMs()) };
+    return { ...inspectedVolume(volume), Standby: inspectStandby(standby, context.clock.nowMs()) };
   }),
   managerAction(createVolume, async (context, { body }, { warn }) => {
     const {
@@ -201,16 +208,4 @@ export async function findVolume(engine: Engine, name: string): Promise<VolumeIn
   const volume = await engine.volumes.get(name);
   if (volume !== null) return volume;
   throw notFound('volume', name);
-}
-
-function inspect({ name, mountpoint, labels, options, createdMs }: VolumeInfo) {
-  return {
-    Name: name,
-    Driver: 'local',
-    Mountpoint: mountpoint,
-    Labels: labels,
-    Options: options,
-    CreatedAt: new Date(createdMs).toISOString(),
-    Scope: 'local',
-  };
 }

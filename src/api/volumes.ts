@@ -124,3 +124,23 @@ export const pruneVolumes = operation({
     ),
   ),
 });
+
+export function inspectedVolume({
+  name,
+  mountpoint,
+  labels,
+  options,
+  createdMs,
+}: Pick<ListedVolume, 'name' | 'mountpoint' | 'labels' | 'options' | 'createdMs'>): ValueOf<
+  typeof inspectVolume.response.shape
+> {
+  return {
+    Name: name,
+    Driver: 'local',
+    Mountpoint: mountpoint,
+    Labels: labels,
+    Options: options,
+    CreatedAt: new Date(createdMs).toISOString(),
+    Scope: 'local',
+  };
+}

@@ -1,18 +1,6 @@
 import type { ListedVolume } from '../../api/volumes.ts';
 import type { Filters } from '../filters.ts';
 
-export function volumeSummary({ name, mountpoint, labels, options, createdMs }: ListedVolume): object {
-  return {
-    Name: name,
-    Driver: 'local',
-    Mountpoint: mountpoint,
-    Labels: labels,
-    Options: options,
-    CreatedAt: new Date(createdMs).toISOString(),
-    Scope: 'local',
-  };
-}
-
 export const volumeFilters: readonly string[] = ['dangling', 'driver', 'label', 'label!', 'name'];
 
 export function matchesVolume(

@@ -1,10 +1,9 @@
 import { listImages } from '../../api/images.ts';
 import { diskUsage, info } from '../../api/system.ts';
-import { listVolumes } from '../../api/volumes.ts';
+import { inspectedVolume, listVolumes } from '../../api/volumes.ts';
 import { badRequest } from '../../docker/errors.ts';
 import { imageSummary } from '../../docker/images/images.ts';
 import { systemInfo } from '../../docker/system/info.ts';
-import { volumeSummary } from '../../docker/volumes/volumes.ts';
 import type { CacheUsage } from '../../model/disk-usage.ts';
 import { realClock } from '../../os/real-clock.ts';
 import { type DockerReply, type DockerRequest, type DockerRoute, json, route } from './route.ts';
@@ -43,7 +42,7 @@ async function usage(request: DockerRequest): Promise<DockerReply> {
   const Volumes = (await call(listVolumes, {})).map((volume) => {
     const { sizeBytes = -1, containerCount = -1 } =
       volumes.items.find((one) => one.name === volume.name) ?? {};
-    return { ...volumeSummary(volume), UsageData: { Size: sizeBytes, RefCount: containerCount } };
+    return { ...inspectedVolume(volume), UsageData: { Size: sizeBytes, RefCount: containerCount } };
   });
   return json({
     LayersSize: has('image') ? images.sizeBytes : 0,

@@ -1,5 +1,6 @@
 import {
   createVolume,
+  inspectedVolume,
   inspectVolume,
   listVolumes,
   pruneVolumes,
@@ -8,14 +9,14 @@ import {
 import { isAppError } from '../../base/app-error.ts';
 import { notFound, unsupported } from '../../docker/errors.ts';
 import { labelFiltersOf } from '../../docker/prune-filters.ts';
-import { matchesVolume, volumeFilters, volumeSummary } from '../../docker/volumes/volumes.ts';
+import { matchesVolume, volumeFilters } from '../../docker/volumes/volumes.ts';
 import { type DockerRoute, empty, json, route } from './route.ts';
 
 export const volumeRoutes: readonly DockerRoute[] = [
   route('GET', '/volumes', async ({ call, query }) => {
     const filters = query.filters(volumeFilters);
     const volumes = (await call(listVolumes, {})).filter((one) => matchesVolume(one, filters));
-    return json({ Volumes: volumes.map(volumeSummary), Warnings: [] });
+    return json({ Volumes: volumes.map(inspectedVolume), Warnings: [] });
   }),
   route('GET', '/volumes/{name}', async ({ call, param }) =>
     json(await call(inspectVolume, { name: param('name') })),
