@@ -1,5 +1,6 @@
 import { compareText } from './compare-text.ts';
 import { partitionPoint } from './partition-point.ts';
+import { isEqual } from './record.ts';
 
 /**
  * A list of tens of thousands of objects is replaced as a whole whenever one of them changes. These functions compare
@@ -209,19 +210,6 @@ export function keepEqual<T extends object>(
     }),
   );
   return former.size === 0 ? now : now.map((one) => former.get(one) ?? one);
-}
-
-/** Compares plain data. */
-function isEqual(a: unknown, b: unknown): boolean {
-  if (a === b) return true;
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
-  if (Array.isArray(a) && Array.isArray(b))
-    return a.length === b.length && a.every((one, index) => isEqual(one, b[index]));
-  const keys = Object.keys(a);
-  return (
-    keys.length === Object.keys(b).length &&
-    keys.every((key) => isEqual(Reflect.get(a, key), Reflect.get(b, key)))
-  );
 }
 
 /** Returns a function that derives a value from lists, and keeps it while these have the same objects. */

@@ -1,6 +1,6 @@
 import type { ServiceDetails } from '../../api/service-details.ts';
 import { familiarText, parseImageName } from '../../base/image-reference.ts';
-import { isRecord } from '../../base/record.ts';
+import { isEqual, isRecord } from '../../base/record.ts';
 import type { Port, Service } from '../../model/project.ts';
 import { badRequest } from '../errors.ts';
 import { Settings } from '../settings.ts';
@@ -47,7 +47,7 @@ export function readUpdate(
   };
   const isOverridden = ([key]: [string, unknown]): boolean => {
     const valueOf = shownAs[key as keyof Service];
-    return valueOf !== undefined && !isSame(valueOf(shown), valueOf(wanted));
+    return valueOf !== undefined && !isEqual(valueOf(shown), valueOf(wanted));
   };
   const present = Object.fromEntries(
     Object.entries(definition.spec).filter((one) => !isOverridden(one)),
@@ -56,7 +56,7 @@ export function readUpdate(
   const merged = merge({ deploy: noDeploy, ...present }, [shown, withDefaults], wanted) as Service;
   const { deploy, ...rest } = merged;
   return {
-    spec: definition.spec.deploy === undefined && isSame(deploy, noDeploy) ? rest : merged,
+    spec: definition.spec.deploy === undefined && isEqual(deploy, noDeploy) ? rest : merged,
     volumes,
     isForced: swarmExtrasOf(wanted).forceUpdate !== swarmExtrasOf(shown).forceUpdate,
   };
@@ -72,19 +72,19 @@ function fullImage({ image = '' }: Service): string {
 function keptPort(port: Port, shown: Service): Port {
   if (port.published !== '0') return port;
   const chosen = shown.ports?.find(
-    (one) => /^3[0-2]\d{3}$/.test(one.published ?? '') && isSame({ ...one, published: '0' }, port),
+    (one) => /^3[0-2]\d{3}$/.test(one.published ?? '') && isEqual({ ...one, published: '0' }, port),
   );
   return chosen ?? port;
 }
 
 /** Applies the difference between `shown` and `wanted` to `present`. `shown`: each way that it can have been read. */
 function merge(present: unknown, shown: readonly unknown[], wanted: unknown): unknown {
-  if (shown.some((one) => isSame(one, wanted))) return present;
+  if (shown.some((one) => isEqual(one, wanted))) return present;
   const [before] = shown;
   if (Array.isArray(present) && Array.isArray(before) && Array.isArray(wanted))
     // Ports, mounts and secrets are shown one by one, in their order.
     return wanted.map((item: unknown) =>
-      isRecord(item) ? (present[before.findIndex((one) => isSame(one, item))] ?? item) : item,
+      isRecord(item) ? (present[before.findIndex((one) => isEqual(one, item))] ?? item) : item,
     );
   if (!isRecord(present) || !isRecord(wanted)) return wanted;
   const keys = new Set([...Object.keys(present), ...Object.keys(wanted)]);
@@ -103,10 +103,4 @@ function merge(present: unknown, shown: readonly unknown[], wanted: unknown): un
 
 function at(value: unknown, key: string): unknown {
   return isRecord(value) && Object.hasOwn(value, key) ? value[key] : undefined;
-}
-
-function isSame(a: unknown, b: unknown): boolean {
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;
-  const [left, right] = [Object.entries(a), new Map(Object.entries(b))];
-  return left.length === right.size && left.every(([key, value]) => isSame(value, right.get(key)));
 }

@@ -1,4 +1,5 @@
 import { limits } from '../../base/limits.ts';
+import { isEqual } from '../../base/record.ts';
 import { mergeResource } from '../merge/merge.ts';
 import { folderOf, isAbsolutePath, joinPath, relativePath } from '../paths/posix.ts';
 import { isRemoteResource } from '../remote.ts';
@@ -218,7 +219,7 @@ function importResources(scope: Scope, source: Dict, target: Dict, resets: FileM
     const to = isDict(known) ? known : newDict();
     for (const name of Object.keys(from)) {
       const imported = from[name] ?? null;
-      if (name in to && !isSame(imported, to[name] ?? null)) {
+      if (name in to && !isEqual(imported, to[name] ?? null)) {
         const model = wrap(kind, name, imported);
         applyResets(model, resets);
         const merged = mergeResource(imported, to[name] ?? null, kind, name, report);
@@ -239,18 +240,6 @@ function wrap(kind: string, name: string, value: Value): Dict {
   const model = newDict();
   model[kind] = named;
   return model;
-}
-
-function isSame(a: Value, b: Value): boolean {
-  if (isList(a))
-    return isList(b) && a.length === b.length && a.every((one, index) => isSame(one, b[index] ?? null));
-  if (!isDict(a)) return a === b;
-  const keys = Object.keys(a);
-  return (
-    isDict(b) &&
-    keys.length === Object.keys(b).length &&
-    keys.every((key) => key in b && isSame(a[key] ?? null, b[key] ?? null))
-  );
 }
 
 function textsOf(value: Value | undefined): string[] | undefined {

@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { loadFiles } from './load-files.ts';
+
+const projectName = { name: 'app', isExplicit: false };
+
+test.for(['1', '2.0', '2027-01-01'])(
+  'a service that two files include is not merged with itself: x-weight %s',
+  (weight) => {
+    const files = {
+      'compose.yaml': 'include: [a.yaml, b.yaml]',
+      'a.yaml': 'include: [shared.yaml]',
+      'b.yaml': 'include: [shared.yaml]',
+      'shared.yaml': `services: {db: {image: db, x-weight: ${weight}, x-zones: [east]}}`,
+    };
+    expect(loadFiles(files, { projectName })).toMatchObject({
+      project: { services: { db: { 'x-zones': ['east'] } } },
+    });
+  },
+);
