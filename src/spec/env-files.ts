@@ -1,6 +1,6 @@
 import type { Diagnostic } from '../base/diagnostic.ts';
 import type { EnvFile, Project, Service } from '../model/project.ts';
-import { parseDotenv, parseRawEnv } from './dotenv/parse.ts';
+import { envFileError, parseDotenv, parseRawEnv } from './dotenv/parse.ts';
 import type { DotenvResult } from './dotenv/parse.ts';
 import type { Lookup } from './interpolate/template.ts';
 import type { Loaded } from './input.ts';
@@ -144,15 +144,7 @@ function readEnvFile(
     report.warnUnset(variable, { file: path, line });
   const read =
     format === 'raw' ? parseRawEnv(text, options.lookup) : parseDotenv(text, { ...options, onUnset });
-  if (!read.ok)
-    report.error({
-      code: 'SPEC_ENV_FILE',
-      message: read.error.message,
-      hint: 'write one KEY=value per line',
-      file: path,
-      line: read.error.line,
-      column: read.error.column,
-    });
+  if (!read.ok) report.error(envFileError(path, read.error));
   for (const value of read.values.values()) countText(report, value.length);
   return read.values;
 }

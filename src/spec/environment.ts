@@ -1,5 +1,5 @@
 import type { Diagnostic } from '../base/diagnostic.ts';
-import { parseDotenv } from './dotenv/parse.ts';
+import { envFileError, parseDotenv } from './dotenv/parse.ts';
 
 export type EnvironmentInput = {
   /** The environment of the process, which takes precedence over files. */
@@ -63,16 +63,7 @@ export function projectEnvironment(input: EnvironmentInput): {
         unset.add(name);
       },
     });
-    if (!read.ok)
-      diagnostics.push({
-        severity: 'error',
-        code: 'SPEC_ENV_FILE',
-        message: read.error.message,
-        hint: 'write one KEY=value per line',
-        file: path,
-        line: read.error.line,
-        column: read.error.column,
-      });
+    if (!read.ok) diagnostics.push(envFileError(path, read.error));
     for (const [name, value] of read.values) values.set(name, value);
   }
   for (const [name, value] of input.own) values.set(name, value);

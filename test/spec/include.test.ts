@@ -17,3 +17,14 @@ test.for(['1', '2.0', '2027-01-01'])(
     });
   },
 );
+
+test('an error in the .env of an included file has the hint of all env files', () => {
+  const files = {
+    'compose.yaml': 'include: [db/compose.yaml]',
+    'db/compose.yaml': 'services: {db: {image: db}}',
+    'db/.env': 'A="open',
+  };
+  expect(loadFiles(files, { projectName }).diagnostics).toMatchObject([
+    { code: 'SPEC_ENV_FILE', file: '/app/db/.env', line: 1, hint: 'write one KEY=value per line' },
+  ]);
+});

@@ -1,3 +1,4 @@
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import { limits } from '../../base/limits.ts';
 import { cleanSaved, savingFault } from '../../base/saved-text.ts';
 import { shorten } from '../../base/shorten.ts';
@@ -262,4 +263,17 @@ function lineCounter(source: string): (at: number) => number {
 function firstLine(source: string, at: number): string {
   const newline = source.indexOf('\n', at);
   return newline < 0 ? source.slice(at) : source.slice(at, newline);
+}
+
+/** The diagnostic for an error in the file at this path. */
+export function envFileError(file: string, { message, line, column }: DotenvError): Diagnostic {
+  return {
+    severity: 'error',
+    code: 'SPEC_ENV_FILE',
+    message,
+    hint: 'write one KEY=value per line',
+    file,
+    line,
+    column,
+  };
 }

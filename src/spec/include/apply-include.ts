@@ -6,7 +6,7 @@ import { isRemoteResource } from '../remote.ts';
 import { applyResets } from '../reset.ts';
 import { absoluteIn, readRequired, peek, stop, textOfFile } from '../session.ts';
 import type { FileModel, Scope } from '../session.ts';
-import { parseDotenv } from '../dotenv/parse.ts';
+import { envFileError, parseDotenv } from '../dotenv/parse.ts';
 import { isDict, isList, kindOf, newDict } from '../source/values.ts';
 import type { Dict, List, Value } from '../source/values.ts';
 import { whyUnread } from '../unread-file.ts';
@@ -196,14 +196,7 @@ function environmentOf(scope: Scope, entry: Entry, base: string): ReadonlyMap<st
       earlier: values,
       onUnset: (name, line) => session.report.warnUnset(name, { file, line }),
     });
-    if (!read.ok)
-      session.report.error({
-        code: 'SPEC_ENV_FILE',
-        message: read.error.message,
-        file,
-        line: read.error.line,
-        column: read.error.column,
-      });
+    if (!read.ok) session.report.error(envFileError(file, read.error));
     for (const [name, value] of read.values) values.set(name, value);
   }
   for (const [name, value] of scope.environment) values.set(name, value);
