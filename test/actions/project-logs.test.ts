@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Queries } from '../../src/manager/queries.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';
 import { lowerContainer } from '../../src/cluster/lower/container.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { projectLogs } from '../../src/actions/logs/project-logs.ts';
 import { deployment, node, service, World } from '../cluster/world.ts';
 import { fakeEngine, type FakeEngine } from '../fakes/fake-engine.ts';

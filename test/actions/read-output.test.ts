@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { type OutputOptions, readOutput } from '../../src/actions/logs/read-output.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { lowerContainer } from '../../src/cluster/lower/container.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import type { Queries } from '../../src/manager/queries.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';
 import { nativeRoutes } from '../../src/server/native-routes.ts';

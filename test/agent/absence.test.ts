@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import type { AssignedTask, Authority, NodeObjects } from '../../src/model/assignment.ts';
 import type { Service } from '../../src/model/project.ts';
 import { deployment, node, service } from '../cluster/world.ts';

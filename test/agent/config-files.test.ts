@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { FollowedObjects } from '../../src/agent/held.ts';
 import { AgentMemory } from '../../src/agent/memory.ts';
 import { silentLog } from '../../src/base/log.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { realClock } from '../../src/os/real-clock.ts';
 import { deployment, node, service, World } from '../cluster/world.ts';
 

@@ -8,7 +8,7 @@ import { freshMemory, type TaskMemory } from '../../src/agent/step.ts';
 import type { AssignedTask } from '../../src/model/assignment.ts';
 import type { SecretObject } from '../../src/model/objects.ts';
 import type { TaskDesired, TaskObject, TaskStatus } from '../../src/model/task-object.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { deployment, node, service, World } from '../cluster/world.ts';
 import { plainSpec } from '../engine/plain-spec.ts';
 import { type FakeEngine, fakeEngine } from '../fakes/fake-engine.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Fence } from '../../src/agent/fence.ts';
 import { silentLog } from '../../src/base/log.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { deployment, service, World } from '../cluster/world.ts';
 import { Process } from '../operators/process.ts';
 import { World as Time } from '../operators/world.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { heldObjects } from '../../src/agent/held.ts';
 import { freshMemory } from '../../src/agent/step.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { deployment, node, service } from '../cluster/world.ts';
 import { authority, startLiveNode } from './live-node.ts';
 

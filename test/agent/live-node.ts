@@ -5,7 +5,7 @@ import { Agent } from '../../src/agent/agent.ts';
 import type { Clock } from '../../src/base/clock.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { decideReport } from '../../src/cluster/decide/report.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { AssignmentHash } from '../../src/model/assignment-hash.ts';
 import type { Assignment, Authority, NodeObjects, SentObjects } from '../../src/model/assignment.ts';
 import { realClock } from '../../src/os/real-clock.ts';

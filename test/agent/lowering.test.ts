@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { containerSpecOf } from '../../src/agent/lowering.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import type { Service } from '../../src/model/project.ts';
 import { deployment, node, service, World } from '../cluster/world.ts';
 

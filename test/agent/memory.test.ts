@@ -17,7 +17,7 @@ import { realClock } from '../../src/os/real-clock.ts';
 import { AgentMemory } from '../../src/agent/memory.ts';
 import type { MemoryFiles } from '../../src/agent/secret-file.ts';
 import { type Log, silentLog } from '../../src/base/log.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { deployment, node, service, World } from '../cluster/world.ts';
 
 let root = '';

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { RoutedPorts } from '../../src/agent/routed-ports.ts';
 import { Traffic } from '../../src/agent/traffic.ts';
 import { silentLog } from '../../src/base/log.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { readTraffic } from '../../src/ingress/traffic.ts';
 import type { AssignedTask } from '../../src/model/assignment.ts';
 import type { Service } from '../../src/model/project.ts';

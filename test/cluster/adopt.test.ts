@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { decideDown } from '../../src/cluster/decide/commands.ts';
 import { decideHello } from '../../src/cluster/decide/report.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { HeldObjects } from '../../src/model/assignment.ts';
 import type { Deployment } from '../../src/model/deployment.ts';
 import { deployment, node, service, World } from './world.ts';

@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { Directory } from '../../src/cluster/view/directory.ts';
 import { Section } from '../../src/cluster/view/section.ts';
 import type { NodeObjects } from '../../src/model/assignment.ts';

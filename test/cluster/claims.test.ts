@@ -7,7 +7,7 @@ import { freshStatus } from '../../src/cluster/decide/facts.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { eventText } from '../../src/cli/print/event-text.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { overlaySupportShape, taskStatusShape } from '../../src/model/assignment-shape.ts';
 import type { TaskStatus } from '../../src/model/task-object.ts';
 import { deployment, node, service, World } from './world.ts';

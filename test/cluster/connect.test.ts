@@ -3,7 +3,7 @@ import { type Connection, decideConnect, decideDisconnect } from '../../src/clus
 import { decideNetworkCreate, decideNetworkRemove } from '../../src/cluster/decide/resources.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { Service } from '../../src/model/project.ts';
 import { standaloneProject } from '../../src/model/standalone.ts';
 import { deployment, node, service, World } from './world.ts';

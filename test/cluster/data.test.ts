@@ -7,7 +7,7 @@ import {
   type WantedData,
 } from '../../src/cluster/decide/data.ts';
 import { put } from '../../src/cluster/decide/draft.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { countingMakers, deployment, service, World } from './world.ts';
 
 const wanted: WantedData = { kind: 'secret', name: 'key', labels: {}, dataBase64: 'QQ==' };

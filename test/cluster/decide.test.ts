@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { standaloneProject } from '../../src/model/standalone.ts';
 import { dependsOn, deployment, service, World } from './world.ts';
 import { deployed, events, stack } from './shop.ts';

@@ -1,7 +1,7 @@
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { restartPolicyOf } from '../../src/cluster/restart.ts';
 import { allOf, type View } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { containerSpecOf, namespaceOwner } from '../../src/agent/lowering.ts';
 import type { AssignedTask } from '../../src/model/assignment.ts';
 import type { ContainerSpec } from '../../src/model/container-spec.ts';

@@ -3,7 +3,7 @@ import { decideScale } from '../../src/cluster/decide/commands.ts';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { createNetworkLowering } from '../../src/cluster/lower/network.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 import { deployment, service, World } from './world.ts';
 

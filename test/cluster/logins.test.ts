@@ -3,7 +3,7 @@ import { pullCredentials } from '../../src/agent/pull-logins.ts';
 import { dataOf } from '../../src/cluster/decide/data.ts';
 import { serviceUpdate } from '../../src/cluster/decide/service-change.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { AssignedTask } from '../../src/model/assignment.ts';
 import type { PreparedDeployment } from '../../src/model/deployment.ts';
 import { storedLogins } from '../../src/actions/images/image-transfers.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { decideUpdateNode } from '../../src/cluster/decide/nodes.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { deployment, node, service, World } from './world.ts';
 
 // Which connections a node is told to reset. `web` and `db`, which has a volume, run on node2.

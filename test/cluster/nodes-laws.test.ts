@@ -4,7 +4,7 @@ import { converge, projectNames } from '../../src/cluster/decide/converge.ts';
 import { Draft, patch } from '../../src/cluster/decide/draft.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import type { NodeObject } from '../../src/model/objects.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { AssignedTask, NodeObjects } from '../../src/model/assignment.ts';
 import { fc } from '../property.ts';
 import { cidrHasIp, parseCidr, parseIp } from '../../src/base/cidr.ts';

@@ -3,7 +3,7 @@ import { versionChanges } from '../../src/cluster/decide/changed-fields.ts';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { deployedFilesOf } from '../../src/cluster/lower/project-files.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { PreparedDeployment } from '../../src/model/deployment.ts';
 import { deployment, service, World } from './world.ts';
 

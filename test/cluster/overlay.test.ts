@@ -11,7 +11,7 @@ import { explainService } from '../../src/cluster/decide/why.ts';
 import { block6Of } from '../../src/cluster/lower/block6.ts';
 import { lowerPeers } from '../../src/cluster/lower/overlay.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { clusterNodeOf } from '../../src/cluster/view/remote-tasks.ts';
 import type { NetworkObject } from '../../src/model/objects.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';

@@ -4,7 +4,7 @@ import { canUpdateInPlace } from '../../src/cluster/decide/live-update.ts';
 import { nodeBindingOf } from '../../src/cluster/decide/node-bindings.ts';
 import { deployedFilesOf } from '../../src/cluster/lower/project-files.ts';
 import { allOf, servicesOfProject } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { PreparedDeployment } from '../../src/model/deployment.ts';
 import { deployment, service, World } from './world.ts';
 

@@ -3,7 +3,7 @@ import { decideDown } from '../../src/cluster/decide/commands.ts';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { NodeObject } from '../../src/model/objects.ts';
 import type { Service } from '../../src/model/project.ts';
 import { type Behaviour, deployment, service, type SimNode, World } from './world.ts';

@@ -5,7 +5,7 @@ import { decideScale } from '../../src/cluster/decide/commands.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { emptyView, allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { Service } from '../../src/model/project.ts';
 import { createBalancer } from '../../src/net/balanced-elements.ts';
 import { buildBalanced } from '../../src/net/element-rules.ts';

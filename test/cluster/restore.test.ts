@@ -7,7 +7,7 @@ import { decideHello } from '../../src/cluster/decide/report.ts';
 import { decideAwaited, decideRestore, decideReturn } from '../../src/cluster/decide/restore.ts';
 import { applyChanges } from '../../src/cluster/state/apply.ts';
 import { allOf, get, type View } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { HeldObjects } from '../../src/model/assignment.ts';
 import type { Deployment } from '../../src/model/deployment.ts';
 import type { VolumeObject } from '../../src/model/objects.ts';

@@ -7,7 +7,7 @@ import {
 } from '../../src/cluster/decide/rollback.ts';
 import { putRecord, recordOf } from '../../src/cluster/state/records.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { maintenances } from '../../src/model/ingress/maintenance.ts';
 import { passwordLines } from '../ingress/routed.ts';
 import { Followers } from './followers.ts';

@@ -3,7 +3,7 @@ import { decideRollback, summarizeRevisions } from '../../src/cluster/decide/rol
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { allOf, type View } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { NodeObjects } from '../../src/model/assignment.ts';
 import { onlyKey } from '../../src/model/ingress/certificate.ts';
 import { publishedUis } from '../../src/model/ingress/published-ui.ts';

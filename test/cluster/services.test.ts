@@ -3,7 +3,7 @@ import { cidrHasIp, parseCidr, parseIp } from '../../src/base/cidr.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import type { TaskFacts } from '../../src/cluster/lower/task-facts.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { VirtualService } from '../../src/model/node-network.ts';
 import type { ServiceAddress } from '../../src/model/objects.ts';
 import type { Service } from '../../src/model/project.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { Network, Service } from '../../src/model/project.ts';
 import { checkState } from '../../src/net/checked-state.ts';
 import { deployment, node, service, World } from './world.ts';

@@ -6,7 +6,7 @@ import { containerSpecOf } from '../../src/agent/lowering.ts';
 import { servicePut } from '../../src/cluster/decide/docker-clients/service-put.ts';
 import { volumeIdsOf } from '../../src/cluster/lower/templates.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { deployment, service, World } from './world.ts';
 
 test('templates for the slot and the node are filled in, others are kept', () => {

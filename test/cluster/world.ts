@@ -4,7 +4,7 @@ import { converge } from '../../src/cluster/decide/converge.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { applyTransaction } from '../../src/cluster/state/apply.ts';
 import { allOf, emptyView, get, type View } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import type { NodeObjects } from '../../src/model/assignment.ts';
 import {
   plainDeploymentOptions,

@@ -3,7 +3,7 @@ import { containerSpecOf } from '../../src/agent/lowering.ts';
 import { decideNetworkCreate, decideVolumeCreate } from '../../src/cluster/decide/resources.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { restartPolicyOf } from '../../src/cluster/restart.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { withBuiltNames } from '../../src/deploy/images.ts';
 import type { AssignedTask, NodeObjects } from '../../src/model/assignment.ts';
 import { volumesSourcesOf } from '../../src/model/services/borrowed.ts';

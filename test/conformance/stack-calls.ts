@@ -4,7 +4,7 @@ import { decideNetworkCreate, decideVolumeCreate } from '../../src/cluster/decid
 import { lowerContainer } from '../../src/cluster/lower/container.ts';
 import { restartPolicyOf } from '../../src/cluster/restart.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { asStack } from '../../src/deploy/as-stack.ts';
 import { withBuiltNames } from '../../src/deploy/images.ts';
 import { loadProject } from '../../src/deploy/load-project.ts';

@@ -4,7 +4,7 @@ import type { Clock } from '../../src/base/clock.ts';
 import { newNode } from '../../src/cluster/decide/node-facts.ts';
 import { put } from '../../src/cluster/decide/draft.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { createManager } from '../../src/manager/manager.ts';
 import type { AgentMessage, ManagerEnd, ManagerMessage, NodeFacts } from '../../src/wire/session.ts';
 import { memorySession } from '../../src/wire/session.ts';

@@ -5,7 +5,7 @@ import { summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
 import { simulate } from '../../src/cluster/decide/simulate.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import type { Service } from '../../src/model/project.ts';
 import { deployment, service, World } from '../cluster/world.ts';

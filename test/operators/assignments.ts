@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { View } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
 import type { NodeObjects } from '../../src/model/assignment.ts';
 import { comparable } from '../cluster/followers.ts';
 import type { Cluster } from './cluster.ts';

@@ -161,12 +161,6 @@ export function tasksInPortBlock(view: View, key: string): ObjectOfKind<'task'>[
   return lookUp(view, 'task', view.indexes.tasksByPort.get(key));
 }
 
-/** Tasks with published ports. */
-export function publishingTasks(view: View): ObjectOfKind<'task'>[] {
-  const ids = new Set([...view.indexes.tasksByPort.values()].flatMap((tasks) => [...tasks.keys()]));
-  return [...ids].map((id) => get(view, 'task', id)).filter((one) => one !== undefined);
-}
-
 /** 256 host ports, regardless of the node and the address: a range of thousands needs few keys. */
 export function portBlockOf(port: Pick<TaskPort, 'protocol' | 'hostPort'>): string {
   return `${port.protocol} ${port.hostPort >> 8}`;

@@ -1,5 +1,4 @@
-import { chunksOf } from '../../base/chunked-list.ts';
-import type { AssignedTask, NodeObjects, SharedObjects } from '../../model/assignment.ts';
+import type { AssignedTask } from '../../model/assignment.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
 import type {
   ConfigObject,
@@ -10,54 +9,8 @@ import type {
 } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { versionOf } from '../decide/versions.ts';
-import { allOf, get, publishingTasks, tasksOfNode, tasksOnNetwork, type View } from '../state/view.ts';
-import { routedFor, routedTasks } from './ingress.ts';
-import { reachableServices } from './reachable.ts';
-import { clusterNodeOf, remoteTaskOf } from './remote-tasks.ts';
+import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
 import { isTemplate, volumeIdsOf } from '../lower/templates.ts';
-
-/**
- * The desired state of one node at this revision. It only includes the networks and volumes that its tasks
- * use. Secrets are only sent to nodes that run a task with them.
- */
-export function assignmentOf(view: View, nodeId: string): NodeObjects {
-  const tasks = tasksOfNode(view, nodeId).map((task) => assignedTask(view, task));
-  const networkIds = [...new Set(tasks.flatMap(networksOf))].sort();
-  const leaving = leavingVolumes(view, nodeId);
-  const volumeIds = [...new Set([...tasks.flatMap(volumesOf), ...leaving.map((one) => one.id)])].sort();
-  const { nodes, remoteTasks } = overlayObjects(view, nodeId, new Set(networkIds));
-  const routed = routedFor(view, nodeId);
-  return {
-    tasks,
-    networks: found<NetworkObject>(networkIds.map((id) => get(view, 'network', id))).map(sentNetwork),
-    volumes: found<VolumeObject>(volumeIds.map((id) => get(view, 'volume', id))),
-    services: reachableServices(view, networkIds),
-    nodes,
-    remoteTasks: chunksOf(remoteTasks),
-    ...(routed.length === 0 ? {} : { routed }),
-  };
-}
-
-type OverlayObjects = Required<Pick<SharedObjects, 'nodes' | 'remoteTasks'>>;
-
-/** What a node has to know about others. In: the networks of its own containers. */
-function overlayObjects(view: View, nodeId: string, networkIds: ReadonlySet<string>): OverlayObjects {
-  const nodes = allOf(view, 'node').flatMap((one) => clusterNodeOf(one) ?? []);
-  if (!nodes.some((one) => one.id === nodeId)) return { nodes: [], remoteTasks: [] };
-  const tasks = new Map(
-    [
-      ...[...networkIds].flatMap((id) => tasksOnNetwork(view, id)),
-      ...publishingTasks(view),
-      ...routedTasks(view),
-    ].map((task) => [task.id, task]),
-  );
-  return {
-    nodes,
-    remoteTasks: [...tasks.values()]
-      .flatMap((task) => remoteTaskOf(view, task, { nodeId, networkIds }) ?? [])
-      .sort((a, b) => (a.id < b.id ? -1 : 1)),
-  };
-}
 
 /** Without what changes with each address that the manager allocates. */
 export function sentNetwork({ blockCursors: _, ...network }: NetworkObject): NetworkObject {

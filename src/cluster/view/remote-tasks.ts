@@ -30,21 +30,6 @@ export function clusterNodeOf({
     : { id, hostname, number, address, ...overlay };
 }
 
-/**
- * What a node has to know about a container on another one; null if nothing: they share no network, and it
- * has no route, and publishes no port there. In: the networks of the node's own containers.
- */
-export function remoteTaskOf(
-  view: View,
-  task: TaskObject,
-  forNode: { readonly nodeId: string; readonly networkIds: ReadonlySet<string> },
-): RemoteTask | null {
-  const described = task.nodeId === forNode.nodeId ? null : describeTask(view, task);
-  if (described === null) return null;
-  const attachments = described.attachments.filter((one) => forNode.networkIds.has(one.networkId));
-  return attachments.length === 0 && described.entrance === null ? null : { ...described, attachments };
-}
-
 /** All that other nodes may have to know about a container; null if there is nothing. */
 export function describeTask(view: View, task: TaskObject): RemoteTask | null {
   const { id, nodeId, serviceId, serviceName, containerId, containerName } = task;

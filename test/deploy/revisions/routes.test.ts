@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { assignmentOf } from '../../../src/cluster/view/assignment.ts';
+import { assignmentOf } from '../../cluster/assignment-of.ts';
 import { passwordLines } from '../../ingress/routed.ts';
 import { directory, rig } from './rig.ts';
 
