@@ -1,31 +1,12 @@
 import type { Caller } from '../../actions/caller.ts';
 import type { Dispatch } from '../../actions/dispatch.ts';
 import type { Serve } from '../../actions/node.ts';
-import type {
-  Body,
-  Bytes,
-  Connection,
-  Events,
-  InputOf,
-  Message,
-  Operation,
-  ResponseBody,
-} from '../../api/operation.ts';
+import type { Client } from '../../api/client.ts';
+import type { Body, Bytes, Events, InputOf, Operation } from '../../api/operation.ts';
 import type { Fields } from '../../base/shape.ts';
 
-type Method<A extends ResponseBody, R> = <P extends Fields, B extends Body>(
-  operation: Operation<P, B, A>,
-  input: InputOf<P, B>,
-  signal?: AbortSignal,
-) => R;
-
 /** Calls operations through the dispatcher, as the client of a request. `signal` replaces that of the request. */
-export type Calls = {
-  readonly call: <P extends Fields, B extends Body, T>(
-    operation: Operation<P, B, Message<T>>,
-    input: InputOf<P, B>,
-    signal?: AbortSignal,
-  ) => Promise<T>;
+export type Calls = Pick<Client<Serve>, 'call' | 'connect'> & {
   /** Resolves when the dispatcher has accepted the call. The action may only start with the first read. */
   readonly events: <P extends Fields, B extends Body, T>(
     operation: Operation<P, B, Events<T>>,
@@ -38,8 +19,11 @@ export type Calls = {
     input: InputOf<P, B>,
     signal?: AbortSignal,
   ) => Promise<readonly T[]>;
-  readonly bytes: Method<Bytes, Promise<AsyncIterable<Uint8Array>>>;
-  readonly connect: Method<Connection, Promise<Serve>>;
+  readonly bytes: <P extends Fields, B extends Body>(
+    operation: Operation<P, B, Bytes>,
+    input: InputOf<P, B>,
+    signal?: AbortSignal,
+  ) => Promise<AsyncIterable<Uint8Array>>;
 };
 
 export function callsOf(dispatch: Dispatch, caller: Caller): Calls {
