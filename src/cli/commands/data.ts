@@ -10,11 +10,10 @@ import { readInput } from '../open-input.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { prettyData } from '../print/data-text.ts';
 import { spanText } from '../print/human.ts';
-import { type Columns, listText, type Row } from '../print/rows.ts';
+import { type Columns, labelsText, listText, type Row } from '../print/rows.ts';
 import { readPairs } from '../read-pairs.ts';
 import { declareRefused } from '../refuse-flags.ts';
 import { defineGroup } from '../define-group.ts';
-import { labelsText } from './network-ls.ts';
 import { collectText, readFilters } from '../filters.ts';
 
 type Kind = 'secret' | 'config';

@@ -3,7 +3,7 @@ import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { goTime } from '../print/image-rows.ts';
-import { type Columns, listText, type Row } from '../print/rows.ts';
+import { type Columns, labelsText, listText, type Row } from '../print/rows.ts';
 import { collectText, readFilters } from '../filters.ts';
 import { matchesNetwork, networkFilters } from '../../docker/networks/filters.ts';
 
@@ -59,11 +59,4 @@ function rowOf(one: ListedNetwork, isTruncated: boolean): Row {
 
 function scopeOf({ spansNodes }: ListedNetwork): string {
   return spansNodes ? 'swarm' : 'local';
-}
-
-export function labelsText(labels: Readonly<Record<string, string>>): string {
-  return Object.entries(labels)
-    .map(([name, value]) => `${name}=${value}`)
-    .sort()
-    .join(',');
 }

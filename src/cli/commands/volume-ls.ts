@@ -3,8 +3,7 @@ import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { declareRefused } from '../refuse-flags.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
-import { type Columns, listText, type Row } from '../print/rows.ts';
-import { labelsText } from './network-ls.ts';
+import { type Columns, labelsText, listText, type Row } from '../print/rows.ts';
 import { collectText, readFilters } from '../filters.ts';
 import { matchesVolume, volumeFilters } from '../../docker/volumes/volumes.ts';
 

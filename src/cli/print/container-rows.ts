@@ -2,7 +2,7 @@ import type { ContainerSummary } from '../../api/containers.ts';
 import { listedSize } from '../../base/units.ts';
 import { commandText, portsText, spanText, statusText } from './human.ts';
 import { goTime } from './image-rows.ts';
-import type { Columns, Row } from './rows.ts';
+import { type Columns, labelsText, type Row } from './rows.ts';
 
 /** The columns of `ps`, by Docker's field names. */
 export const containerColumns: Columns = {
@@ -50,10 +50,7 @@ export function containerRow(
     Networks: one.networks.join(','),
     Mounts: one.mounts.join(','),
     LocalVolumes: String(one.mounts.filter((mount) => !mount.startsWith('/')).length),
-    Labels: Object.entries(one.labels)
-      .map(([name, value]) => `${name}=${value}`)
-      .sort()
-      .join(','),
+    Labels: labelsText(one.labels),
     Size: sizeText(one),
     Name: one.name,
     Service: one.serviceName ?? '',
