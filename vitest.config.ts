@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { dirname, join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import type { ViteUserConfig } from 'vitest/config';
 import { longUnitTests } from './test/long-unit-tests.ts';
@@ -15,21 +16,40 @@ const files = globSync('test/**/*.test.ts', { exclude: ['test/e2e/**'] }).filter
 const selfContained =
   /^test\/(actions|agent|api|base|cluster|docker|dockerfile|graph|manager(?!\/store)|model|spec|ui)\//;
 
-/** Loading the source takes longer than most tests, so files share a process unless they replace parts of it. */
+/** Loading the source takes longer than most tests, so files share a process unless they or their helpers mock it. */
 function canShareProcess(file: string): boolean {
-  return selfContained.test(file) && !/\bvi\.|\/operators\//.test(readFileSync(file, 'utf8'));
+  return selfContained.test(file) && !withHelpers(file).some(replacesParts);
 }
+
+function replacesParts(file: string): boolean {
+  return file.startsWith('test/operators/') || /\bvi\./.test(readFileSync(file, 'utf8'));
+}
+
+/** A file, and all files below test/ that it imports, also through other ones. */
+function withHelpers(file: string): string[] {
+  const found = new Set([file]);
+  for (const one of found)
+    for (const [, path = ''] of readFileSync(one, 'utf8').matchAll(
+      /(?:from |import\(?\s*)'(\.[^']*\.ts)'/g,
+    )) {
+      const imported = join(dirname(one), path);
+      if (imported.startsWith('test/')) found.add(imported);
+    }
+  return [...found];
+}
+
+const shared = files.filter(canShareProcess);
 
 const config: ViteUserConfig = defineConfig({
   test: {
     projects: [
       {
         extends: true,
-        test: { name: 'shared', include: files.filter(canShareProcess), isolate: false },
+        test: { name: 'shared', include: shared, isolate: false },
       },
       {
         extends: true,
-        test: { name: 'alone', include: files.filter((file) => !canShareProcess(file)) },
+        test: { name: 'alone', include: files.filter((file) => !shared.includes(file)) },
       },
     ],
     // Later runs don't transform the files that haven't changed.
