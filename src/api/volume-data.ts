@@ -42,7 +42,8 @@ export const moveNodeData = operation({
 
 export const repository = named(
   'ResticVariables',
-  "Restic's environment: RESTIC_REPOSITORY, RESTIC_PASSWORD, and the variables of its storage, such as AWS_ACCESS_KEY_ID.",
+  "Restic's environment: RESTIC_REPOSITORY, RESTIC_PASSWORD, " +
+    'and the variables of its storage, such as AWS_ACCESS_KEY_ID.',
   mapOf(text),
 );
 
@@ -91,7 +92,8 @@ export const restoreVolume = operation({
   permission: 'admin',
   runsOn: 'leader',
   summary:
-    'Restore a volume from the last snapshot of the volume `from`, by default of itself. Its present files are kept under another name. ' +
+    'Restore a volume from the last snapshot of the volume `from`, by default of itself. ' +
+    'Its present files are kept under another name. ' +
     'With `command`, that reads a saved dump instead. `node`: for a volume that no node has',
   parameters: { name: text },
   body: message(

@@ -54,7 +54,8 @@ const pathLines: readonly string[] = [
   'http-request set-var(txn.path) path',
   decode,
   decode,
-  String.raw`http-request set-var(txn.path) 'var(txn.path),regsub("[\\x01-\\x20]+|;[^/\\x5c]*","",g),regsub("[/\\x5c]+","/",g)'`,
+  String.raw`http-request set-var(txn.path) 'var(txn.path),` +
+    String.raw`regsub("[\\x01-\\x20]+|;[^/\\x5c]*","",g),regsub("[/\\x5c]+","/",g)'`,
   `http-request deny status 400 if { var(txn.path) -m reg '/[.][.]?(/|$)' }`,
 ];
 

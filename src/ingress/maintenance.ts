@@ -19,7 +19,8 @@ export function maintenanceLines(routes: readonly ServedRoute[]): string[] {
     return [
       ...some.map((one) => `acl closed_${index} var(txn.route) -m str ${backendOf(one)}`),
       ...subnetAcl(`exempt_${index}`, allow),
-      `http-request set-var-fmt(txn.route) w%[var(txn.route)] if closed_${index}${allow.length === 0 ? '' : ` !exempt_${index}`}`,
+      `http-request set-var-fmt(txn.route) w%[var(txn.route)] ` +
+        `if closed_${index}${allow.length === 0 ? '' : ` !exempt_${index}`}`,
     ];
   });
 }

@@ -6,7 +6,9 @@ export type Pages = Readonly<Partial<Record<PageKind, string>>>;
 type Kind = PageKind | '400' | '431';
 
 const later = 'Please try again in a moment.';
-const cookies = `The browser may have sent more than ${headerLimits.sizeBytes / 1024} kB of headers. Delete the cookies of this site, and try again.`;
+const cookies =
+  `The browser may have sent more than ${headerLimits.sizeBytes / 1024} kB of headers. ` +
+  `Delete the cookies of this site, and try again.`;
 
 const usualPages: Readonly<Record<Kind, string>> = {
   400: pageOf('400', 'Bad request', `Check the address. ${cookies}`),

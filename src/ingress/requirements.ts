@@ -50,7 +50,9 @@ export async function portError(
     else if (opened.errno === portErrno.inUse)
       return new AppError({
         code: 'INGRESS_PORT_IN_USE',
-        message: `routes need port ${port}, which is used by ${findPortHolder({ ip, port, protocol: 'tcp' }) ?? 'another program'}`,
+        message:
+          `routes need port ${port}, ` +
+          `which is used by ${findPortHolder({ ip, port, protocol: 'tcp' }) ?? 'another program'}`,
         hint: 'stop that program, or set ingress.httpPort and ingress.httpsPort in /etc/flotilla/config.json',
       });
   }

@@ -77,7 +77,9 @@ export async function* announceRoutes(
     yield {
       kind: 'warning',
       code: 'INGRESS_MAINTENANCE',
-      message: `${projectName} shows its maintenance page. To end that: flotilla ingress maintenance off ${projectName}`,
+      message:
+        `${projectName} shows its maintenance page. ` +
+        `To end that: flotilla ingress maintenance off ${projectName}`,
     };
   if (asked.length > 1) yield* services.flatMap(confinedWarning);
   const all = servicesOf(parts, null).flatMap((one) => one.routes);

@@ -108,8 +108,8 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
 }
 
 /**
- * The files of a copy can be gone, as after the restore of an older store. The record then stops naming them: otherwise,
- * every hint would ask for their promotion, and the lost node could never be removed.
+ * The files of a copy can be gone, as after the restore of an older store. The record then stops naming them:
+ * otherwise, every hint would ask for their promotion, and the lost node could never be removed.
  */
 async function stage(
   { context, signal }: Command,

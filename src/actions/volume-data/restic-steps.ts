@@ -217,7 +217,8 @@ async function chosen(
   for (const one of warnings) warn(one);
   if (snapshot !== last.snapshot)
     warn(
-      `the application's backup is newer, but has ${command === undefined ? 'a dump' : 'files'}: ${snapshotText(last.snapshot)}`,
+      `the application's backup is newer, but has ${command === undefined ? 'a dump' : 'files'}: ` +
+        `${snapshotText(last.snapshot)}`,
     );
   if (fits(snapshot)) return snapshot;
   const content =

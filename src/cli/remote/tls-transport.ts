@@ -38,7 +38,9 @@ export async function tlsTransport({
   const unreachable = (cause: unknown): AppError =>
     new AppError({
       code: 'CLI_REMOTE',
-      message: `can't reach the daemon at ${url.origin}: ${cause instanceof Error ? cause.message || codeOf(cause) : codeOf(cause)}`,
+      message:
+        `can't reach the daemon at ${url.origin}: ` +
+        (cause instanceof Error ? cause.message || codeOf(cause) : codeOf(cause)),
       hint: unreachableHint(codeOf(cause), url),
       cause,
     });

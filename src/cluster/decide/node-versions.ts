@@ -93,7 +93,9 @@ export function checkNodeVersions(
     if (outdated.length === 0) return [];
     return problem({
       code: 'CLUSTER_KEY_REFUSED',
-      message: `service ${name}: ${recent.key} needs version ${recent.version} on all ${needsAll ? 'nodes' : 'managers'}`,
+      message:
+        `service ${name}: ${recent.key} needs version ${recent.version} ` +
+        `on all ${needsAll ? 'nodes' : 'managers'}`,
       hint: `upgrade ${outdated.map((one) => one.hostname).join(', ')}: see "Upgrading" in docs/cluster.md`,
       path: `services.${name}.${recent.key.split(' ')[0]}`,
     });

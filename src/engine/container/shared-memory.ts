@@ -37,7 +37,9 @@ export function provideSharedMemory(
     return layout.sharedMemory(owner.id);
   throw new AppError({
     code: 'ENGINE_NAMESPACE',
-    message: `container ${spec.name}: the IPC namespace of ${owner?.spec.name ?? 'a stopped container'} can't be shared`,
+    message:
+      `container ${spec.name}: ` +
+      `the IPC namespace of ${owner?.spec.name ?? 'a stopped container'} can't be shared`,
     hint: 'recreate that container with `ipc: shareable` (--ipc shareable)',
   });
 }

@@ -46,7 +46,10 @@ export type OrderParts = {
 
 type Ordered = Pick<IssuedCertificate, 'chain' | 'privateKey'>;
 
-/** One attempt to get a host its certificate, which stores the certificate or the failure. Errors: those of the store. */
+/**
+ * One attempt to get a host its certificate, which stores the certificate or the failure.
+ * Errors: those of the store.
+ */
 export async function orderCertificate(host: string, parts: OrderParts): Promise<void> {
   const { records, clock, log } = parts;
   const need = certificateNeeds(records.read()).get(host);

@@ -52,7 +52,8 @@ export type StandbyStatus = ValueOf<typeof standbyStatusShape>;
 export const standbyStatusShape = named(
   'StandbyStatus',
   'The standby copy of a volume. `node`, `timeMs` and `pauseMs` are null while there is none. `from`: the node that ' +
-    'has the volume. `volumes`: all that are copied and promoted together. `failure`: why the last attempt has failed. ' +
+    'has the volume. `volumes`: all that are copied and promoted together. ' +
+    '`failure`: why the last attempt has failed. ' +
     '`isBeforeRestore`: a backup was restored after the copy was made.',
   object({
     volume: text,

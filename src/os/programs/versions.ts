@@ -35,7 +35,10 @@ export function versionArguments(program: string): string[] {
   return [{ restic: 'version', haproxy: '-vv', ip: '-V' }[program] ?? '--version'];
 }
 
-/** Its description of itself; null if it is missing. Looks where the daemon does: the PATH of a user lacks /usr/sbin. */
+/**
+ * Its description of itself; null if it is missing.
+ * Looks where the daemon does: the PATH of a user lacks /usr/sbin.
+ */
 export function descriptionOf(program: string): string | null {
   const path = findProgram([program]);
   if (path === null) return null;

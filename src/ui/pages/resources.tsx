@@ -66,7 +66,10 @@ export function ImagesPage(): ReactNode {
   return (
     <Page
       title="Images"
-      about={`On ${useCan('admin') ? 'all nodes' : 'the node that serves this page'}. Every node pulls what its containers need.`}
+      about={
+        `On ${useCan('admin') ? 'all nodes' : 'the node that serves this page'}. ` +
+        `Every node pulls what its containers need.`
+      }
       actions={<FreeSpaceButton />}
     >
       <Loaded result={useQuery(listImages, {}, { kinds: ['service'], everyMs: 4_000 })}>

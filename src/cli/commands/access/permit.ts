@@ -36,7 +36,8 @@ async function remove({ args: [project = '', ...permits] }: Parsed, context: Cli
   await context.out.write(permits.map((one) => `${one}\n`).join(''));
   if (stillUsedBy.length > 0)
     await context.err.write(
-      `warning: these services keep more than the permits allow, until they are deployed again: ${stillUsedBy.join(', ')}\n`,
+      `warning: these services keep more than the permits allow, ` +
+        `until they are deployed again: ${stillUsedBy.join(', ')}\n`,
     );
 }
 

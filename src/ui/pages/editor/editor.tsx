@@ -190,7 +190,10 @@ function AddFile({ onAdd }: { readonly onAdd: (name: string) => void }): ReactNo
         name="path"
         placeholder="app.env"
         pattern="(?!(.*/)?\.\.(/|$))[^\/].*[^\/]"
-        about="Relative to the compose file. The file is kept if the compose file uses it, for example as an env_file, a config or a secret."
+        about={
+          'Relative to the compose file. The file is kept if the compose file uses it, ' +
+          'for example as an env_file, a config or a secret.'
+        }
         required
       />
     </DialogButton>
