@@ -133,3 +133,14 @@ test('`service create` stores the service first if the leader has version 0.2.0'
   const printed = await answered(serviceCommand, answer, ['create', '-d', '--name', 'web', 'nginx']);
   expect([printed, answers]).toEqual([`${services[0].id}\n`, []]);
 });
+
+test("`service rm` keeps the capitals of a name from Docker's API, and so spares the application `web`", async () => {
+  const targets: string[] = [];
+  const answer = (target: string): unknown => {
+    targets.push(target);
+    if (target.endsWith('/down')) return Buffer.from('{"kind":"done"}\n');
+    return [service('Web', { projectName: 'Web', isAlone: true })];
+  };
+  await answered(serviceCommand, answer, ['rm', 'Web']);
+  expect(targets.at(-1)).toBe('/v1/projects/Web/down');
+});

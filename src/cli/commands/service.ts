@@ -119,7 +119,7 @@ async function runLogs({ args: names, options }: Parsed, context: CliContext): P
     ...['--tail', String(options['tail'])],
     ...('slot' in found ? ['--index', String(found.slot)] : []),
   ];
-  await runCompose(['-p', found.projectName, 'logs', ...flags, found.serviceName], context);
+  await runCompose(['-p', found.projectName, 'logs', ...flags, found.serviceName], context, {});
 }
 
 const rmCommand = defineCommand('service rm', runRm, (command) =>
@@ -132,7 +132,7 @@ async function runRm({ args: names }: Parsed, context: CliContext): Promise<void
     const { projectName, serviceName, isAlone } = await findService(client, name);
     // `service create` also made a network, which nothing else uses.
     const chosen = isAlone === true ? [] : [serviceName];
-    await runCompose(['-p', projectName, 'down', ...chosen], context);
+    await runCompose(['-p', projectName, 'down', ...chosen], context, {});
     context.out.write(`${name}\n`);
   });
 }

@@ -143,7 +143,7 @@ const rmCommand = defineCommand('stack rm', runRm, (command) =>
 async function runRm({ args: names }: Parsed, context: CliContext): Promise<void> {
   const client = await context.daemon();
   await eachName(context, names, async (name) =>
-    runCompose(['-p', await existing(client, name), 'down'], context),
+    runCompose(['-p', await existing(client, name), 'down'], context, {}),
   );
 }
 

@@ -4,7 +4,7 @@ export type ComposeFlags = Partial<Settings> & {
   readonly projectName?: string;
   /** No flag: see linked-name.ts. */
   readonly defaultName?: string;
-  /** No flag: the options of `stack deploy`, if that runs this command. */
+  /** No flag: set if `stack` or `service` runs this command, with the options of `stack deploy`. */
   readonly stack?: { readonly resolveImage?: 'always' | 'changed' | 'never' } | undefined;
   readonly projectDirectory?: string;
   readonly profile?: readonly string[];

@@ -92,7 +92,8 @@ export async function removedProjectOf(
 function nameWithoutFiles(context: CliContext, flags: ComposeFlags): string | null {
   if ((flags.file ?? []).length > 0) return null;
   const { projectName = '' } = flags;
-  if (projectName !== '') return projectName.toLowerCase();
+  // Docker's API also takes capitals in the names of services and stacks.
+  if (projectName !== '') return flags.stack === undefined ? projectName.toLowerCase() : projectName;
   const fromEnvironment = context.env['COMPOSE_PROJECT_NAME'] ?? '';
   if (fromEnvironment === '') return null;
   return findProject(context, flags).input.files.length === 0 ? fromEnvironment : null;
