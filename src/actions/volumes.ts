@@ -9,7 +9,7 @@ import {
 import { AppError, isAppError } from '../base/app-error.ts';
 import { randomHexId } from '../base/ids.ts';
 import type { Engine } from '../engine/engine.ts';
-import { hasLabel } from '../engine/image/prune-images.ts';
+import { hasLabel } from '../model/has-label.ts';
 import { anonymousLabel, slotLabel } from '../engine/volume/local-volumes.ts';
 import type { Queries } from '../manager/queries.ts';
 import type { VolumeInfo } from '../model/container.ts';

@@ -1,6 +1,7 @@
 import type { AppError } from '../base/app-error.ts';
 import { booleanOf } from '../base/boolean.ts';
 import { isRecord } from '../base/record.ts';
+import { hasLabel } from '../model/has-label.ts';
 import { badRequest } from './errors.ts';
 
 type Labels = Readonly<Record<string, string>>;
@@ -95,11 +96,6 @@ export class Filters {
       throw this.invalid(`${name}=${this.values(name).join()}`, 'use true or false');
     return [...flags][0] ?? undefined;
   }
-}
-
-function hasLabel(labels: Labels, filter: string): boolean {
-  const [key = '', ...value] = filter.split('=');
-  return Object.hasOwn(labels, key) && (value.length === 0 || labels[key] === value.join('='));
 }
 
 function expressionOf(source: string): RegExp | null {

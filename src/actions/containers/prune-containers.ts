@@ -1,4 +1,4 @@
-import { hasLabel } from '../../engine/image/prune-images.ts';
+import { hasLabel } from '../../model/has-label.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { ManagerContext } from '../context.ts';
 import { waitForRemoval } from './wait-for-removal.ts';

@@ -10,7 +10,7 @@ import {
   removeNetwork,
 } from '../../api/networks.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { hasLabel } from '../../engine/image/prune-images.ts';
+import { hasLabel } from '../../model/has-label.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { isUp } from '../../model/container.ts';
 import { macOf } from '../../model/node-network.ts';

@@ -1,9 +1,6 @@
 import { isOpen, type Run, runText } from '../../model/schedules/schedules.ts';
-import { formatFlag } from '../compose/options.ts';
 import { spanText } from './human.ts';
 import { type Columns, formatRows, type Row } from './rows.ts';
-
-export const formatHelp: string = formatFlag[1];
 
 export const timetableColumns: Columns = { Next: 'NEXT RUN', Last: 'LAST RUN' };
 

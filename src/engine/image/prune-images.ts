@@ -1,3 +1,4 @@
+import { hasLabel } from '../../model/has-label.ts';
 import type { PruneFilters } from '../../model/image-facts.ts';
 import type { ImageIndexState, ImageRecord } from './image-index.ts';
 
@@ -14,12 +15,4 @@ export function planPrune(
     const has = (label: string): boolean => hasLabel(image.config.labels, label);
     return filters.labels.every(has) && !filters.withoutLabels.some(has);
   });
-}
-
-/** `key`, or `key=value`. */
-export function hasLabel(labels: Readonly<Record<string, string>>, wanted: string): boolean {
-  const equals = wanted.indexOf('=');
-  if (equals < 0) return Object.hasOwn(labels, wanted);
-  const key = wanted.slice(0, equals);
-  return Object.hasOwn(labels, key) && labels[key] === wanted.slice(equals + 1);
 }

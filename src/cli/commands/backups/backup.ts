@@ -10,13 +10,13 @@ import { absolutePath } from '../../../base/absolute-path.ts';
 import { AppError } from '../../../base/app-error.ts';
 import type { BackupPlan, Run } from '../../../model/schedules/schedules.ts';
 import { awaitRun } from '../../await-run.ts';
-import { usage } from '../../compose/options.ts';
+import { formatFlag, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { defineGroup } from '../../define-group.ts';
 import { plainText } from '../../print/plain-text.ts';
-import { formatRows } from '../../print/rows.ts';
-import { formatHelp, runsText, timetableCells, timetableColumns } from '../../print/run-rows.ts';
+import { listText } from '../../print/rows.ts';
+import { runsText, timetableCells, timetableColumns } from '../../print/run-rows.ts';
 import { backupFlags } from './flags.ts';
 import { given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
 
@@ -45,16 +45,14 @@ const schedule = defineCommand('backup schedule', runSchedule, (command) =>
 );
 
 const ls = defineCommand('backup ls', runLs, (command) =>
-  command
-    .description('List scheduled backups with their next and last runs')
-    .option('--format <format>', formatHelp, 'table'),
+  command.description('List scheduled backups with their next and last runs').option(...formatFlag),
 );
 
 const history = defineCommand('backup history', runHistory, (command) =>
   command
     .description('List the last runs of a schedule')
     .argument('<name>')
-    .option('--format <format>', formatHelp, 'table'),
+    .option(...formatFlag),
 );
 
 const run = defineCommand('backup run', runNow, (command) =>
@@ -73,15 +71,12 @@ export const backupCommand: Definition = defineGroup({
   name: 'backup',
   about: 'Manage scheduled backups',
   commands: {
-    history: { summary: 'List the last runs of a schedule', load: async () => history },
-    ls: { summary: 'List scheduled backups', load: async () => ls },
-    resume: { summary: 'Resume a paused schedule', load: async () => resume },
-    rm: { summary: 'Remove a schedule', load: async () => rm },
-    run: { summary: 'Make a backup of a schedule now', load: async () => run },
-    schedule: {
-      summary: 'Schedule backups of an application, a volume or the store',
-      load: async () => schedule,
-    },
+    history: async () => history,
+    ls: async () => ls,
+    resume: async () => resume,
+    rm: async () => rm,
+    run: async () => run,
+    schedule: async () => schedule,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });
@@ -149,9 +144,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
     ...timetableCells(one, context.nowMs()),
     ...(one.pausedMs === undefined ? {} : { Next: 'paused' }),
   }));
-  await context.out.write(
-    formatRows(String(options['format']), { columns, shown: Object.keys(columns), rows }),
-  );
+  await context.out.write(listText(options, { columns, rows }));
 }
 
 async function runHistory({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {

@@ -4,7 +4,7 @@ import { matchesVolume } from '../../../docker/volumes/volumes.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 import { spanText } from '../../print/human.ts';
-import { formatRows, type Row } from '../../print/rows.ts';
+import { listText, type Row } from '../../print/rows.ts';
 
 const columns = {
   Name: 'VOLUME NAME',
@@ -23,12 +23,9 @@ export async function listOnAllNodes(
 ): Promise<void> {
   const all = await (await context.daemon()).call(listClusterVolumes, {});
   const listed = all.filter((one) => matchesVolume(one, filters));
-  if (options['quiet'] === true) return context.out.write(listed.map((one) => `${one.name}\n`).join(''));
   const rows = listed.map((one) => rowOf(one, context.nowMs()));
   const labels = listed.map((one) => one.labels);
-  await context.out.write(
-    formatRows(String(options['format']), { columns, shown: Object.keys(columns), rows, labels }),
-  );
+  await context.out.write(listText(options, { columns, rows, labels, key: 'Name' }));
 }
 
 function rowOf(

@@ -5,11 +5,11 @@ import {
   certificateText,
 } from '../../../model/ingress/certificate-text.ts';
 import { proxyProblemText } from '../../../model/ingress/routes.ts';
-import { text } from '../../compose/options.ts';
+import { formatFlag, text } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { plainLine } from '../../print/plain-text.ts';
-import { type Columns, formatRows, type Row } from '../../print/rows.ts';
+import { type Columns, listText, type Row } from '../../print/rows.ts';
 
 const columns: Columns = {
   URL: 'URL',
@@ -29,7 +29,7 @@ export const ingressLsCommand: Definition = defineCommand('ingress ls', runIngre
   command
     .description('List routes')
     .option('-p, --project <name>', 'Only those of this application')
-    .option('--format <format>', "table, json, 'table TEMPLATE' or 'TEMPLATE', a Go template", 'table')
+    .option(...formatFlag)
     .option('-q, --quiet', 'Only display URLs'),
 );
 
@@ -38,8 +38,7 @@ async function runIngressLs({ options }: Parsed, context: CliContext): Promise<v
   const { routes, problems } = await client.call(listRoutes, {
     project: text(options['project']) ?? undefined,
   });
-  const format = options['quiet'] === true ? '{{.URL}}' : String(options['format']);
-  await context.out.write(formatRows(format, { columns, shown, rows: routes.map(rowOf) }));
+  await context.out.write(listText(options, { columns, shown, rows: routes.map(rowOf), key: 'URL' }));
   for (const one of problems)
     await context.err.write(`WARN ${one.code}: ${plainLine(proxyProblemText(one))}\n`);
   for (const { host, status } of certificatesOf(routes)) {
