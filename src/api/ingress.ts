@@ -18,7 +18,8 @@ import { events, message, operation } from './operation.ts';
 export type RouteSummary = ValueOf<typeof routeSummary>;
 const routeSummary = named(
   'RouteSummary',
-  'A route of `x-ingress`. `url` has the port of the node that was asked. `ready` of its `containers` get requests.',
+  'A route of `x-ingress`. `url` has the port of the node that was asked. `ready` of its `containers` get requests. ' +
+    '`waitsFor`: the application in `moved_from`, while it still has the route.',
   object({
     url: text,
     host: text,
@@ -32,6 +33,7 @@ const routeSummary = named(
     containers: integer,
     ready: integer,
     isInMaintenance: optional(flag),
+    waitsFor: optional(text),
   }),
 );
 

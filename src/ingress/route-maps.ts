@@ -14,7 +14,8 @@ export type RouteMaps = {
 };
 
 /** NOTE: host and path are looked up one after the other, so that a Host header with a slash can't choose a path. */
-export function routeMaps(routes: readonly ServedRoute[]): RouteMaps {
+export function routeMaps(all: readonly ServedRoute[]): RouteMaps {
+  const routes = all.filter((one) => !one.isHeldBack);
   const hosts = new Map<string, string>();
   const paths: string[] = [];
   for (const route of routes)

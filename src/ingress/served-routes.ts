@@ -1,4 +1,5 @@
 import type { AssignedRoute, Login, RoutedService } from '../model/ingress/ingress.ts';
+import { isHeldBack } from '../model/ingress/moved-routes.ts';
 import { hostsOf } from '../model/ingress/routes.ts';
 import { type Pages, pagesOf } from './pages.ts';
 
@@ -7,6 +8,8 @@ export type ServedRoute = AssignedRoute & {
   readonly logins: readonly Login[];
   readonly ownPages: Pages;
   readonly maintenance: RoutedService['maintenance'];
+  /** Its backend is ready, but the maps still lead to the application in `movedFrom`. */
+  readonly isHeldBack: boolean;
   /** All served routes of its service, including itself. */
   readonly siblings: readonly ServedRoute[];
 };
@@ -15,7 +18,7 @@ export type ServedRoute = AssignedRoute & {
 export function servedRoutes(services: readonly RoutedService[]): ServedRoute[] {
   const taken = new Set(services.flatMap((one) => (one.isRemoved ? [] : one.routes.flatMap(hostsOf))));
   const ui = services.flatMap((one) => one.routes).find((one) => one.isUi === true);
-  return services.flatMap(({ routes, isRemoved, logins = {}, pages, maintenance }) => {
+  return services.flatMap(({ projectName, routes, isRemoved, logins = {}, pages, maintenance }) => {
     const siblings: ServedRoute[] = [];
     for (const route of routes) {
       if (isRemoved && hostsOf(route).some((host) => taken.has(host))) continue;
@@ -26,6 +29,7 @@ export function servedRoutes(services: readonly RoutedService[]): ServedRoute[] 
         logins: own,
         ownPages: pagesOf(route.pages, pages),
         maintenance,
+        isHeldBack: isHeldBack(route, projectName, services),
         siblings,
       });
     }

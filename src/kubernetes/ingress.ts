@@ -17,7 +17,7 @@ import { isDnsName } from './names.ts';
 type Served = { readonly route: Route; readonly path: Path };
 
 const controllerKeys =
-  'dns sticky strip_path redirect_http redirect_from timeout headers compress rate_limit pages'.split(
+  'dns sticky strip_path redirect_http redirect_from timeout headers compress rate_limit pages moved_from'.split(
     ' ',
   );
 const appProtocols = { http: 'http', h2c: 'kubernetes.io/h2c', https: 'https' };

@@ -5,6 +5,7 @@ import type { ClusterTrust } from './cluster-trust.ts';
 import type { ClusterTuning } from './cluster-tuning.ts';
 import type { DataHold } from './data/data-hold.ts';
 import type { DataRecord } from './data/data-record.ts';
+import type { Route } from './ingress/ingress.ts';
 import type { ObjectBase, ObjectKind } from './object-base.ts';
 import type { OverlaySupport, PortProblem } from './node-network.ts';
 import type { RecordObject } from './record.ts';
@@ -291,6 +292,8 @@ export type ServiceObject = ObjectBase<'service'> & {
   readonly isRestored?: boolean;
   /** Ports that have lost their routes while the containers stayed. Proxies may still have requests for them. */
   readonly formerRoutePorts?: readonly number[];
+  /** Routes that have moved to another service, which has no ready container yet: see lent-routes.ts. */
+  readonly lentRoutes?: readonly Route[];
   /** Slots whose containers another tool has taken over or removed. They stay empty until the next deployment. */
   readonly vacantSlots?: readonly number[];
   /** What `compose config --hash` prints for `spec`; missing if no compose file has defined it. */

@@ -155,6 +155,20 @@ test('a project keeps its wildcard without a permit when another one is let in b
   ]);
 });
 
+test('a route that waits for the host of another project gives no right to that host', async () => {
+  const { missing, deploy, permit } = cluster();
+  const routed = (more: object) => ({
+    web: service({ image: 'public/web', 'x-ingress': [{ host: 'old.localhost', port: 80, ...more }] }),
+  });
+  const waiting = deployment(routed({ moved_from: 'old' }));
+  deploy(deployment(routed({}), { name: 'old' }));
+  expect(await missing(waiting)).toEqual(['domain=old.localhost']);
+  deploy(waiting);
+  expect(await missing(deployment(routed({ path: '/login' })))).toEqual(['domain=old.localhost']);
+  permit('domain=old.localhost');
+  expect(await missing(waiting)).toEqual([]);
+});
+
 test('a pull may not move a name that another project runs', async () => {
   const { missing, registry } = cluster();
   registry.id = 'sha256:ee';

@@ -40,6 +40,7 @@ export function writeSite(
   machine: Machine,
   version: number | string,
   more: Record<string, unknown> = {},
+  { project = 'shop', service = 'web' }: { readonly project?: string; readonly service?: string } = {},
 ): string[] {
   const web = {
     image: 'node:24',
@@ -51,9 +52,9 @@ export function writeSite(
     'x-ingress': [{ host: siteHost, port: 3000, tls: 'off' }],
     ...more,
   };
-  const dir = join(machine.dir, 'shop');
+  const dir = join(machine.dir, project);
   mkdirSync(dir, { recursive: true });
-  writeFileSync(join(dir, 'compose.yaml'), JSON.stringify({ services: { web } }));
+  writeFileSync(join(dir, 'compose.yaml'), JSON.stringify({ services: { [service]: web } }));
   return ['compose', '-f', join(dir, 'compose.yaml')];
 }
 

@@ -11,6 +11,7 @@ import {
 import type { NetworkObject, ServiceObject, ServiceVersion, VolumeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { type Holdings, knownProjects, permitsOf, projectOfService } from './holdings.ts';
+import { isHeldBack, routeOwnerOf } from '../../model/ingress/moved-routes.ts';
 import { hostsOf, routesOf } from '../../model/ingress/routes.ts';
 
 /** A permit that a request lacks, and the path of the value that needs it. */
@@ -180,9 +181,14 @@ export class Reach {
 
   /** Such a project keeps its host when another one is permitted to share it. */
   #servesRoot(host: string): boolean {
+    const owners = this.#queries.all('service').map(routeOwnerOf);
     return this.#queries
       .services(this.#projectName)
-      .some(({ spec }) => routesOf(spec).some((one) => one.path === '/' && hostsOf(one).includes(host)));
+      .flatMap(({ spec }) => routesOf(spec))
+      .some(
+        (one) =>
+          one.path === '/' && hostsOf(one).includes(host) && !isHeldBack(one, this.#projectName, owners),
+      );
   }
 
   #otherDomains(): readonly string[] {

@@ -1,3 +1,4 @@
+import type { RouteSummary } from '../../api/ingress.ts';
 import type { Route, RoutedService } from '../../model/ingress/ingress.ts';
 import { routesAbove } from '../../model/ingress/route-options.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
@@ -6,9 +7,10 @@ import type { ChangeEvent } from '../../model/progress.ts';
 
 /** A path may be open on purpose, so this is no warning. */
 export function publishedText(
-  { host, path }: Pick<Route, 'host' | 'path'>,
+  { host, path, waitsFor }: Pick<RouteSummary, 'host' | 'path' | 'waitsFor'>,
   all: readonly Route[],
 ): string {
+  if (waitsFor !== undefined) return `Waits until ${waitsFor} gives up this route`;
   const route = all.find((one) => one.host === host && one.path === path);
   const above = route === undefined ? undefined : routesAbove(route, all).at(-1);
   if (route === undefined || above === undefined) return 'Published';

@@ -4,6 +4,7 @@ import { compareText } from '../../base/compare-text.ts';
 import { counted } from '../../base/units.ts';
 import { certificateProblemText, certificatesOf } from '../../model/ingress/certificate-text.ts';
 import type { RoutedService } from '../../model/ingress/ingress.ts';
+import { isHeldBack } from '../../model/ingress/moved-routes.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { hostsOf, proxyProblemText, urlOf } from '../../model/ingress/routes.ts';
 import type { Caller } from '../caller.ts';
@@ -34,10 +35,12 @@ export async function explainRoutes(
   caller: Origin,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const { routes } = await describeRoutes(parts, projectName, caller);
-  const lineOf = ({ url, port, ready, containers, isInMaintenance }: RouteSummary): string =>
-    isInMaintenance === true
-      ? `${url} shows the maintenance page`
-      : `${url} leads to port ${port} (${ready} of ${counted(containers, 'container')} ready)`;
+  const lineOf = ({ url, port, ready, containers, isInMaintenance, waitsFor }: RouteSummary): string =>
+    waitsFor !== undefined
+      ? `${url} waits until ${waitsFor} gives up this route`
+      : isInMaintenance === true
+        ? `${url} shows the maintenance page`
+        : `${url} leads to port ${port} (${ready} of ${counted(containers, 'container')} ready)`;
   const byService = Map.groupBy(routes, (one) => one.serviceName);
   return new Map([...byService].map(([name, own]) => [name, own.map(lineOf)]));
 }
@@ -80,7 +83,10 @@ export async function* announceRoutes(
       message: `${projectName} shows its maintenance page. To end that: flotilla ingress maintenance off ${projectName}`,
     };
   if (asked.length > 1) yield* services.flatMap(confinedWarning);
-  const all = servicesOf(parts, null).flatMap((one) => one.routes);
+  const owners = servicesOf(parts, null);
+  const all = owners.flatMap((one) =>
+    one.routes.filter((route) => !isHeldBack(route, one.projectName, owners)),
+  );
   yield* services.flatMap((one) => unusedPageWarning(one, all));
   const summaries = await summariesOf(parts, { services, asked }, caller);
   // Those of secrets were checked before the deployment.
@@ -117,6 +123,7 @@ async function summariesOf(
 ): Promise<RouteSummary[]> {
   const statuses = await certificatesOfHosts(parts);
   const ports = (asked.find((one) => one.node.id === nodeId) ?? asked[0])?.report ?? {};
+  const owners = parts.queries.routed();
   const all = services.flatMap(({ projectName, name: serviceName, routes, maintenance }) =>
     routes.map((route): RouteSummary => {
       const { host, path, port, tls, redirectFrom, servers, isUi = false } = route;
@@ -136,6 +143,7 @@ async function summariesOf(
         containers: isUi ? 1 : servers.filter((one) => one.state !== 'leaving').length,
         ready: isUi ? 1 : servers.filter((one) => one.state === 'serving').length,
         ...(maintenance === undefined ? {} : { isInMaintenance: true }),
+        ...(isHeldBack(route, projectName, owners) ? { waitsFor: route.movedFrom ?? '' } : {}),
       };
     }),
   );

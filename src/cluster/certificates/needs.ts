@@ -6,6 +6,7 @@ import { decodeSaved } from '../../base/saved-text.ts';
 import { acmeHosts, type CertificateSource } from '../../model/ingress/certificate.ts';
 import { type DnsCredentials, readDnsCredentials } from '../../model/ingress/dns-providers.ts';
 import type { Route } from '../../model/ingress/ingress.ts';
+import { isHeldBack, routeOwnerOf } from '../../model/ingress/moved-routes.ts';
 import type { SecretObject, ServiceObject } from '../../model/objects.ts';
 import { hostsOf, routesOf } from '../../model/ingress/routes.ts';
 import { recordOf } from '../state/records.ts';
@@ -41,8 +42,11 @@ export const certificateNeeds: (view: View) => ReadonlyMap<string, CertificateNe
     };
     const ui = uiRoute(view);
     if (ui !== undefined) add(null, ui);
-    for (const service of routedServices(view))
-      for (const route of routesOf(service.spec)) add(service, route);
+    const services = routedServices(view);
+    const owners = services.map(routeOwnerOf);
+    for (const service of services)
+      for (const route of routesOf(service.spec))
+        if (!isHeldBack(route, service.projectName, owners)) add(service, route);
     for (const [host, need] of needs)
       if (
         need.source === 'acme' &&

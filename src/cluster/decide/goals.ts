@@ -12,6 +12,7 @@ import { derived } from '../../base/derived.ts';
 import { counted } from '../../base/units.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { isOutOfReach } from './relocate.ts';
+import { lenderOf } from './updates/lent-routes.ts';
 import { updateError } from './updates/update-text.ts';
 import { reasonOfClosedPort } from './updates/update-failure.ts';
 import { isHalted, isSteady, presentUpdate } from './update.ts';
@@ -93,12 +94,16 @@ function judgeService(
       tasks.filter((one) => one.slot === scope.slot),
       goal,
     );
+  // It goes as soon as its heir is ready.
+  if (service.desired === 'removed' && service.lentRoutes !== undefined)
+    return { isReached: true, failures };
+  const lender = isToRun(goal) ? lenderOf(view, service) : undefined;
   const leaving = tasks.filter(isLeaving);
   let isReached =
     goal === 'stopped' ? !leaving.some(isAlive) : isSteady(service, tasks) && leaving.length === 0;
   const update = goal === 'stopped' ? null : presentUpdate(service);
   const isUpdating = update !== null && update.endedMs === null;
-  if (isUpdating) isReached = false;
+  if (isUpdating || lender !== undefined) isReached = false;
   const [first] = tasks;
   if (update !== null && first !== undefined && isFailureOf(scope, service, update))
     return { isReached: false, failures: [{ task: first, error: updateError(view, service, update) }] };
@@ -116,11 +121,26 @@ function judgeService(
       isReached = false;
       continue;
     }
-    const error = goal === 'stopped' ? null : failureOf(view, task, goal);
+    const own = goal === 'stopped' ? null : failureOf(view, task, goal);
+    const error = lender === undefined ? own : failureOfHeir(view, task, lender);
     if (error !== null) failures.push({ task, error });
     else if (!hasReached(view, service, task, goal)) isReached = false;
   }
   return { isReached, failures };
+}
+
+/** Taking over a route is an update: it has failed if the container will not become ready. */
+function failureOfHeir(view: View, task: TaskObject, lender: ServiceObject): ObjectError | null {
+  const name = task.containerName;
+  const exit = {
+    code: 'CLUSTER_TASK_FAILED',
+    message: `container ${name} exited (0)`,
+    hint: `flotilla logs ${name}`,
+  };
+  const error = task.isDone ? exit : failureOf(view, task, 'healthy');
+  return (
+    error && { ...error, message: `${error.message}; service ${lender.name} still gets the requests` }
+  );
 }
 
 function judgeReplica(

@@ -10,6 +10,7 @@ import { fillSlot } from './fill-slot.ts';
 import { isToMove } from './relocate.ts';
 import { noteFailure, noteRecovery } from './revisions.ts';
 import { type ServiceContext, type FilledSlot, isServing, slotsOf } from './slots.ts';
+import { endLending } from './updates/lent-routes.ts';
 import { releaseSpared } from './updates/spared-slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { isPaused, presentUpdate, stepUpdate } from './update.ts';
@@ -49,7 +50,9 @@ export function orchestrate(
       idGenerator,
       nowMs,
     };
-    if (service.desired === 'removed') changes.push(...leave(context));
+    const returned = endLending(context);
+    if (returned.length > 0) changes.push(...returned);
+    else if (service.desired === 'removed') changes.push(...leave(context));
     else if (isDissolved(context))
       changes.push(patch<'service'>(service, { desired: 'removed', removeVolumes: false }));
     else if (isOver(context))

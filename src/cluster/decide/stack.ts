@@ -28,6 +28,7 @@ import { checkNodeVersions } from './node-versions.ts';
 import { namesReplicas, refuseReplicas, replicasOf, withManualScale } from './replicas.ts';
 import { checkSource, recordRevision } from './revisions.ts';
 import { architectureWarnings } from './schedule/architectures.ts';
+import { lentRoutesOf } from './updates/lent-routes.ts';
 import { isGrowing, sparing } from './updates/spared-slots.ts';
 import { stableText } from './stable-text.ts';
 import { checkShared, withSharing } from './locations/shared-storage.ts';
@@ -186,6 +187,7 @@ export function decideStack(
             desired: 'removed',
             stopGraceMs: options.stopGraceMs,
             removeVolumes: false,
+            ...lentRoutesOf(view, one, null),
           }),
         )
       : []),
@@ -292,6 +294,7 @@ function serviceChanges(
     ...(versions?.[name] !== undefined && spec['x-canary'] !== undefined ? { isRestored: true } : {}),
     ...(places === undefined ? {} : { places }),
     ...keptRoutePorts(existing, version),
+    ...lentRoutesOf(view, existing, version.spec),
     ...(existing?.scalings === undefined || autoscaleOf(spec) === null
       ? {}
       : { scalings: existing.scalings }),

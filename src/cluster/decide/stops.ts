@@ -7,8 +7,9 @@ import { isCurrent, isLeaving, isQuiet, isWantedSlot } from './facts.ts';
 import type { ServiceContext } from './slots.ts';
 import { endOf } from './task-history.ts';
 
-/** Removes a service after those that depend on it, if these are also being removed. */
+/** Removes a service after those that depend on it, if these are also being removed. One that lends routes stays. */
 export function leave(context: ServiceContext): Change[] {
+  if (context.service.lentRoutes !== undefined) return [];
   const staying = context.tasks.filter((task) => !isLeaving(task));
   if (staying.length === 0 || !dependentsHaveStopped(context)) return [];
   return staying.map((task) => removal(task, context.service));

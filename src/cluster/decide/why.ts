@@ -8,6 +8,7 @@ import { allOf, get, type View } from '../state/view.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { dataPlaces, dataWaits } from './locations/explain.ts';
 import { excludedFrom, networksOfService, spansNodes } from './spans.ts';
+import { lenderOf } from './updates/lent-routes.ts';
 import { failureOutlook, updateLines } from './updates/update-text.ts';
 import { updateOrderOf } from './update-config.ts';
 import { asVersionOf } from './versions.ts';
@@ -44,6 +45,7 @@ export function explainService(
     ...dataPlaces(view, service).map((place) => `it has data that other nodes don't: ${place}`),
     ...dataWaits(view, service),
     ...misplacedLines(view, tasks),
+    ...lendingLines(view, service),
     ...updateLines(view, service, since),
     ...networkLines(view, service),
     ...(service.desired === 'running' && !hasTriggers(service.spec) && !isJobRun(service)
@@ -167,6 +169,19 @@ function policyText({ restart, deploy }: Service): string {
   return deploy?.restart_policy === undefined
     ? `\`restart: ${restart ?? 'no'}\``
     : `\`deploy.restart_policy.condition: ${deploy.restart_policy.condition ?? 'any'}\``;
+}
+
+function lendingLines(view: View, service: ServiceObject): string[] {
+  const lender = lenderOf(view, service);
+  const hosts = [...new Set(service.lentRoutes?.map((one) => one.host))].join(', ');
+  return [
+    ...(lender === undefined
+      ? []
+      : [`service ${lender.name} gets its requests until it has a ready container`]),
+    ...(hosts === ''
+      ? []
+      : [`it gets the requests for ${hosts} until their new service has a ready container`]),
+  ];
 }
 
 /** Containers that were moved because they kept failing. */

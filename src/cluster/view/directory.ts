@@ -66,7 +66,9 @@ export class Directory {
     const previous = event.kind === 'put' ? event.previous : null;
     if (object.kind === 'task') {
       this.#touch('task', [object]);
-      if (isRouted(get(view, 'service', object.serviceId))) this.#touched.routed.add(object.serviceId);
+      const service = get(view, 'service', object.serviceId);
+      if (isRouted(service)) this.#touched.routed.add(object.serviceId);
+      this.#touchHeirs(view, service);
     } else if (object.kind === 'service')
       this.#noteService(view, object, previous?.kind === 'service' ? previous : null);
     else if (object.kind === 'node') {
@@ -118,6 +120,7 @@ export class Directory {
 
   #noteService(view: View, service: ServiceObject, previous: ServiceObject | null): void {
     if (isRouted(service) || isRouted(previous ?? undefined)) this.#touch('routed', [service]);
+    for (const one of [service, previous]) this.#touchHeirs(view, one);
     if (previous !== null && isSameDefinition(previous, service)) return;
     this.#touch('service', [service]);
     this.#touch('task', tasksOfService(view, service.id));
@@ -126,6 +129,12 @@ export class Directory {
 
   #touch(kind: Entry['kind'], objects: readonly { readonly id: string }[]): void {
     for (const { id } of objects) this.#touched[kind].add(id);
+  }
+
+  /** Their routes have the containers of a service that lends them. */
+  #touchHeirs(view: View, service: ServiceObject | null | undefined): void {
+    if (service?.lentRoutes !== undefined)
+      this.#touch('routed', servicesOfProject(view, service.projectName));
   }
 
   #touchRoutes(): void {

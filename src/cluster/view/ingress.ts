@@ -1,7 +1,9 @@
+import { compareText } from '../../base/compare-text.ts';
 import { derived } from '../../base/derived.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { RemoteTaskState } from '../../model/assignment.ts';
 import type { Route, RoutedService, RouteServer } from '../../model/ingress/ingress.ts';
+import { isSamePlace, lentFor } from '../../model/ingress/moved-routes.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { isRouted, proxiedPorts, routesOf } from '../../model/ingress/routes.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -11,7 +13,7 @@ import { isOutdated } from '../decide/node-versions.ts';
 import { knownVersions, versionOf } from '../decide/versions.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { isAwaited, isSuccessor } from '../lower/rotation.ts';
-import { allOf, get, tasksOfService, type View } from '../state/view.ts';
+import { allOf, get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { gatewayOf, stateOf } from './remote-tasks.ts';
 import { routeContents } from './route-contents.ts';
 import { routedUi, uiServiceId } from './published-ui.ts';
@@ -84,9 +86,12 @@ function build(view: View, service: ServiceObject): RoutedService {
     routes: routesOf(service.spec).map(({ dns: _dns, ...route }) => ({
       ...route,
       id: sha256Hex(`${service.id} ${route.host} ${route.path}`).slice(0, 16),
-      servers: tasks.flatMap(
-        (task) => serverOf(view, { service, route, task, weight: weightOf(task) }) ?? [],
-      ),
+      servers: [
+        ...tasks.flatMap(
+          (task) => serverOf(view, { service, route, task, weight: weightOf(task) }) ?? [],
+        ),
+        ...borrowedServers(view, service, route),
+      ].sort((a, b) => compareText(a.taskId, b.taskId)),
     })),
     isAwaited: isAwaited(
       [],
@@ -99,6 +104,25 @@ function build(view: View, service: ServiceObject): RoutedService {
     isRemoved: service.desired === 'removed',
     ...routeContents(view, service),
   };
+}
+
+/** Whether one of the service's own containers is ready for a route. */
+export function isServed(view: View, service: ServiceObject, route: Route): boolean {
+  return tasksOfService(view, service.id).some(
+    (task) => routeStateOf(view, task) === 'serving' && portOf(service, task, route) !== null,
+  );
+}
+
+/** The containers of the service that had the route before, while this one has none that is ready. */
+function borrowedServers(view: View, heir: ServiceObject, own: Route): RouteServer[] {
+  return servicesOfProject(view, heir.projectName).flatMap((service) => {
+    const lent = service.lentRoutes;
+    const route = lent && lentFor(own, { siblings: routesOf(heir.spec), lent });
+    if (route === undefined || isServed(view, heir, own)) return [];
+    return tasksOfService(view, service.id).flatMap(
+      (task) => serverOf(view, { service, route, task, weight: 100 }) ?? [],
+    );
+  });
 }
 
 function serverOf(
@@ -117,7 +141,7 @@ function serverOf(
 ): RouteServer | null {
   const { id: taskId, nodeId, containerName, specHash } = task;
   const { gateway, network } = gatewayOf(view, service, task);
-  const port = portIn(routesOf(versionOf(service, task)?.spec), route);
+  const port = portOf(service, task, route);
   if (nodeId === null || gateway === undefined || port === null) return null;
   if (!hasProxy(view, nodeId) || isMacvlan(network ?? {})) return null;
   return {
@@ -146,8 +170,8 @@ function routeStateOf(view: View, task: TaskObject): RemoteTaskState {
  * An update may change the image together with the route: a container of the former version keeps its port. null: its
  * version has no such route, so its node doesn't let the proxies in.
  */
-function portIn(own: readonly Route[], { host, path, port }: Route): number | null {
-  const same =
-    own.find((one) => one.host === host && one.path === path) ?? own.find((one) => one.port === port);
-  return same?.port ?? null;
+function portOf(service: ServiceObject, task: TaskObject, route: Route): number | null {
+  const spec = versionOf(service, task)?.spec;
+  const same = routesOf(spec).find((one) => isSamePlace(one, route));
+  return same?.port ?? (proxiedPorts(service, spec).includes(route.port) ? route.port : null);
 }

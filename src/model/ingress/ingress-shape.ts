@@ -56,6 +56,7 @@ const route: Shape<AssignedRoute> = struct<AssignedRoute>({
   isCompressed: optional(flag),
   rateLimit: optional(object({ requests: integer, periodMs: integer })),
   pages: optional(mapOf(text)),
+  movedFrom: optional(text),
   servers: listOf(server),
   isUi: optional(flag),
 });

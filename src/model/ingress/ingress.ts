@@ -35,6 +35,8 @@ export type RouteOptions = {
   readonly headers?: Readonly<Record<string, string>>;
   readonly isCompressed?: boolean;
   readonly rateLimit?: RateLimit;
+  /** Another application, which keeps host and path for as long as it has such a route. */
+  readonly movedFrom?: string;
   /** One of `pageKinds` → a key of the project's `configs`. */
   readonly pages?: Readonly<Record<string, string>>;
 };

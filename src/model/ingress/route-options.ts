@@ -26,12 +26,13 @@ const reservedHeader =
 
 /** In: one item of `x-ingress`. */
 export function readOptions(given: JsonRecord, refuse: Refuse): Omit<RouteOptions, 'isCompressed'> {
-  const { password, headers, rate_limit: rate, pages } = given;
+  const { password, headers, rate_limit: rate, pages, moved_from: from } = given;
   return {
     ...(password === undefined ? {} : { password: readPassword(password, refuse) }),
     ...(headers === undefined ? {} : { headers: readHeaders(headers, refuse) }),
     ...(rate === undefined ? {} : { rateLimit: readRate(rate, refuse) }),
     ...(pages === undefined ? {} : { pages: readPages(pages, refuse) }),
+    ...(from === undefined ? {} : { movedFrom: readApplication(from, refuse) }),
   };
 }
 
@@ -58,8 +59,9 @@ export function withInherited(route: Route, routes: readonly Route[]): Route {
 
 /** For plans. */
 export function optionTexts(route: RouteOptions): string[] {
-  const { password, rateLimit, isCompressed, headers = {}, pages = {} } = route;
+  const { password, rateLimit, isCompressed, movedFrom, headers = {}, pages = {} } = route;
   return [
+    ...(movedFrom === undefined ? [] : [`moved_from ${movedFrom}`]),
     ...(password === undefined ? [] : [`password ${password}`]),
     ...(rateLimit === undefined
       ? []
@@ -100,6 +102,17 @@ function readPassword(value: unknown, refuse: Refuse): string {
     value === '' ? '' : '***',
     'the name of a secret',
     'define a secret with a file from `htpasswd -cB users.htpasswd NAME`',
+  );
+  return '';
+}
+
+function readApplication(value: unknown, refuse: Refuse): string {
+  if (typeof value === 'string' && dataKeyPattern.test(value)) return value;
+  refuse(
+    ['moved_from'],
+    value,
+    'the name of an application',
+    '`flotilla ingress ls` shows which one has the host',
   );
   return '';
 }

@@ -29,9 +29,8 @@ export const hostPattern: RegExp = new RegExp(`^(?=.{1,253}$)(?:\\*\\.)?${label}
 export const pathPattern: RegExp = /^(?=.{1,255}$)(?:\/|(?:\/(?!\.\.?(?:\/|$))[\w.~@:+=-]+)+)$/;
 
 /** Version 0.2 drops a route that has one of these keys. */
-export const recentRouteKeys: readonly string[] = 'password headers compress rate_limit pages dns'.split(
-  ' ',
-);
+export const recentRouteKeys: readonly string[] =
+  'password headers compress rate_limit pages dns moved_from'.split(' ');
 const knownKeys: readonly string[] = [
   ...'host port path tls protocol sticky strip_path redirect_http redirect_from allow timeout'.split(
     ' ',

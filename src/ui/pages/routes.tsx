@@ -55,7 +55,7 @@ function Routes({ routes }: { readonly routes: readonly RouteSummary[] }): React
     <Table
       label="Routes"
       rows={routes}
-      keyOf={(one) => one.url}
+      keyOf={(one) => `${one.projectName} ${one.url}`}
       columns={[
         {
           title: 'Address',
@@ -89,8 +89,10 @@ function Routes({ routes }: { readonly routes: readonly RouteSummary[] }): React
         },
         {
           title: 'Ready',
-          cell: ({ ready, containers, isInMaintenance }) =>
-            isInMaintenance === true ? (
+          cell: ({ ready, containers, isInMaintenance, waitsFor }) =>
+            waitsFor !== undefined ? (
+              <Badge status={{ tone: 'idle', label: `Waits for ${waitsFor}` }} />
+            ) : isInMaintenance === true ? (
               <Badge status={{ tone: 'warn', label: 'Maintenance' }} />
             ) : (
               <Badge

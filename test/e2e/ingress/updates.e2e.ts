@@ -116,6 +116,38 @@ test(
 );
 
 test(
+  'a host moves to a service that fails, to one that works, and to another application',
+  { timeout: 300_000 },
+  async () => {
+    const deploy = (version: number, more: object, names: { project?: string; service?: string }) =>
+      manager.ok(
+        [
+          ...writeSite(manager, version, { ...onManager, ...more }, names),
+          'up',
+          '-d',
+          '--remove-orphans',
+        ],
+        patient,
+      );
+    const blog = { 'x-ingress': [{ host: siteHost, port: 3000, tls: 'off', moved_from: 'shop' }] };
+    const versions = await withoutLoss(async () => {
+      await expect(deploy(7, { command: ['false'] }, { service: 'site' })).rejects.toThrow(
+        'shop-site-1 exited (1); service web still gets the requests',
+      );
+      await deploy(8, {}, { service: 'site' });
+      expect(await manager.ok(['ps', '-a', '--format', '{{.Names}}'])).toBe('shop-site-1\n');
+      await deploy(9, blog, { project: 'blog' });
+      expect(await manager.ok(['ingress', 'ls', '-p', 'blog'])).toContain('1/1 (waits for shop)');
+      await deploy(8, { 'x-ingress': [] }, { service: 'site' });
+      // The first application can take the host back.
+      await deploy(10, {}, {});
+      await manager.ok(['compose', '-p', 'blog', 'down'], patient);
+    });
+    expect(versions).toEqual(['10', '6', '8', '9']);
+  },
+);
+
+test(
   'an open WebSocket only delays the stop for the time that is allowed',
   { timeout: 300_000 },
   async () => {

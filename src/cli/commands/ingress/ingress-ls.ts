@@ -51,6 +51,11 @@ async function runIngressLs({ options }: Parsed, context: CliContext): Promise<v
   }
 }
 
+function noteOf({ waitsFor, isInMaintenance }: RouteSummary): string {
+  if (waitsFor !== undefined) return ` (waits for ${waitsFor})`;
+  return isInMaintenance === true ? ' (maintenance)' : '';
+}
+
 function rowOf(one: RouteSummary): Row {
   const status = one.certificates[0]?.status;
   return {
@@ -58,7 +63,7 @@ function rowOf(one: RouteSummary): Row {
     Project: one.projectName,
     Service: one.serviceName,
     Port: String(one.port),
-    Ready: `${one.ready}/${one.containers}${one.isInMaintenance === true ? ' (maintenance)' : ''}`,
+    Ready: `${one.ready}/${one.containers}${noteOf(one)}`,
     TLS: status === undefined ? one.tls : certificateText(status, Date.now()),
     Expires: status?.expiresMs == null ? '' : new Date(status.expiresMs).toISOString(),
     Host: one.host,

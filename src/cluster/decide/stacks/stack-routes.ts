@@ -4,6 +4,7 @@ import type { JsonRecord } from '../../../base/record.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Service } from '../../../model/project.ts';
+import { isSamePlace } from '../../../model/ingress/moved-routes.ts';
 import { conflict, routeProblems } from '../../../model/ingress/route-problems.ts';
 import { hostsOf, proxiedPorts, routeItemsMax, routesOf } from '../../../model/ingress/routes.ts';
 import { isStandalone } from '../../../model/standalone.ts';
@@ -50,7 +51,7 @@ export function checkRoutes(
   );
   return invalid.length > 0
     ? invalid
-    : takenHosts(view, chosen, foreign).slice(0, limits.diagnosticsMax);
+    : takenHosts(view, { ownName: project.name, chosen, foreign }).slice(0, limits.diagnosticsMax);
 }
 
 /** The proxies don't switch at the same moment, so a port that loses its route stays open until the next version. */
@@ -67,8 +68,15 @@ export function keptRoutePorts(
 /** Applications share a host by the same rules as the services of one. A deployer also needs the permit `domain`. */
 function takenHosts(
   view: View,
-  chosen: readonly (readonly [string, Service])[],
-  foreign: readonly ServiceObject[],
+  {
+    ownName,
+    chosen,
+    foreign,
+  }: {
+    readonly ownName: string;
+    readonly chosen: readonly (readonly [string, Service])[];
+    readonly foreign: readonly ServiceObject[];
+  },
 ): Diagnostic[] {
   const claims = foreign.flatMap((service) =>
     routesOf(service.spec).flatMap((route) => hostsOf(route).map((host) => ({ host, service, route }))),
@@ -80,16 +88,24 @@ function takenHosts(
     return (byHost.get(host) ?? []).flatMap(({ service: { projectName, name }, route: theirs }) => {
       // The names of secrets mean nothing in another application: see `compareRoutes`.
       const tls = theirs.tls.kind === route.tls.kind ? route.tls : theirs.tls;
+      // If exactly one of the two waits for the other, they may have the same path.
+      const isMoving = (route.movedFrom === projectName) !== (theirs.movedFrom === ownName);
       const found = conflict(route, {
         serviceName: `${projectName}/${name}`,
-        route: { ...theirs, tls },
+        route: { ...theirs, tls, ...(isMoving ? { path: '' } : {}) },
       });
       if (found === null) return [];
       const taken = `${host}${theirs.path === '/' ? '' : theirs.path}`;
       const message = `${taken} belongs to service ${name} of project ${projectName}`;
-      return found.path[0] === 'tls'
-        ? { message: `${message}, which has another \`tls\``, hint: found.hint }
-        : { message, hint: 'choose another host or path, or remove that route first' };
+      if (found.path[0] === 'tls')
+        return { message: `${message}, which has another \`tls\``, hint: found.hint };
+      if (!isSamePlace(route, theirs))
+        return { message, hint: 'choose another host, or remove that route first' };
+      const move =
+        route.movedFrom === projectName
+          ? 'remove `moved_from` from that route first'
+          : `add \`moved_from: ${projectName}\` to take over when that route is removed`;
+      return { message, hint: `choose another host or path, or ${move}` };
     })[0];
   };
   return chosen.flatMap(([name, spec]) =>

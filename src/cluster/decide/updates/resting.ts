@@ -73,9 +73,10 @@ function isProgress(before: StoredObject | null, now: StoredObject): boolean {
   );
 }
 
-function isAtRest(view: View, { id, desired, update, restartCount }: ServiceObject): boolean {
+function isAtRest(view: View, service: ServiceObject): boolean {
+  const { id, desired, update, restartCount, lentRoutes } = service;
   const isUpdated = update == null || (update.endedMs !== null && update.message === null);
-  if (desired !== 'running' || !isUpdated) return false;
+  if (desired !== 'running' || !isUpdated || lentRoutes !== undefined) return false;
   const [tasks, active] = [tasksOfService(view, id), activeNodeIds(view)];
   // A restart waits for the dependencies, a replacement for the dependents, and a move for the data of neighbours.
   const rests = (task: TaskObject): boolean =>
