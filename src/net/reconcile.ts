@@ -18,7 +18,6 @@ import type { Forwarding } from './forwarding.ts';
 import type { KernelNames } from './link-names.ts';
 import { buildGateways, buildLinks, buildRoutes } from './link-rules.ts';
 import type { Links } from './links.ts';
-import type { CheckedOverlay } from './overlay/checked-overlay.ts';
 import type { ConnectionResets } from './overlay/connection-resets.ts';
 import { findDirectRoutes } from './overlay/direct-routes.ts';
 import type { Encryption } from './overlay/encryption.ts';
@@ -26,7 +25,7 @@ import { factsText } from './overlay/facts-text.ts';
 import { buildOverlayElements, marksOfLostNodes } from './overlay/overlay-elements.ts';
 import { overlayAlias } from './overlay/overlay-links.ts';
 import type { LazyOverlay, OverlayLinks } from './overlay/overlay-links.ts';
-import { buildOverlay } from './overlay/overlay-routes.ts';
+import { buildOverlay, type DesiredOverlay } from './overlay/overlay-routes.ts';
 import type { PathMtus } from './overlay/path-mtus.ts';
 import type { PolicyRules } from './policy-rules.ts';
 import type { PortReservations } from './port-reservations.ts';
@@ -100,15 +99,15 @@ export async function reconcile(parts: NetParts, desiredState: DesiredState): Pr
     ...buildElements(usable, names, guarded),
     ...(overlay === null ? [] : buildOverlayElements(overlay, networks, names)),
   ];
-  const routes = overlay && desiredOverlay(overlay, { ...parts, state });
-  if (routes !== null) parts.overlay.extend(routes(true));
+  // The rules may send connections to a new node at once. But only the rules make it safe to create the links.
+  const isConnected = (overlay?.peers.length ?? 0) > 0 && parts.overlay.isConnected();
+  const early = isConnected ? await prepareOverlay(parts, state) : null;
+  if (early?.routes != null) parts.overlay.extend(early.routes);
   const rules = await filter.make(elements, balanced, overlay?.ports ?? null);
   if (needed.length > 0) await parts.firewall.follow(overlay?.ports.plain ?? null);
   forwarding.open(needed);
-  const networkIds = new Set(networks.map((one) => one.id));
-  const encryption =
-    overlay === null ? { changes: 0, error: null } : await parts.encryption.set(overlay, networkIds);
-  const links = await reconcileLinks(parts, state, routes?.(encryption.error === null) ?? null);
+  const { encryption, routes } = early ?? (await prepareOverlay(parts, state));
+  const links = await reconcileLinks(parts, state, routes);
   parts.policy.set(desiredState.checked);
   for (const mark of marksOfLostNodes(rules.removed)) deleteMarkedFlows(parts.flows, mark);
   parts.resets.follow(desiredState.desired);
@@ -272,29 +271,38 @@ async function reconcileLinks(
   };
 }
 
-function desiredOverlay(
-  overlay: CheckedOverlay,
-  options: Pick<NetParts, 'names' | 'paths'> & { readonly state: CheckedState },
-): (canEncrypt: boolean) => LazyOverlay {
-  const { names, paths, state } = options;
+/** Sets WireGuard's peers. The routes depend on whether that has worked, and are built once at most. */
+async function prepareOverlay(
+  parts: NetParts,
+  state: CheckedState,
+): Promise<{
+  readonly encryption: Awaited<ReturnType<Encryption['set']>>;
+  readonly routes: LazyOverlay | null;
+}> {
+  const { overlay } = state;
+  if (overlay === null) return { encryption: { changes: 0, error: null }, routes: null };
+  const networkIds = new Set(state.networks.map((one) => one.id));
+  const encryption = await parts.encryption.set(overlay, networkIds);
+  const canEncrypt = encryption.error === null;
   const mtus = new Map(
-    overlay.peers.map((peer) => [peer, paths.mtuOf({ ip: peer.ip, port: overlay.ports.encrypted })]),
+    overlay.peers.map((peer) => [
+      peer,
+      parts.paths.mtuOf({ ip: peer.ip, port: overlay.ports.encrypted }),
+    ]),
   );
-  const networkIds = state.networks.map((one) => one.id);
   const direct = findDirectRoutes(overlay, state);
   const exceptions = direct.targets.filter((one) => one.peer === null);
-  const facts = factsText([overlay, [...mtus.values()], networkIds, direct.networks, exceptions]);
-  return (canEncrypt) => ({
-    key: `${canEncrypt} ${facts}`,
-    build: () =>
-      buildOverlay(overlay, names, {
-        canEncrypt,
-        mtuOf: (peer) => mtus.get(peer) ?? 0,
-        families: kernelHasIpv6() ? [4, 6] : [4],
-        networkIds: new Set(networkIds),
-        direct,
-      }),
-  });
+  const facts = factsText([overlay, [...mtus.values()], [...networkIds], direct.networks, exceptions]);
+  let built: DesiredOverlay | undefined;
+  const build = (): DesiredOverlay =>
+    (built ??= buildOverlay(overlay, parts.names, {
+      canEncrypt,
+      mtuOf: (peer) => mtus.get(peer) ?? 0,
+      families: kernelHasIpv6() ? [4, 6] : [4],
+      networkIds,
+      direct,
+    }));
+  return { encryption, routes: { key: `${canEncrypt} ${facts}`, build } };
 }
 
 /** A link is complete if its alias describes everything that it was created from. */

@@ -45,10 +45,9 @@ export type OverlayLinks = {
     desired: LazyOverlay | null,
     links: readonly LinkFacts[],
   ) => { readonly links: number; readonly routes: number; readonly error: AppError | null };
-  /**
-   * Adds the routes to new subnets of the nodes that the last `set` has connected. These routes must exist before the
-   * rules send a connection there.
-   */
+  /** Whether the VXLAN link exists, and so the rules that guard it. */
+  readonly isConnected: () => boolean;
+  /** Adds the routes to new subnets and nodes. These routes must exist before the rules send a connection there. */
   readonly extend: (desired: LazyOverlay) => void;
   /** The next `set` compares everything, even if its key is the same. */
   readonly recheck: () => void;
@@ -73,16 +72,28 @@ export function createOverlayLinks(names: KernelNames): OverlayLinks {
   let watch: NetlinkWatch | null = null;
   let isSupported: boolean | null = null;
   let knownKey: string | null = null;
-  let last: { readonly index: number; readonly routes: readonly OverlayRoute[] } | null = null;
+  /** What the last `set` has left. A new daemon reads it from the kernel. */
+  let last: { readonly indexes: Indexes; readonly routes: readonly OverlayRoute[] } | null = null;
   return {
+    isConnected: () => {
+      if (last === null) {
+        const links = [names.overlayLink, names.wireguardLink].flatMap(
+          (name) => findLink(socket, name) ?? [],
+        );
+        const indexes = indexesOf(links, names);
+        if (indexes.vxlan !== null) last = { indexes, routes: ownRoutes(socket, indexes, names) };
+      }
+      return last !== null;
+    },
     extend: (wanted) => {
       if (last === null || wanted.key === knownKey) return;
-      const { index, routes } = last;
-      const added = routesThroughSameTunnels(routes, wanted.build().routes);
+      const { indexes, routes } = last;
+      const known = new Set(routes.map(overlayRouteKey));
+      const added = wanted.build().routes.filter((one) => !known.has(overlayRouteKey(one)));
       if (added.length === 0) return;
       knownKey = null;
       // If the kernel refuses a route, `set` repairs the link, or reports the error.
-      socket.request(added.map((route) => newRoute({ ...route, index })));
+      socket.request(added.map((route) => newRoute(withIndex(route, indexes))));
     },
     set: (wanted, links) => {
       const there = links.find((link) => link.name === names.overlayLink);
@@ -121,7 +132,7 @@ export function createOverlayLinks(names: KernelNames): OverlayLinks {
         error: null,
       };
       knownKey = wanted.key;
-      last = { index, routes: desired.routes };
+      last = { indexes: indexesOf(now, names), routes: desired.routes };
       return result;
     },
     recheck: () => (knownKey = null),
@@ -136,16 +147,6 @@ export function createOverlayLinks(names: KernelNames): OverlayLinks {
       socket.close();
     },
   };
-}
-
-/** The routes of `now` whose target is new, but whose tunnel is not. */
-function routesThroughSameTunnels(
-  before: readonly OverlayRoute[],
-  now: readonly OverlayRoute[],
-): OverlayRoute[] {
-  const targets = new Set(before.map(overlayRouteKey));
-  const tunnels = new Set(before.filter((one) => one.via === 'vxlan').map(overlayRouteFacts));
-  return now.filter((one) => !targets.has(overlayRouteKey(one)) && tunnels.has(overlayRouteFacts(one)));
 }
 
 /** Whether a change can concern other nodes. Links and routes of containers change all the time. */
@@ -236,14 +237,9 @@ function setRoutes(
   },
 ): number {
   const { links, names } = options;
-  const indexOf = (name: string): number | null =>
-    links.find((link) => link.name === name)?.index ?? null;
-  const indexes = { vxlan: indexOf(names.overlayLink), wireguard: indexOf(names.wireguardLink) };
+  const indexes = indexesOf(links, names);
   const there = new Map(
-    families
-      .flatMap((family) => socket.dump(getRoutes({ family, protocol: overlayProtocol })).map(readRoute))
-      .flatMap((route) => ownRoute(route, indexes, names) ?? [])
-      .map((route) => [overlayRouteKey(route), route]),
+    ownRoutes(socket, indexes, names).map((route) => [overlayRouteKey(route), route]),
   );
   const wanted = new Map(desired.map((route) => [overlayRouteKey(route), route]));
   const surplus = [...there].filter(([key]) => !wanted.has(key)).map(([, route]) => route);
@@ -253,29 +249,39 @@ function setRoutes(
       return now === undefined || overlayRouteFacts(now) !== overlayRouteFacts(route);
     })
     .map(([, route]) => route);
-  const withIndex = (route: OverlayRoute): OverlayRoute & { index: number | null } => ({
-    ...route,
-    index: route.via === null ? null : indexes[route.via],
-  });
   // Packets pass meanwhile. So new routes come first, and an `unreachable` route goes before the route that hides it.
   mustAll(
     socket,
-    missing.map((route) => newRoute(withIndex(route))),
+    missing.map((route) => newRoute(withIndex(route, indexes))),
     [],
   );
   const deleted = surplus
     .toSorted((a, b) => b.metric - a.metric)
-    .map((route) => delRoute({ ...withIndex(route), tunnel: null }));
+    .map((route) => delRoute({ ...withIndex(route, indexes), tunnel: null }));
   mustAll(socket, deleted, missingErrors);
   return surplus.length + missing.length;
 }
 
+type Indexes = Readonly<Record<'vxlan' | 'wireguard', number | null>>;
+
+function indexesOf(links: readonly Pick<LinkFacts, 'name' | 'index'>[], names: KernelNames): Indexes {
+  const indexOf = (name: string): number | null =>
+    links.find((link) => link.name === name)?.index ?? null;
+  return { vxlan: indexOf(names.overlayLink), wireguard: indexOf(names.wireguardLink) };
+}
+
+function withIndex(route: OverlayRoute, indexes: Indexes): OverlayRoute & { index: number | null } {
+  return { ...route, index: route.via === null ? null : indexes[route.via] };
+}
+
+function ownRoutes(socket: NetlinkSocket, indexes: Indexes, names: KernelNames): OverlayRoute[] {
+  return families
+    .flatMap((family) => socket.dump(getRoutes({ family, protocol: overlayProtocol })).map(readRoute))
+    .flatMap((route) => ownRoute(route, indexes, names) ?? []);
+}
+
 /** null: the route has another purpose, or belongs to another program. */
-function ownRoute(
-  route: RouteFacts,
-  indexes: Readonly<Record<'vxlan' | 'wireguard', number | null>>,
-  names: KernelNames,
-): OverlayRoute | null {
+function ownRoute(route: RouteFacts, indexes: Indexes, names: KernelNames): OverlayRoute | null {
   if (route.protocol !== overlayProtocol) return null;
   if (route.kind === 'throw')
     return route.table === directTable(names) ? { ...route, via: null, source: null } : null;

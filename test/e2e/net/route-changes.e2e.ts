@@ -44,16 +44,24 @@ function offNetwork(numbers: number[]) {
   return { ...state, networks: [], endpoints: [], overlay: { ...state.overlay, peers } };
 }
 
+function withoutNode4() {
+  const state = onNetwork([2]);
+  return { ...state, overlay: { ...state.overlay, peers: state.overlay.peers?.slice(0, 1) } };
+}
+
 test.for([
   ['joins the network', offNetwork([2, 4]), onNetwork([2, 4])],
   ['leaves the network', onNetwork([2, 4]), offNetwork([2, 4])],
   ['learns of a container that is already serving', onNetwork([2]), onNetwork([2, 4])],
-])('no connection fails while a node %s', async ([, before, after]) => {
+  // A node that is removed together with its subnets would have their connections reset.
+  ['learns of a node together with its container', onNetwork([2]), withoutNode4(), onNetwork([2, 4])],
+])('no connection fails while a node %s', async ([, ...states]) => {
+  const after = states.pop();
   const node = cluster.nodes.get(1);
   const order = { op: 'tcp', host: underlay4(1), port: 8080, timeoutMs: 20_000 } as const;
   const answers = new Set();
   for (let round = 0; round < 15; round += 1) {
-    await node.apply(before);
+    for (const before of states) await node.apply(before);
     const change = { isDone: false };
     const ask = async () => {
       while (!change.isDone) for (const one of await askMany(client, order, 10)) answers.add(one);
