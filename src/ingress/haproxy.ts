@@ -18,6 +18,11 @@ const startMsMax = 30_000;
 const againMs = 10;
 /** The master reads a line into a buffer of 16 kB. */
 const commandsPerLine = 50;
+/**
+ * A thread's own cache only holds six buffers that have room for 64 kB of headers. Without the shared pools, the others
+ * go back to the C library and to the kernel, and each request pays for page faults.
+ */
+const sharedPools = '-dMglobal';
 
 /** HAProxy's processes: a master, which runs as root and only starts workers, and the workers. */
 export class Haproxy {
@@ -44,7 +49,7 @@ export class Haproxy {
   async start(structure: string): Promise<void> {
     await this.kill();
     const socket = `${this.socketPath},mode,600`;
-    await this.#run(['-W', '-D', '-S', socket, '-p', this.#pidFile]);
+    await this.#run([sharedPools, '-W', '-D', '-S', socket, '-p', this.#pidFile]);
     await this.#whenLoaded(structure, null);
   }
 
