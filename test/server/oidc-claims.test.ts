@@ -22,7 +22,7 @@ test.for<[object, string, string, string?]>([
   [{ 'https://a.test/roles': ['ops'] }, 'deployer', 'oidc:u1', 'https://a.test/roles'],
   [{ email: 'eve@shop.test', email_verified: false, groups: ['ops'] }, 'deployer', 'oidc:u1'],
 ])('the claims %j give the role %s to %s', ([claims, role, name, groupsClaim]) => {
-  expect(userOf(claims, groupsClaim)).toMatchObject({ user: { name, role } });
+  expect(userOf(claims, groupsClaim)).toMatchObject({ user: { name, role }, subject: 'u1' });
 });
 
 test.for<[object, string, string?]>([

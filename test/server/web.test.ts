@@ -333,5 +333,6 @@ test.for([
   expect(identityOf({ sub: 'ann', own }, { groupsClaim: 'own', groups })).toEqual({
     kind: 'fixed',
     user: { name: 'oidc:ann', role, projects },
+    subject: 'ann',
   });
 });

@@ -46,7 +46,7 @@ export function identityOf(given: Claims, rules: Rules): Identity {
     });
   const lists = granted.filter((one) => one.role === role).map((one) => one.projects);
   const projects = lists.includes(null) ? null : [...new Set(lists.flatMap((one) => one ?? []))].sort();
-  return accountOf({ name, role, projects });
+  return accountOf({ name, role, projects }, String(sub));
 }
 
 /** null: the provider does not say. Entra ID only says it in its optional claim `xms_edov`. */

@@ -7,7 +7,8 @@ import { parseAccessToken } from '../../trust/access-token.ts';
 
 /** Who has signed in. Sessions are saved, so they only keep the ID of a token, which decides at each request. */
 export type Identity =
-  | { readonly kind: 'fixed'; readonly user: Principal }
+  /** `subject`: OpenID's `sub`. Unlike a name or an address, it never passes to another account. */
+  | { readonly kind: 'fixed'; readonly user: Principal; readonly subject?: string }
   | { readonly kind: 'tokenId'; readonly id: string };
 
 /** What version 0.2.0 has also saved. */
@@ -103,8 +104,12 @@ export class Sessions {
 }
 
 /** In the audit log, an account of the OpenID provider can't pass for a stored user. */
-export function accountOf(user: Principal): Identity {
-  return { kind: 'fixed', user: { ...user, name: `oidc:${user.name}` } };
+export function accountOf(user: Principal, subject?: string): Identity {
+  return {
+    kind: 'fixed',
+    user: { ...user, name: `oidc:${user.name}` },
+    ...(subject === undefined ? {} : { subject }),
+  };
 }
 
 /** null stands for root. */

@@ -107,12 +107,15 @@ export class SignIn {
     if (present?.session != null) sessions.end(present.session.id);
     const { cookie, key } = sessions.start(visitor.identity);
     await save();
-    const [{ user }, from] = [visitor, addressOf(request)];
+    const [{ user, identity }, from] = [visitor, addressOf(request)];
     log.info('ui.signed-in', { name: shownName(user), permission: permissionOf(user), from });
     this.#options.audit.note({
       user: user.name,
       from,
       action: issued === undefined ? 'sign in' : 'accept invitation',
+      ...(identity.kind === 'fixed' && identity.subject !== undefined
+        ? { detail: `sub ${identity.subject}` }
+        : {}),
       outcome: 'done',
     });
     response.setHeader('set-cookie', this.#cookie(cookie, sessionMs));

@@ -87,3 +87,11 @@ test('any value survives a .env file', () => {
     { numRuns: 1000 },
   );
 });
+
+test('a webhook secret that is too short is refused without being shown', async () => {
+  await expect(
+    store().git({ url: 'https://a.example/r.git', webhookSecret: 'hunter2' }, false),
+  ).rejects.toMatchObject({
+    message: expect.stringMatching(/^(?!.*hunter2).*must have 16 to 256 characters/),
+  });
+});
