@@ -315,6 +315,7 @@ test.for([
     expect(find()).toEqual({
       kind: 'fixed',
       user: { name: 'oidc:ann', role: permission, projects: null },
+      subject: 'ann',
     });
 });
 
