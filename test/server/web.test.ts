@@ -315,6 +315,7 @@ test.for([
     expect(find()).toEqual({
       kind: 'fixed',
       user: { name: 'oidc:ann', role: permission, projects: null },
+      subject: 'ann',
     });
 });
 
@@ -333,5 +334,6 @@ test.for([
   expect(identityOf({ sub: 'ann', own }, { groupsClaim: 'own', groups })).toEqual({
     kind: 'fixed',
     user: { name: 'oidc:ann', role, projects },
+    subject: 'ann',
   });
 });
