@@ -69,6 +69,8 @@ export class Agent {
   #objects: NodeObjects;
   /** The assignment that it has applied since it started; null before the first one. */
   #followed: FollowedObjects | null = null;
+  /** The last assignment as the manager has sent it. */
+  #received: FollowedObjects | null = null;
   /** Whether a manager has sent a message since the agent started. */
   #hasHeard = false;
   /** The authority of the current assignment; null before the first one. */
@@ -382,14 +384,20 @@ export class Agent {
     this.#hasHeard = true;
     this.#fence.heard();
     this.ingress.takeCertificates(assignment.certificates, isFirst);
-    const all = withUnnamed(objects, this.#objects, (taskId) => this.#isHere(taskId));
-    this.#follow({ authority, ...all, ...(all === objects ? { sections: this.#inbox.sections } : {}) });
+    this.#received = { authority, ...objects, sections: this.#inbox.sections };
+    this.#followWithUnnamed(this.#received);
     this.#resources.removeStrayNamespaces(this.#knownContainers());
     void this.#confirmApplied();
     if (isFirst)
       this.#reportOverlay().catch((error: unknown) =>
         this.#options.log.warn('agent.overlay-not-reported', { error: String(error) }),
       );
+  }
+
+  #followWithUnnamed(received: FollowedObjects): void {
+    const { sections: _, ...objects } = received;
+    const all = withUnnamed(objects, this.#objects, (taskId) => this.#isHere(taskId));
+    this.#follow(all === objects ? received : { ...objects, ...all });
   }
 
   /** NOTE: a task that was removed gets a driver again if an assignment names it before the report is stored. */
@@ -489,6 +497,9 @@ export class Agent {
     this.#memory.forgetTask(taskId);
     this.#resources.forget(taskId);
     this.#reporter.forget(taskId);
-    this.#removeVolumes();
+    // No assignment follows the end of a task that the manager doesn't know, but its networks have to go.
+    const isUnnamed = this.#received?.tasks.every((one) => one.task.id !== taskId) === true;
+    if (this.#received !== null && isUnnamed && !this.#isClosed) this.#followWithUnnamed(this.#received);
+    else this.#removeVolumes();
   }
 }

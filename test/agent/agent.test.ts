@@ -1,8 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { noObjects } from '../../src/agent/held.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { decideDown, decideStop } from '../../src/cluster/decide/commands.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { deployment, service } from '../cluster/world.ts';
+import { assignmentOf } from '../cluster/assignment-of.ts';
+import { deployment, node, service } from '../cluster/world.ts';
 import { type LiveNode, startLiveNode } from './live-node.ts';
 
 let one: LiveNode;
@@ -171,6 +173,21 @@ test('removing an application removes its containers, namespaces and volumes', a
     [],
     [],
   ]);
+});
+
+test('a task that the manager has forgotten takes its network along when it is gone', async () => {
+  one.world.up(deployment({ web: service() }));
+  await one.settle();
+  const { containers } = one.engine;
+  const [original, slow] = [containers.remove, Promise.withResolvers()];
+  Object.assign(containers, { remove: (...args) => slow.promise.then(() => original(...args)) });
+  const objects = assignmentOf(one.world.view, node.nodeId);
+  const tasks = objects.tasks.map((each) => ({ ...each, task: { ...each.task, desired: 'removed' } }));
+  await one.send({ ...objects, tasks });
+  await one.send(noObjects);
+  expect(one.net.state().networks).toHaveLength(1);
+  slow.resolve();
+  await expect.poll(() => [states(), one.net.state().networks]).toEqual([{}, []]);
 });
 
 test('a new agent adopts running containers, and removes namespaces without a container', async () => {

@@ -51,7 +51,11 @@ export async function restoreApplication(operator: Operator): Promise<void> {
   await world.pass(5_000);
   const saved = await stateOf(operator);
   if ((await flotilla(operator, 'compose -p app backup --init')) !== 'ok') return;
-  const isKnown = isSameState(saved, await stateOf(operator));
+  // A slow migration is restarted for being unhealthy. Between two tries, `saved` lacks its container.
+  const isWaiting = app.servers.some(
+    (one) => one.behaviour === 'migrates' && containersOf(operator, one).length < one.replicas,
+  );
+  const isKnown = !isWaiting && isSameState(saved, await stateOf(operator));
   const change = pick(random, ['none', 'new versions', 'down'] as const);
   if (change === 'new versions') {
     for (const one of app.servers) app.release(one, 'serves');
