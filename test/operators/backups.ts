@@ -36,9 +36,13 @@ export async function restore(operator: Operator, absent?: Machine): Promise<voi
     `${lost.map((one) => one.name).join(', ') || 'no machine'} lost; ${manager.name}$ flotilla store restore`,
   );
   for (const machine of lost) cluster.discard(machine);
+  // A removal that has begun is completed, so such a container does not survive.
+  const leaving = allOf(former.log.view(), 'task').filter((one) => one.desired === 'removed');
   oracle.restored(
     backup.known,
-    [...cluster.machines].flatMap((one) => one.runningContainers),
+    [...cluster.machines]
+      .flatMap((one) => one.runningContainers)
+      .filter(({ id }) => !leaving.some((one) => one.containerId === id)),
   );
   absent?.cutPower();
   for (const service of operator.app.services) if (service.kind === 'step') oracle.allowRerun(service);

@@ -1,3 +1,4 @@
+import { allOf } from '../../src/cluster/state/view.ts';
 import type { Random } from '../../src/base/random.ts';
 import { type Application, type Service } from './application.ts';
 import type { Backup } from './backups.ts';
@@ -91,9 +92,11 @@ function read(operator: Operator, line: string): void {
   if (cluster.machines.size === 1) oracle.forget(isMeant);
   // A container that was about to start still does so in the former directory.
   const nowMs = epochMs + world.nowMs;
-  oracle.giveUp(
-    (write) => isMeant(write) && write.entry.modifiedMs >= nowMs && write.entry.modifiedMs < nowMs + 100,
-  );
+  const starting = allOf(cluster.store.log.view(), 'task').filter((one) => one.desired === 'running');
+  const isAboutToStart = ({ by, entry }: Write): boolean =>
+    entry.modifiedMs >= nowMs &&
+    (entry.modifiedMs < nowMs + 100 || starting.some((one) => one.containerId === by.id));
+  oracle.giveUp((write) => isMeant(write) && isAboutToStart(write));
 }
 
 export function lacksWorker({ app, cluster }: Operator): boolean {
