@@ -72,6 +72,7 @@ test.for([
   [{ HostConfig: { AutoRemove: true, RestartPolicy: { Name: 'always' } } }, 'AutoRemove'],
   [{ Healthcheck: { Interval: 30 } }, 'Interval in Healthcheck cannot be less than 1ms'],
   [{ Healthcheck: { Retries: -1 } }, 'Retries in Healthcheck cannot be negative'],
+  [{ HostConfig: { MaskedPaths: ['proc'] } }, 'HostConfig.MaskedPaths: "proc" is not an absolute path'],
   [{ HostConfig: { CpuShares: -5 } }, 'invalid CPU shares (-5)'],
   [{ HostConfig: { Memory: 1000 } }, 'Minimum memory limit allowed is 6MB'],
   [{ HostConfig: { NanoCpus: 1e9, CpuQuota: 5000 } }, 'Conflicting options'],

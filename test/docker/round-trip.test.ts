@@ -62,6 +62,7 @@ const hostConfig = someOf({
   IpcMode: ['shareable', 'host'],
   Links: [['db:base'], ['db']],
   LogConfig: [{ Type: 'none' }, { Type: 'local', Config: { 'max-size': '1m' } }],
+  MaskedPaths: [[], ['/proc/kcore']],
   Memory: [64e6],
   MemoryReservation: [32e6],
   MemorySwap: [-1, 128e6],
@@ -76,6 +77,7 @@ const hostConfig = someOf({
   PidsLimit: [32],
   PortBindings: [{ '80/tcp': [{ HostIp: '127.0.0.1', HostPort: '8080' }, { HostPort: '' }] }],
   Privileged: [true],
+  ReadonlyPaths: [[], ['/proc/sys', '/etc']],
   ReadonlyRootfs: [true],
   RestartPolicy: [{ Name: 'on-failure', MaximumRetryCount: 3 }, { Name: 'unless-stopped' }],
   SecurityOpt: [['no-new-privileges', 'apparmor=unconfined', 'systempaths=unconfined']],
@@ -218,3 +220,22 @@ test('`inspect` shows what Docker fills in, and tidies up', async () => {
     NetworkSettings: { Networks: { bridge: { DNSNames: null } } },
   });
 });
+
+const masked = expect.arrayContaining(['/proc/kcore']);
+const readOnly = expect.arrayContaining(['/proc/sys']);
+
+test.for([
+  [{}, masked, readOnly, {}],
+  [{ Privileged: true }, null, null, {}],
+  [{ MaskedPaths: [] }, [], readOnly, { 'flotilla.systempaths.masked': '' }],
+  [{ ReadonlyPaths: ['/a', '/b'] }, masked, ['/a', '/b'], { 'flotilla.systempaths.readonly': '/a\n/b' }],
+  [{ MaskedPaths: [], ReadonlyPaths: [] }, [], [], { 'flotilla.systempaths.unconfined': 'true' }],
+] as const)(
+  'the system paths of %j apply, and are shown',
+  async ([HostConfig, MaskedPaths, ReadonlyPaths, annotations]) => {
+    const { shown, lowered } = await create({ HostConfig }, false);
+    expect(lowered.annotations).toEqual(annotations);
+    expect(shown.HostConfig).toMatchObject({ MaskedPaths, ReadonlyPaths });
+    expect(shown.HostConfig.Annotations).toBeUndefined();
+  },
+);

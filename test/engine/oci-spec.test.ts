@@ -310,3 +310,17 @@ test.for([
   });
   expect(config.process.apparmorProfile).toBe(expected);
 });
+
+test('a container can replace one list of system paths, and keep the other', () => {
+  const linuxOf = (annotations: Record<string, string>) =>
+    buildOciConfig(plainSpec({ annotations }), plainImage, facts).linux;
+  const { maskedPaths, readonlyPaths } = linuxOf({});
+  expect(linuxOf({ 'flotilla.systempaths.masked': '' })).toMatchObject({
+    maskedPaths: [],
+    readonlyPaths,
+  });
+  expect(linuxOf({ 'flotilla.systempaths.readonly': '/a\n/b' })).toMatchObject({
+    maskedPaths,
+    readonlyPaths: ['/a', '/b'],
+  });
+});

@@ -4,15 +4,14 @@ import { badRequest } from '../errors.ts';
 import type { Settings } from '../settings.ts';
 import { type Loose, withValues } from './loose.ts';
 import { checkLimits } from './check-create.ts';
+import { readSystemPaths } from './system-paths.ts';
 
 /** HostConfig, except for mounts, networks and ports. */
 export function readHostConfig(host: Settings): Loose<Service> {
-  host.refuse('Cgroup', 'StorageOpt', 'MaskedPaths', 'ReadonlyPaths', 'Capabilities', 'LxcConf');
+  host.refuse('Cgroup', 'StorageOpt', 'Capabilities', 'LxcConf');
   host.refuseUnless('Isolation', ['default']);
   const { restart, ...limits } = readLimits(host);
   const logging = host.object('LogConfig');
-  // `--security-opt systempaths=unconfined` arrives as empty lists.
-  const isUnmasked = host.has('MaskedPaths') && host.has('ReadonlyPaths');
   const shmBytes = host.integer('ShmSize');
   return {
     ...limits,
@@ -22,16 +21,12 @@ export function readHostConfig(host: Settings): Loose<Service> {
       driver: logging.text('Type') ?? 'json-file',
       options: logging.textMap('Config'),
     }),
-    annotations: host.textMap('Annotations'),
+    ...readSystemPaths(host),
     cap_add: host.words('CapAdd'),
     cap_drop: host.words('CapDrop'),
     group_add: host.texts('GroupAdd'),
     privileged: host.flag('Privileged'),
     read_only: host.flag('ReadonlyRootfs'),
-    security_opt: [
-      ...(host.texts('SecurityOpt') ?? []),
-      ...(isUnmasked ? ['systempaths=unconfined'] : []),
-    ],
     sysctls: host.textMap('Sysctls'),
     init: host.flag('Init'),
     runtime: host.text('Runtime'),

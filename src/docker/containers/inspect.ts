@@ -2,6 +2,7 @@ import type { InspectedContainer } from '../../api/inspected-container.ts';
 import { isRecord, type JsonRecord, recordIn } from '../../base/record.ts';
 import { defaultNetwork } from '../../model/standalone.ts';
 import { endpointIdOf } from '../networks/networks.ts';
+import { dockerSystemPaths } from './system-paths.ts';
 
 type Networks = InspectedContainer['NetworkSettings']['Networks'];
 
@@ -114,7 +115,7 @@ function dockerHostConfig(
   const { NetworkMode: mode, Memory, MemorySwap, PidsLimit } = HostConfig;
   const given =
     request === null ? {} : { Binds: null, Mounts: undefined, ...recordIn(request, 'HostConfig') };
-  const all = { ...hostDefaults, ...HostConfig, ...given };
+  const all = { ...hostDefaults, ...HostConfig, ...dockerSystemPaths(HostConfig), ...given };
   const links = legacyLinks(Name, NetworkSettings.Networks);
   return {
     ...all,

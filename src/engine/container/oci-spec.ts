@@ -5,6 +5,7 @@ import {
   systemPathsAnnotation,
   noShmAnnotation,
 } from '../../model/container-spec.ts';
+import { defaultSystemPaths, ownSystemPaths } from '../../model/system-paths.ts';
 import type { Controller } from '../../os/isolation/cgroup-controllers.ts';
 import type { Rootless } from '../../os/rootless/user-namespace.ts';
 import { appArmorOf } from './apparmor-profile.ts';
@@ -57,32 +58,6 @@ export type MachineFacts = {
 /** Where the small init process is mounted, if a container requests one. */
 export const initTarget = '/sbin/docker-init';
 export const defaultShmBytes: number = 64 * 1024 * 1024;
-
-const maskedPaths: readonly string[] = [
-  '/proc/acpi',
-  '/proc/asound',
-  '/proc/interrupts',
-  '/proc/kcore',
-  '/proc/keys',
-  '/proc/latency_stats',
-  '/proc/sched_debug',
-  '/proc/scsi',
-  '/proc/timer_list',
-  '/proc/timer_stats',
-  '/sys/devices/virtual/powercap',
-  '/sys/firmware',
-];
-/**
- * NOTE: /sys/fs/cgroup must not be in this list: the runtime would bind-mount it on itself, and the
- * hierarchies below would be writable again.
- */
-const readonlyPaths: readonly string[] = [
-  '/proc/bus',
-  '/proc/fs',
-  '/proc/irq',
-  '/proc/sys',
-  '/proc/sysrq-trigger',
-];
 
 /**
  * Creates the runtime's configuration. Pure: the same input gives the same text.
@@ -222,8 +197,12 @@ function linux(spec: ContainerSpec, facts: OciFacts, capabilities: readonly stri
     })),
     sysctl: sysctls(spec, facts.machine.rootless?.gidMax),
     ...(seccomp === null ? {} : { seccomp }),
-    maskedPaths: isUnmasked ? [] : [...maskedPaths, ...facts.machine.hardwarePaths],
-    readonlyPaths: isUnmasked ? [] : readonlyPaths,
+    maskedPaths:
+      ownSystemPaths(spec.annotations, 'MaskedPaths') ??
+      (isUnmasked ? [] : [...defaultSystemPaths.MaskedPaths, ...facts.machine.hardwarePaths]),
+    readonlyPaths:
+      ownSystemPaths(spec.annotations, 'ReadonlyPaths') ??
+      (isUnmasked ? [] : defaultSystemPaths.ReadonlyPaths),
     ...rootPropagation(facts.mounts),
   };
 }
