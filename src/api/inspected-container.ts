@@ -68,6 +68,8 @@ export const inspectedContainer = named(
     Name: text,
     Image: text,
     RestartCount: integer,
+    /** The commands of `exec` that have not ended, if there are any. */
+    ExecIDs: optional(texts),
     /** Only with `size`: what it has written, and that with its image. */
     SizeRw: optional(integer),
     SizeRootFs: optional(integer),

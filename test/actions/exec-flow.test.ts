@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { execIdsOf } from '../../src/actions/containers/prepared-execs.ts';
 import { createClient } from '../../src/api/client.ts';
 import { execInContainer } from '../../src/api/containers.ts';
 import { limits } from '../../src/base/limits.ts';
@@ -14,6 +15,7 @@ import { httpTransport } from '../../src/wire/http-client.ts';
 import { type ApiServer, createApiServer } from '../../src/wire/http-server.ts';
 import { fakeEngine } from '../fakes/fake-engine.ts';
 import { fakeNode } from '../fakes/fake-node.ts';
+import { seededRandom } from '../fakes/seeded-random.ts';
 
 // A command and its client can have different speeds; the daemon between them must not buffer much (`exec`
 // used to fill the daemon's memory).
@@ -57,10 +59,14 @@ function command(): Command {
   };
 }
 
+const fake = fakeEngine({ clock: { nowMs: () => 0 } });
+const engine = {
+  ...fake,
+  containers: { ...fake.containers, get: (id: string) => ({ id }), exec: async () => session },
+};
+
 beforeAll(async () => {
-  const engine = fakeEngine({ clock: { nowMs: () => 0 } });
-  const containers = { ...engine.containers, get: (id: string) => ({ id }), exec: async () => session };
-  const { dispatch } = fakeNode({ engine: { ...engine, containers } });
+  const { dispatch } = fakeNode({ engine, random: seededRandom(1) });
   server = createApiServer({
     log: silentLog,
     routes: nativeRoutes(dispatch, { via: 'socket', nodeId: 'n1' }),
@@ -154,4 +160,14 @@ test('a client that sends more than allowed is disconnected', async () => {
   await new Promise<void>((resolve) => socket.once('close', resolve));
   expect(session.taken()).toBe(limits.inputWindowBytes);
   session.exit(0);
+});
+
+test('a command counts for `ExecIDs` of its container until it ends', async () => {
+  const before = execIdsOf(engine, 'c');
+  const socket = await connect();
+  expect(execIdsOf(engine, 'c')).toEqual([...before, expect.any(String)]);
+  expect(execIdsOf(engine, 'other')).toEqual([]);
+  session.exit(0);
+  await expect.poll(() => execIdsOf(engine, 'c')).toEqual(before);
+  socket.destroy();
 });

@@ -1,8 +1,9 @@
 import type { Duplex } from 'node:stream';
 import { execInContainer } from '../../api/containers.ts';
 import { AppError } from '../../base/app-error.ts';
-import type { ExecOptions, ExecSession } from '../../engine/engine.ts';
+import type { ExecSession } from '../../engine/engine.ts';
 import { type Action, action } from '../action.ts';
+import { execNow } from './prepared-execs.ts';
 import { endSession, serveSession } from './serve-session.ts';
 import { findContainer } from './summaries.ts';
 
@@ -16,21 +17,12 @@ export const execAction: Action = action(
         message: 'argv is empty',
         hint: 'specify a command',
       });
-    const options: ExecOptions = {
-      argv: body.argv,
-      environment: body.environment ?? {},
-      user: body.user ?? null,
-      workingDir: body.workingDir ?? null,
-      tty: body.tty === true,
-      stdin: body.stdin === true,
-      privileged: body.privileged === true,
-    };
-    const session = await context.engine.containers.exec(
-      findContainer(context.engine, name).id,
-      body.detach === true ? options : { ...options, signal },
-    );
+    const { detach, user, workingDir, ...rest } = body;
+    const request = { ...rest, user: user ?? undefined, workingDir: workingDir ?? undefined };
+    const { id } = findContainer(context.engine, name);
+    const session = await execNow(context, id, detach === true ? request : { ...request, signal });
     return (socket: Duplex, head: Uint8Array) =>
-      body.detach === true ? disconnect(session, socket) : serveSession(session, socket, head);
+      detach === true ? disconnect(session, socket) : serveSession(session, socket, head);
   },
 );
 

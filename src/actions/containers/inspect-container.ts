@@ -11,6 +11,7 @@ import { labelsOf } from './container-labels.ts';
 import { addressesOn, endpointsOf, networkModeOf } from './endpoints.ts';
 import { failedStartOf } from './failed-starts.ts';
 import { hostConfigOf, requestedMounts, requestedPorts } from './host-config.ts';
+import { execIdsOf } from './prepared-execs.ts';
 import { isRestarting, portsOf, publishedPortsOf, specOf } from './summaries.ts';
 
 export type InspectOptions = {
@@ -36,6 +37,7 @@ export async function inspect(
   const request = definition?.[requestKey];
   const exposed = [...info.exposedPorts, ...(definition?.expose ?? [])];
   const mounts = await Promise.all(engine.containers.mounts(info.id).map((one) => mountOf(engine, one)));
+  const execIds = isUp(info) ? execIdsOf(engine, info.id) : [];
   const isWaiting = isRestarting(info, task);
   return {
     Id: info.id,
@@ -43,6 +45,7 @@ export async function inspect(
     Name: `/${info.name}`,
     Image: info.imageId,
     RestartCount: task?.status.restarts ?? 0,
+    ...(execIds.length === 0 ? {} : { ExecIDs: execIds }),
     ...(request === undefined ? {} : { Request: request }),
     Path: info.command[0] ?? '',
     Args: info.command.slice(1),

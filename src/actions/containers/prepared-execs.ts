@@ -12,7 +12,7 @@ import { derived } from '../../base/derived.ts';
 import { randomHexId } from '../../base/ids.ts';
 import { limits } from '../../base/limits.ts';
 import { requireRunning } from '../../engine/container/require-running.ts';
-import type { Engine, ExecSession } from '../../engine/engine.ts';
+import type { Engine, ExecOptions, ExecSession } from '../../engine/engine.ts';
 import { type Action, action } from '../action.ts';
 import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
@@ -46,10 +46,7 @@ export const preparedExecActions: readonly Action[] = [
     if (!body.argv[0])
       throw new AppError({ code: 'DAEMON_BAD_REQUEST', message: 'no command to execute was specified' });
     if (body.user !== undefined) await checkUser(context.engine, container.id, body.user);
-    const id = containerOfExec(container.id) + randomHexId(context.random).slice(32);
-    const fresh = { session: null, pid: null, exitCode: null, keep: () => undefined };
-    remember(context, { id, containerId: container.id, request: body, state: 'created', ...fresh });
-    return { id };
+    return { id: prepare(context, container.id, body).id };
   }),
   action(inspectExec, async (context, { exec: id }) => {
     const { containerId, request, state, session, pid, exitCode } = find(context, id);
@@ -73,7 +70,7 @@ export const preparedExecActions: readonly Action[] = [
     requireUnused(exec);
     requireRunning(findContainer(context.engine, name));
     if (detach !== true) return serving(context, exec);
-    const session = await run(context, exec, false);
+    const session = await run(context, exec, { stdin: false });
     await session.started();
     exec.pid = session.pid?.() ?? null;
     const failure = session.failure();
@@ -81,6 +78,31 @@ export const preparedExecActions: readonly Action[] = [
     return async (socket: Duplex) => endSession(socket.resume(), { exitCode: 0 });
   }),
 ];
+
+/** `exec` in one step. `signal` kills the command. */
+export function execNow(
+  context: Context,
+  containerId: string,
+  { signal, ...request }: PreparedExec & Pick<ExecOptions, 'signal'>,
+): Promise<ExecSession> {
+  const input = { stdin: request.stdin === true, ...(signal === undefined ? {} : { signal }) };
+  return run(context, prepare(context, containerId, request), input);
+}
+
+/** The commands of a container that have not ended, including those that wait for their start. */
+export function execIdsOf(engine: Engine, containerId: string): string[] {
+  return [...execsOf(engine).values()]
+    .filter((one) => one.containerId === containerId && one.state !== 'exited')
+    .map((one) => one.id);
+}
+
+function prepare(context: Context, containerId: string, request: PreparedExec): Exec {
+  const id = containerOfExec(containerId) + randomHexId(context.random).slice(32);
+  const fresh = { session: null, pid: null, exitCode: null, keep: () => undefined };
+  const exec: Exec = { id, containerId, request, state: 'created', ...fresh };
+  remember(context, exec);
+  return exec;
+}
 
 async function checkUser({ containers }: Engine, containerId: string, user: string): Promise<void> {
   const files = await containers.files(containerId);
@@ -95,7 +117,7 @@ async function checkUser({ containers }: Engine, containerId: string, user: stri
 function serving(context: Context, exec: Exec): Serve {
   return (socket, head) => {
     const late = lateSession();
-    run(context, exec, exec.request.stdin === true)
+    run(context, exec, { stdin: exec.request.stdin === true })
       .then(async (session) => {
         late.begin(session);
         const exitCode = await session.exitCode;
@@ -109,7 +131,11 @@ function serving(context: Context, exec: Exec): Serve {
   };
 }
 
-async function run(context: Context, exec: Exec, stdin: boolean): Promise<ExecSession> {
+async function run(
+  context: Context,
+  exec: Exec,
+  input: Pick<ExecOptions, 'stdin' | 'signal'>,
+): Promise<ExecSession> {
   requireUnused(exec);
   const {
     argv,
@@ -119,7 +145,7 @@ async function run(context: Context, exec: Exec, stdin: boolean): Promise<ExecSe
     tty = false,
     privileged = false,
   } = exec.request;
-  const options = { id: exec.id, argv, environment, user, workingDir, tty, privileged, stdin };
+  const options = { id: exec.id, argv, environment, user, workingDir, tty, privileged, ...input };
   const end = (exitCode: number): void => {
     const request = { ...exec.request, environment: {} };
     remember(context, Object.assign(exec, { state: 'exited', session: null, request, exitCode }));
