@@ -47,6 +47,7 @@ const engineWords: Words = [
     /^restart: (\S+) is not a restart policy/,
     "invalid restart policy: unknown policy '$1'; use one of 'no', 'always', 'on-failure', or 'unless-stopped'",
   ],
+  [/^container \S+: \w+ refused: .*cpuset\.cpus.*/, 'Requested CPUs are not available: $&'],
   [/^runtime is not supported: /, 'unknown or invalid runtime name: '],
   [/^\S*mac_address is not supported: /, 'invalid MAC address '],
   [/^(\S+) is not an address$/, 'invalid IPv4 address: $1'],

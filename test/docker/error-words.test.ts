@@ -24,6 +24,10 @@ test.for([
     'port 80/tcp on 0.0.0.0 is in use by nginx',
     'failed to bind host port 0.0.0.0:80/tcp: address already in use by nginx',
   ],
+  [
+    'container a: crun refused: writing file `cpuset.cpus`',
+    'Requested CPUs are not available: container a: crun refused: writing file `cpuset.cpus`',
+  ],
   ['anything else', 'anything else'],
 ])('%s is %s for Docker', ([ours, theirs]) => {
   expect(dockerWordsOf(ours)).toBe(theirs);

@@ -69,6 +69,8 @@ async function logs(
 }
 
 async function stats({ call, query, signal }: DockerRequest, name: string): Promise<DockerReply> {
+  if (query.flag('stream', true) && query.flag('one-shot'))
+    throw badRequest('cannot have stream=true and one-shot=true');
   const { Id: id, Name } = await call(inspectContainer, { name });
   const container = { id, name: Name };
   const sample = async (): Promise<Sample> => (await call(readContainerCounters, { name: id })).counters;

@@ -158,6 +158,7 @@ test('requests that are wrong get their status and the name of the setting', asy
   expect(listed.map((one: any) => `${one.Names} ${one.State}`)).toEqual(['/taken created']);
   expect(await status('POST', '/containers/taken/exec', { Cmd: ['ls'] })).toBe(409);
   expect(await status('GET', '/exec/abc/json')).toBe(404);
+  expect(await status('GET', '/containers/taken/stats?one-shot=1')).toBe(400);
   expect(await status('GET', `/containers/json?${filters({ status: ['up'] })}`)).toBe(400);
 });
 
@@ -275,6 +276,7 @@ test('abandoned requests leave no descriptor behind', async () => {
   const open = () => readdirSync(`/proc/${pid}/fd`).length;
   const abandonAll = async () => {
     const { Id } = await ok('POST', '/containers/quiet/exec', { Cmd: ['cat'], AttachStdin: true });
+    expect((await ok('GET', '/containers/quiet/json')).ExecIDs).toEqual([Id]);
     const upgrade = 'Connection: Upgrade\r\nUpgrade: tcp\r\n';
     for (const [line, headers = '', body = ''] of [
       ['GET /events'],
