@@ -226,6 +226,11 @@ function isAboutToStop(view: View, { projectName, name }: ServiceObject): boolea
   });
 }
 
+/** The status of a task before an event; null for a new one. */
+function formerStatusOf(event: StoreEvent): TaskObject['status'] | null {
+  return event.kind === 'put' && event.previous?.kind === 'task' ? event.previous.status : null;
+}
+
 class ProgressReporter {
   readonly #scope: Scope;
   readonly #last = new Map<string, string>();
@@ -322,6 +327,17 @@ class ProgressReporter {
     // Its state is only the last one that was reported.
     if (!isLeaving(task) && isOutOfReach(view, task)) return;
     const text = this.#textOf(view, task, id);
+    const [last, former] = [this.#last.get(id), formerStatusOf(event)];
+    const isSameRun = former?.startedMs === task.status.startedMs;
+    // Only its limits have changed.
+    if (text === 'Started' && last === undefined && former?.state === 'running' && isSameRun)
+      yield* this.#line(id, 'Running');
+    // An earlier command has created it.
+    if (text === 'Created' && last === undefined && former?.desired === 'stopped')
+      this.#last.set(id, text);
+    // It has ended before it was reported as running.
+    if (text === 'Exited' && task.status.startedMs !== null && (last === 'Starting' || !isSameRun))
+      yield* this.#line(id, 'Started');
     if (text === 'Recreate' && this.#last.get(id) === 'Stopping') yield* this.#line(id, 'Stopped');
     if (text !== null) yield* this.#line(id, text);
   }

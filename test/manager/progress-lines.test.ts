@@ -66,3 +66,17 @@ test('a container is recreated under its former name, and starts under its new o
     'shop-web-1': 'Starting Started',
   });
 });
+
+test('a container that ends before it is reported as running has still started', async () => {
+  const one = cluster();
+  const step = one.sim.step.bind(one.sim);
+  one.sim.step = (...given) => {
+    const status = step(...given);
+    return status.state === 'running'
+      ? { ...status, state: 'exited', exitCode: 0, finishedMs: 1000 }
+      : status;
+  };
+  expect(await up(one, deployment({ job: service() }))).toEqual({
+    'shop-job-1': 'Creating Created Starting Started Exited',
+  });
+});
