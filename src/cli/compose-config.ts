@@ -105,12 +105,19 @@ async function typedProject(
   return result;
 }
 
+const nameLists = ['services', 'volumes', 'networks', 'models', 'profiles', 'images'] as const;
+
+/** These need no env files, which a checkout often lacks. */
+function isNameList(options: Options): boolean {
+  return nameLists.some((name) => options[name] === true);
+}
+
 /** Whether a list is printed instead of the model. */
 function isView(options: Options): boolean {
   return (
-    ['services', 'volumes', 'networks', 'models', 'profiles', 'images', 'environment'].some(
-      (name) => options[name] === true,
-    ) || ['hash', 'graph'].some((name) => typeof options[name] === 'string')
+    isNameList(options) ||
+    options['environment'] === true ||
+    ['hash', 'graph'].some((name) => typeof options[name] === 'string')
   );
 }
 
@@ -123,10 +130,7 @@ async function viewOf(loaded: Loaded, options: Options, format: string): Promise
     ]);
     return printGraph(graphOf(loaded.project), graph);
   }
-  const lists = (['services', 'volumes', 'networks', 'models', 'profiles', 'images'] as const).filter(
-    (name) => options[name] === true,
-  );
-  const [list] = lists;
+  const list = nameLists.find((name) => options[name] === true);
   const view = await import('../spec/config-view.ts');
   if (list !== undefined)
     return view
@@ -188,7 +192,7 @@ function phasesOf(options: Options): Partial<Phases> {
     normalize: options['normalize'] !== false,
     resolvePaths: options['pathResolution'] !== false,
     checkConsistency: options['consistency'] !== false,
-    resolveEnvironment: options['envResolution'] !== false,
+    resolveEnvironment: options['envResolution'] !== false && !isNameList(options),
     discardEnvFiles: true,
     dropUnused: options['allResources'] !== true,
   };

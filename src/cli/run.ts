@@ -31,7 +31,8 @@ export function commandTree(): Promise<Command> {
   return program.describe(makeContext(out, out));
 }
 
-async function runIn(context: CliContext, args: readonly string[]): Promise<number> {
+/** Like `run`, with the streams and the environment of a context. */
+export async function runIn(context: CliContext, args: readonly string[]): Promise<number> {
   const { err } = context;
   try {
     await program.run(args, context);
@@ -41,8 +42,15 @@ async function runIn(context: CliContext, args: readonly string[]): Promise<numb
     if (reason !== undefined && context.messages.isJson) err.write(errorLine(reason));
     else if (reason !== undefined)
       printError(err, reason, { ...context.messages, isCalledDocker: context.isCalledDocker === true });
-    return error instanceof ExitWith ? error.exitCode : exitCodeOf(error);
+    if (error instanceof ExitWith) return error.exitCode;
+    return context.isCalledDocker === true ? dockerExitCodeOf(error, args) : exitCodeOf(error);
   }
+}
+
+/** Docker has one code for all errors, except for an unknown flag outside of Compose. */
+function dockerExitCodeOf(error: unknown, args: readonly string[]): number {
+  const isOfFlag = error instanceof AppError && error.message.startsWith('unknown option');
+  return isOfFlag && !args.includes('compose') ? 125 : 1;
 }
 
 function exitCodeOf(error: unknown): number {

@@ -109,6 +109,9 @@ export type LoadedNames = {
   readonly serviceNames: readonly string[] | null;
   readonly hasErrors: boolean;
   readonly hasProviders?: boolean;
+  /** The services whose profiles are not active, and those with `attach: false`. */
+  readonly inactiveNames?: readonly string[];
+  readonly unattachedNames?: readonly string[];
 };
 
 export type LoadFailed = { readonly kind: 'failed'; readonly diagnostics: readonly Diagnostic[] };

@@ -18,7 +18,7 @@ import { pathInFile, sectionOf } from './jobs.ts';
 import { resolveEnvFiles } from './env-files.ts';
 import { normalize } from './normalize/normalize.ts';
 import { projectNameOf } from './project-name.ts';
-import { dropUnused, selectServices, splitByProfile } from './select.ts';
+import { dropUnused, isEnabled, selectServices, splitByProfile } from './select.ts';
 import { typeProject } from './decode/type-project.ts';
 import { salvage } from './salvage.ts';
 import { isRemoteResource } from './remote.ts';
@@ -72,15 +72,22 @@ export function loadNames(input: LoadInput): LoadedNames | LoadFailed | LoadNeed
     const { projectName, environment } = begin(session);
     if (isNameSure(session)) names = { kind: 'names', projectName, serviceNames: null, hasErrors: true };
     const model = modelOf(session, environment);
-    const { services } = model;
+    const namesWith = (isWanted: (service: Dict) => boolean): string[] =>
+      Object.entries(sectionOf(model, 'services')).flatMap(([name, one]) =>
+        isDict(one) && isWanted(one) ? [name] : [],
+      );
     return (names = {
       kind: 'names',
       projectName,
       serviceNames: ['services', 'jobs'].flatMap((key) => Object.keys(sectionOf(model, key))),
       hasErrors: session.report.hasErrors,
-      ...(isDict(services) && Object.values(services).some((one) => isDict(one) && 'provider' in one)
-        ? { hasProviders: true }
-        : {}),
+      ...(namesWith((one) => 'provider' in one).length > 0 ? { hasProviders: true } : {}),
+      inactiveNames: namesWith(
+        ({ profiles }) =>
+          Array.isArray(profiles) &&
+          !isEnabled({ profiles: profiles.map(String) }, input.profiles ?? []),
+      ),
+      unattachedNames: namesWith(({ attach }) => attach === false || attach === 'false'),
     });
   });
   return result.kind === 'failed' && names !== null ? names : result;

@@ -5,7 +5,7 @@ type Services = Project['services'];
 export type Split = { readonly project: Project; readonly disabled: Services };
 
 /** A service without profiles is always enabled; others need an active profile, or `*`. */
-function isEnabled(service: Service, profiles: readonly string[]): boolean {
+export function isEnabled(service: Pick<Service, 'profiles'>, profiles: readonly string[]): boolean {
   const own = service.profiles ?? [];
   return own.length === 0 || profiles.some((profile) => profile === '*' || own.includes(profile));
 }

@@ -4,6 +4,7 @@ import { inspectNetwork } from '../../api/networks.ts';
 import { inspectVolume } from '../../api/volumes.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Shape } from '../../base/shape.ts';
+import { versionMax } from '../../docker/versions.ts';
 import { text, wordOf } from '../compose/options.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
 import type { swarmKinds } from '../inspect-swarm.ts';
@@ -37,6 +38,12 @@ const kinds: Readonly<Record<string, Inspect>> = {
   node: ofSwarm('node'),
   secret: ofSwarm('secret'),
   config: ofSwarm('config'),
+};
+
+/** With all fields of Docker's API, which scripts may name in a template. */
+const asDockerShows: Inspect = async (client, name, size) => {
+  const found = await client.call(inspectContainer, size ? { name, size } : { name });
+  return (await import('../../docker/containers/inspect.ts')).dockerContainer(found, versionMax);
 };
 
 /** Loaded when nothing else has the name. */
@@ -125,10 +132,12 @@ async function inspectAll(
 ): Promise<void> {
   const print = format === null ? null : formatPrinter(format);
   const client = await context.daemon();
+  const readers: typeof kinds =
+    context.isCalledDocker === true ? { ...kinds, container: asDockerShows } : kinds;
   const found: Found[] = [];
   let isMissing = false;
   for (const name of names) {
-    const one = await findFirst(wanted, async (kind) => kinds[kind]?.(client, name, hasSize));
+    const one = await findFirst(wanted, async (kind) => readers[kind]?.(client, name, hasSize));
     if (one !== null) found.push(one);
     else {
       isMissing = true;
@@ -138,7 +147,7 @@ async function inspectAll(
           code: 'CLI_NO_SUCH_OBJECT',
           message: `no such ${wanted.length === 1 ? wanted[0] : 'object'}: ${name}`,
         }),
-        { isColoured: false },
+        { isColoured: false, isCalledDocker: context.isCalledDocker === true },
       );
     }
   }

@@ -3,7 +3,7 @@ import type { CliContext } from '../context.ts';
 import { runningContainer } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
-import { text, wholeNumber } from './options.ts';
+import { indexFlag, text } from './options.ts';
 
 export async function attach(
   context: CliContext,
@@ -11,7 +11,7 @@ export async function attach(
   service: string,
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const index = wholeNumber('--index', options['index']);
+  const index = indexFlag(options);
   const project = await projectNameOf(context, flags);
   const { id } = await runningContainer(await context.daemon(), project, { service, index });
   await attachTo(context, id, {

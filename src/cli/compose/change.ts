@@ -1,12 +1,13 @@
+import { listContainers } from '../../api/containers.ts';
 import { restartProject, startProject, stopProject } from '../../api/projects.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
-import type { CliContext } from '../context.ts';
+import type { ApiClient, CliContext } from '../context.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import type { ProgressPrinter } from '../print/progress.ts';
 import { runChange } from '../run-change.ts';
 import { checkServiceNames } from '../../deploy/load-project.ts';
-import { projectNameOf } from './project-name.ts';
+import { activeProjectOf, type ProjectName } from './project-name.ts';
 import { secondsFlag } from './options.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
 
@@ -19,7 +20,7 @@ export async function change(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const modes = printModes(context, flags);
-  const project = await projectNameOf(context, flags);
+  const project = await activeProjectOf(context, flags, services);
   const client = await context.daemon();
   const graceMs = verb === 'kill' ? 0 : secondsFlag('--timeout', options['timeout']);
   const timeoutMs = secondsFlag('--wait-timeout', options['waitTimeout']);
@@ -44,11 +45,39 @@ export async function change(
   const changing = runChange({ context, printer: verb === 'kill' ? asKills(printer) : printer, call });
   await changing.catch((error: unknown) => {
     // A project that isn't deployed has nothing to stop, which is not an error. It can't be started, though.
-    if (verb === 'start' || !isAppError(error, 'CLUSTER_PROJECT_NOT_FOUND')) throw error;
+    if (!isAppError(error, 'CLUSTER_PROJECT_NOT_FOUND')) throw error;
     checkServiceNames(project.serviceNames, services);
+    if (verb !== 'start') return;
+    const [first] = services.length > 0 ? services : (project.serviceNames ?? []);
+    if (first === undefined) throw error;
+    const { code, message, hint } = error;
+    throw new AppError({
+      code,
+      message: `service "${first}" has no container to start: ${message}`,
+      hint,
+    });
   });
+  if (verb === 'stop' && services.length === 0) await warnOfInactive(client, project, printer);
   if (verb === 'stop' && project.hasProviders === true)
     await (await import('./providers.ts')).endProvidersOf(context, flags, { services, verb });
+}
+
+async function warnOfInactive(
+  client: ApiClient,
+  { name, inactiveNames = [] }: ProjectName,
+  printer: ProgressPrinter,
+): Promise<void> {
+  if (inactiveNames.length === 0) return;
+  const running = await client.call(listContainers, { project: name });
+  const left = inactiveNames.filter((service) => running.some((one) => one.serviceName === service));
+  if (left.length === 0) return;
+  printer.event({
+    kind: 'warning',
+    code: 'CLI_PROFILE_INACTIVE',
+    message:
+      `services of inactive profiles keep running: ${left.join(', ')} ` +
+      `(to stop them: flotilla compose -p ${name} stop ${left.join(' ')})`,
+  });
 }
 
 function asKills(printer: ProgressPrinter): ProgressPrinter {

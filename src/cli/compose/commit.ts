@@ -3,7 +3,7 @@ import type { CliContext } from '../context.ts';
 import { someContainer } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
-import { wholeNumber } from './options.ts';
+import { indexFlag } from './options.ts';
 
 /** Creates an image from a service's container, running or not. */
 export async function commit(
@@ -12,7 +12,7 @@ export async function commit(
   { service, reference }: { readonly service: string; readonly reference: string | undefined },
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const index = wholeNumber('--index', options['index']);
+  const index = indexFlag(options);
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
   const { id } = await someContainer(client, project, { service, index });

@@ -4,7 +4,7 @@ import { printModes, progressPrinter } from '../print/modes.ts';
 import { chosenFrom, containersOf, withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
-import { usage, wholeNumber } from './options.ts';
+import { indexFlag, usage } from './options.ts';
 
 /** Copies from the first container of a service, or to all of them, running or not. */
 export async function cp(
@@ -14,7 +14,7 @@ export async function cp(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const { source, target, name: service } = copyPlaces(places, 'service');
-  const index = wholeNumber('--index', options['index']);
+  const index = indexFlag(options);
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
   const all =
@@ -30,18 +30,31 @@ export async function cp(
     for (const { name } of containers) {
       const inContainer = <T extends { readonly container: string | null }>(place: T): T =>
         place.container === null ? place : { ...place, container: name };
+      const [from, to] = [inContainer(source), inContainer(target)];
+      const line = { kind: 'progress', id: `${name} copy ${shown(from)} to ${shown(to)}` } as const;
+      printer.event({ ...line, status: 'working', text: 'Copying' });
       if (flags.dryRun !== true)
         await copyFiles({
           context,
           client,
-          source: inContainer(source),
-          target: inContainer(target),
+          source: from,
+          target: to,
           keepsOwner: options['archive'] === true,
           followsLink: options['followLink'] === true,
         });
-      printer.event({ kind: 'progress', id: `Container ${name}`, status: 'done', text: 'Copied' });
+      printer.event({ ...line, status: 'done', text: 'Copied' });
     }
   } finally {
     printer.finish();
   }
+}
+
+function shown({
+  container,
+  path,
+}: {
+  readonly container: string | null;
+  readonly path: string;
+}): string {
+  return container === null ? path : `${container}:${path}`;
 }

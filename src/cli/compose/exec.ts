@@ -3,7 +3,7 @@ import { execIn } from '../exec-session.ts';
 import { runningContainer } from './containers.ts';
 import { projectNameOf } from './project-name.ts';
 import { envLines } from './env-from-file.ts';
-import { text, wholeNumber } from './options.ts';
+import { indexFlag, text } from './options.ts';
 import type { ComposeFlags } from './flags.ts';
 
 export async function exec(
@@ -17,7 +17,7 @@ export async function exec(
   const client = await context.daemon();
   const target = await runningContainer(client, project, {
     service,
-    index: wholeNumber('--index', options['index']),
+    index: indexFlag(options),
   });
   await execIn({
     client,

@@ -4,7 +4,7 @@ import { archiveOutput, writeChunks } from '../write-chunks.ts';
 import { someContainer } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
-import { wholeNumber } from './options.ts';
+import { indexFlag } from './options.ts';
 
 /** Writes the files of a service's container, running or not, as a tar archive. */
 export async function exportFiles(
@@ -14,7 +14,7 @@ export async function exportFiles(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const output = archiveOutput(options, context);
-  const index = wholeNumber('--index', options['index']);
+  const index = indexFlag(options);
   const project = await projectNameOf(context, flags);
   const client = await context.daemon();
   const { id } = await someContainer(client, project, { service, index });

@@ -6,7 +6,7 @@ import { printModes, progressPrinter } from '../print/modes.ts';
 import { change } from './change.ts';
 import { containersOf, withOneOffs } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
-import { projectNameOf } from './project-name.ts';
+import { activeProjectOf } from './project-name.ts';
 import { text } from './options.ts';
 
 /** Sends a signal to containers. After SIGKILL they stay down, whatever their restart policy is. */
@@ -17,7 +17,7 @@ export async function kill(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const signal = text(options['signal']) ?? 'SIGKILL';
-  const project = await projectNameOf(context, flags);
+  const project = await activeProjectOf(context, flags, services);
   const client = await context.daemon();
   const withOrphans = options['removeOrphans'] === true || flags.areOrphansRemoved === true;
   const all =

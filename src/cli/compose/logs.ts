@@ -2,8 +2,8 @@ import { type CliContext, ExitWith } from '../context.ts';
 import { followProject } from '../follow-logs.ts';
 import { gatherOutput } from '../gather-output.ts';
 import { printModes } from '../print/modes.ts';
-import { checkServices, projectNameOf } from './project-name.ts';
-import { tailFlag, timeFlag, usage, wholeNumber } from './options.ts';
+import { checkServices, type ProjectName, projectNameOf } from './project-name.ts';
+import { indexFlag, tailFlag, timeFlag, usage } from './options.ts';
 import type { ComposeFlags } from './flags.ts';
 
 /** With `-f`, follows until every container has exited. Ctrl-C detaches immediately. */
@@ -30,14 +30,14 @@ export async function logs(
       context,
       output,
       projectName: project.name,
-      services,
+      services: services.length > 0 ? services : attachedIn(project),
       signal: end.signal,
       isPrevious,
       follow: options['follow'] === true,
       tail,
       since: timeFlag('--since', options['since'], context.nowMs()),
       untilMs: timeFlag('--until', options['until'], context.nowMs()),
-      index: wholeNumber('--index', options['index']),
+      index: indexFlag(options),
       printer: {
         isColoured: options['color'] !== false && printModes(context, flags).areLogsColoured,
         hasPrefix: options['logPrefix'] !== false,
@@ -49,4 +49,10 @@ export async function logs(
     unsubscribe();
   }
   if (end.signal.aborted) throw new ExitWith(130);
+}
+
+/** Without the services that have `attach: false`. Empty for all. */
+function attachedIn({ serviceNames, unattachedNames = [] }: ProjectName): readonly string[] {
+  if (serviceNames === null || unattachedNames.length === 0) return [];
+  return serviceNames.filter((name) => !unattachedNames.includes(name));
 }

@@ -17,6 +17,11 @@ export function wholeNumber(flag: string, value: unknown): number | null {
   return number;
 }
 
+/** `--index`. null: any container, for which Docker Compose also takes 0. */
+export function indexFlag(options: Readonly<Record<string, unknown>>): number | null {
+  return wholeNumber('--index', options['index']) || null;
+}
+
 /** Parses seconds. Out: milliseconds. */
 export function secondsFlag(flag: string, value: unknown): number | null {
   const seconds = wholeNumber(flag, value);

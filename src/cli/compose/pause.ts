@@ -4,7 +4,7 @@ import { eachName } from '../each-name.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import { containersOf, isOneOff } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
-import { projectNameOf } from './project-name.ts';
+import { activeProjectOf } from './project-name.ts';
 
 /** `compose pause` and `compose unpause`. */
 export async function setPaused(
@@ -13,7 +13,7 @@ export async function setPaused(
   services: readonly string[],
   isPaused: boolean,
 ): Promise<void> {
-  const project = await projectNameOf(context, flags);
+  const project = await activeProjectOf(context, flags, services);
   const client = await context.daemon();
   const affected = (await containersOf(client, project, services)).filter(
     (one) => one.state === (isPaused ? 'running' : 'paused') && !isOneOff(one),

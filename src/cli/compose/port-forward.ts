@@ -2,7 +2,7 @@ import { forwardPorts } from '../commands/remote/port-forward.ts';
 import type { CliContext } from '../context.ts';
 import { runningContainer } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
-import { wholeNumber } from './options.ts';
+import { indexFlag } from './options.ts';
 import { projectNameOf } from './project-name.ts';
 
 export async function portForward(
@@ -11,7 +11,7 @@ export async function portForward(
   { service, ports }: { readonly service: string; readonly ports: readonly string[] },
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const index = wholeNumber('--index', options['index']);
+  const index = indexFlag(options);
   const project = await projectNameOf(context, flags);
   await forwardPorts(
     context,

@@ -4,7 +4,7 @@ import { portsText } from '../print/human.ts';
 import { runningContainer } from './containers.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
-import { text, usage, wholeNumber } from './options.ts';
+import { indexFlag, text, usage } from './options.ts';
 
 /** Prints where a port of a service is published: `0.0.0.0:8080`. */
 export async function port(
@@ -16,7 +16,7 @@ export async function port(
   const [number = '', ending] = target.split('/');
   const protocol = (ending ?? text(options['protocol']) ?? 'tcp').toLowerCase();
   if (!/^\d{1,5}$/.test(number)) throw usage(`the port must be a number, not "${target}"`);
-  const index = wholeNumber('--index', options['index']);
+  const index = indexFlag(options);
   const project = await projectNameOf(context, flags);
   const container = await runningContainer(await context.daemon(), project, { service, index });
   const found = container.ports.find(

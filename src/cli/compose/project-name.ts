@@ -4,6 +4,7 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import { checkServiceNames, findFiles, type FoundFiles } from '../../deploy/load-project.ts';
 import { invalidProject } from '../../deploy/project-error.ts';
 import { findProject, runLoader } from '../../deploy/read-project.ts';
+import type { LoadedNames } from '../../spec/input.ts';
 import { load, loadNames } from '../../spec/load.ts';
 import { dropUnused } from '../../spec/select.ts';
 import type { ApiClient, CliContext } from '../context.ts';
@@ -13,13 +14,12 @@ import type { ComposeFlags } from './flags.ts';
 export type ProjectName = {
   readonly name: string;
   /**
-   * All services of the files, whatever their profiles: those decide what `up` starts, not what can be
-   * inspected or stopped. null if unknown.
+   * All services of the files, whatever their profiles. null if unknown.
    */
   readonly serviceNames: readonly string[] | null;
   /** Whether any of them has a `provider`. */
   readonly hasProviders?: boolean | undefined;
-};
+} & Pick<LoadedNames, 'inactiveNames' | 'unattachedNames'>;
 
 /**
  * Finds the project for commands on deployed services. If its name is given, no files are needed. Warnings
@@ -113,7 +113,19 @@ async function namesIn(context: CliContext, { found, reader }: FoundFiles): Prom
     column: 0,
   };
   if (names.hasErrors) await warn(context, { diagnostics: [warning], sources: {} });
-  return { name: names.projectName, serviceNames: names.serviceNames, hasProviders: names.hasProviders };
+  return { ...names, name: names.projectName };
+}
+
+/** For commands that change containers: without names, they leave the services of inactive profiles alone. */
+export async function activeProjectOf(
+  context: CliContext,
+  flags: ComposeFlags,
+  services: readonly string[],
+): Promise<ProjectName> {
+  const project = await projectNameOf(context, flags);
+  const { serviceNames, inactiveNames = [] } = project;
+  if (services.length > 0 || serviceNames === null) return project;
+  return { ...project, serviceNames: serviceNames.filter((name) => !inactiveNames.includes(name)) };
 }
 
 /**

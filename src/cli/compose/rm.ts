@@ -9,7 +9,7 @@ import { printModes, progressPrinter } from '../print/modes.ts';
 import { runChange } from '../run-change.ts';
 import { containersOf, isOneOff } from './containers.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
-import { projectNameOf } from './project-name.ts';
+import { activeProjectOf } from './project-name.ts';
 
 /** Removes the stopped containers of services, until the next `up`. Those of `compose run` stay. */
 export async function rm(
@@ -19,7 +19,7 @@ export async function rm(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const modes = printModes(context, flags);
-  const project = await projectNameOf(context, flags);
+  const project = await activeProjectOf(context, flags, services);
   const client = await context.daemon();
   const containers = (await containersOf(client, project, services)).filter((one) => !isOneOff(one));
   const [stop, volumes] = [options['stop'] === true, options['volumes'] === true];

@@ -1,0 +1,53 @@
+import { scene } from './scene.ts';
+import { expect, test, vi } from 'vitest';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+// Source: comparison with Docker Compose 2.40.
+const image = 'web:latest';
+
+test('without names, commands leave the services of inactive profiles alone, except for down', async () => {
+  const { run, write, release, running } = await scene();
+  release(1);
+  write({ web: { image }, tool: { image, profiles: ['debug'] } });
+  await run('compose up -d web tool');
+  expect(await run('compose restart')).not.toContain('tool');
+  expect(await run('compose stop')).toContain(
+    'keep running: tool (to stop them: flotilla compose -p app stop tool)',
+  );
+  expect(await run('compose kill')).toBe('no container to kill');
+  await run('compose stop tool');
+  await run('compose start');
+  expect(running()).toHaveLength(1);
+  expect(await run('compose rm -f')).toBe('No stopped containers');
+  await run('compose --profile debug start');
+  expect(running()).toHaveLength(2);
+  await run('compose down');
+  expect(running()).toEqual([]);
+});
+
+test('a container that only gets its limits back is not called started', async () => {
+  const { run, write, release } = await scene();
+  release(1);
+  write({ web: { image, restart: 'always' } });
+  await run('compose up -d');
+  await run('update --restart no app-web-1');
+  expect(await run('compose up -d')).toBe('Container app-web-1  Running');
+});
+
+test('start names a service that has no container', async () => {
+  const { attempt, write } = await scene();
+  write({ web: { image } });
+  expect(await attempt('compose start')).toContain('service "web" has no container to start');
+});
+
+test('start does not report the creation again, and cp says what it copies', async () => {
+  const { run, write, release } = await scene();
+  release(1);
+  write({ web: { image } });
+  await run('compose create');
+  expect(await run('compose start')).toBe('Container app-web-1  Starting\nContainer app-web-1  Started');
+  expect(await run('compose --dry-run cp web:/a b')).toContain(
+    'app-web-1 copy app-web-1:/a to b Copied',
+  );
+});
