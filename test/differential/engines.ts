@@ -8,6 +8,7 @@ import { dockerSocketOf } from '../e2e/docker/real-client.ts';
 import { makeWorld } from '../e2e/product/world.ts';
 import { condaPrefix } from '../e2e/programs.ts';
 import { type Ran, runProcess } from '../run-process.ts';
+import { runCommand } from './command.ts';
 import type { Way } from './compare.ts';
 import { Observer } from './observer.ts';
 import { files, type Step } from './steps.ts';
@@ -28,6 +29,9 @@ export type Engines = {
 
 export const clientVersions = { docker: 'docker-cli=29.5.2', compose: 'docker-compose=2.40.1' };
 
+/** For Go's programs: no threads that spin while they look for work, and fewer collections. */
+const thrifty = { GOMAXPROCS: '1', GOGC: '800' };
+
 /** `opened` ends the daemons. */
 export async function prepareEngines(opened: AsyncDisposableStack): Promise<Engines> {
   const cwd = mkdtempSync(join(tmpdir(), 'flotilla-differential-'));
@@ -40,7 +44,7 @@ export async function prepareEngines(opened: AsyncDisposableStack): Promise<Engi
   symlinkSync(compose, join(config, 'cli-plugins', 'docker-compose'));
   const docker = join(await condaPrefix(clientVersions.docker), 'bin', 'docker');
   const clientOf = (socket: string): Engine['run'] => {
-    const env = { DOCKER_HOST: `unix://${socket}`, DOCKER_CONFIG: config, HOME: config };
+    const env = { DOCKER_HOST: `unix://${socket}`, DOCKER_CONFIG: config, HOME: config, ...thrifty };
     return (step) => {
       // Through `docker`, Compose would be started twice.
       const [file, args] = step.startsWith('compose ') ? [compose, step.slice(8)] : [docker, step];
@@ -52,18 +56,21 @@ export async function prepareEngines(opened: AsyncDisposableStack): Promise<Engi
     dockerMs: () => dockerMs(),
     startDocker: async () => {
       const layer = await layerOf(process.env['FLOTILLA_TEST_MIRROR'] ?? '');
-      const real = opened.adopt(await startDocker({ image: { name: 'busybox', layer } }), (one) =>
-        one.close(),
-      );
+      // No step sends traffic.
+      const flags = '--iptables=false --ip6tables=false';
+      const image = { name: 'busybox', layer };
+      const real = opened.adopt(await startDocker({ image, flags, env: thrifty }), (one) => one.close());
       dockerMs = real.group.usedMs;
       return opened.adopt(engineOf(real.dockerSocket, clientOf(real.dockerSocket)), (one) =>
         one.clear(),
       );
     },
     startFlotilla: async (way) => {
-      const world = opened.adopt(await makeWorld(), (one) => one.close().then(() => undefined));
+      const world = opened.adopt(await makeWorld({ logLevel: 'info' }), (one) =>
+        one.close().then(() => undefined),
+      );
       const socket = dockerSocketOf(world);
-      const own: Engine['run'] = (step) => world.run(step.split(' '), options);
+      const own: Engine['run'] = (step) => runCommand(step.split(' '), { ...options, env: world.env });
       return opened.adopt(engineOf(socket, way === 'socket' ? clientOf(socket) : own), (one) =>
         one.clear(),
       );

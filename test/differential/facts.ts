@@ -19,9 +19,9 @@ const unordered = ['kill', 'stop', 'restart', 'update'];
 /** The keys of `inspect` that describe the daemon or its machine. */
 const ofDaemon = new RegExp(
   [
-    '^(?:Id|Created|Name|Image|Driver|GraphDriver|ImageManifestDescriptor|ExecIDs|\\w+Path)$',
+    '^(?:Id|Created|Name|Image|Driver|GraphDriver|ImageManifestDescriptor|\\w+Path)$',
     '^State\\.(?:Health\\.Log|FinishedAt)$',
-    '^HostConfig\\.(?:Runtime|MaskedPaths|ReadonlyPaths|CgroupnsMode)$',
+    '^HostConfig\\.(?:Runtime|CgroupnsMode)$',
     '^NetworkSettings\\.(?:Sandbox\\w+|Networks\\.[^.]+\\.NetworkID)$',
     // Docker only fills these in after a rename, and never uses them.
     '\\.bridge\\.DNSNames$',
@@ -92,7 +92,11 @@ function sorted({ State, Config, HostConfig, Mounts, ...rest }: any): object {
     ...rest,
     State: { ...State, StartedAt: !State.StartedAt.startsWith('0001') },
     Config: { ...Config, Env: Config.Env?.filter((one) => !one.startsWith('PATH=')).sort() },
-    HostConfig: { ...HostConfig, Binds: HostConfig.Binds?.toSorted() },
+    HostConfig: {
+      ...HostConfig,
+      Binds: HostConfig.Binds?.toSorted(),
+      MaskedPaths: HostConfig.MaskedPaths?.filter((one) => !one.endsWith('/thermal_throttle')).sort(),
+    },
     Mounts: Object.fromEntries(Mounts.map((one) => [one.Destination, one])),
   };
 }

@@ -1,5 +1,6 @@
+import { writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
-import { makeCpuGroup } from '../bench/cpu-group.ts';
+import { cpuGroupOf, makeCpuGroup } from '../bench/cpu-group.ts';
 import {
   type Difference,
   differencesOf,
@@ -14,6 +15,7 @@ import { factsOf, type Outcome } from './facts.ts';
 import { intended } from './intended.ts';
 import { recorder } from './records.ts';
 import { pathsOf, type Step, stepsOf } from './steps.ts';
+import { undisturbed } from './undisturbed.ts';
 
 // Runs the same steps against dockerd and Flotilla, and prints where they differ. See README.md.
 
@@ -53,6 +55,8 @@ await using opened = new AsyncDisposableStack();
 const cpu = opened.adopt(makeCpuGroup('differential'), (one) => one.remove());
 const engines = await prepareEngines(opened);
 const recordOf = recorder(engines.startDocker);
+const formerGroup = cpuGroupOf(process.pid);
+opened.defer(() => writeFileSync(`${formerGroup}/cgroup.procs`, String(process.pid)));
 cpu.add(process.pid);
 const jobs: Lane[][] = [];
 while (jobs.length < Number(JOBS))
@@ -67,8 +71,11 @@ await Promise.all(
       await check(lanes, ...sequences.shift());
   }),
 );
-const seconds = (cpu.usedMs() + engines.dockerMs() - startUpMs) / 1000 / (counts.passed + counts.failed);
-console.log(`${counts.steps} steps compared; ${seconds.toFixed(1)} s of processor time for a sequence`);
+const each = (ms: number): string => (ms / 1000 / (counts.passed + counts.failed)).toFixed(1);
+const [inAll, ofDocker] = [cpu.usedMs() - startUpMs + engines.dockerMs(), engines.dockerMs()].map(each);
+console.log(
+  `${counts.steps} steps compared; ${inAll} s of processor time for a sequence, ${ofDocker} s in dockerd`,
+);
 console.log(`${counts.passed} passed, ${counts.failed} failed`);
 process.exitCode = counts.failed === 0 ? 0 : 1;
 
@@ -89,12 +96,23 @@ async function check(lanes: readonly Lane[], name: string, steps: readonly Step[
     const shown = (MINIMIZE === '0' ? whole : await minimize(whole, fails)).join('; ');
     if (shown !== last) console.log(`  STEPS='${shown}'`);
     last = shown;
-    console.log(`    ${key}: Docker has ${docker}, the ${way} has ${flotilla}`);
+    // Of several lines or names, those that both sides have are left out.
+    const [theirs, ours] = [docker, flotilla].map((text) => new Set(text.split(' + ')));
+    const only = (one: Set<string>, other: Set<string>): string =>
+      [...one.difference(other)].join(' + ') || 'no more';
+    console.log(`    ${key}: Docker has ${only(theirs, ours)}, the ${way} has ${only(ours, theirs)}`);
     if (key === 'exit' && stderr !== '') console.log(stderr.trimEnd().replace(/^/gm, '      '));
   }
 }
 
-async function run(
+function run(lane: Lane, steps: readonly Step[], theirs: readonly Outcome[]): Promise<Failure[]> {
+  return undisturbed(
+    () => runOnce(lane, steps, theirs),
+    (failures) => failures.length === 0,
+  );
+}
+
+async function runOnce(
   { way, engine }: Lane,
   steps: readonly Step[],
   theirs: readonly Outcome[],

@@ -18,7 +18,7 @@ export class Observer {
   #sinceSeconds = 0;
 
   constructor(socketPath: string) {
-    this.#client = dockerClient(socketPath, { isValidated: false });
+    this.#client = dockerClient(socketPath, { isValidated: false, isKeptAlive: true });
   }
 
   beginStep(): void {

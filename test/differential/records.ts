@@ -7,6 +7,7 @@ import { clientVersions, type Engine } from './engines.ts';
 import type { Outcome } from './facts.ts';
 import type { Observation } from './observer.ts';
 import { files, pathsOf, type Step } from './steps.ts';
+import { undisturbed } from './undisturbed.ts';
 
 const dir = join(home, '.cache', 'differential');
 
@@ -23,7 +24,10 @@ export function recorder(
     if (existsSync(file)) return Promise.resolve(JSON.parse(gunzipSync(readFileSync(file)).toString()));
     // One sequence at a time, because `prune` concerns the whole daemon.
     const recorded = queue.then(async () => {
-      const outcomes = await record(await (docker ??= startDocker()), steps);
+      const outcomes = await undisturbed(
+        async () => record(await (docker ??= startDocker()), steps),
+        (all) => all.every((one) => one.code !== 137),
+      );
       writeFileSync(`${file}.new`, gzipSync(JSON.stringify(outcomes)));
       renameSync(`${file}.new`, file);
       return outcomes;

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { type IncomingHttpHeaders, request } from 'node:http';
+import { Agent, type IncomingHttpHeaders, request } from 'node:http';
 import { join } from 'node:path';
 import { Ajv } from 'ajv';
 import { parse } from 'yaml';
@@ -29,12 +29,16 @@ export type DockerClient = {
 };
 
 /** A client for Docker's API. Without the recorded set `engine`, it does not validate responses. */
-export function dockerClient(socketPath: string, { isValidated = true } = {}): DockerClient {
+export function dockerClient(
+  socketPath: string,
+  { isValidated = true, isKeptAlive = false } = {},
+): DockerClient {
+  const agent = isKeptAlive && new Agent({ keepAlive: true });
   const send: DockerClient['send'] = async (method, target, body, headers = {}) => {
     const isJson = body !== undefined && !(body instanceof Uint8Array);
     const answer = await new Promise<DockerAnswer>((resolve, reject) => {
       const all = { ...(isJson ? { 'content-type': 'application/json' } : {}), ...headers };
-      request({ socketPath, method, path: target, headers: all, agent: false }, (response) => {
+      request({ socketPath, method, path: target, headers: all, agent }, (response) => {
         response.toArray().then((chunks) => {
           const bytes = Buffer.concat(chunks);
           const text = bytes.toString();

@@ -16,6 +16,9 @@ const run = promisify(execFile);
  */
 export async function startDocker(options: {
   readonly image: { readonly name: string; readonly layer: Buffer };
+  /** More flags and variables for dockerd. */
+  readonly flags?: string;
+  readonly env?: NodeJS.ProcessEnv;
 }): Promise<Side> {
   const { dir, name, share, enterArgv, env } = await preparePeers();
   const group = makeCpuGroup('docker');
@@ -26,11 +29,12 @@ export async function startDocker(options: {
       ...enterArgv,
       'sh',
       '-c',
-      `ip link set lo up; exec dockerd --log-level error --data-root /share/${name}/data ` +
+      `ip link set lo up; exec dockerd --log-level error ${options.flags ?? ''} ` +
+        `--data-root /share/${name}/data ` +
         `--exec-root /run/${name} --pidfile /run/${name}.pid -H unix:///share/${name}/docker.sock`,
     ],
     {
-      env,
+      env: { ...env, ...options.env },
       stdio: ['ignore', 'ignore', 'pipe'],
     },
   );

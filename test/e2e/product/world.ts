@@ -50,7 +50,7 @@ export type World = {
   readonly close: () => Promise<string[]>;
 };
 
-export async function makeWorld(): Promise<World> {
+export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-world-'));
   const rootDir = join(dir, 'root');
   const mirror = process.env['FLOTILLA_TEST_MIRROR'];
@@ -62,7 +62,7 @@ export async function makeWorld(): Promise<World> {
     JSON.stringify({
       registries: { mirrors: { 'docker.io': [mirror] } },
       addressPools: [{ cidr: poolOf(dir), prefixLength: 24 }],
-      logLevel: 'debug',
+      logLevel,
     }),
   );
   const env: Record<string, string | undefined> = {
