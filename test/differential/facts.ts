@@ -87,9 +87,10 @@ function linesOf(text: string): Set<string> {
 }
 
 /** Lists whose order means nothing. The image has other variables on each side. */
-function sorted({ State, Config, HostConfig, Mounts, ...rest }: any): object {
+function sorted({ ExecIDs, State, Config, HostConfig, Mounts, ...rest }: any): object {
   return {
     ...rest,
+    ExecIDs: ExecIDs?.length,
     State: { ...State, StartedAt: !State.StartedAt.startsWith('0001') },
     Config: { ...Config, Env: Config.Env?.filter((one) => !one.startsWith('PATH=')).sort() },
     HostConfig: {

@@ -7,7 +7,7 @@ export const cliCodes = {
   CLI_INVALID_PROJECT: 'The compose file has errors, which are printed above.',
   CLI_NO_SUCH_SERVICE: 'The project has no service with that name.',
   CLI_NO_SERVICE_SELECTED: 'The file has no services, or none of their profiles is active.',
-  CLI_PROFILE_INACTIVE: '`compose stop` leaves the services of inactive profiles running.',
+  CLI_PROFILE_INACTIVE: 'The services of inactive profiles keep running after `compose stop`.',
   CLI_NO_SUCH_OBJECT: 'No object has that name.',
   CLI_NO_PORT: "The port of the container is not published, or a port of this machine can't be used.",
   CLI_CONTEXT: 'The context does not exist or is in use, or its address is not valid.',
