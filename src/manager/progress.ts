@@ -7,7 +7,7 @@ import { isCurrent, isLeaving, projectGraph } from '../cluster/decide/facts.ts';
 import { isOutOfReach } from '../cluster/decide/relocate.ts';
 import { hasEnded, isAlive } from '../cluster/state/node-use.ts';
 import { isDecided } from '../cluster/decide/converge.ts';
-import { servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
+import { servicesOfProject, taskOfContainer, tasksOfService, type View } from '../cluster/state/view.ts';
 import { finalNameOf } from '../model/final-name.ts';
 import type { StoreEvent } from '../model/transaction.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from '../model/objects.ts';
@@ -216,7 +216,8 @@ function idOf(task: TaskObject): string {
 }
 
 /** Whether a dependency is being replaced that restarts this service, or takes its containers along. */
-function isAboutToStop(view: View, { projectName, name }: ServiceObject): boolean {
+function isAboutToStop(view: View, { projectName, name }: ServiceObject, task: TaskObject): boolean {
+  if (task.joins.some((id) => taskOfContainer(view, id) === null)) return true;
   const { graph, services, tasks } = projectGraph(view, projectName);
   return (graph.needs.get(name) ?? []).some(({ to, isRestarted }) => {
     const dependency = isRestarted ? services.get(to) : undefined;
@@ -261,7 +262,7 @@ class ProgressReporter {
         }
         if (task.isDone) yield* this.#line(idOf(task), 'Exited');
         else if (task.status.state === 'restarting') yield* this.#line(idOf(task), 'Restarting');
-        else if (task.status.state === 'running' && !isAboutToStop(view, service)) {
+        else if (task.status.state === 'running' && !isAboutToStop(view, service, task)) {
           yield* this.#line(idOf(task), 'Running');
           if (this.#scope.goal === 'healthy' && task.status.health === 'healthy')
             yield* this.#line(idOf(task), 'Healthy');

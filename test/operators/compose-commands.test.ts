@@ -51,3 +51,15 @@ test('start does not report the creation again, and cp says what it copies', asy
     'app-web-1 copy app-web-1:/a to b Copied',
   );
 });
+
+test('a container that has lost the owner of its network is not called running', async () => {
+  const { run, write, release } = await scene();
+  release(1);
+  write({ web: { image }, side: { image, network_mode: 'service:web' } });
+  await run('compose up -d');
+  expect(await run('compose up -d')).toContain('app-side-1  Running');
+  await run('compose rm -sf web');
+  const printed = await run('compose up -d');
+  expect(printed).toContain('app-side-1  Recreated');
+  expect(printed).not.toContain('Running');
+});
