@@ -7,7 +7,7 @@ import { isCurrent, isLeaving, projectGraph } from '../cluster/decide/facts.ts';
 import { isOutOfReach } from '../cluster/decide/relocate.ts';
 import { hasEnded, isAlive } from '../cluster/state/node-use.ts';
 import { isDecided } from '../cluster/decide/converge.ts';
-import { servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
+import { servicesOfProject, taskOfContainer, tasksOfService, type View } from '../cluster/state/view.ts';
 import { finalNameOf } from '../model/final-name.ts';
 import type { StoreEvent } from '../model/transaction.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from '../model/objects.ts';
@@ -216,7 +216,8 @@ function idOf(task: TaskObject): string {
 }
 
 /** Whether a dependency is being replaced that restarts this service, or takes its containers along. */
-function isAboutToStop(view: View, { projectName, name }: ServiceObject): boolean {
+function isAboutToStop(view: View, { projectName, name }: ServiceObject, task: TaskObject): boolean {
+  if (task.joins.some((id) => taskOfContainer(view, id) === null)) return true;
   const { graph, services, tasks } = projectGraph(view, projectName);
   return (graph.needs.get(name) ?? []).some(({ to, isRestarted }) => {
     const dependency = isRestarted ? services.get(to) : undefined;
@@ -224,6 +225,11 @@ function isAboutToStop(view: View, { projectName, name }: ServiceObject): boolea
       dependency !== undefined && tasks.get(to)?.some((one) => !isCurrent(one, dependency)) === true
     );
   });
+}
+
+/** The status of a task before an event; null for a new one. */
+function formerStatusOf(event: StoreEvent): TaskObject['status'] | null {
+  return event.kind === 'put' && event.previous?.kind === 'task' ? event.previous.status : null;
 }
 
 class ProgressReporter {
@@ -256,7 +262,7 @@ class ProgressReporter {
         }
         if (task.isDone) yield* this.#line(idOf(task), 'Exited');
         else if (task.status.state === 'restarting') yield* this.#line(idOf(task), 'Restarting');
-        else if (task.status.state === 'running' && !isAboutToStop(view, service)) {
+        else if (task.status.state === 'running' && !isAboutToStop(view, service, task)) {
           yield* this.#line(idOf(task), 'Running');
           if (this.#scope.goal === 'healthy' && task.status.health === 'healthy')
             yield* this.#line(idOf(task), 'Healthy');
@@ -322,6 +328,17 @@ class ProgressReporter {
     // Its state is only the last one that was reported.
     if (!isLeaving(task) && isOutOfReach(view, task)) return;
     const text = this.#textOf(view, task, id);
+    const [last, former] = [this.#last.get(id), formerStatusOf(event)];
+    const isSameRun = former?.startedMs === task.status.startedMs;
+    // Only its limits have changed.
+    if (text === 'Started' && last === undefined && former?.state === 'running' && isSameRun)
+      yield* this.#line(id, 'Running');
+    // An earlier command has created it.
+    if (text === 'Created' && last === undefined && former?.desired === 'stopped')
+      this.#last.set(id, text);
+    // It has ended before it was reported as running.
+    if (text === 'Exited' && task.status.startedMs !== null && (last === 'Starting' || !isSameRun))
+      yield* this.#line(id, 'Started');
     if (text === 'Recreate' && this.#last.get(id) === 'Stopping') yield* this.#line(id, 'Stopped');
     if (text !== null) yield* this.#line(id, text);
   }
