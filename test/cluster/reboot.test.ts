@@ -60,6 +60,20 @@ describe('after a reboot', () => {
     expect(world.task('shop-web-1')?.status.state).toBe(state);
   });
 
+  // A restore stops the services, and creates their containers before it exchanges the data.
+  test('a container that is being replaced does not start its stopped service', () => {
+    const world = deployed({ web: service({ restart: 'always' }) });
+    world.decide((view) =>
+      decideStop(view, { projectName: 'shop', services: ['web'], stopGraceMs: null }),
+    );
+    world.settle();
+    const next = { web: service({ restart: 'always', command: ['other'] }) };
+    world.up(deployment(next, { options: { noStart: true } }));
+    world.reboot();
+    world.settle();
+    expect(world.task('shop-web-1')).toMatchObject({ desired: 'stopped', status: { startedMs: null } });
+  });
+
   test('a stop that the node had not carried out before is not undone by restart: always', () => {
     const world = deployed({ web: service({ restart: 'always' }) } as never);
     world.decide((view) =>

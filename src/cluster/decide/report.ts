@@ -159,8 +159,8 @@ export function decideHello(
 
 /**
  * Services that were stopped by a command but are started by `restart: always` after a reboot, as with
- * Docker. Containers that never ran stay as they are. So do services that have not stopped yet: the command may
- * have come after the reboot, and waits for them.
+ * Docker. Containers that never ran, or are being replaced, stay as they are. So do services that have not stopped
+ * yet: the command may have come after the reboot, and waits for them.
  */
 function startedByReboot(view: View, tasks: readonly TaskObject[]): ServiceObject[] {
   const ids = [...new Set(tasks.map((task) => task.serviceId))];
@@ -172,8 +172,14 @@ function startedByReboot(view: View, tasks: readonly TaskObject[]): ServiceObjec
       tasksOfService(view, id).some((task) => isAlive(task) && !isLeaving(task))
     )
       return [];
+    const isReplaced = (task: TaskObject): boolean =>
+      isLeaving(task) ||
+      tasksOfService(view, id).some(
+        (one) => one.slot === task.slot && one.id !== task.id && !isLeaving(one),
+      );
     const comesBack = (task: TaskObject): boolean =>
       task.status.startedMs !== null &&
+      !isReplaced(task) &&
       comesBackAfterReboot(restartPolicyOf(asVersionOf(service, task).spec), false);
     return tasks.some((task) => task.serviceId === id && comesBack(task)) ? [service] : [];
   });
