@@ -103,7 +103,7 @@ export class Agent {
       nodeId: options.facts.nodeId,
       defer: options.defer,
       factsOf: (taskId) => this.#resources.factsOf(taskId),
-      hasClosedPort: (taskId) => this.#drivers.get(taskId)?.hasClosedPort === true,
+      hasClosedPort: (taskId, port) => this.#drivers.get(taskId)?.hasClosedPort(port) === true,
     });
     const { ingress } = this;
     const isIsolated = (): boolean => this.#fence.isIsolated;

@@ -4,7 +4,7 @@ import { decideRestart, freshHistory, restartPolicyOf } from '../cluster/restart
 import { isExempt } from './exemptions.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
-import type { TaskImage, TaskState, TaskStatus } from '../model/task-object.ts';
+import { isClosedFor, type TaskImage, type TaskState, type TaskStatus } from '../model/task-object.ts';
 import { hasOtherLogins, hasOtherPolicy } from './changed-assignment.ts';
 import type { DriverParts } from './driver-parts.ts';
 import { EmptyVolumes } from './empty-volumes.ts';
@@ -65,8 +65,8 @@ export class TaskDriver {
     return this.#cancelRestart !== null;
   }
 
-  get hasClosedPort(): boolean {
-    return this.#ports.closedPortOf(this.#assigned) !== null;
+  hasClosedPort(port: number): boolean {
+    return isClosedFor(this.#ports.closedPortOf(this.#assigned), port);
   }
 
   setDesired(assigned: AssignedTask): void {

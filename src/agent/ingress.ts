@@ -13,7 +13,7 @@ type IngressOptions = {
   readonly nodeId: string;
   readonly defer: (callback: () => void) => void;
   readonly factsOf: (taskId: string) => TaskFacts;
-  readonly hasClosedPort: (taskId: string) => boolean;
+  readonly hasClosedPort: (taskId: string, port: number) => boolean;
 };
 
 /** Keeps the node's proxy equal to the routes of its assignment. Changes that arrive together are applied together. */
@@ -100,7 +100,7 @@ export class NodeIngress {
   #asKnownHere(server: RouteServer): RouteServer {
     if (server.nodeId !== this.#options.nodeId || server.state === 'leaving') return server;
     const { isRunning, isHealthy } = this.#options.factsOf(server.taskId);
-    const isListening = isRunning && !this.#options.hasClosedPort(server.taskId);
+    const isListening = isRunning && !this.#options.hasClosedPort(server.taskId, server.port);
     if (isListening && isHealthy) return { ...server, state: 'serving' };
     if (isListening && server.state !== 'coming') return { ...server, state: 'running' };
     return server.state === 'coming' ? server : { ...server, state: 'idle' };

@@ -18,7 +18,9 @@ type PortParts = {
 export class RoutedPorts {
   readonly #parts: PortParts;
   readonly #onDue: () => void;
-  #run: { readonly startedMs: number | null; readonly sinceMs: number; isOpen: boolean } | null = null;
+  /** `open`: the ports of its routes when it last listened on all of them. `sinceMs`: since when one is awaited. */
+  #run: { readonly startedMs: number | null; sinceMs: number | null; open: readonly number[] } | null =
+    null;
   #isDue = false;
 
   /** `onDue`: it is time to call `closedPortOf` again. */
@@ -34,18 +36,19 @@ export class RoutedPorts {
     const container = ports.length === 0 ? null : engine.containers.get(containerId);
     if (container?.state !== 'running') return null;
     const { startedMs } = container;
-    if (this.#run?.startedMs !== startedMs)
-      this.#run = { startedMs, sinceMs: clock.monotonicMs(), isOpen: false };
-    if (this.#run.isOpen) return null;
-    const port = ports.find((one) => !engine.containers.isListening(containerId, one));
+    if (this.#run?.startedMs !== startedMs) this.#run = { startedMs, sinceMs: null, open: [] };
+    const { open } = this.#run;
+    const port = ports.find(
+      (one) => !open.includes(one) && !engine.containers.isListening(containerId, one),
+    );
     if (port === undefined) {
-      this.#run.isOpen = true;
-      onListening();
+      this.#run = { startedMs, sinceMs: null, open: ports };
+      if (open.length === 0) onListening();
       return null;
     }
-    const waitedMs = clock.monotonicMs() - this.#run.sinceMs;
+    const waitedMs = clock.monotonicMs() - (this.#run.sinceMs ??= clock.monotonicMs());
     this.#checkAfter(Math.min(pollMs.most, pollMs.least + waitedMs * pollMs.shareOfWait));
-    return { port, isOverdue: waitedMs >= listenMsMax };
+    return { port, isOverdue: waitedMs >= listenMsMax, ...(open.length > 0 && { isAdded: true }) };
   }
 
   #checkAfter(ms: number): void {

@@ -177,7 +177,11 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
   evidence: optional(struct<TaskEvidence>({ log: texts, health: nullable(text) })),
   isWarmingUp: optional(flag),
   closedPort: optional(
-    struct<NonNullable<TaskStatus['closedPort']>>({ port: integer, isOverdue: flag }),
+    struct<NonNullable<TaskStatus['closedPort']>>({
+      port: integer,
+      isOverdue: flag,
+      isAdded: optional(flag),
+    }),
   ),
   areVolumesEmpty: optional(flag),
 });

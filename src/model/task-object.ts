@@ -74,8 +74,17 @@ export type TaskStatus = {
   readonly areVolumesEmpty?: boolean;
 };
 
-/** `isOverdue`: for longer than `listenMsMax`. */
-export type ClosedPort = { readonly port: number; readonly isOverdue: boolean };
+/** `isOverdue`: for longer than `listenMsMax`. `isAdded`: the route is newer than the container's readiness. */
+export type ClosedPort = {
+  readonly port: number;
+  readonly isOverdue: boolean;
+  readonly isAdded?: boolean;
+};
+
+/** Whether a container gets no requests on a port. A mistake in an added route leaves the other routes alone. */
+export function isClosedFor(closed: ClosedPort | null | undefined, port?: number): boolean {
+  return closed != null && (closed.isAdded !== true || closed.port === port);
+}
 
 export const listenMsMax = 60_000;
 

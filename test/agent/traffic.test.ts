@@ -128,6 +128,25 @@ test('an answer that is cut short is not taken for an idle proxy', async () => {
   await expect(readTraffic(cut)).rejects.toThrow('has not sent its counters');
 });
 
+test('a port that a route gets later is awaited too, for as long as a first one', async () => {
+  const clock = new ManualClock();
+  const containers = {
+    get: () => ({ state: 'running', startedMs: 1 }),
+    isListening: (_, port) => port === 3000,
+  };
+  const ports = new RoutedPorts(
+    { clock, engine: { containers }, onListening: () => undefined },
+    () => undefined,
+  );
+  expect(ports.closedPortOf(routedTask())).toBeNull();
+  await clock.advance(600_000);
+  const changed = routedTask({ 'x-ingress': [{ host: 'a.test', port: 8080, tls: 'off' }] });
+  expect(ports.closedPortOf(changed)).toEqual({ port: 8080, isOverdue: false, isAdded: true });
+  await clock.advance(60_000);
+  expect(ports.closedPortOf(changed)).toEqual({ port: 8080, isOverdue: true, isAdded: true });
+  expect(ports.closedPortOf(routedTask())).toBeNull();
+});
+
 test('the port of a route is closed until the container listens on it, after each start', async () => {
   const clock = new ManualClock();
   const container = { state: 'running', startedMs: 1, port: 9229 };

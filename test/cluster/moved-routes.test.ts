@@ -4,7 +4,7 @@ import { decideDown } from '../../src/cluster/decide/commands.ts';
 import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
 import { get } from '../../src/cluster/state/view.ts';
-import { assignmentOf } from '../../src/cluster/view/assignment.ts';
+import { assignmentOf } from './assignment-of.ts';
 import { routeMaps } from '../../src/ingress/route-maps.ts';
 import { servedRoutes } from '../../src/ingress/served-routes.ts';
 import { serversOf } from '../../src/ingress/servers.ts';
@@ -99,7 +99,7 @@ test.for<[string, Behaviour]>([
       ],
     });
     expect(explainService(world.view, { projectName: 'shop', serviceName: 'site', nowMs: 0 })).toContain(
-      'service web gets its requests until it has a ready container',
+      'service web gets the requests until site has a ready container',
     );
   },
 );

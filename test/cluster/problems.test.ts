@@ -125,6 +125,8 @@ describe('a route', () => {
     [{ health: 'starting' }, 4 * minute, []],
     [{ health: 'starting' }, 6 * minute, ['critical route-dead']],
     [{ closedPort: { port: 80, isOverdue: true } }, 0, ['critical route-dead']],
+    [{ closedPort: { port: 80, isOverdue: true, isAdded: true } }, 0, ['critical route-dead']],
+    [{ closedPort: { port: 81, isOverdue: true, isAdded: true } }, 0, []],
   ])('whose container has %j for %d ms has the problems %j', ([status, ms, expected]) => {
     const world = withTask(deployed(route), status);
     expect(kinds(world, { nowMs: world.nowMs + ms })).toEqual(expected);

@@ -20,7 +20,7 @@ import { pausedIn, pausedWarnings } from './paused-containers.ts';
 import { preflight, startedServices } from './preflight.ts';
 import { admitRollback, admitStart, currentGateOf, imageGateOf } from '../policy/admit.ts';
 import { loginsFor } from '../revisions/logins.ts';
-import { follow } from './follow-change.ts';
+import { awaitRoutedPorts, follow } from './follow-change.ts';
 import { storedLogins } from '../images/image-transfers.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { inlineSourceCharsMax } from '../../model/revisions/revision-source.ts';
@@ -141,6 +141,8 @@ export async function* up(
       if (event.kind === 'done' && !isDryRun) {
         yield* pausedWarnings(pausedIn(context, { projectName: name, services: [...services] }));
         yield* routeEvents(context, { deployment, services: startedServices(deployment) }, caller);
+        if (goal === 'healthy' && !isAtomic)
+          yield* awaitRoutedPorts(context, caller, { name, services, timeoutMs });
       }
       yield event;
     }

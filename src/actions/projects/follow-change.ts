@@ -45,6 +45,33 @@ export async function* follow(
   yield { kind: 'done' };
 }
 
+/** A route can get another port while its containers stay. Their nodes only check that port once they have the route. */
+export async function* awaitRoutedPorts(
+  context: ManagerContext,
+  caller: Caller,
+  {
+    name,
+    services,
+    timeoutMs,
+  }: {
+    readonly name: string;
+    readonly services: ReadonlySet<string>;
+    readonly timeoutMs: number | null;
+  },
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const closed = context.queries
+    .tasks(name)
+    .filter((one) => services.has(one.serviceName) && one.status.closedPort !== undefined);
+  if (closed.length === 0) return;
+  const awaited = {
+    revision: Math.max(...closed.map((one) => one.version)),
+    services: [...new Set(closed.map((one) => one.serviceName))],
+    warnings: [],
+  };
+  for await (const event of follow(context, caller, name, 'healthy', timeoutMs, async () => awaited))
+    if (event.kind !== 'done') yield event;
+}
+
 function timeoutError({
   projectName,
   goal,

@@ -125,7 +125,8 @@ function runningText({ project, service, task, since }: Context): string {
   const port =
     status.closedPort === undefined
       ? ''
-      : `; it gets no requests, because it does not accept connections from other hosts on port ${status.closedPort.port}`;
+      : `; it gets no requests${status.closedPort.isAdded === true ? ' for a changed route' : ''}, ` +
+        `because it does not accept connections from other hosts on port ${status.closedPort.port}`;
   const last = task.lastFailure === undefined ? '' : ` ${exitText(task.lastFailure)}`;
   const restarts =
     status.restarts === 0
@@ -177,7 +178,7 @@ function lendingLines(view: View, service: ServiceObject): string[] {
   return [
     ...(lender === undefined
       ? []
-      : [`service ${lender.name} gets its requests until it has a ready container`]),
+      : [`service ${lender.name} gets the requests until ${service.name} has a ready container`]),
     ...(hosts === ''
       ? []
       : [`it gets the requests for ${hosts} until their new service has a ready container`]),

@@ -6,7 +6,7 @@ import type { Route, RoutedService, RouteServer } from '../../model/ingress/ingr
 import { isSamePlace, lentFor } from '../../model/ingress/moved-routes.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { isRouted, proxiedPorts, routesOf } from '../../model/ingress/routes.ts';
-import type { TaskObject } from '../../model/task-object.ts';
+import { isClosedFor, type TaskObject } from '../../model/task-object.ts';
 import { trialWeights } from '../decide/updates/canary.ts';
 import { isCurrent } from '../decide/facts.ts';
 import { isOutdated } from '../decide/node-versions.ts';
@@ -108,9 +108,10 @@ function build(view: View, service: ServiceObject): RoutedService {
 
 /** Whether one of the service's own containers is ready for a route. */
 export function isServed(view: View, service: ServiceObject, route: Route): boolean {
-  return tasksOfService(view, service.id).some(
-    (task) => routeStateOf(view, task) === 'serving' && portOf(service, task, route) !== null,
-  );
+  return tasksOfService(view, service.id).some((task) => {
+    const port = portOf(service, task, route);
+    return port !== null && routeStateOf(view, task, port) === 'serving';
+  });
 }
 
 /** The containers of the service that had the route before, while this one has none that is ready. */
@@ -152,17 +153,18 @@ function serverOf(
     port,
     specHash,
     ...(network?.blocks === undefined ? { isLocalOnly: true } : {}),
-    state: routeStateOf(view, task),
+    state: routeStateOf(view, task, port),
     weight,
   };
 }
 
 /** Requests rather wait for a container that does not listen yet, or replaces another one and is not healthy yet. */
-function routeStateOf(view: View, task: TaskObject): RemoteTaskState {
+function routeStateOf(view: View, task: TaskObject, port?: number): RemoteTaskState {
   const state = stateOf(view, task);
   if (state !== 'serving' && state !== 'running') return state;
   const { closedPort, health } = task.status;
-  if (closedPort !== undefined) return closedPort.isOverdue && health !== 'starting' ? 'idle' : 'coming';
+  if (isClosedFor(closedPort, port))
+    return closedPort?.isOverdue === true && health !== 'starting' ? 'idle' : 'coming';
   return health === 'starting' && task.rollout?.readyMs === null ? 'coming' : state;
 }
 

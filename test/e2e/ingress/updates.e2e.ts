@@ -51,6 +51,22 @@ test('a request that a container may have processed is not sent again', async ()
   await expect.poll(async () => (await logs()).match(/\/crash/g), soon).toHaveLength(1);
 });
 
+test('`up --wait` notices an added route with a wrong port, and the other route keeps working', async () => {
+  const wrong = routes({ host: 'www.example.com', port: 3001, tls: 'off' });
+  const versions = await withoutLoss(async () => {
+    const ran = await manager.run(
+      [...writeSite(manager, 1, wrong), 'up', '-d', '--wait', '--wait-timeout', '3'],
+      patient,
+    );
+    expect(ran).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('does not listen on port 3001'),
+    });
+    await manager.ok([...writeSite(manager, 1), 'up', '-d', '--wait'], patient);
+  });
+  expect(versions).toEqual(['1']);
+});
+
 test(
   'updates, rollbacks, restarts, scaling down and draining a node lose no request',
   { timeout: 400_000 },

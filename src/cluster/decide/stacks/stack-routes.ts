@@ -41,7 +41,7 @@ export function checkRoutes(
       code: 'CLUSTER_KEY_REFUSED',
       message,
       hint: hasOrphans
-        ? `${hint}; --remove-orphans removes services that are no longer in the file`
+        ? `if you have renamed or removed the other service, add --remove-orphans; otherwise, ${hint}`
         : hint,
       path: path
         .map((one) => (typeof one === 'number' ? `[${one}]` : `.${one}`))
