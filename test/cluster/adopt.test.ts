@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { decideDown } from '../../src/cluster/decide/commands.ts';
+import { patch } from '../../src/cluster/decide/draft.ts';
 import { decideHello } from '../../src/cluster/decide/report.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from './assignment-of.ts';
@@ -64,6 +65,22 @@ describe('if the store knows less than the node', () => {
     expect(world.view.revision - revision).toBeLessThanOrEqual(1);
     expect(facts(world)).toEqual(before[0]);
     expect(world.log.filter((line) => line.endsWith('removed'))).toEqual([]);
+  });
+
+  test('a store in which a task still waits for a node adopts its container', () => {
+    const world = new World();
+    const setAvailability = (availability) =>
+      world.decide((view) => [patch(allOf(view, 'node')[0], { availability })]);
+    setAvailability('drain');
+    world.up(application('one'));
+    const older = new World();
+    older.view = world.view;
+    expect(allOf(older.view, 'task').map((one) => one.nodeId)).toEqual([null, null, null]);
+    setAvailability('active');
+    world.settle();
+    const before = facts(world);
+    withStoreOf(older, world);
+    expect(facts(world)).toEqual(expect.arrayContaining(before));
   });
 
   test('an older store adopts newer versions and services', () => {

@@ -84,6 +84,8 @@ export async function restoreApplication(operator: Operator): Promise<void> {
       'restore',
       `the restore ends as ${outcome}, with ${textOf(after)}; the backup has ${textOf(saved)}; before: ${textOf(before)}`,
     );
+  // Without a container, nothing shows which version a service has now.
+  for (const one of app.servers) if (containersOf(operator, one).length === 0) deployed.delete(one);
   if (isSameState(after, before) && change !== 'down') return;
   oracle.forget(() => true);
   deployed.clear();

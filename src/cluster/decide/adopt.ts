@@ -27,9 +27,9 @@ import {
 } from './locations/moved-since.ts';
 import { restoreAwaiting } from './restore.ts';
 
-/** Tasks on a node that the store does not know and that can be adopted. */
+/** Tasks on a node that can be adopted: the store does not know them, or only from before they had a node. */
 export function unknownTasks(view: View, held: HeldObjects): DefinedTask[] {
-  return held.tasks.filter(isDefined).filter((one) => get(view, 'task', one.task.id) === undefined);
+  return held.tasks.filter(isDefined).filter((one) => get(view, 'task', one.task.id)?.nodeId == null);
 }
 
 /**
@@ -124,7 +124,7 @@ function adoptTask(view: View, task: TaskObject): Change[] {
     ),
   );
   const rivals = [...new Set([...inSlot, ...atAddress])].filter(
-    (one) => one.nodeId !== task.nodeId && !isLeaving(one),
+    (one) => one.id !== task.id && one.nodeId !== task.nodeId && !isLeaving(one),
   );
   if (rivals.some((one) => !isDoubted(one) && bornMs(one) < bornMs(task)))
     return [put({ ...task, ...unstored, desired: 'removed' })];
