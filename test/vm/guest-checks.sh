@@ -166,16 +166,29 @@ after_cut() {
   check 'hello: down' compose examples/hello down -t 0
 }
 
-vitest_of() { # each test counts; timeouts are longer on an emulated machine
-  local report=/tmp/report.json timeout=$((120000 * slow))
+# What depends on the processor's architecture: calls of the C library, and the seccomp filter.
+native() {
+  run_vitest vitest.config.ts test/engine/{seccomp,image/layer-writer,snapshot/overlay}.test.ts \
+    test/os/{doctor-disk,files,memory-dir,packet-socket,piped-child,port-socket,pty,rootfs}.test.ts \
+    test/os/{sealed-program,spawn-detached}.test.ts
+  vitest_of test/e2e/engine/{escape,exec,mounts,still-copy}
+}
+
+vitest_of() { # the end-to-end tests of VM_TESTS, or else these
   local chosen; IFS=, read -ra chosen <<<"$(word vm.tests)"
   [ ${#chosen[@]} -gt 0 ] || chosen=("$@")
+  run_vitest vitest.e2e.config.ts "${chosen[@]}"
+}
+
+run_vitest() { # run_vitest CONFIG WORD…: each test counts; timeouts are longer on an emulated machine
+  local report=/tmp/report.json timeout=$((120000 * slow))
+  rm -f $report
   export NODE_COMPILE_CACHE=/tmp/compile-cache
   unset COMPOSE_FILE
   # examples/links needs npm, and this machine has no network.
-  vitest run --config vitest.e2e.config.ts --testTimeout $timeout --hookTimeout $timeout --maxWorkers=1 \
+  vitest run --config "$1" --testTimeout $timeout --hookTimeout $timeout --maxWorkers=1 \
     --exclude test/e2e/product/links.e2e.ts --reporter=verbose \
-    --reporter=json --outputFile.json=$report "${chosen[@]}" 2>&1 | cat
+    --reporter=json --outputFile.json=$report "${@:2}" 2>&1 | cat
   node -e '
     const heads = { passed: "vm: ok", failed: "vm: FAILED" };
     const report = JSON.parse(require("fs").readFileSync(process.argv[1], "utf8"));

@@ -116,6 +116,8 @@ like_lima() {
   local home link
   home=$(word vm.home) link=$(ls /sys/class/net | grep -m 1 '^e')
   ip link set "$link" up && ip address add 10.0.2.15/24 dev "$link" && ip route add default via 10.0.2.2
+  # The template's script updates the lists of packages, and no mirror can be reached from here.
+  : >/etc/apt/sources.list
   mkdir -p "$home"
   check 'the home directory is mounted' mount -t virtiofs home "$home"
   cp /flotilla/flotilla_*.deb "$home/my flotilla.deb"

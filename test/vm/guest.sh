@@ -79,10 +79,7 @@ case $job in
   rootless) rootless ;;
   lima) like_lima ;;
   basics) basics ;;
-  native)
-    check 'the unit tests of system calls' vitest run --testTimeout 600000 test/os test/engine/seccomp.test.ts
-    vitest_of test/e2e/engine/{exec,mounts}
-    ;;
+  native) native ;;
   no-memory) no_memory ;;
   commands) commands ;;
   before-cut) before_cut ;;
@@ -91,6 +88,7 @@ case $job in
   product) vitest_of test/e2e/product ;;
   # With the kernel's WireGuard, which development machines may lack.
   network) vitest_of test/e2e/net/{kernel-wireguard,overlay,lost-connections} ;;
+  encrypted) vitest_of test/e2e/net/kernel-wireguard ;;
   throughput) throughput ;;
   shell) say "the machine is ready"; sleep infinity ;;
   *) say "FAILED there is no job $job" ;;

@@ -9,9 +9,13 @@ mirror=${VM_MIRROR:-http://deb.debian.org/debian}
 arch=${VM_ARCH:-amd64}
 packages=linux-image-cloud-$arch,systemd-sysv,udev,kmod,make,crun,conmon,nftables,iproute2,curl,tini,docker-registry
 packages+=,procps,busybox-static,gcc,libc6-dev,ca-certificates,iputils-ping,conntrack,iptables
-packages+=,apparmor,dbus,libpam-systemd,sudo,man-db,ufw,docker.io
-packages+=,git,openssh-client,openssh-server,skopeo,openssl,e2fsprogs,rsync,restic,haproxy,zsh,fish,python3-msgpack
-packages+=,rootlesskit,slirp4netns,uidmap,dbus-user-session
+packages+=,apparmor,dbus,e2fsprogs,haproxy
+# The checks for arm64 don't need these, and an emulator takes long to install them.
+if [ "$arch" = amd64 ]; then
+  packages+=,libpam-systemd,sudo,man-db,ufw,docker.io
+  packages+=,git,openssh-client,openssh-server,skopeo,openssl,rsync,restic,zsh,fish,python3-msgpack
+  packages+=,rootlesskit,slirp4netns,uidmap,dbus-user-session
+fi
 recipe="$suite $packages $(sha256sum "$0" | cut -d' ' -f1)"
 [ "$(cat "$file.recipe" 2>/dev/null)" = "$recipe" ] && exit 0
 

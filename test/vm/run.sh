@@ -3,7 +3,7 @@
 # Last line: N passed, N failed.
 #   run.sh [CHECK…]   runs these groups of checks (see the end of this file), or all except `throughput`
 #   VM_ACCEL (kvm if /dev/kvm works, otherwise tcg)   VM_MEMORY (4G)   VM_CPUS (2)   VM_SUITE (trixie)
-#   VM_ARCH (amd64): with arm64, the checks are `basics native network` by default
+#   VM_ARCH (amd64): with arm64, the checks are `basics native encrypted` by default
 #   VM_DIR (/var/cache/flotilla/vm)   VM_LIMIT: seconds for each boot (14400)
 #   VM_TESTS: words for vitest instead of a suite's directory, such as files or `test/e2e/product --shard=1/2`
 set -euo pipefail
@@ -22,10 +22,8 @@ case $arch in
     ;;
   arm64)
     emulator=qemu-system-aarch64 machine=virt console=ttyAMA0 emulated=cortex-a72 disk=$dir/$suite-arm64.ext4
-    # mmdebstrap runs the programs of arm64 through binfmt_misc.
-    needed=(qemu-system-aarch64=qemu-system-arm qemu-aarch64-static=qemu-user-static update-binfmts=binfmt-support)
-    needed+=(arch-test=arch-test)
-    all='basics native network'
+    needed=(qemu-system-aarch64=qemu-system-arm qemu-aarch64-static=qemu-user-static arch-test=arch-test)
+    all='basics native encrypted'
     modules=$dir/arm64/node_modules images=$dir/arm64/demo-images
     ;;
   *) echo "ARCH is amd64 or arm64, not $arch" >&2; exit 2 ;;
@@ -45,8 +43,13 @@ if [ ${#missing[@]} -gt 0 ]; then
 fi
 
 mkdir -p "$dir"
-VM_SUITE=$suite VM_ARCH=$arch test/vm/image.sh "$disk"
-[ "$arch" = amd64 ] || test/vm/arm64-parts.sh "$dir/arm64"
+export VM_SUITE=$suite VM_ARCH=$arch
+if [ "$arch" = amd64 ]; then
+  test/vm/image.sh "$disk"
+else
+  test/vm/with-arm64.sh test/vm/image.sh "$disk"
+  test/vm/with-arm64.sh test/vm/arm64-parts.sh "$dir/arm64"
+fi
 
 # In a virtual machine, /dev/kvm may exist but not work: try to boot a kernel.
 kvm_boots() {
@@ -104,7 +107,7 @@ boot() {  # boot JOB [KERNEL WORDS]: starts the machine; its console goes to $wo
   local processors=(-smp "${VM_CPUS:-2}")
   # The end-to-end tests have deadlines of their own. An emulated machine meets them if its clock counts instructions.
   # Its throughput then doesn't depend on this machine's load, either.
-  if [ "$accel" != kvm ] && [[ $1 =~ ^(engine|product|native|network|throughput)$ ]]; then
+  if [ "$accel" != kvm ] && [[ $1 =~ ^(engine|product|native|network|encrypted|throughput)$ ]]; then
     processors=(-smp 1 -icount shift=0)
   fi
   $emulator -accel "$accel" -machine $machine -cpu "$cpu" "${processors[@]}" -m "${VM_MEMORY:-4G}" "${devices[@]}" \
@@ -187,6 +190,7 @@ for check in "${checks[@]}"; do
     engine) session 'tests of the engine' engine ;;
     product) session 'tests of the product' product ;;
     network) session 'tests of the network between nodes' network ;;
+    encrypted) session 'an encrypted network between two nodes' encrypted ;;
     throughput) session "the throughput of the kernel's WireGuard" throughput ;;
     powercut) power_cut 'a power cut' ;;
     plain-powercut) power_cut 'a power cut without systemd' "$plain" ;;

@@ -5,7 +5,17 @@ export type SystemCall = {
   readonly args: readonly number[];
 };
 
-export const auditArch = { x86_64: 0xc000003e, i386: 0x40000003 } as const;
+/** The 64-bit and the 32-bit programs of this machine: AUDIT_ARCH_*, and the numbers of their system calls. */
+export const [wide, narrow] =
+  process.arch === 'arm64'
+    ? [
+        { arch: 0xc00000b7, socket: 198 },
+        { arch: 0x40000028, socket: 281 },
+      ]
+    : [
+        { arch: 0xc000003e, socket: 41 },
+        { arch: 0x40000003, socket: 359 },
+      ];
 
 /**
  * Interprets a compiled seccomp filter, to test system calls that this kernel or CPU does not have. Returns

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { openLiveTree } from '../../../src/engine/build/live-tree.ts';
 import { busyboxTree, dropRoots, newId, newRoots, openTestEngine, specOf } from './setup.ts';
 import type { TestRoots } from './setup.ts';
-import { auditArch, runFilter } from './bpf.ts';
+import { narrow, runFilter, wide } from './bpf.ts';
 import { probes } from './escape-probes.ts';
 import { probeProgram } from './probe-program.ts';
 
@@ -93,18 +93,15 @@ test.skipIf(process.env['FLOTILLA_RUNTIME'] === 'runc')(
     const answer = (arch: number, number: number, ...args: number[]): number =>
       runFilter(program, { arch, number, args });
     const [allow, eperm, enosys] = [0x7fff0000, 0x00050001, 0x00050026];
-    const { i386, x86_64: x64 } = auditArch;
-    expect([answer(x64, 41, 2, 1), answer(x64, 41, 38), answer(x64, 41, 40), answer(x64, 1023)]).toEqual(
-      [allow, eperm, eperm, enosys],
-    );
-    // 102 is socketcall, whose arguments are in memory; 359 is socket, 20 getpid.
-    expect([
-      answer(i386, 102, 1),
-      answer(i386, 102, 3),
-      answer(i386, 359, 2, 1),
-      answer(i386, 359, 40),
-      answer(i386, 20),
-    ]).toEqual([eperm, eperm, allow, eperm, allow]);
+    for (const { arch, socket } of [wide, narrow]) {
+      const families = [2, 38, 40].map((family) => answer(arch, socket, family, 1));
+      expect(families).toEqual([allow, eperm, eperm]);
+    }
+    // 20 is getpid.
+    expect([answer(wide.arch, 1023), answer(narrow.arch, 20)]).toEqual([enosys, allow]);
+    // 102 is socketcall, whose arguments are in memory. ARM has no such call.
+    if (process.arch === 'x64')
+      expect([answer(narrow.arch, 102, 1), answer(narrow.arch, 102, 3)]).toEqual([eperm, eperm]);
   },
 );
 
