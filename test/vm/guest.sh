@@ -22,6 +22,8 @@ if [ $slow -gt 1 ]; then
   done
 fi
 
+# systemd has left escape sequences on this line, and run.sh only counts what begins a line.
+echo
 say() { echo "vm: $*"; }
 check() {  # check NAME COMMAND…: its output is shown when it fails
   local name=$1 out; shift
