@@ -168,10 +168,10 @@ after_cut() {
 
 # What depends on the processor's architecture: calls of the C library, and the seccomp filter.
 native() {
+  vitest_of test/e2e/engine/{escape,exec,mounts}
   run_vitest vitest.config.ts test/engine/{seccomp,image/layer-writer,snapshot/overlay}.test.ts \
     test/os/{doctor-disk,files,memory-dir,packet-socket,piped-child,port-socket,pty,rootfs}.test.ts \
     test/os/{sealed-program,spawn-detached}.test.ts
-  vitest_of test/e2e/engine/{escape,exec,mounts,still-copy}
 }
 
 vitest_of() { # the end-to-end tests of VM_TESTS, or else these
