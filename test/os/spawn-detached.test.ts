@@ -47,9 +47,10 @@ test('it gets the requested environment, directory and file for errors, and no o
 });
 
 test('all signals have their default handling, although Node ignores some', async () => {
-  expect(await shell('grep -E "^Sig(Ign|Blk)" /proc/$$/status | tr "\\n\\t" "  " >&3; echo >&3')).toBe(
-    'SigBlk: 0000000000000000 SigIgn: 0000000000000000',
-  );
+  // NOTE: only built-in commands, because a shell may block all signals while it starts a program.
+  const script = `while read -r key mask; do case $key in SigBlk: | SigIgn:) all="$all $key $mask" ;; esac
+    done </proc/$$/status; echo $all >&3`;
+  expect(await shell(script)).toBe('SigBlk: 0000000000000000 SigIgn: 0000000000000000');
 });
 
 test('if it exits without a line, the result is empty', async () => {
