@@ -178,6 +178,9 @@ test('what needs root is refused before anything starts', async () => {
   ])
     expect(up.stderr).toContain(words);
   expect(run.stderr).toContain('pid needs root');
+  const create = `curl -s -o /dev/null -w '%{http_code}' --unix-socket /run/user/4321/flotilla/docker.sock \\
+    --json '{"Image":"busybox","HostConfig":{"NetworkMode":"host"}}' http://docker/containers/create`;
+  expect(await laptop.ok(create)).toBe('400');
   expect(swarm).toMatchObject({ code: 1, stderr: expect.stringContaining('DAEMON_NEEDS_ROOT') });
   expect(await laptop.ok('flotilla ps -a; flotilla network ls')).not.toContain('greedy');
 });
