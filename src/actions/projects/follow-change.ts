@@ -45,7 +45,7 @@ export async function* follow(
   yield { kind: 'done' };
 }
 
-/** A route can get another port while its containers stay. Their nodes only check that port once they have the route. */
+/** A route can get another port while its containers stay. Nodes only check that port once they have the route. */
 export async function* awaitRoutedPorts(
   context: ManagerContext,
   caller: Caller,
