@@ -1,8 +1,9 @@
 import { Filters } from '../docker/filters.ts';
 import { textList, timeFlag, usage } from './compose/options.ts';
 
-export const collectText = (value: string, before: readonly string[] | undefined): readonly string[] => [
-  ...(before ?? []),
+/** Collects the values of a repeated flag. For a name that begins with `--no-`, commander starts with `true`. */
+export const collectText = (value: string, before: unknown): readonly string[] => [
+  ...textList(before),
   value,
 ];
 

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
+import { AppError } from '../../src/base/app-error.ts';
 import { program } from '../../src/cli/program.ts';
 import { commandTree } from '../../src/cli/run.ts';
 import { answered } from './answered.ts';
@@ -43,4 +44,20 @@ test('each command of the tree can be called by each of its names, and its help 
         if (!hidden) expect(printed.join(''), args.join(' ')).toContain(flags);
     }
   }
+});
+
+test('each flag with a value can be given twice, or refuses the value as bad input', () => {
+  const crashes = [];
+  for (const [words, command] of all)
+    for (const { long } of command.options.filter(
+      (one) => one.required && one.parseArg && !one.argChoices,
+    )) {
+      try {
+        command.parseOptions([`${long}=1`, `${long}=2`]);
+      } catch (error) {
+        if (!(error instanceof AppError)) crashes.push(`${words.join(' ')} ${long}: ${String(error)}`);
+      }
+    }
+  expect(crashes).toEqual([]);
+  expect(find('build')?.opts()).toMatchObject({ cacheFilter: ['1', '2'] });
 });
