@@ -139,7 +139,8 @@ export class ImageChoice {
     const open = this.#choices.filter((one) => !one.isKept);
     await eachName(open, async (name, choices) => {
       const found = await this.#onNodes(this.#isCluster ? nodeIds : [this.#parts.nodeId], name);
-      for (const choice of choices) Object.assign(choice, this.#best(choice, found));
+      const shared = newestPin(this.#deployed, name);
+      for (const choice of choices) Object.assign(choice, this.#best(choice, found, shared));
     });
   }
 
@@ -227,7 +228,11 @@ export class ImageChoice {
     });
   }
 
-  #best(choice: Choice, found: readonly Found[]): Pick<Choice, 'pin' | 'nodeId'> {
+  #best(
+    choice: Choice,
+    found: readonly Found[],
+    shared: PinnedImage | null,
+  ): Pick<Choice, 'pin' | 'nodeId'> {
     const { name, service } = choice;
     const [first] = found;
     const own = service?.image ?? null;
@@ -236,7 +241,7 @@ export class ImageChoice {
         ? { pin: own?.digest === null ? own : null, nodeId: null }
         : this.#chosen(first);
     const isSwarm = this.#deployment.options.resolveImage !== undefined;
-    const deployed = (isSwarm ? own : null) ?? newestPin(this.#deployed, name);
+    const deployed = (isSwarm ? own : null) ?? shared;
     if (deployed === null && service === undefined)
       return first === undefined ? { pin: null, nodeId: null } : this.#chosen(first);
     const nowMs = this.#parts.clock.nowMs();

@@ -175,11 +175,14 @@ export function decideStack(
   if (isRefused)
     return { isRefused, changes: [], diagnostics: sortDiagnostics(diagnostics), services: [] };
   const orphans = [...orphansOf(view, deployment), ...endedRuns(view, deployment)];
+  const deployed = Map.groupBy(servicesOfProject(view, project.name), (one) => one.name);
   const changes = [
     ...projectChanges(view, deployment),
     ...withSharing(view, deployment.project, volumes),
     ...[networks, secrets, configs, files, logins].flatMap((one) => one.changes),
-    ...chosen.flatMap(([name, spec]) => serviceChanges(context, { name, spec, ids, selection })),
+    ...chosen.flatMap(([name, spec]) =>
+      serviceChanges(context, { name, spec, existing: deployed.get(name)?.[0], ids, selection }),
+    ),
     ...otherUsers(context, selection, ids),
     ...(options.removeOrphans
       ? orphans.map((one) =>
@@ -245,6 +248,7 @@ function serviceChanges(
   input: {
     readonly name: string;
     readonly spec: Service;
+    readonly existing: ServiceObject | undefined;
     readonly ids: Ids;
     readonly selection: Selection;
   },
@@ -254,8 +258,7 @@ function serviceChanges(
     deployment: { project, options, run, versions, redeploy },
     idGenerator,
   } = context;
-  const { name, spec } = input;
-  const existing = servicesOfProject(view, project.name).find((one) => one.name === name);
+  const { name, spec, existing } = input;
   const stored = existing === undefined ? [] : tasksOfService(view, existing.id);
   const isKept = options.noRecreate && existing !== undefined && stored.length > 0;
   const tasks = isKept ? stored : stored.map(withoutOverrides);
