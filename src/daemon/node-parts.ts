@@ -18,7 +18,7 @@ import { UsageHistory } from '../actions/containers/usage-history.ts';
 import { createVitals, type Vitals } from '../actions/problems/vitals.ts';
 import type { Clock } from '../base/clock.ts';
 import { createUsageMeter } from '../os/machine-usage.ts';
-import { refreshHost } from '../actions/projects/refresh-host.ts';
+import { hostRefresher } from '../actions/projects/refresh-host.ts';
 
 type Wiring = Pick<NodeParts, 'net' | 'proxy' | 'isolated' | 'facts' | 'clock' | 'random' | 'log'> & {
   readonly config: DaemonConfig;
@@ -75,7 +75,7 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     lateRemovals: membership === null ? new LateRemovals(clock) : null,
     isSocketOfDocker: (source) => isSocketOfDocker(config, source),
     sharedDirs: config.sharedDirs,
-    refreshHost: async () => refreshHost({ agent: await agent, queries, clock, nodeId }),
+    refreshHost: hostRefresher({ agent, queries, clock, nodeId }),
     networkApplied: async (revision) => (await agent).whenApplied(revision),
     daemon: {
       rootDir: config.rootDir,

@@ -1,12 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import type { Clock } from '../../src/base/clock.ts';
 import type { StoreEvent } from '../../src/model/transaction.ts';
-import { refreshHost } from '../../src/actions/projects/refresh-host.ts';
+import { hostRefresher } from '../../src/actions/projects/refresh-host.ts';
 
 function setup(
   known: readonly string[],
   now: readonly string[],
 ): {
+  readonly refresh: () => Promise<void>;
+  readonly reads: () => number;
   readonly ended: () => boolean;
   readonly commit: (subnets: readonly string[]) => Promise<void>;
   readonly late: () => Promise<void>;
@@ -30,10 +32,13 @@ function setup(
     ),
   };
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-  void refreshHost({ agent: { refreshHost: async () => now }, queries, clock, nodeId: 'n' }).then(
-    () => (isEnded = true),
-  );
+  let reads = 0;
+  const agent = Promise.resolve({ refreshHost: async () => ((reads += 1), now) });
+  const refresh = hostRefresher({ agent, queries, clock, nodeId: 'n' });
+  void refresh().then(() => (isEnded = true));
   return {
+    refresh,
+    reads: () => reads,
     ended: () => isEnded,
     listeners: () => listeners.size,
     commit: async (next) => {
@@ -55,6 +60,14 @@ describe('before a deployment', () => {
     const one = setup(['10.0.0.0/8'], ['10.0.0.0/8']);
     await new Promise((resolve) => setImmediate(resolve));
     expect([one.ended(), one.listeners()]).toEqual([true, 0]);
+  });
+
+  test('simultaneous ones read the routes once, and a later one reads them again', async () => {
+    const one = setup([], []);
+    await Promise.all([one.refresh(), one.refresh()]);
+    expect(one.reads()).toBe(1);
+    await one.refresh();
+    expect(one.reads()).toBe(2);
   });
 
   test('waits until the new subnets are committed, and ignores other commits', async () => {

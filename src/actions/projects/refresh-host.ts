@@ -1,5 +1,6 @@
 import type { Agent } from '../../agent/agent.ts';
 import type { Clock } from '../../base/clock.ts';
+import { SharedWork } from '../../base/shared-work.ts';
 import { waitUntil } from '../../base/wait-until.ts';
 import type { Queries } from '../../manager/queries.ts';
 
@@ -7,18 +8,23 @@ import type { Queries } from '../../manager/queries.ts';
 const waitMs = 2_000;
 
 /**
- * Runs before new networks get their subnets: tells the manager which subnets the host can reach now,
- * since a VPN may have connected. Usually nothing has changed, and it only costs a dump of the routes.
+ * Returns what runs before new networks get their subnets: it tells the manager which subnets the host can reach now,
+ * since a VPN may have connected. Usually nothing has changed, and it only costs a dump of the routes. That dump grows
+ * with the cluster, so simultaneous deployments share it.
  */
-export async function refreshHost(options: {
-  readonly agent: Pick<Agent, 'refreshHost'>;
+export function hostRefresher(options: {
+  readonly agent: Promise<Pick<Agent, 'refreshHost'>>;
   readonly queries: Pick<Queries, 'get' | 'onCommit'>;
   readonly clock: Clock;
   readonly nodeId: string;
-}): Promise<void> {
-  const { queries, nodeId } = options;
-  const subnets = JSON.stringify(await options.agent.refreshHost());
-  const isKnown = (): boolean =>
-    JSON.stringify(queries.get('node', nodeId)?.hostSubnets ?? null) === subnets;
-  await waitUntil(isKnown, (check) => queries.onCommit(check), { clock: options.clock, msMax: waitMs });
+}): () => Promise<void> {
+  const { agent, queries, clock, nodeId } = options;
+  const reads = new SharedWork<string, never>();
+  const work = async (): Promise<string> => JSON.stringify(await (await agent).refreshHost());
+  return async () => {
+    const subnets = await reads.run(nodeId, { signal: undefined, work });
+    const isKnown = (): boolean =>
+      JSON.stringify(queries.get('node', nodeId)?.hostSubnets ?? null) === subnets;
+    await waitUntil(isKnown, (check) => queries.onCommit(check), { clock, msMax: waitMs });
+  };
 }

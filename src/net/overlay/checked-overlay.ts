@@ -1,5 +1,6 @@
 import { parseCidr } from '../../base/cidr.ts';
 import type { Cidr, Ip } from '../../base/cidr.ts';
+import { derived } from '../../base/derived.ts';
 import type {
   Entrance,
   Overlay,
@@ -51,12 +52,11 @@ export type RemoteAttachment = {
 const nodeNumberMax = 4094;
 
 /** Whether any network asks for unencrypted packets: without one, none are sent or accepted. */
-export function usesPlain(overlay: CheckedOverlay): boolean {
-  return (
-    overlay.entrances.some((one) => !one.isEncrypted) ||
-    overlay.peers.some((peer) => peer.subnets.some((one) => !one.isEncrypted))
-  );
-}
+export const usesPlain: (overlay: CheckedOverlay) => boolean = derived(
+  ({ entrances, peers }: CheckedOverlay) =>
+    entrances.some((one) => !one.isEncrypted) ||
+    peers.some((peer) => peer.subnets.some((one) => !one.isEncrypted)),
+);
 
 /** Errors: NET_BAD_STATE, naming the object. */
 export function checkOverlay(overlay: Overlay): CheckedOverlay {

@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { compareText } from '../../base/compare-text.ts';
 import type { IpFamily } from '../../base/cidr.ts';
 import {
   aliasLink,
@@ -295,7 +296,8 @@ function ownRoute(route: RouteFacts, indexes: Indexes, names: KernelNames): Over
 
 function setRules(socket: NetlinkSocket, desired: readonly MarkRule[], names: KernelNames): number {
   const first = names.rulePriority;
-  const key = (rule: MarkRule): string => factsText(Object.entries(rule).toSorted());
+  const key = (rule: MarkRule): string =>
+    factsText(Object.entries(rule).sort(([a], [b]) => compareText(a, b)));
   const there = new Map(
     families
       .flatMap((family) => socket.dump(getRules(family)).map(readMarkRule))
