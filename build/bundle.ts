@@ -69,7 +69,10 @@ const groups = [
     name: 'lists',
     test: /src\/(?:api\/(?:containers|container-texts|services)|cli\/print\/(?:rows|container-rows))\.ts$/,
   },
-  { name: 'short-syntax', test: /src\/spec\/short\/(?:device|extra-hosts|port|volume)\.ts$/ },
+  {
+    name: 'short-syntax',
+    test: /src\/spec\/short\/(?:device|extra-hosts|port|shell-words|volume)\.ts$/,
+  },
   { name: 'changes', test: /src\/(?:api\/runs|cli\/registry-logins)\.ts$/ },
   { name: 'run', test: /src\/cli\/commands\/run\.ts$/ },
   // `build` needs these, but not the loader of compose files.

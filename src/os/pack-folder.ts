@@ -1,6 +1,6 @@
 import { matchBelow } from '../base/ignore.ts';
 import type { IgnoreRules, ParentMatch } from '../base/ignore.ts';
-import { fdFiles } from './files.ts';
+import { fdFiles } from './fd-files.ts';
 import { encodeTarHeader, tarEnd, tarPadding } from './tar-header.ts';
 import type { TarEntry } from './tar-header.ts';
 import { treeFacts } from './tree-facts.ts';

@@ -27,8 +27,8 @@ import {
   closeFd,
   makeSymlinkAt,
 } from '../../src/os/fd-ops.ts';
+import { fdFiles } from '../../src/os/fd-files.ts';
 import {
-  fdFiles,
   fileFacts,
   listDir,
   openGrowing,

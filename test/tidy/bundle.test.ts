@@ -41,7 +41,7 @@ function loadedWithChunk(chunk: string | undefined): unknown {
 }
 
 // The startup time of a short command depends on how much code is loaded.
-test.for(['ps', 'images', 'logs', 'rm', 'info', 'version', 'run', 'service', 'secret'])(
+test.for(['build', 'ps', 'images', 'logs', 'rm', 'info', 'version', 'run', 'service', 'secret'])(
   '`%s` loads neither the compose file parser nor the slow modules of Node',
   (name) => {
     const loaded = loadedWith(name);

@@ -12,7 +12,7 @@ import type { BuildInput } from '../../deploy/build/build-input.ts';
 import { declareOtherFlags } from '../build/other-flags.ts';
 import { collectText } from '../filters.ts';
 import { notSupported } from '../refuse-flags.ts';
-import { readOutputs, writeOutputs } from '../build/outputs.ts';
+import { readOutputs } from '../build/outputs.ts';
 import { runBuild } from '../../deploy/build/run-build.ts';
 import { text, textList, usage } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
@@ -54,6 +54,8 @@ async function runBuildCommand({ args: words, options }: Parsed, context: CliCon
   if (isQuiet && !isOnStdout) context.out.write(`${image}\n`);
   else if (modes.progress !== 'json') context.err.write(`${[image, ...references].join('\n')}\n`);
   await writeFacts(options, { image, references });
+  if (outputs.length === 0) return;
+  const { writeOutputs } = await import('../build/write-outputs.ts');
   await writeOutputs(outputs, { context, image, references, isQuiet });
 }
 

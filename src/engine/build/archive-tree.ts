@@ -1,6 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { latin1Path } from '../image/layer-path.ts';
 import { isImageXattr } from '../image/layer-rules.ts';
 import { TarReader } from '../image/tar-reader.ts';

@@ -12,7 +12,7 @@ import {
   resolve,
 } from '../../os/fd-ops.ts';
 import type { FileTime } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { errorName } from '../../os/libc.ts';
 import { treeFacts } from '../../os/tree-facts.ts';
 import type { KnownFile } from '../image/pack-layer.ts';

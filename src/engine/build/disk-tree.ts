@@ -1,5 +1,5 @@
 import { closeFd, getXattr, listXattrs } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { errorName } from '../../os/libc.ts';
 import { treeFacts } from '../../os/tree-facts.ts';
 import { isImageXattr } from '../image/layer-rules.ts';

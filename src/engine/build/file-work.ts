@@ -6,7 +6,7 @@ import type { IgnoreRules } from '../../base/ignore.ts';
 import { limits } from '../../base/limits.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { closeFd, startSync, syncFileSystem } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { errorName } from '../../os/libc.ts';
 import { treeFacts } from '../../os/tree-facts.ts';
 import { packLayer } from '../image/pack-layer.ts';

@@ -1,7 +1,7 @@
 import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import { closeFd, openFlags, openInside, resolve } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { errorName } from '../../os/libc.ts';
 import { treeFacts } from '../../os/tree-facts.ts';
 import { folderOf, lastName } from './tree.ts';

@@ -3,7 +3,8 @@ import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { closeFd } from '../../os/fd-ops.ts';
-import { fdFiles, removeTree } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
+import { removeTree } from '../../os/files.ts';
 import { makeDirExact, setOwnerAndMode } from '../../os/sync-files.ts';
 
 const connectionsMax = 256;

@@ -20,7 +20,7 @@ import {
   setXattrAt,
 } from '../../os/fd-ops.ts';
 import type { FileTime } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { errorName } from '../../os/libc.ts';
 import type { KnownFile } from '../image/pack-layer.ts';
 import { copyUpDir } from './layer-below.ts';

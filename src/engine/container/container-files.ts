@@ -1,7 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import { closeFd } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { isAlive } from '../../os/process-handle.ts';
 import type { Rootfs } from '../../os/rootfs.ts';
 import { openLiveTree } from '../build/live-tree.ts';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { AppError } from '../../base/app-error.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { errorName } from '../../os/libc.ts';
 import type { CompressFacts, CompressJob } from './layer-job.ts';
 import { ParallelGzip } from './parallel-gzip.ts';

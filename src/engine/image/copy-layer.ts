@@ -1,4 +1,5 @@
-import { fdFiles, removeFile } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
+import { removeFile } from '../../os/files.ts';
 import type { ImageCore } from './image-core.ts';
 import { loadLayer } from './load-images.ts';
 import { readSkeleton } from './tar-skeleton.ts';

@@ -22,7 +22,7 @@ import {
   setXattrAt,
 } from '../../os/fd-ops.ts';
 import type { FileTime } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { errorName } from '../../os/libc.ts';
 import { overlayXattr, rootless } from '../../os/rootless/user-namespace.ts';
 import { unmappedId } from '../container/unmapped-id.ts';

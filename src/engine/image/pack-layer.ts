@@ -2,7 +2,7 @@ import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import { changeTimesAt, closeFd, getXattr, listXattrs, removeTreeAt } from '../../os/fd-ops.ts';
 import type { FileTime } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { overlayXattr } from '../../os/rootless/user-namespace.ts';
 import { treeFacts } from '../../os/tree-facts.ts';
 import type { NodeFacts } from '../../os/tree-facts.ts';

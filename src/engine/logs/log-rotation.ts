@@ -1,4 +1,4 @@
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import {
   pathExistsSync,
   statFileSync,

@@ -1,5 +1,5 @@
 import { limits } from '../../base/limits.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import { statFileSync } from '../../os/sync-files.ts';
 import { headBytesMax, recordHead } from './log-format.ts';
 import { logFiles } from './log-rotation.ts';

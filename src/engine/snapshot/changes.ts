@@ -1,5 +1,6 @@
 import { closeFd, getXattr, openFlags, openInside, resolve } from '../../os/fd-ops.ts';
-import { fdFiles, rawNames } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
+import { rawNames } from '../../os/files.ts';
 import { errorName } from '../../os/libc.ts';
 import { overlayXattr } from '../../os/rootless/user-namespace.ts';
 import { treeFacts } from '../../os/tree-facts.ts';

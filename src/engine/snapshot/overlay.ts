@@ -3,7 +3,8 @@ import { AppError } from '../../base/app-error.ts';
 import { closeFd } from '../../os/fd-ops.ts';
 import { rootless } from '../../os/rootless/user-namespace.ts';
 import type { SyncQueue } from '../../os/sync-queue.ts';
-import { ensureDir, fdFiles, listDir, removeTree } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
+import { ensureDir, listDir, removeTree } from '../../os/files.ts';
 import { errorName } from '../../os/libc.ts';
 import {
   isMountPoint,

@@ -1,5 +1,5 @@
 import { closeFd, makeSymlinkAt } from '../../os/fd-ops.ts';
-import { fdFiles } from '../../os/files.ts';
+import { fdFiles } from '../../os/fd-files.ts';
 import {
   makeDirExact,
   ownerAndMode,
