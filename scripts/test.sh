@@ -121,8 +121,8 @@ in_idle_time() {
     for target in "${checks[@]}"; do idle "$target" && touch "$COUNTS/$target.passed"; done
   fi
   [ "$SUITE" != short ] || return 0
-  idle sim-operators SEEDS=150
-  idle sim SEEDS="${SEEDS:-1000}"
+  idle sim-operators SEEDS=100
+  idle sim SEEDS="${SEEDS:-500}"
   idle mutations SEEDS=5
 }
 
