@@ -211,7 +211,8 @@ class TarSink {
       if (this.#job.skeletonPath !== null) this.#skeleton = new SkeletonWriter(this.#job.skeletonPath);
       return;
     }
-    inflater.on('data', (out: Buffer) => this.#take(out));
+    // zlib only starts on the next chunk when its listeners have returned. This way, it works while files are written.
+    inflater.on('data', (out: Buffer) => queueMicrotask(() => this.#take(out)));
     this.#ended = new Promise((resolve) => {
       inflater.once('end', resolve);
       inflater.once('close', resolve);
