@@ -5,8 +5,8 @@ import { eventually } from '../e2e/product/world.ts';
 import { type Bench, type BenchLine, line, median, secondsOf } from './harness.ts';
 
 // A cluster of five machines on this one: three managers and two workers; a sixth is a client. Each time includes the
-// command, which takes about 0.1 s. The figures of Docker Swarm that the bars refer to were measured once;
-// swarm.bench.ts runs both. In: FLOTILLA_TEST_MIRROR, a registry on this host's loopback with busybox.
+// command, which takes about 0.1 s. swarm.bench.ts has the comparison with Docker Swarm.
+// In: FLOTILLA_TEST_MIRROR, a registry on this host's loopback with busybox.
 let opened: Promise<Lab> | null = null;
 
 async function startCluster(joins: number[]): Promise<Lab> {
@@ -119,7 +119,6 @@ const scaled: Bench = {
       times.push(await secondsOf(() => scale(first, 50)));
     }
     await scale(first, 10);
-    // Swarm: 18.1 s.
     return [figure('scale-10-to-50', median(times), '<= 2.26')];
   },
 };
@@ -151,7 +150,6 @@ const deploy: Bench = {
       );
       await first?.ok(['stack', 'rm', 'twelve']);
     }
-    // Swarm: 7.5 s for ten containers.
     return [figure('deploy-12-on-3-nodes', median(times), '<= 1.88')];
   },
 };
@@ -218,7 +216,6 @@ const leader: Bench = {
       async (lab) => lab.heal(),
     );
     return [
-      // Swarm: 8.8 to 25.8 s.
       figure('leader-killed', median(killed), '<= 0.4'),
       figure('leader-killed-worst', Math.max(...killed), '<= 1.6'),
       figure('leader-cut-off', median(cut), '<= 2.1'),
@@ -253,7 +250,6 @@ const node: Bench = {
       await worker?.powerOn();
       await worker?.ok(['info']);
     }
-    // Swarm: 18.6 to 20.9 s.
     return [figure('node-lost', Math.max(...times), '<= 5')];
   },
 };
