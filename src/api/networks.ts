@@ -129,7 +129,7 @@ export const removeNetwork = operation({
   path: '/v1/networks/{name}',
   permission: 'change',
   runsOn: 'leader',
-  summary: 'Remove a network, unless a container or a service uses it',
+  summary: 'Remove a network, unless a running container or a service uses it',
   parameters: { name: text },
   response: message(object({ name: text })),
 });

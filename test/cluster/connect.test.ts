@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { decideStop } from '../../src/cluster/decide/commands.ts';
 import { type Connection, decideConnect, decideDisconnect } from '../../src/cluster/decide/connect.ts';
 import { decideNetworkCreate, decideNetworkRemove } from '../../src/cluster/decide/resources.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
@@ -131,7 +132,28 @@ test('a container without a compose file no longer needs a network that it has l
   expect(allOf(world.view, 'service')[0]).toMatchObject({ addresses: [], refs: { networks: {} } });
 });
 
+test('a stopped container without a compose file leaves a network that is removed', () => {
+  const world = new World();
+  createProxy(world);
+  const project = { networks: { proxy: { external: true, name: 'proxy', ipam: {} } } };
+  const name = standaloneProject('a');
+  world.up(deployment({ box: service({ networks: { proxy: null } }) }, { name, project }));
+  world.settle();
+  world.decide((view) => decideStop(view, { projectName: name, services: [], stopGraceMs: null }));
+  world.settle();
+  world.decide((view) => decideNetworkRemove(view, allOf(view, 'network')[0]));
+  world.settle();
+  expect(allOf(world.view, 'network')).toEqual([]);
+  expect(allOf(world.view, 'task')).toMatchObject([{ desired: 'stopped', attachments: [] }]);
+});
+
 test.for<[string, Partial<Service>, (world: World) => void, string]>([
+  [
+    'from a network, if it has that of the host',
+    { network_mode: 'host' },
+    (world) => disconnect(world, 'proxy'),
+    'is not connected to network proxy',
+  ],
   ['twice', {}, (world) => (connect(world), connect(world)), 'already exists in network proxy'],
   [
     'from another network',

@@ -22,6 +22,7 @@ import { pruneEvent } from '../events/prune-event.ts';
 import { notFound } from '../not-found.ts';
 import { networkOverlaps } from './network-overlaps.ts';
 import { findAnywhere } from '../containers/summaries.ts';
+import { exitReported } from '../containers/watch-container.ts';
 
 type ShownNetwork = Omit<
   NetworkObject,
@@ -117,14 +118,25 @@ export const networkActions: readonly Action[] = [
     await resources.ensureDefaultNetwork();
     return {};
   }),
-  managerAction(removeNetwork, async ({ queries, resources }, { name }) => {
+  managerAction(removeNetwork, async (context, { name }, { warn }) => {
+    const { queries } = context;
     if (predefined.some((one) => one.name === name))
       throw new AppError({
         code: 'DAEMON_BAD_REQUEST',
         message: `${name} is a pre-defined network and can't be removed`,
       });
     const network = findNetwork(queries, name);
-    await resources.removeNetwork(network.id);
+    const tasks = queries
+      .tasks(null)
+      .filter(
+        (task) =>
+          task.desired !== 'removed' && task.attachments.some((one) => one.networkId === network.id),
+      );
+    for (const { containerId } of tasks) await exitReported(context, containerId);
+    await context.resources.removeNetwork(network.id);
+    const names = tasks.map((one) => one.containerName).join(', ');
+    if (names !== '')
+      warn(`CLUSTER_DISCONNECTED: stopped containers have lost network ${network.name}: ${names}`);
     return { name: network.name };
   }),
   managerAction(pruneNetworks, async ({ queries, resources, eventLog, clock }, { body }) => {
@@ -151,15 +163,15 @@ export const networkActions: readonly Action[] = [
 
 /** For a container on this node, it returns when the interface has changed. */
 async function changeContainer(
-  { engine, net, queries, networkApplied }: Context,
+  context: Context,
   reference: string,
   change: (containerId: string) => Promise<number>,
 ): Promise<void> {
-  const { id, nodeId } = findAnywhere({ engine, queries }, reference);
+  const { id, nodeId } = findAnywhere(context, reference);
   const revision = await change(id);
   if (nodeId !== null) return;
-  await networkApplied(revision);
-  const error = net.linkErrorOf(id);
+  await context.networkApplied(revision);
+  const error = context.net.linkErrorOf(id);
   if (error !== null) throw error;
 }
 

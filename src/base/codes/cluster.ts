@@ -19,6 +19,8 @@ export const clusterCodes = {
   CLUSTER_REVISION_NOT_FOUND: 'The application never had this revision, or it is no longer stored.',
   CLUSTER_NETWORK_NOT_FOUND: 'An external network does not exist.',
   CLUSTER_VOLUME_NOT_FOUND: 'An external volume does not exist.',
+  CLUSTER_DISCONNECTED:
+    'A warning: stopped containers were on a network that was removed. They start without that network.',
   CLUSTER_NETWORK_IN_USE: 'Containers use the network, so it is not removed (a warning with `down`).',
   CLUSTER_VOLUME_IN_USE: 'Containers use the volume, so it is kept (a warning with `down`).',
   CLUSTER_VOLUME_DIVERGED:

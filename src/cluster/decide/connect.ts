@@ -36,7 +36,15 @@ export type Connection = ContainerOnNetwork & {
  */
 export function decideConnect(view: View, wanted: Connection): Change[] {
   const found = find(view, wanted);
-  const { task, network } = found;
+  const { task, service, network } = found;
+  const kind = networkKindOf(asVersionOf(service, task).spec);
+  if (kind !== 'own')
+    throw refusal(
+      kind === 'none'
+        ? 'container cannot be connected to multiple networks with one of the networks in private (none) mode'
+        : 'container sharing network namespace with another container or host cannot be connected to any other network',
+      `create ${task.containerName} again, on the networks that it needs`,
+    );
   const earlier = task.attachments.find((one) => one.networkId === network.id);
   if (earlier !== undefined && task.status.state === 'running')
     throw refusal(
@@ -49,7 +57,7 @@ export function decideConnect(view: View, wanted: Connection): Change[] {
       'flotilla network ls lists the networks',
     );
   const { links = [] } = wanted;
-  if (links.length > 0 && !isStandalone(found.service.projectName))
+  if (links.length > 0 && !isStandalone(service.projectName))
     throw refusal(
       `container ${task.containerName} belongs to an application, whose file has its links`,
       'use `links` or `external_links` there',
@@ -92,7 +100,7 @@ export function decideConnect(view: View, wanted: Connection): Change[] {
     ...(earlier?.aliases ?? []),
     ...wanted.aliases,
     task.containerId.slice(0, 12),
-    ...hostnamesOf(view, asVersionOf(found.service, task), task),
+    ...hostnamesOf(view, asVersionOf(service, task), task),
   ];
   const attachment: TaskAttachment = {
     networkId: network.id,
@@ -138,14 +146,6 @@ function find(view: View, { containerId, networkId }: ContainerOnNetwork): Found
   const network = get(view, 'network', networkId);
   if (task === undefined || service === undefined || network === undefined || task.desired === 'removed')
     throw refusal('the container or the network is being removed');
-  const kind = networkKindOf(asVersionOf(service, task).spec);
-  if (kind !== 'own')
-    throw refusal(
-      kind === 'none'
-        ? 'container cannot be connected to multiple networks with one of the networks in private (none) mode'
-        : 'container sharing network namespace with another container or host cannot be connected to any other network',
-      `create ${task.containerName} again, on the networks that it needs`,
-    );
   if (!task.isAllocated)
     throw refusal(`container ${task.containerName} does not exist yet`, 'try again in a moment');
   return { task, service, network };

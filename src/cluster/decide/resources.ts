@@ -3,13 +3,15 @@ import { refusalOf } from '../../base/refusal.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { NetworkObject, VolumeObject } from '../../model/objects.ts';
 import type { Network } from '../../model/project.ts';
-import { defaultNetwork } from '../../model/standalone.ts';
+import { defaultNetwork, isStandalone } from '../../model/standalone.ts';
 import { checkSupport, supportDiagnostics } from '../../model/support/check.ts';
 import { awaitsRestore } from '../../model/data/data-hold.ts';
 import type { Change } from '../../model/transaction.ts';
-import { allOf, type View } from '../state/view.ts';
+import { allOf, tasksOnNetwork, type View } from '../state/view.ts';
 import { allocateSubnet } from './allocate.ts';
-import { patch, put, remove, unstored, type IdGenerator } from './draft.ts';
+import { decideDisconnect } from './connect.ts';
+import { Draft, patch, put, remove, unstored, type IdGenerator } from './draft.ts';
+import { isAtRest, isLeaving } from './facts.ts';
 import { volumeNamed } from './node-bindings.ts';
 import { isAttached } from './reap.ts';
 import { stableText } from './stable-text.ts';
@@ -106,20 +108,29 @@ function checkName(
 }
 
 /**
- * Rejected while a service uses it. Containers that are being removed keep their interfaces until then
- * (reap.ts).
+ * Rejected while a service uses it. As in Docker, a stopped container of `run` is no obstacle: it is disconnected.
+ * Containers that are being removed keep their interfaces until then (reap.ts).
  */
 export function decideNetworkRemove(view: View, network: NetworkObject): Change[] {
-  const users = servicesUsing(view, 'networks', network.id);
+  const draft = new Draft(view, view.timeMs);
+  for (const task of tasksOnNetwork(view, network.id))
+    if (isStandalone(task.projectName) && !isLeaving(task) && isAtRest(view, task))
+      draft.apply(
+        decideDisconnect(draft.view, { containerId: task.containerId, networkId: network.id }),
+      );
+  const users = servicesUsing(draft.view, 'networks', network.id);
   if (users.length > 0)
     throw new AppError({
       code: 'CLUSTER_NETWORK_IN_USE',
       message: `network ${network.name} has active endpoints: it is in use by ${userNames(users)}`,
       hint: `remove these containers first, or disconnect them: flotilla network disconnect ${network.name} CONTAINER`,
     });
-  return isAttached(view, network.id)
-    ? [patch<'network'>(network, { desired: 'removed' })]
-    : [remove(network)];
+  return [
+    ...draft.changes(),
+    isAttached(draft.view, network.id)
+      ? patch<'network'>(network, { desired: 'removed' })
+      : remove(network),
+  ];
 }
 
 export type WantedVolume = Pick<VolumeObject, 'name' | 'driver' | 'options' | 'labels' | 'nodeId'>;

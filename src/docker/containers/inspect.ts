@@ -47,9 +47,11 @@ export function dockerContainer({ Request, ...found }: InspectedContainer, versi
   const request = isRecord(Request) ? Request : null;
   const { Id, State, Config, HostConfig, NetworkSettings } = found;
   const endpoints = recordIn(request ?? {}, 'Endpoints') ?? {};
+  const host = dockerHostConfig(found, request);
   const networks = dockerNetworks(NetworkSettings.Networks, {
     id: Id,
-    mode: HostConfig.NetworkMode,
+    // A container that has left its last network still has the mode that it was created with.
+    mode: HostConfig.NetworkMode === 'none' ? String(host['NetworkMode']) : HostConfig.NetworkMode,
     isRunning: State.Running,
     hasRun: State.Status !== 'created',
     endpoints,
@@ -57,7 +59,6 @@ export function dockerContainer({ Request, ...found }: InspectedContainer, versi
   });
   const given = recordIn(request ?? {}, 'Config') ?? {};
   const volumes = { ...Config.Volumes, ...recordIn(given, 'Volumes') };
-  const host = dockerHostConfig(found, request);
   const mac = Object.values(NetworkSettings.Networks)[0]?.DesiredMacAddress;
   return {
     AppArmorProfile: '',
