@@ -273,14 +273,14 @@ export class TaskDriver {
     await this.#parts.resources.connect(this.#assigned);
     const wanted = this.#assigned.task.restartCount;
     // A restart by the policy keeps the count; a start by a command resets it.
-    const { fulfilled, history } = this.#memory();
+    const { fulfilled } = this.#memory();
     await this.#hooks.aroundStart(() => startWithSecrets(this.#parts, this.#assigned));
     this.#remember({
       fulfilled: 'running',
       restartCountDone: wanted,
       hasGivenUp: false,
       wasUnhealthy: false,
-      history: fulfilled === null ? history : freshHistory,
+      ...(fulfilled === null ? {} : { history: freshHistory, restarts: 0 }),
     });
     this.#parts.resources.networkChanged();
   }

@@ -328,6 +328,16 @@ describe('a failed start by the restart policy', () => {
     expect(one.told.at(-1)).toMatchObject({ state: 'running', error: null, restarts: 2 });
   });
 
+  test('is no longer counted after a start by a command', async () => {
+    const one = await running('always');
+    await one.end();
+    await one.wait();
+    expect(one.told.at(-1)).toMatchObject({ state: 'running', restarts: 1 });
+    await one.setDesired('stopped');
+    await one.setDesired('running');
+    expect(one.told.at(-1)).toMatchObject({ state: 'running', restarts: 0 });
+  });
+
   test('is retried with increasing delays of up to a minute', async () => {
     const one = await running('always');
     await one.end();
