@@ -73,7 +73,7 @@ async function remove(
   { signal, warn }: Caller,
 ): Promise<ValueOf<typeof removeContainer.response.shape>> {
   const { engine, queries, nodeId } = context;
-  const container = findAnywhere({ engine, queries }, reference);
+  const container = findAnywhere(context, reference);
   if (isUp(container) && !isForced) {
     throw new AppError({
       code: 'ENGINE_CONTAINER_RUNNING',

@@ -4,6 +4,7 @@ import { type RunEvent, runContainer, runService } from '../../api/runs.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { isUp } from '../../model/container.ts';
 import type { Deployment } from '../../model/deployment.ts';
+import type { TaskObject } from '../../model/task-object.ts';
 import { encodeJson, frameTypes } from '../../wire/frames.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
@@ -109,6 +110,9 @@ async function runOne(run: Run, { deployment, late, report }: Running): Promise<
       return 0;
     }
     const exitCode = await Promise.race([ended, deploying.then(() => ended)]);
+    // A short command may end before the surplus containers of its dependencies are gone.
+    const isSurplus = ({ id, desired }: TaskObject): boolean => desired === 'removed' && id !== taskId;
+    if (context.queries.tasks(deployment.project.name).some(isSurplus)) await deploying;
     if (deployment.run?.isAutoRemoved === true)
       await removed(context, deployment, { containerId, taskId, signal });
     return exitCode;

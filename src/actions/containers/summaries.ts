@@ -98,11 +98,20 @@ export type KnownContainer = Pick<ContainerInfo, 'id' | 'name' | 'state' | 'exit
 
 /** Finds a container on any node, first on this one. Errors: DAEMON_CONTAINER_NOT_FOUND. */
 export function findAnywhere(
-  { engine, queries }: { readonly engine: Engine; readonly queries: Queries },
+  {
+    engine,
+    queries,
+    nodeId,
+  }: { readonly engine: Engine; readonly queries: Queries; readonly nodeId: string },
   reference: string,
 ): KnownContainer {
   const task = isHere(engine, reference) ? null : taskNamed(queries, reference);
-  if (task === null || task.nodeId === null)
+  // The store learns of a removal a moment after the engine.
+  const isGone =
+    task?.desired === 'removed' &&
+    task.nodeId === nodeId &&
+    engine.containers.spec(task.containerId) === null;
+  if (task === null || task.nodeId === null || isGone)
     return { ...findContainer(engine, reference), nodeId: null };
   const { id, name, state, exitCode } = remoteSummaryOf(queries, task);
   return {
