@@ -42,7 +42,7 @@ export async function change(
     );
   };
   const printer = progressPrinter(context, modes, verb);
-  const changing = runChange({ context, printer: verb === 'kill' ? asKills(printer) : printer, call });
+  const changing = runChange({ context, printer: printerFor(verb, printer), call });
   await changing.catch((error: unknown) => {
     // A project that isn't deployed has nothing to stop, which is not an error. It can't be started, though.
     if (!isAppError(error, 'CLUSTER_PROJECT_NOT_FOUND')) throw error;
@@ -80,12 +80,14 @@ async function warnOfInactive(
   });
 }
 
-function asKills(printer: ProgressPrinter): ProgressPrinter {
+/** As in Docker Compose, `kill` has words of its own, and `start` doesn't list what is already running. */
+function printerFor(verb: string, printer: ProgressPrinter): ProgressPrinter {
   return {
     ...printer,
-    event: (event) =>
-      printer.event(
-        event.kind === 'progress' ? { ...event, text: event.text.replace(/^Stopp/, 'Kill') } : event,
-      ),
+    event: (event) => {
+      if (event.kind !== 'progress') printer.event(event);
+      else if (verb === 'kill') printer.event({ ...event, text: event.text.replace(/^Stopp/, 'Kill') });
+      else if (verb !== 'start' || event.text !== 'Running') printer.event(event);
+    },
   };
 }

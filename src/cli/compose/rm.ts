@@ -42,8 +42,9 @@ export async function rm(
     }
     const named = [...new Set(whole.flatMap((one) => one.serviceName ?? []))];
     const body = { services: named, stop, volumes, ...dryRunOf(flags) };
-    if (named.length === 0) yield { kind: 'done' };
-    else yield* client.events(removeServices, { project: project.name, body }, signal);
+    if (named.length === 0) return yield { kind: 'done' };
+    for await (const event of client.events(removeServices, { project: project.name, body }, signal))
+      if (stop || event.kind !== 'progress' || !event.text.startsWith('Stopp')) yield event;
   }
   await runChange({ context, printer: progressPrinter(context, modes, 'remove'), call: removals });
 }
