@@ -24,7 +24,7 @@ const ofDaemon = new RegExp(
     '^HostConfig\\.(?:Runtime|CgroupnsMode)$',
     '^NetworkSettings\\.(?:Sandbox\\w+|Networks\\.[^.]+\\.NetworkID)$',
     // Docker only fills these in after a rename, and never uses them.
-    '\\.bridge\\.DNSNames$',
+    '\\.(?:bridge|none)\\.DNSNames$',
     // Compose's version, and its bookkeeping.
     '^Config\\.Labels\\.com\\.docker\\.compose\\.(?!project$|service$|oneoff$|container-number$)',
     '^Config\\.Labels\\.(?:io\\.flotilla|org\\.opencontainers)\\.',

@@ -6,7 +6,7 @@ export type Intended = {
   readonly text: string;
   readonly explains?: (one: Difference) => boolean;
   /** Whether Flotilla says that it takes another way than Docker. That ends the sequence. */
-  readonly parts?: (step: Step, stderr: string) => boolean;
+  readonly parts?: (step: Step, stderr: string, earlier: readonly Step[]) => boolean;
 };
 
 export const intended: readonly Intended[] = [
@@ -48,7 +48,29 @@ export const intended: readonly Intended[] = [
       'If `flotilla compose up` replaces a container, it also replaces those that share its network, even with ' +
       '`--no-deps`. Docker Compose leaves them running without a network.',
     parts: (step, stderr) =>
-      /^compose (?:up|run) .*(?: web| db)\b(?!=)/.test(step) && stderr.includes('app-side-1  Recreate'),
+      /^compose (?:up|run) .*(?: web| db)\b(?!=)/.test(step) &&
+      /app-(?:side|web)-1  Recreate/.test(stderr),
+  },
+  {
+    text:
+      'If a tool such as Watchtower has replaced a container whose network others share, `flotilla compose up` ' +
+      'replaces them all, so that they share one network again.',
+    parts: (_, stderr, earlier) =>
+      earlier.includes('recreate app-web-1') && stderr.includes('app-web-1  Recreate'),
+  },
+  {
+    text: '`flotilla compose start` fails for a named service without containers, because nothing was started.',
+    parts: (step, stderr) =>
+      /^compose start \w/.test(step) && /error \w+: .* has no container to start/.test(stderr),
+  },
+  {
+    text:
+      '`prune` keeps the stopped containers that `flotilla compose up` has created, because a completed migration ' +
+      'would otherwise run again.',
+    explains: ({ way, step, key, docker }) =>
+      way === 'command' &&
+      step === 'container prune -f' &&
+      (key === 'stdout' ? docker?.includes('app-') === true : /^app-\w+-\d\./.test(key)),
   },
   {
     text:
@@ -73,11 +95,15 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      'A network stays while a stopped container is on it, because that container keeps its address. ' +
-      'Docker removes the network, and the container then fails to start.',
+      'If you remove a network, stopped containers are disconnected from it, and can still start. In Docker, they fail ' +
+      'to start. `prune` keeps such a network, and so does a stopped service of `flotilla compose up`.',
     explains: ({ step, key, docker = '', flotilla = '' }) =>
-      /^(?:network rm|network prune|system prune)/.test(step) &&
-      (key === 'networks' ? flotilla.length > docker.length : key === 'exit' && docker === '0'),
+      /^(?:network rm|compose down)/.test(step)
+        ? /\.NetworkSettings\.Networks\.|\.NetworkMode$/.test(key)
+        : /^(?:network|system) prune/.test(step) &&
+          (key === 'networks'
+            ? flotilla.length > docker.length
+            : key === 'stdout' && docker.includes('Networks')),
   },
   {
     text:
@@ -120,6 +146,7 @@ export const intended: readonly Intended[] = [
       (/\.(?:Config\.(?:Attach|StdinOnce|StopTimeout|Volumes|Labels.*number)|HostConfig\.(?:Binds|Mounts|Cap|LogConfig)|Mode$|Aliases$)/.test(
         key,
       ) ||
+        (step.startsWith('network disconnect') && /\.NetworkMode$|\.Networks\.none/.test(key)) ||
         (step.startsWith('recreate ') && key === 'volumes')),
   },
   {

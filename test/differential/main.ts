@@ -130,7 +130,7 @@ async function runOnce(
     const expected = factsOf(theirs[index], theirs[index - 1], way);
     engine.observer.beginStep();
     const ran = await engine.run(step);
-    if (intended.some(({ parts }) => parts?.(step, ran.stderr))) break;
+    if (intended.some(({ parts }) => parts?.(step, ran.stderr, steps.slice(0, index)))) break;
     const look = async (): Promise<Difference[]> => {
       ours[index] = { ...ran, ...(await engine.observer.look(pathsOf(done))) };
       return differencesOf({ way, step }, expected, factsOf(ours[index], ours[index - 1], way));
