@@ -348,7 +348,7 @@ test('what other programs have said is only in the detail, and without logins', 
   const world = new World();
   world.decide(() => [putRecord(runRecords, 'shop', runs)]);
   expect(problemsOf(world)).toMatchObject([
-    { cause: 'run 4 has failed, so abcdef0 is not deployed', detail: 'no https://***@git.test/a' },
+    { cause: 'run 4 has failed to deploy abcdef0', detail: 'no https://***@git.test/a' },
   ]);
 });
 
@@ -362,4 +362,18 @@ test('a push whose release has failed is no new problem while the next push is d
   };
   expect(kindsWith([{ ...run, number: 2, state: 'running' }, failed])).toEqual([]);
   expect(kindsWith([failed])).toEqual(['warning git-run-failed']);
+});
+
+test('a silent manager is no problem while it restarts', () => {
+  const world = deployed();
+  const [node] = world.view.tables.node.values();
+  const stoppedMs = world.nowMs;
+  const changes = [put({ ...node, role: 'manager', memberId: 'm', stoppedMs })];
+  world.view = applyChanges(world.view, {
+    ...world.view,
+    revision: world.view.revision + 1,
+    changes,
+  }).view;
+  const after = (ms: number) => kinds(world, { silentMembers: ['m'], nowMs: stoppedMs + ms });
+  expect([after(5000), after(30_000)]).toEqual([[], ['warning manager-unreachable']]);
 });

@@ -148,7 +148,7 @@ export function* failedGitRuns({ view }: Facts): Iterable<Finding> {
         subject: { type: 'repository', name: projectName },
         projectName,
         sinceMs: last.endedMs,
-        cause: `run ${last.number} has failed, so ${last.commit?.slice(0, 7) ?? 'the newest commit'} is not deployed`,
+        cause: `run ${last.number} has failed to deploy ${last.commit?.slice(0, 7) ?? 'the newest commit'}`,
         detail: last.message,
         fix:
           `correct what \`flotilla git logs ${projectName}\` shows; ` +

@@ -1,3 +1,4 @@
+import { restartGraceMs } from '../decide/node-health.ts';
 import { allOf } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { nodeSubject, reportsOf } from './nodes.ts';
@@ -15,12 +16,13 @@ export function* lostQuorum({ hasQuorum }: Facts): Iterable<Finding> {
   };
 }
 
-/** A manager whose node is up can still be cut off from the store. */
-export function* silentManagers({ view, silentMembers }: Facts): Iterable<Finding> {
+/** A manager whose node is up can still be cut off from the store. One that restarts has announced that. */
+export function* silentManagers({ view, silentMembers, nowMs }: Facts): Iterable<Finding> {
   for (const node of allOf(view, 'node'))
     if (
       node.role === 'manager' &&
       node.status === 'ready' &&
+      nowMs - (node.stoppedMs ?? -Infinity) >= restartGraceMs &&
       silentMembers.includes(node.memberId ?? '')
     )
       yield {
