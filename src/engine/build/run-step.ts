@@ -75,11 +75,7 @@ export async function makeRun(options: RunOptions, signal: AbortSignal): Promise
       throw new AppError({
         code: 'ENGINE_BUILD_RUN',
         message: `process "${step.argv.join(' ')}" did not complete successfully: exit code: ${exitCode}`,
-        // Its own words may be missing: the log is on the same disk.
-        hint:
-          (await freeBytes(store.workDir(''))) < fullBytes
-            ? 'the disk is full: flotilla builder prune, flotilla image prune'
-            : undefined,
+        hint: await shortageOf(options, id),
       });
     const { layer, dir } = store.newLayer();
     const files = join(dir, 'files');
@@ -112,6 +108,15 @@ async function placesBelow(
   } finally {
     await snapshots.remove(id);
   }
+}
+
+/** What a failed step has run out of. Its own words may be missing: it was killed, or its log is on the full disk. */
+async function shortageOf({ containers, store }: RunOptions, id: string): Promise<string | undefined> {
+  if (containers.get(id)?.oomKilled === true)
+    return 'the step has run out of memory: for a push, flotilla git update APP --build-memory sets its limit';
+  return (await freeBytes(store.workDir(''))) < fullBytes
+    ? 'the disk is full: flotilla builder prune, flotilla image prune'
+    : undefined;
 }
 
 function explained(error: unknown, step: RunStep): unknown {
