@@ -153,7 +153,7 @@ function lost(address: NodeAddress, what: string): AppError {
   return new AppError({
     code: 'WIRE_LOST',
     message: `the manager at ${addressText(address)} ${what}`,
-    hint: 'flotilla node ls; a change may have been made: check it, and run the command again if it was not',
+    hint: 'if the change was stored, it continues under the next leader: flotilla service ls shows the current state',
   });
 }
 
