@@ -162,7 +162,8 @@ describe('one container of a project', { timeout: 120_000 }, () => {
   });
 
   test('has the address that its clients know after rm and up', async () => {
-    const { words, sh } = project(`  api: {${sleeping}, healthcheck: {test: "true", interval: 100ms}}
+    const { cwd, words, sh } =
+      project(`  api: {${sleeping}, healthcheck: {test: "true", interval: 100ms}}
   web: {image: nginx, init: true, entrypoint: sleep 900}`);
     await words('compose up -d --wait api');
     await words('compose up -d');
@@ -170,6 +171,12 @@ describe('one container of a project', { timeout: 120_000 }, () => {
     await words('compose rm -sf api');
     await words('compose up -d --wait api');
     expect(await sh('web', 'getent hosts api')).toBe(address);
+    await words('compose stop -t 0 api');
+    expect((await world.ok(['compose', 'start'], { cwd })).stderr).not.toContain('Running');
+    await words('compose stop -t 0 api');
+    expect((await world.ok(['compose', 'rm', '-f', 'api'], { cwd })).stderr).toMatch(
+      /^.*api-1 +Removing\n.*api-1 +Removed\n$/,
+    );
     await words('compose down -t 0');
   });
 });

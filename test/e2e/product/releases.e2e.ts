@@ -189,7 +189,7 @@ test('a build has its limits, and images go with their revisions', async () => {
   expect(await ok('images -q shop-web')).not.toBe('');
   expect(await run('git sync shop')).toMatchObject({
     code: 1,
-    stdout: expect.stringMatching(/137|memory/),
+    stdout: expect.stringMatching(/exit code: 137.*run out of memory/s),
   });
   expect(await ok('images -q shop-web')).toBe('');
 }, 240_000);
