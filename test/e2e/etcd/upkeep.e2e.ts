@@ -9,7 +9,8 @@ import { putConfig } from '../../fakes/config-object.ts';
 import { alarmsOf, EtcdStores, eventually, valueIn } from './stores.ts';
 
 // What operators do to their etcd, or forget to do.
-const stores = new EtcdStores(1, ['--quota-backend-bytes=4000000']);
+// etcd learns its size when it commits. With batches, quick writes could exceed the quota by more than the ballast.
+const stores = new EtcdStores(1, ['--quota-backend-bytes=4000000', '--backend-batch-limit=1']);
 const short = { leaseSeconds: 2 };
 
 test('history that nobody compacts is an alarm, and stays; the alarm ends with a compaction', async () => {

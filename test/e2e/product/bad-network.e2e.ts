@@ -65,7 +65,8 @@ test('a network that the kernel rejects only affects its application', { timeout
       'name: odd\nservices: {web: {image: busybox, init: true, command: [sleep, infinity], cap_add: [NET_ADMIN]}}\n',
   });
   await world.ok(['compose', 'up', '-d'], { cwd });
-  const occupy = 'ip link delete eth0 && ip link set lo down && ip link set lo name eth0';
+  // The daemon may restore the interface between two of these commands.
+  const occupy = 'ip link set lo down; until ip link set lo name eth0; do ip link delete eth0; done';
   await world.ok(['compose', 'exec', '-T', 'web', 'sh', '-c', occupy], { cwd });
   const after = await up('after', '{}');
   expect(after.code, after.stderr).toBe(0);
