@@ -3,27 +3,28 @@ import {
   appendFileSync,
   chmodSync,
   chownSync,
+  closeSync,
+  constants,
   existsSync,
   linkSync,
   lstatSync,
   mkdirSync,
   openSync,
-  readdirSync,
   readFileSync,
+  readdirSync,
   readlinkSync,
+  realpathSync,
   renameSync,
-  rmdirSync,
   rmSync,
-  statfsSync,
+  rmdirSync,
   statSync,
+  statfsSync,
+  symlinkSync,
   truncateSync,
   unlinkSync,
   utimesSync,
   writeFileSync,
   writeSync,
-  closeSync,
-  constants,
-  realpathSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { errorName } from './libc.ts';
@@ -191,6 +192,14 @@ export function statFileSync(path: string): FileStat | null {
 export function linkFileSync(source: string, target: string): void {
   orNull(() => unlinkSync(target));
   linkSync(source, target);
+}
+
+export function makeSymlinkSync(target: string, path: string): void {
+  symlinkSync(target, path);
+}
+
+export function isSymlinkSync(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
 
 export function renamePathSync(source: string, target: string): void {

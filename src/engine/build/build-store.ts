@@ -2,7 +2,14 @@ import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import { ensureDir, listDir, readTextIfThere, removeTree } from '../../os/files.ts';
-import { pathExistsSync, makeDirExact, renamePathSync, replaceFileSync } from '../../os/sync-files.ts';
+import {
+  isSymlinkSync,
+  pathExistsSync,
+  makeDirExact,
+  makeSymlinkSync,
+  renamePathSync,
+  replaceFileSync,
+} from '../../os/sync-files.ts';
 import { isRecord, numberIn, parseJson, textIn } from '../../base/record.ts';
 
 /**
@@ -62,6 +69,8 @@ export type BuildStore = {
   ) => void;
   /** Moves the files of an unneeded layer away, because they may still be mounted. */
   readonly setAside: (layer: BuiltLayer) => void;
+  /** Leaves a link where the layer was, until `clearWork`: a step of another build may be about to mount that path. */
+  readonly forward: (layer: BuiltLayer, dir: string) => void;
   readonly workDir: (name: string) => string;
   /** Removes what finished builds have left, except for these. Call it when no build is running. */
   readonly clearWork: (but: ReadonlySet<string>) => Promise<void>;
@@ -103,7 +112,9 @@ export async function openBuildStore(options: BuildStoreOptions): Promise<BuildS
   const busy = new Set<string>();
   /** The layers of steps that failed or were repeated. */
   const clearLayers = async (): Promise<void> => {
-    const used = new Set([...records.values()].flatMap((one) => one.layer?.id ?? []));
+    const used = new Set(
+      [...records.values()].flatMap(({ layer }) => (layer?.diffId === null ? layer.id : [])),
+    );
     for (const name of await listDir(dirs.layers))
       if (!used.has(name)) await removeTree(join(dirs.layers, name));
   };
@@ -157,6 +168,7 @@ export async function openBuildStore(options: BuildStoreOptions): Promise<BuildS
       for (const record of records.values()) if (record.layer === layer) writeRecord(record);
     },
     setAside: (layer) => renamePathSync(join(dirs.layers, layer.id), join(dirs.work, layer.id)),
+    forward: (layer, dir) => makeSymlinkSync(dir, join(dirs.layers, layer.id)),
     workDir: (name) => join(dirs.work, name),
     clearWork: async (but) => {
       busy.clear();
@@ -211,7 +223,8 @@ async function readRecords(
     const isThere =
       layer === null ||
       (layer.diffId === null
-        ? pathExistsSync(join(dirs.layers, layer.id, 'files'))
+        ? pathExistsSync(join(dirs.layers, layer.id, 'files')) &&
+          !isSymlinkSync(join(dirs.layers, layer.id))
         : hasImageLayer(layer.diffId));
     if (record !== null && isThere) records.set(name, record);
     else await removeTree(join(dirs.steps, name));

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { ImageInfo } from '../../model/container.ts';
 import type { BuildParts, BuildRequest } from './build-context.ts';
 import type { BuiltLayer } from './build-store.ts';
@@ -86,9 +86,13 @@ async function takeIn(
   }
   await store.settle(async () => void (await files.ask({ kind: 'sync', path: packed[0]?.dir ?? '/' })));
   for (const { layer, ...facts } of packed) {
-    const isTaken = await images.takeLayer(facts);
+    const forward = (): void => store.forward(layer, dirname(images.layerFiles(facts.diffId)));
+    const isTaken = await images.takeLayer(facts, forward);
     // The same layer already existed. Ours may still be mounted, so it is only moved out of the way.
-    if (!isTaken) store.setAside(layer);
+    if (!isTaken) {
+      store.setAside(layer);
+      forward();
+    }
     store.published(layer, facts);
   }
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { AppError } from '../../base/app-error.ts';
-import { pathExists, renamePath, syncDir, writeFileDurable } from '../../os/files.ts';
+import { pathExists, syncDir, writeFileDurable } from '../../os/files.ts';
+import { renamePathSync } from '../../os/sync-files.ts';
 import { parseImageDocument } from './image-config.ts';
 import type { ImageRecord } from './image-index.ts';
 import type { ImageLayout } from './image-layout.ts';
@@ -21,18 +22,24 @@ export type MadeLayer = {
 
 /**
  * Moves the layer's directory into the store; nobody may write to it afterwards. Returns false if the same
- * layer already exists: then that one is used.
+ * layer already exists: then that one is used. Nothing else runs between the move and `onMoved`.
  */
-export async function takeLayer(layout: ImageLayout, layer: MadeLayer, nowMs: number): Promise<boolean> {
+export async function takeLayer(
+  layout: ImageLayout,
+  layer: MadeLayer,
+  nowMs: number,
+  onMoved?: () => void,
+): Promise<boolean> {
   const target = layout.layer(layer.diffId);
   if (await pathExists(target)) return false;
   await writeLayerRecord(layer.dir, { ...layer, blob: layer.blob ?? null, createdMs: nowMs });
   try {
-    await renamePath(layer.dir, target);
+    renamePathSync(layer.dir, target);
   } catch (error) {
     if (!(await pathExists(target))) throw error;
     return false;
   }
+  onMoved?.();
   await syncDir(layout.layers);
   return true;
 }

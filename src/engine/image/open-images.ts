@@ -198,7 +198,7 @@ export type MadeImages = {
   readonly layerFiles: (diffId: string) => string;
   /** The unchanged bytes of the image's configuration. Errors: ENGINE_IMAGE_MISSING. */
   readonly document: (imageId: string) => Promise<Uint8Array>;
-  readonly takeLayer: (layer: MadeLayer) => Promise<boolean>;
+  readonly takeLayer: (layer: MadeLayer, onMoved?: () => void) => Promise<boolean>;
   /** Adds a copy of the upper directory of an overlay, and returns its diff ID. Errors: see copy-layer.ts. */
   readonly copyLayer: (dir: string, signal: AbortSignal) => Promise<string>;
   /** Keeps all layers until the returned function is called, even if images are removed. */
@@ -229,7 +229,7 @@ function madeImages(core: ImageCore, cleanup: ImageCleanup): MadeImages {
       return document;
     },
     copyLayer: async (dir, signal) => await copyLayer(core, dir, signal),
-    takeLayer: async (layer) => await takeLayer(layout, layer, clock.nowMs()),
+    takeLayer: async (layer, onMoved) => await takeLayer(layout, layer, clock.nowMs(), onMoved),
     add: async (document, references) => {
       const names = references.map(canonicalTag);
       const record = await cleanup.holdDuring(async () => {
