@@ -14,6 +14,7 @@ import { requireContainer } from './containers/rejected-containers.ts';
 import type { Context, NodeParts } from './context.ts';
 import { type Destination, destinationOf } from './destination.ts';
 import { createLeader, createNode } from './node.ts';
+import { outlastingLeader } from './projects/outlast-leader.ts';
 import { admitCaller } from './admit-caller.ts';
 
 /**
@@ -72,9 +73,10 @@ export function createDispatch(
       return sendTo(destination.nodeId)(operation, input, { ...caller, user });
     }
     const here = (): Promise<unknown> => run(operation, input, caller);
-    if (destination === 'leader' && links !== null)
-      return onLeader(links, { operation, input, caller }, here, manager !== null);
-    return here();
+    if (destination !== 'leader' || links === null) return here();
+    const call = { operation, input, caller };
+    const response = await onLeader(links, call, here, manager !== null);
+    return manager === null ? response : outlastingLeader(context, call, response);
   };
 
   const dispatch: Dispatch = async (operation, read, caller) => {

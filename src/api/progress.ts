@@ -1,5 +1,7 @@
 import {
+  listOf,
   named,
+  nullable,
   number,
   object,
   oneOf,
@@ -9,7 +11,22 @@ import {
   text,
   variants,
 } from '../base/shape.ts';
-import type { ChangeEvent, ProgressEvent } from '../model/progress.ts';
+import type { AwaitedChange, ChangeEvent, ProgressEvent } from '../model/progress.ts';
+
+const awaitedChange: Shape<AwaitedChange> = named(
+  'AwaitedChange',
+  'What a stored change waits for. The leader sends this to other managers, and clients can ignore it.',
+  struct<AwaitedChange>({
+    projectName: text,
+    services: listOf(text),
+    slot: optional(number),
+    releaseId: optional(text),
+    fromRevision: number,
+    updating: listOf(text),
+    goal: oneOf('created', 'started', 'healthy', 'stopped', 'removed', 'restarted'),
+    timeoutMs: nullable(number),
+  }),
+);
 
 export const changeEvent: Shape<ChangeEvent> = named(
   'ChangeEvent',
@@ -25,6 +42,7 @@ export const changeEvent: Shape<ChangeEvent> = named(
       details: optional(text),
       currentBytes: optional(number),
       totalBytes: optional(number),
+      awaited: optional(awaitedChange),
     }),
     warning: object({ kind: oneOf('warning'), code: text, message: text }),
     done: object({ kind: oneOf('done') }),

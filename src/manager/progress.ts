@@ -13,6 +13,7 @@ import {
   judgeGoal,
   leftOnLostNodes,
   skippedIn,
+  updatingOf,
 } from '../cluster/decide/goals.ts';
 import { Proof } from './proof.ts';
 import type { AskNodes } from './responses.ts';
@@ -35,9 +36,8 @@ export async function* followProgress(
   parts: Parts,
   scope: Scope,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
-  const updating = servicesOfProject(parts.store.view(), scope.projectName)
-    .filter((one) => one.update?.state === 'updating')
-    .map((one) => one.name);
+  const updating =
+    scope.updating ?? updatingOf(servicesOfProject(parts.store.view(), scope.projectName));
   yield* followGoal(parts, { ...scope, updating });
   if (scope.signal.aborted) return;
   if (isToRun(scope.goal))

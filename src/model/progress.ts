@@ -17,6 +17,20 @@ export type ProgressEvent = {
   readonly details?: string;
   readonly currentBytes?: number;
   readonly totalBytes?: number;
+  /** Only between managers, and only in the first line after the change was stored. */
+  readonly awaited?: AwaitedChange;
+};
+
+/** What a call waits for after it has stored its change. With this, another manager can do the waiting. */
+export type AwaitedChange = {
+  readonly projectName: string;
+  readonly services: readonly string[];
+  readonly slot?: number | undefined;
+  readonly releaseId?: string | undefined;
+  readonly fromRevision: number;
+  readonly updating: readonly string[];
+  readonly goal: Goal;
+  readonly timeoutMs: number | null;
 };
 
 /**

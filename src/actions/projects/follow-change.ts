@@ -1,7 +1,8 @@
 import { AppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
+import { updatingOf } from '../../cluster/decide/goals.ts';
 import type { ControlResponse } from '../../manager/control.ts';
-import type { ChangeEvent, Goal } from '../../model/progress.ts';
+import type { AwaitedChange, ChangeEvent, Goal } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import { explainingSilence } from './explain-silence.ts';
@@ -21,28 +22,40 @@ export async function* follow(
   const result = await change(context);
   for (const warning of result.warnings)
     yield { kind: 'warning', code: warning.code, message: warning.message };
-  const { services, slot } = result;
+  const { services, slot, releaseId, revision: fromRevision } = result;
+  const updating = updatingOf(context.queries.services(projectName));
+  const awaited = { projectName, services, slot, releaseId, fromRevision, updating, goal, timeoutMs };
+  let isUntold = caller.via === 'peer';
+  for await (const event of awaitChange(context, caller.signal, awaited)) {
+    yield isUntold && event.kind === 'progress' ? { ...event, awaited } : event;
+    isUntold &&= event.kind !== 'progress';
+  }
+  yield { kind: 'done' };
+}
+
+/** Reports the progress of a stored change, until its goal is reached. */
+export async function* awaitChange(
+  context: ManagerContext,
+  signal: AbortSignal,
+  { timeoutMs, ...scope }: AwaitedChange,
+  elapsedMs: number = 0,
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const { projectName, services, slot, goal } = scope;
   const obstacles = (): string =>
     listed(context.control.obstacles({ projectName, services, slot, goal }));
   using late =
     // The leader ends a release that takes too long.
-    timeoutMs === null || result.releaseId !== undefined
+    timeoutMs === null || scope.releaseId !== undefined
       ? null
-      : timeout(context.clock, timeoutMs, () =>
+      : timeout(context.clock, Math.max(0, timeoutMs - elapsedMs), () =>
           timeoutError({ projectName, goal, timeoutMs, obstacles: obstacles() }),
         );
   const progress = context.control.progress({
-    projectName,
-    services,
-    slot,
-    releaseId: result.releaseId,
-    fromRevision: result.revision,
-    goal,
-    signal: late === null ? caller.signal : AbortSignal.any([caller.signal, late]),
+    ...scope,
+    signal: late === null ? signal : AbortSignal.any([signal, late]),
   });
   yield* explainingSilence(progress, context.clock, obstacles);
   if (late?.aborted === true) throw late.reason;
-  yield { kind: 'done' };
 }
 
 /** A route can get another port while its containers stay. Nodes only check that port once they have the route. */
@@ -63,13 +76,14 @@ export async function* awaitRoutedPorts(
     .tasks(name)
     .filter((one) => services.has(one.serviceName) && one.status.closedPort !== undefined);
   if (closed.length === 0) return;
-  const awaited = {
-    revision: Math.max(...closed.map((one) => one.version)),
+  yield* awaitChange(context, caller.signal, {
+    projectName: name,
     services: [...new Set(closed.map((one) => one.serviceName))],
-    warnings: [],
-  };
-  for await (const event of follow(context, caller, name, 'healthy', timeoutMs, async () => awaited))
-    if (event.kind !== 'done') yield event;
+    fromRevision: Math.max(...closed.map((one) => one.version)),
+    updating: updatingOf(context.queries.services(name)),
+    goal: 'healthy',
+    timeoutMs,
+  });
 }
 
 function timeoutError({

@@ -75,7 +75,7 @@ const statusOfStopped = async (): Promise<string> =>
     await witness.ok(['node', 'ls', '--filter', `name=${stopped.name}`, '--format', '{{.Status}}'])
   ).trim();
 
-test('a leader that is told to stop hands over, and keeps its containers', async () => {
+test('a leader that is told to stop hands over, and keeps its containers, and `up` goes on', async () => {
   const sleeper = {
     image: 'busybox',
     command: 'sleep 3600',
@@ -91,11 +91,35 @@ test('a leader that is told to stop hands over, and keeps its containers', async
   );
   stopped = lab.machines.find((one) => listed.includes(`${one.name} Leader`));
   witness = lab.machines.find((one) => one !== stopped);
+  const slow = {
+    ...sleeper,
+    healthcheck: {
+      test: 'test -e /ready',
+      interval: '200ms',
+      start_period: '5m',
+      start_interval: '200ms',
+    },
+    deploy: { placement: { constraints: [`node.hostname==${witness.name}`] } },
+  };
+  const up = witness.run(['compose', '-p', 'late', '-f', '-', 'up', '-d', '--wait'], {
+    input: JSON.stringify({ services: { slow } }),
+  });
+  await eventually(
+    () => witness.run(['exec', 'late-slow-1', 'true']),
+    ({ code }) => code === 0,
+  );
   await stopDaemon(stopped);
   expect(stopped.log(50)).not.toMatch(/not-announced|not-handed-over/);
   // Longer than a new leader waits for a node that is lost.
   await sleep(7_000);
   expect(await statusOfStopped()).toBe('Ready');
+  expect(await Promise.race([up, sleep(0, 'waiting')])).toBe('waiting');
+  await witness.ok(['exec', 'late-slow-1', 'touch', '/ready']);
+  const { code, stderr } = await up;
+  expect([code, stderr.match(/\w+$/gm)], stderr).toEqual([
+    0,
+    ['Creating', 'Created', 'Starting', 'Started', 'Waiting', 'Healthy'],
+  ]);
   await startDaemon(stopped);
   expect(await runningTasks(witness, 'app')).toEqual(before);
 }, 120_000);
