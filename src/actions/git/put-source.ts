@@ -2,7 +2,7 @@ import type { GitSettings, putGitSource } from '../../api/git.ts';
 import { AppError } from '../../base/app-error.ts';
 import { randomId } from '../../base/ids.ts';
 import type { ValueOf } from '../../base/shape.ts';
-import { constraintProblem } from '../../manager/build-nodes.ts';
+import { chooseBuildNode, constraintProblem } from '../../manager/build-nodes.ts';
 import { isReservedName } from '../../model/confine/names.ts';
 import { isPermitted } from '../../model/confine/permits.ts';
 import { pauseRecords, runAfterUpdate, type SettingsChange } from '../../model/git.ts';
@@ -31,7 +31,7 @@ type Put = {
 export async function putSource(
   context: ManagerContext,
   { project, update: isUpdate = false, body }: Put,
-  { user }: Caller,
+  { user, warn }: Caller,
 ): Promise<ValueOf<typeof putGitSource.response.shape>> {
   const { queries, records, daemon, random, clock } = context;
   checkProjectName(project);
@@ -98,6 +98,9 @@ export async function putSource(
     if ('reason' in next) return { run: null, noRunBecause: next.reason };
     return { run: requestRun(table, project, { ...next, trigger: 'update', createdMs }) };
   });
+  const { buildConstraints: constraints = [] } = body;
+  if (constraints.length > 0 && chooseBuildNode(queries.all('node'), { project, constraints }) === null)
+    warn(`DAEMON_GIT_FAILED: runs will fail until a ready node meets ${constraints.join(', ')}`);
   return { ...started, webhookUrl, webhookSecret, publicKey: key?.publicKey };
 }
 
@@ -117,7 +120,10 @@ function checkValues(body: GitSettings): void {
   for (const one of body.buildConstraints ?? []) {
     const problem = constraintProblem(one);
     if (problem !== null)
-      throw badRequest(`the constraint ${JSON.stringify(one)} is invalid: ${problem}`);
+      throw badRequest(
+        `the constraint ${JSON.stringify(one)} is invalid: ${problem}`,
+        'for example: node.labels.builds==true',
+      );
   }
   const outside = body.files?.find((one) => /^$|^\/|(?:^|\/)\.\.(?:\/|$)/.test(one));
   if (outside !== undefined)
@@ -209,6 +215,6 @@ function checkNew(project: string, exists: boolean, count: number): void {
     throw new AppError({ code: 'BASE_LIMIT', message: `there can be ${sourcesMax} repositories` });
 }
 
-function badRequest(message: string): AppError {
-  return new AppError({ code: 'DAEMON_BAD_REQUEST', message });
+function badRequest(message: string, hint?: string): AppError {
+  return new AppError({ code: 'DAEMON_BAD_REQUEST', message, hint });
 }

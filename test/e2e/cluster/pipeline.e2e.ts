@@ -159,8 +159,11 @@ test('a private repository is deployed with its token, variables and secrets, af
   expect(found).toBe('1shunter22 hello unset\n');
   expect(await third.ok(words('compose -p shop history'))).toContain(commit.slice(0, 12));
   expect(await third.ok(words('git ls'))).toMatch(
-    /shop +http:\S+ +\(default\) +webhook +\w{12} +deployed\n/,
+    /shop +http:\S+ +\(default\) +webhook +\w{12} +deployed +node.role==worker\n/,
   );
+  const elsewhere = await third.run(words('git update shop --build-constraint node.hostname==none'));
+  expect(elsewhere.stderr).toContain('runs will fail until a ready node meets node.hostname==none');
+  await third.ok(words(`git update shop ${placed}`));
   expect(await first.ok(words('service ls --format {{.Name}}'))).toBe('shop_web\n');
   const secret = /Webhook secret: (\S+)/.exec(printed)?.[1] ?? '';
   // Gitea only reaches this host's loopback. From there, its webhooks go to a manager that doesn't lead.

@@ -12,6 +12,7 @@ import {
   syncGitSource,
 } from '../../../api/git.ts';
 import { AppError } from '../../../base/app-error.ts';
+import { bytesSize, counted } from '../../../base/units.ts';
 import { type GitRun, stateText } from '../../../model/git.ts';
 import { formatFlag } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
@@ -97,12 +98,26 @@ async function list({ options }: Parsed, context: CliContext): Promise<void> {
     Triggers: triggersOf(one),
     Commit: one.lastRun?.commit?.slice(0, 12) ?? '',
     State: one.lastRun === null ? '' : stateText(one.lastRun),
+    Builds: buildSettingsOf(one),
     PublicKey: one.publicKey ?? '',
   }));
-  const all = { ...columns, PublicKey: 'PUBLIC KEY' };
-  await context.out.write(listText(options, { columns: all, shown: Object.keys(columns), rows }));
+  const all = { ...columns, Builds: 'BUILDS', PublicKey: 'PUBLIC KEY' };
+  const shown = [...Object.keys(columns), ...(rows.some((one) => one.Builds !== '') ? ['Builds'] : [])];
+  await context.out.write(listText(options, { columns: all, shown, rows }));
   for (const { project, problem } of sources)
     if (problem !== undefined) await context.err.write(`warning: ${project}: ${plainLine(problem)}\n`);
+}
+
+function buildSettingsOf({
+  buildCpus = 0,
+  buildMemoryBytes = 0,
+  buildConstraints = [],
+}: GitSource): string {
+  return [
+    ...(buildCpus > 0 ? [counted(buildCpus, 'CPU')] : []),
+    ...(buildMemoryBytes > 0 ? [bytesSize(buildMemoryBytes)] : []),
+    ...buildConstraints.map(plainLine),
+  ].join(', ');
 }
 
 function triggersOf({ hasWebhook, pollMs, pausedMs }: GitSource): string {
