@@ -30,6 +30,7 @@ import {
   type RebalanceStep,
 } from '../cluster/decide/rebalance.ts';
 import { decideRename } from '../cluster/decide/rename.ts';
+import { refuseStoppedOwners } from '../cluster/decide/stacks/stopped-owners.ts';
 import { decideReplica, type ReplicaCommand } from '../cluster/decide/replica.ts';
 import { decideRollback, type Rollback } from '../cluster/decide/rollback.ts';
 import { serviceRollback } from '../cluster/decide/service-change.ts';
@@ -180,7 +181,10 @@ export function createControl(options: {
   return {
     check: async (deployment) => {
       const view = store.view();
-      return { view, decision: refuseIfAny(decideUp(view, deployment, planner.idGenerator)) };
+      return {
+        view,
+        decision: starting(view, refuseIfAny(decideUp(view, deployment, planner.idGenerator))),
+      };
     },
     deploy: (deployment, checked) =>
       change((view, idGenerator) => {
@@ -214,9 +218,10 @@ export function createControl(options: {
         accepted(decideStack(view, { ...serviceRollback(view, one), missingFiles }, idGenerator)),
       ),
     stop: (one) => changeServices(one, (view) => withServices(decideStop(view, one))),
-    start: (one) => changeServices(one, (view) => decideStart(view, one)),
-    restart: (one) => changeServices(one, (view) => withServices(decideRestart(view, one))),
-    changeReplica: (one) => change((view) => withServices(decideReplica(view, one))),
+    start: (one) => changeServices(one, (view) => starting(view, decideStart(view, one))),
+    restart: (one) =>
+      changeServices(one, (view) => starting(view, withServices(decideRestart(view, one)))),
+    changeReplica: (one) => change((view) => starting(view, withServices(decideReplica(view, one)))),
     down: (one) => change((view) => decideDownWithWarnings(view, one)),
     scale: (one) =>
       changeServices({ ...one, services: Object.keys(one.replicas) }, (view) => {
@@ -266,6 +271,12 @@ export function createControl(options: {
     obstacles: (scope) => obstaclesOf(store.view(), scope),
     progress: (one) => followProgress(options, one),
   };
+}
+
+/** For the commands that start some containers without others. */
+function starting<Given extends Pick<Decision, 'changes'>>(view: View, decision: Given): Given {
+  refuseStoppedOwners(view, decision.changes);
+  return decision;
 }
 
 function begunRelease(view: View, changes: readonly Change[]): Pick<ControlResponse, 'releaseId'> {

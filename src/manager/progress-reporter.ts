@@ -162,8 +162,11 @@ export class ProgressReporter {
     const [last, former] = [this.#last.get(id), formerStatusOf(event)];
     const isSameRun = former?.startedMs === task.status.startedMs;
     // Only its limits have changed.
-    if (text === 'Started' && last === undefined && former?.state === 'running' && isSameRun)
+    if (text === 'Started' && last === undefined && former?.state === 'running' && isSameRun) {
+      const service = serviceOf(view, task);
+      if (service !== undefined && isAboutToStop(view, service, task)) return;
       yield* this.#line(id, 'Running');
+    }
     // An earlier command has created it.
     if (text === 'Created' && last === undefined && former?.desired === 'stopped')
       this.#last.set(id, text);

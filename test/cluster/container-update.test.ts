@@ -56,6 +56,10 @@ describe('`flotilla update`', () => {
     expect(ids()).toEqual(before);
   });
 
+  test('accepts the policy `no` with --rm', () => {
+    expect(() => update(created({ isAutoRemoved: true }), { restart: 'no' })).not.toThrow();
+  });
+
   test.for<[name: string, of: Parameters<typeof created>[0], change: ContainerUpdate, message: RegExp]>([
     ['an invalid policy', {}, { restart: 'often' }, /often is not a restart policy/],
     ['a policy with --rm', { isAutoRemoved: true }, { restart: 'always' }, /AutoRemove is enabled/],

@@ -6,7 +6,7 @@ import { decideRemoveTask } from '../../src/manager/control.ts';
 import type { Deployment } from '../../src/model/deployment.ts';
 import type { Service } from '../../src/model/project.ts';
 import { standaloneProject } from '../../src/model/standalone.ts';
-import { deployment, service, World } from './world.ts';
+import { dependsOn, deployment, service, World } from './world.ts';
 
 const run = { of: null, isAutoRemoved: false, hasInputOnce: false };
 
@@ -176,4 +176,23 @@ test('a container of `compose run` has no name of a service on its network', () 
   world.settle();
   const { attachments, containerId } = world.task('once');
   expect(attachments[0].aliases).toEqual(['once', containerId.slice(0, 12)]);
+});
+
+test('a container of `compose run` also waits for what its running dependency needs', () => {
+  const world = new World();
+  const db = service({ healthcheck: { test: ['CMD', 'true'] } });
+  const web = service({ depends_on: dependsOn({ db: 'service_healthy' }) });
+  world.behaviours['db'] = { health: 'healthy' };
+  world.up(deployment({ db, web }));
+  world.settle();
+  world.decide((view) => decideStop(view, { projectName: 'shop', services: ['db'], stopGraceMs: null }));
+  world.settle();
+  world.behaviours['db'] = { health: 'starting' };
+  const once = service({ container_name: 'once', depends_on: dependsOn({ web: 'service_started' }) });
+  world.up({ ...deployment({ db, web, once }), run: { ...run, of: 'test', service: 'once' } });
+  world.settle();
+  expect(world.task('once').status.state).toBe('prepared');
+  world.behaviours['db'] = { health: 'healthy' };
+  world.settle();
+  expect(world.task('once').status.state).toBe('running');
 });

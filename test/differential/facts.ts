@@ -45,8 +45,7 @@ export function factsOf(now: Outcome, before: Observation | undefined, way: Way)
     const identity =
       former === undefined ? 'new' : former === one.State.StartedAt ? 'kept' : 'started again';
     for (const [key, value] of leavesOf('', { ...sorted(one), identity }))
-      // Docker only updates the names of a stopped container at its next start. Until then, none of them resolves.
-      if (one.State.Running || !key.endsWith('.DNSNames')) add(`${plainName(one.Name)}.${key}`, value);
+      if (one.State.Running || !isSetAtStart(one, key)) add(`${plainName(one.Name)}.${key}`, value);
   }
   for (const name of now.volumes) add('volumes', name);
   for (const name of now.networks) add('networks', name);
@@ -70,6 +69,14 @@ export function factsOf(now: Outcome, before: Observation | undefined, way: Way)
   return facts;
 }
 
+/** Docker only updates these when a container starts. Until then, they have no effect. */
+function isSetAtStart({ HostConfig }: any, key: string): boolean {
+  return (
+    key.endsWith('.DNSNames') ||
+    (key === 'Config.Hostname' && HostConfig.NetworkMode.startsWith('container:'))
+  );
+}
+
 /** What says nothing about the result: hints, sizes, times, and waits, which only a slow container causes. */
 const chatter = / \(hint: .*\)|^Total reclaimed.*|^time="\S+" |.* (?:Waiting|Healthy)$/gm;
 /** Which containers use an object: Docker lists IDs, and Flotilla names. */
@@ -81,6 +88,7 @@ function linesOf(text: string): Set<string> {
       .replace(chatter, '')
       .replace(users, '')
       .replace(/(?<=^Going to remove ).*/m, (names) => names.split(', ').sort().join(', '))
+      .replace(/(?<=orphan containers \(\[)[^\]]*/, (names) => names.split(' ').sort().join(' '))
       .replace(/to the network/, 'to network')
       .match(/.+/g),
   );

@@ -1,4 +1,5 @@
 import type { Difference } from './compare.ts';
+import type { Outcome } from './facts.ts';
 import type { Step } from './steps.ts';
 
 export type Intended = {
@@ -6,7 +7,15 @@ export type Intended = {
   readonly text: string;
   readonly explains?: (one: Difference) => boolean;
   /** Whether Flotilla says that it takes another way than Docker. That ends the sequence. */
-  readonly parts?: (step: Step, stderr: string, earlier: readonly Step[]) => boolean;
+  readonly parts?: (ran: Ran) => boolean;
+};
+
+type Ran = {
+  readonly step: Step;
+  readonly earlier: readonly Step[];
+  /** That of Flotilla. */
+  readonly stderr: string;
+  readonly docker: Outcome;
 };
 
 export const intended: readonly Intended[] = [
@@ -30,7 +39,7 @@ export const intended: readonly Intended[] = [
       '`update`, because the file is the truth.',
     explains: ({ way, step, key }) =>
       way === 'command' &&
-      /^compose (?:up|run) /.test(step) &&
+      /^compose (?:-f \S+ )*(?:up|run) /.test(step) &&
       /\.HostConfig\.(?:Cpu|Memory|RestartPolicy)/.test(key),
   },
   {
@@ -47,20 +56,20 @@ export const intended: readonly Intended[] = [
     text:
       'If `flotilla compose up` replaces a container, it also replaces those that share its network, even with ' +
       '`--no-deps`. Docker Compose leaves them running without a network.',
-    parts: (step, stderr) =>
-      /^compose (?:up|run) .*(?: web| db)\b(?!=)/.test(step) &&
+    parts: ({ step, stderr }) =>
+      /^compose (?:up|run) .*(?: web| db| side true)\b(?!=)/.test(step) &&
       /app-(?:side|web)-1  Recreate/.test(stderr),
   },
   {
     text:
       'If a tool such as Watchtower has replaced a container whose network others share, `flotilla compose up` ' +
       'replaces them all, so that they share one network again.',
-    parts: (_, stderr, earlier) =>
+    parts: ({ stderr, earlier }) =>
       earlier.includes('recreate app-web-1') && stderr.includes('app-web-1  Recreate'),
   },
   {
     text: '`flotilla compose start` fails for a named service without containers, because nothing was started.',
-    parts: (step, stderr) =>
+    parts: ({ step, stderr }) =>
       /^compose start \w/.test(step) && /error \w+: .* has no container to start/.test(stderr),
   },
   {
@@ -74,9 +83,9 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      '`flotilla compose up` warns about a paused container, so that the other services are still deployed. ' +
+      '`flotilla compose up` and `run` warn about a paused container, so that the other services still start. ' +
       'Docker Compose fails.',
-    parts: (_, stderr) => stderr.includes('stays paused'),
+    parts: ({ stderr }) => stderr.includes('stays paused'),
   },
   {
     text: '`flotilla compose up --no-deps` only creates the networks and volumes that its services use.',
@@ -107,22 +116,24 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      "A container can't be created with the namespace of a missing container. If such a container already runs, " +
-      '`restart` refuses before it stops the container. In both cases, Docker only fails at the start.',
-    explains: ({ way, step, key, docker }) =>
-      way === 'command' &&
-      step.startsWith('compose restart') &&
-      (/^(?:app-side-1\.|stderr)/.test(key) || `${key}=${docker}` === 'exit=1'),
-    parts: (step, stderr) =>
-      step.includes('--network container:')
-        ? /no such container/i.test(stderr)
-        : stderr.includes('namespace of container: No such'),
+      'Flotilla refuses at once what Docker only notices at the next start: a missing network, or the namespace of a ' +
+      'missing or stopped container. So `restart` and `compose up` fail before they stop or replace anything.',
+    explains: ({ key, docker = '', flotilla = '' }) =>
+      key === 'stderr' && docker.includes('No such container') && flotilla.includes('Conflict'),
+    parts: ({ step, stderr, docker }) =>
+      (/^network connect|^create .*--network extra/.test(step) &&
+        docker.code === 0 &&
+        /not found|no such network/.test(stderr)) ||
+      (step.includes('--network container:') && /no such container/i.test(stderr)) ||
+      (docker.code !== 0 &&
+        !/^(?:start|recreate) /.test(step) &&
+        /(?:join\w*|share) \w+ namespace/.test(stderr)),
   },
   {
     text:
       '`flotilla rm` of one replica of several starts a new one, and says so, because the service still needs ' +
       'that replica.',
-    parts: (_, stderr) => stderr.includes('and a new one is created'),
+    parts: ({ stderr }) => stderr.includes('and a new one is created'),
   },
   {
     text: '`flotilla compose down` also removes the containers of `compose run`, so that nothing is left.',

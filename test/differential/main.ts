@@ -130,7 +130,8 @@ async function runOnce(
     const expected = factsOf(theirs[index], theirs[index - 1], way);
     engine.observer.beginStep();
     const ran = await engine.run(step);
-    if (intended.some(({ parts }) => parts?.(step, ran.stderr, steps.slice(0, index)))) break;
+    const both = { step, earlier: steps.slice(0, index), stderr: ran.stderr, docker: theirs[index] };
+    if (intended.some(({ parts }) => parts?.(both))) break;
     const look = async (): Promise<Difference[]> => {
       ours[index] = { ...ran, ...(await engine.observer.look(pathsOf(done))) };
       return differencesOf({ way, step }, expected, factsOf(ours[index], ours[index - 1], way));

@@ -80,3 +80,29 @@ test('a container that ends before it is reported as running has still started',
     'shop-job-1': 'Creating Created Starting Started Exited',
   });
 });
+
+test('a container is reported if it is replaced because the owner of its network was removed', async () => {
+  const one = cluster();
+  const file = { web: service(), side: service({ network_mode: 'service:web' }) };
+  await up(one, deployment(file));
+  const web = { projectName: 'shop', services: ['web'], stopGraceMs: null };
+  const { control } = one.manager;
+  const { revision } = await control.remove({ ...web, isStopping: true, removeVolumes: false });
+  const { signal } = new AbortController();
+  await Array.fromAsync(control.progress({ ...web, fromRevision: revision, goal: 'removed', signal }));
+  const lines = await up(one, deployment(file, { options: { services: ['web'] } }));
+  expect(lines['shop-side-1']).toContain(replaced);
+});
+
+test('a container whose limits were updated is not called running before it is replaced', async () => {
+  const one = cluster();
+  const side = service({
+    network_mode: 'service:web',
+    depends_on: dependsOn({ web: 'service_started' }, { restart: true }),
+  });
+  await up(one, deployment({ web: service(), side }));
+  const { containerId } = one.manager.queries.tasks('shop').find((task) => task.serviceName === 'side');
+  await one.manager.control.updateContainer(containerId, { restart: 'always' });
+  const lines = await up(one, deployment({ web: service({ command: ['new'] }), side }));
+  expect(lines['shop-side-1']).toBe(`Stopping Stopped ${replaced}`);
+});

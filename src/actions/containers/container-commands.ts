@@ -11,7 +11,7 @@ import {
   stopContainer,
   waitForContainer,
 } from '../../api/containers.ts';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { knownSignal } from '../../engine/container/known-signal.ts';
 import { isUp } from '../../model/container.ts';
 import type { ControlResponse } from '../../manager/control.ts';
@@ -31,6 +31,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { signalNumber } from '../../os/spawn.ts';
 import { admitStart } from '../policy/admit.ts';
 import { checkOwners } from './joined-containers.ts';
+import { noteStart } from './failed-starts.ts';
 import { checkFreeName } from './free-name.ts';
 import { updateContainerAction } from './update-container.ts';
 import { startStandalone } from './start-standalone.ts';
@@ -146,7 +147,10 @@ async function start(context: ManagerContext, container: KnownContainer, caller:
   }
   await reach(context, caller, { ...container, action: 'start', options: stopOptionsOf({}) }, (scope) =>
     startConfirmed(context, { ...scope, isAlone: true }, caller.signal),
-  );
+  ).catch((error: unknown) => {
+    if (isAppError(error, 'ENGINE_NAMESPACE')) noteStart(context.engine, container.id, error);
+    throw error;
+  });
 }
 
 function standaloneTask({ queries }: ManagerContext, { id, nodeId }: KnownContainer): TaskObject | null {

@@ -40,11 +40,12 @@ export const containerActions: readonly Action[] = [
   action(removeContainer, (context, { name, force = false, volumes = false, release = false }, caller) =>
     remove(context, { reference: name, isForced: force, volumes, release }, caller),
   ),
-  action(removeNamedServices, async ({ engine, queries, manager, eventLog }, { body }, { signal }) => {
+  action(removeNamedServices, async (context, { body }, { signal }) => {
+    const { manager } = context;
     const { names, force = false, volumes = false } = body;
     if (manager === null) return { removed: [] };
     const how = { names, isForced: force, volumes, signal, removeServices: manager.control.remove };
-    return { removed: await removeWholeServices({ engine, queries, eventLog, ...how }) };
+    return { removed: await removeWholeServices({ ...context, ...how }) };
   }),
 ];
 

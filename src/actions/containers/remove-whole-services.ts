@@ -1,3 +1,5 @@
+import type { Clock } from '../../base/clock.ts';
+import { waitUntil } from '../../base/wait-until.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Control } from '../../manager/control.ts';
 import type { Queries } from '../../manager/queries.ts';
@@ -9,7 +11,10 @@ import { findContainer, isHere } from './summaries.ts';
 import type { EventLog } from '../events/event-log.ts';
 import { waitForRemoval } from './wait-for-removal.ts';
 
+const forgottenMsMax = 1_000;
+
 type Options = {
+  readonly clock: Clock;
   readonly eventLog: Pick<EventLog, 'expectKill'>;
   readonly engine: Engine;
   readonly queries: Queries;
@@ -56,6 +61,10 @@ export async function removeWholeServices(options: Options): Promise<readonly st
         waitForRemoval({ engine, queries, containerId, taskId: id, signal }),
       ),
   );
+  // Otherwise, the next `up` would report that it replaces them.
+  const isForgotten = (): boolean =>
+    whole.every(({ tasks }) => tasks.every(({ id }) => queries.get('task', id) === null));
+  await waitUntil(isForgotten, queries.onCommit, { clock: options.clock, msMax: forgottenMsMax });
   return names.filter((name) => removed.has(ids.get(name) ?? ''));
 }
 

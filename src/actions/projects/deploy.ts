@@ -135,11 +135,15 @@ export async function* up(
           context.queries.tasks(name).filter((one) => services.has(one.serviceName)),
           caller,
         );
+  const paused = (): ChangeEvent[] =>
+    pausedWarnings(pausedIn(context, { projectName: name, services: [...services] }));
+  // Nobody reads the events of a one-off container after its end.
+  if (deployment.run !== undefined) yield* paused();
   try {
     for await (const event of follow({ ...context, control }, caller, name, goal, timeoutMs, change)) {
       if (event.kind === 'done') yield* [...((await whenKept?.()) ?? []), ...(await warnings())];
       if (event.kind === 'done' && !isDryRun) {
-        yield* pausedWarnings(pausedIn(context, { projectName: name, services: [...services] }));
+        if (deployment.run === undefined) yield* paused();
         yield* routeEvents(context, { deployment, services: startedServices(deployment) }, caller);
         if (goal === 'healthy' && !isAtomic)
           yield* awaitRoutedPorts(context, caller, { name, services, timeoutMs });

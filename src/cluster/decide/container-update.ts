@@ -22,7 +22,7 @@ export function decideContainerUpdate(
   const task = taskOfContainer(view, containerId);
   const service = get(view, 'service', task?.serviceId ?? '');
   if (task === null || service === undefined) return [];
-  if (service.run?.isAutoRemoved === true && update.restart !== undefined)
+  if (service.run?.isAutoRemoved === true && (update.restart ?? 'no') !== 'no')
     throw new AppError({
       code: 'CLUSTER_KEY_REFUSED',
       message: 'Restart policy cannot be updated because AutoRemove is enabled for the container',

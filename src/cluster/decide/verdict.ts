@@ -69,15 +69,16 @@ function missingOwners(project: ProjectGraph, { name, spec }: ServiceObject): Fa
 /**
  * What a service waits for. After a reboot, a finished job is not run again, so the service waits for the
  * job's dependencies instead: with web → migrate (done) → db, db still starts before web.
+ * The container of `compose run` waits for all that its dependencies need, even if these are running.
  */
-function needsOf(project: ProjectGraph, { name, ignoredDependencies = [] }: ServiceObject): Edge[] {
+function needsOf(project: ProjectGraph, { name, run, ignoredDependencies = [] }: ServiceObject): Edge[] {
   const found: Edge[] = [];
   const seen = new Set([name]);
   for (const next of seen) {
     for (const edge of project.graph.needs.get(next) ?? []) {
       if (ignoredDependencies.includes(edge.to)) continue;
       found.push(edge);
-      if (isFinished(project, edge.to)) seen.add(edge.to);
+      if (run !== undefined || isFinished(project, edge.to)) seen.add(edge.to);
     }
   }
   return found;

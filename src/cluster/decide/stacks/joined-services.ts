@@ -12,7 +12,8 @@ export function joinedServices(view: View, projectName: string, changes: readonl
     changes.flatMap((change) => {
       if (change.kind !== 'put' || change.object.kind !== 'service') return [];
       const next = change.object;
-      return tasksOfService(view, next.id).some((task) => !isCurrent(task, next)) ? [next.name] : [];
+      const tasks = tasksOfService(view, next.id);
+      return tasks.length === 0 || tasks.some((task) => !isCurrent(task, next)) ? [next.name] : [];
     }),
   );
   if (replaced.size === 0) return [];
