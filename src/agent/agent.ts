@@ -212,7 +212,7 @@ export class Agent {
     this.#traffic.close();
     for (const driver of this.#drivers.values()) driver.close();
     await Promise.all([...this.#drivers.values()].map((driver) => driver.whenIdle()));
-    await this.#resources.whenIdle();
+    await this.#resources.close();
     await this.ingress.close();
     await this.#memory.flush();
     this.#options.session.close();

@@ -50,6 +50,7 @@ export class NodeNetwork {
   #isDeferred = false;
   /** The desired state may differ from what was last applied, or applying it failed. */
   #isStale = true;
+  #isClosed = false;
 
   constructor(options: NetworkOptions) {
     this.#options = options;
@@ -73,6 +74,7 @@ export class NodeNetwork {
   }
 
   sync(): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
     if (this.#queued !== null) return this.#queued;
     const before = this.#running ?? Promise.resolve();
     const next = before
@@ -143,13 +145,14 @@ export class NodeNetwork {
     if (trouble !== null) await apply();
   }
 
-  /** Resolves when nothing is under way. */
-  async whenIdle(): Promise<void> {
+  /** Finishes what is under way. Later requests, such as those of timers, apply nothing: the network has a new agent. */
+  async close(): Promise<void> {
     if (this.#isDeferred && this.#isStale) await this.sync().catch(() => undefined);
     while (this.#queued !== null || this.#running !== null) {
       const current = this.#queued ?? this.#running;
       await current?.catch(() => undefined);
       if (this.#queued === null) this.#running = null;
     }
+    this.#isClosed = true;
   }
 }

@@ -386,9 +386,9 @@ export class TaskResources {
     await this.#options.net.removeNamespace(containerId);
   }
 
-  /** Resolves when nothing is under way. */
-  async whenIdle(): Promise<void> {
-    await this.#network.whenIdle();
+  /** Finishes what is under way, and then leaves the network alone. */
+  async close(): Promise<void> {
+    await this.#network.close();
   }
 
   async #ensureVolumes({ refs, task }: AssignedTask): Promise<void> {

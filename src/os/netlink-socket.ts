@@ -147,6 +147,8 @@ export function openNetlink(family: number): NetlinkSocket {
   const encode = (
     messages: readonly NetlinkMessage[],
   ): { readonly bytes: Buffer; readonly first: number } => {
+    // NOTE: the number of a closed descriptor soon belongs to another socket, which would get these messages.
+    if (!isOpen) throw new AppError({ code: 'OS_NETLINK', message: 'netlink: the socket is closed' });
     const first = sequence + 1;
     const bytes = Buffer.concat(messages.map((message) => encodeMessage(message, (sequence += 1))));
     return { bytes, first };

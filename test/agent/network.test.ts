@@ -46,6 +46,19 @@ function networkOf(
 
 const member = (taskId: string, isInUse: boolean = false): NetworkMember => ({ taskId, isInUse });
 
+test('after it is closed, a late timer applies nothing', async () => {
+  const members = [member('first')];
+  const { network, inForce } = networkOf(members, new Set());
+  network.changed(expect.unreachable);
+  await network.close();
+  expect(inForce()).toEqual(['first']);
+  members.push(member('late'));
+  network.changed(expect.unreachable);
+  await new Promise((resolve) => setImmediate(resolve));
+  await network.ready();
+  expect(inForce()).toEqual(['first']);
+});
+
 describe("if one task's network configuration can't be applied", () => {
   test('only that task is excluded and gets the error; running containers keep their network', async () => {
     const members = [
