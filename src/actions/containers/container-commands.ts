@@ -32,7 +32,7 @@ import { signalNumber } from '../../os/spawn.ts';
 import { admitStart } from '../policy/admit.ts';
 import { checkOwners } from './joined-containers.ts';
 import { noteStart } from './failed-starts.ts';
-import { checkFreeName } from './free-name.ts';
+import { checkFreeName, nameReleased } from './free-name.ts';
 import { updateContainerAction } from './update-container.ts';
 import { startStandalone } from './start-standalone.ts';
 import { exitReported } from './watch-container.ts';
@@ -87,6 +87,7 @@ export const containerCommandActions: readonly Action[] = [
         code: 'CLUSTER_NAME_INVALID',
         message: 'Renaming a container with the same name as its current name',
       });
+    await nameReleased(context, to);
     checkFreeName(context, to);
     await context.control.rename(id, to);
     // The agent does the same; this waits for it.
