@@ -148,6 +148,7 @@ type ProgressOptions = {
   readonly slot?: number | undefined;
   readonly releaseId?: string | undefined;
   readonly fromRevision: number;
+  readonly judgedFrom?: number | undefined;
   readonly goal: Goal;
   readonly signal: AbortSignal;
 };
@@ -218,7 +219,12 @@ export function createControl(options: {
         accepted(decideStack(view, { ...serviceRollback(view, one), missingFiles }, idGenerator)),
       ),
     stop: (one) => changeServices(one, (view) => withServices(decideStop(view, one))),
-    start: (one) => changeServices(one, (view) => starting(view, decideStart(view, one))),
+    start: (one) =>
+      changeServices(one, (view) => {
+        const decision = decideStart(view, one);
+        // Otherwise the owners start first, and the end of a restore must not be refused.
+        return one.isAlone === true ? starting(view, decision) : decision;
+      }),
     restart: (one) =>
       changeServices(one, (view) => starting(view, withServices(decideRestart(view, one)))),
     changeReplica: (one) => change((view) => starting(view, withServices(decideReplica(view, one)))),

@@ -15,6 +15,8 @@ export type Scope = Pick<GoalScope, 'updating' | 'slot'> & {
   readonly projectName: string;
   readonly services: readonly string[];
   readonly fromRevision: number;
+  /** Earlier commits are only reported: what was reached then may have been lost since. */
+  readonly judgedFrom?: number | undefined;
   readonly goal: Goal;
   /** The leader decides about this release, and that replaces the goal. */
   readonly releaseId?: string | undefined;

@@ -60,6 +60,7 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ProgressE
   /** Whether to stop. A goal that is reached but not yet proven ends the loop later, unless a commit changes that. */
   const isOver = (view: View): boolean => {
     if (release !== null) return release.hasSucceeded(view);
+    if (view.revision < (scope.judgedFrom ?? 0)) return false;
     const verdict = judgeGoal(view, scope);
     if (verdict.kind !== 'open' && isDecided(view, scope.projectName) && isFinal(verdict))
       return proof.isComplete(view);

@@ -106,3 +106,27 @@ test('a container whose limits were updated is not called running before it is r
   const lines = await up(one, deployment({ web: service({ command: ['new'] }), side }));
   expect(lines['shop-side-1']).toBe(`Stopping Stopped ${replaced}`);
 });
+
+test('a manager that takes over the waiting does not count a goal that was reached and lost again', async () => {
+  const one = cluster();
+  const { control } = one.manager;
+  const scope = { projectName: 'shop', services: ['web'], goal: 'stopped' } as const;
+  await up(one, deployment({ web: service() }));
+  const { revision: fromRevision } = await control.stop({ ...scope, stopGraceMs: null });
+  const ended = (more) =>
+    Array.fromAsync(
+      control.progress({ ...scope, fromRevision, signal: new AbortController().signal, ...more }),
+    );
+  await ended({});
+  const { revision: judgedFrom } = await control.start(scope);
+  await ended({ goal: 'started', fromRevision: judgedFrom });
+  const order: string[] = [];
+  const late = ended({ judgedFrom }).then(() => order.push('late'));
+  await ended({});
+  order.push('replayed');
+  await new Promise((resolve) => setImmediate(resolve));
+  order.push('stop');
+  await control.stop({ ...scope, stopGraceMs: null });
+  await late;
+  expect(order).toEqual(['replayed', 'stop', 'late']);
+});

@@ -29,7 +29,7 @@ const refusal = {
 };
 
 test.for(['service:vpn', 'container:shop-vpn-1'])(
-  'no command starts a container in the network of a stopped one: %s',
+  'start, restart and up start nothing in the network of a stopped one: %s',
   async (mode) => {
     const { control, file } = await stopped(['app', 'vpn'], { network_mode: mode });
     await expect(control.start({ ...scope('app'), isAlone: true })).rejects.toMatchObject(refusal);

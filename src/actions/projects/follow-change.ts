@@ -37,7 +37,7 @@ export async function* follow(
 export async function* awaitChange(
   context: ManagerContext,
   signal: AbortSignal,
-  { timeoutMs, ...scope }: AwaitedChange,
+  { timeoutMs, ...scope }: AwaitedChange & { readonly judgedFrom?: number },
   elapsedMs: number = 0,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { projectName, services, slot, goal } = scope;

@@ -11,7 +11,7 @@ import type { Caller } from '../caller.ts';
 import { asManager, type Context } from '../context.ts';
 import { awaitChange, awaitRoutedPorts } from './follow-change.ts';
 
-/** After they have stored their change, these only wait for it. */
+/** Their result is that of the change that they store. The leader's closing warnings are lost with it. */
 const deployments: readonly Operation[] = [
   upProject,
   updateService,
@@ -72,7 +72,8 @@ async function* rest(
   const { signal } = caller;
   // This manager's copy of the store may lack the change.
   await context.links?.toLeader(callLeader, () => manager.store.read({ signal }), signal);
-  yield* awaitChange(manager, signal, awaited, context.clock.monotonicMs() - atMs);
+  const judgedFrom = manager.store.view().revision;
+  yield* awaitChange(manager, signal, { ...awaited, judgedFrom }, context.clock.monotonicMs() - atMs);
   const { projectName: name, services, timeoutMs } = awaited;
   if (awaited.goal === 'healthy' && awaited.releaseId === undefined)
     yield* awaitRoutedPorts(manager, caller, { name, services: new Set(services), timeoutMs });
@@ -80,5 +81,7 @@ async function* rest(
 }
 
 function isOfLostLeader(error: unknown): boolean {
-  return isAppError(error, 'WIRE_LOST') || isAppError(error, 'MANAGER_CLOSED');
+  return (
+    isAppError(error) && ['WIRE_LOST', 'MANAGER_CLOSED', 'MANAGER_OUTCOME_UNKNOWN'].includes(error.code)
+  );
 }

@@ -69,16 +69,21 @@ function missingOwners(project: ProjectGraph, { name, spec }: ServiceObject): Fa
 /**
  * What a service waits for. After a reboot, a finished job is not run again, so the service waits for the
  * job's dependencies instead: with web → migrate (done) → db, db still starts before web.
- * The container of `compose run` waits for all that its dependencies need, even if these are running.
+ * The container of `compose run` waits for all that its required dependencies need, even if these are running.
  */
-function needsOf(project: ProjectGraph, { name, run, ignoredDependencies = [] }: ServiceObject): Edge[] {
+function needsOf(
+  project: ProjectGraph,
+  { name, run, spec, ignoredDependencies = [] }: ServiceObject,
+): Edge[] {
   const found: Edge[] = [];
   const seen = new Set([name]);
+  const isDeep = run !== undefined && spec.depends_on !== undefined;
   for (const next of seen) {
     for (const edge of project.graph.needs.get(next) ?? []) {
       if (ignoredDependencies.includes(edge.to)) continue;
       found.push(edge);
-      if (run !== undefined || isFinished(project, edge.to)) seen.add(edge.to);
+      const isNeeded = edge.isRequired && project.services.get(edge.to)?.desired === 'running';
+      if ((isDeep && isNeeded) || isFinished(project, edge.to)) seen.add(edge.to);
     }
   }
   return found;

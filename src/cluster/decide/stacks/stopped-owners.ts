@@ -61,14 +61,19 @@ function isAnotherRun(before: ServiceObject | undefined, after: ServiceObject): 
 
 /** `choice`: `service:NAME`, or `container:` with a name or an ID. */
 function ownersOf(view: View, { projectName }: ServiceObject, choice: string): TaskObject[] {
-  const [kind, name] = choice.split(':');
+  const [kind, name = ''] = choice.split(':');
   const tasks =
     kind === 'container'
-      ? allOf(view, 'task').filter((one) => one.containerId === name || one.containerName === name)
+      ? containersNamed(allOf(view, 'task'), name)
       : kind === 'service'
         ? servicesOfProject(view, projectName).flatMap((one) =>
             one.name === name ? tasksOfService(view, one.id) : [],
           )
         : [];
   return tasks.filter((one) => !isLeaving(one));
+}
+
+function containersNamed(tasks: readonly TaskObject[], reference: string): TaskObject[] {
+  const named = tasks.filter((one) => one.containerName === reference);
+  return named.length > 0 ? named : tasks.filter((one) => one.containerId.startsWith(reference));
 }
