@@ -13,8 +13,8 @@ import {
   judgeGoal,
   leftOnLostNodes,
   skippedIn,
-  updatingOf,
 } from '../cluster/decide/goals.ts';
+import { updatingOf } from '../model/services/updating.ts';
 import { Proof } from './proof.ts';
 import type { AskNodes } from './responses.ts';
 import { watchSilence } from './silence.ts';

@@ -118,8 +118,8 @@ test('a manager that takes over the waiting does not count a goal that was reach
       control.progress({ ...scope, fromRevision, signal: new AbortController().signal, ...more }),
     );
   await ended({});
-  const { revision: judgedFrom } = await control.start(scope);
-  await ended({ goal: 'started', fromRevision: judgedFrom });
+  await ended({ goal: 'started', fromRevision: (await control.start(scope)).revision });
+  const judgedFrom = (await control.check(deployment({ web: service() }))).view.revision;
   const order: string[] = [];
   const late = ended({ judgedFrom }).then(() => order.push('late'));
   await ended({});

@@ -1,6 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
-import { updatingOf } from '../../cluster/decide/goals.ts';
+import { updatingOf } from '../../model/services/updating.ts';
 import type { ControlResponse } from '../../manager/control.ts';
 import type { AwaitedChange, ChangeEvent, Goal } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';

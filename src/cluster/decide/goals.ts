@@ -45,10 +45,6 @@ export type GoalScope = {
   readonly updating?: readonly string[];
 };
 
-export function updatingOf(services: readonly ServiceObject[]): string[] {
-  return services.filter((one) => one.update?.state === 'updating').map((one) => one.name);
-}
-
 export type GoalVerdict =
   | { readonly kind: 'reached' }
   | { readonly kind: 'open' }
