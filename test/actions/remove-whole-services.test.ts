@@ -28,6 +28,7 @@ async function removal(names: readonly string[], setup: Setup = {}): Promise<rea
     status: { state: 'removed' },
   }));
   const { nodes = 1, run, isForced = true, workingDir = '/shop' } = setup;
+  let commit = (): void => undefined;
   const queries = {
     all: () => Array.from({ length: nodes }),
     taskOfContainer: (id: string) => tasks.find((one) => one.id === id) ?? null,
@@ -38,15 +39,18 @@ async function removal(names: readonly string[], setup: Setup = {}): Promise<rea
         : kind === 'project'
           ? { workingDir }
           : (tasks.find((one) => one.id === id) ?? null),
-    onCommit: () => () => undefined,
+    onCommit: (listener) => ((commit = listener), () => undefined),
   } as unknown as Queries;
   const services: string[] = [];
   const removed = await removeWholeServices({
     eventLog: { expectKill: () => undefined },
+    clock: { after: () => () => undefined } as never,
     engine,
     queries,
     removeServices: async (one) => {
       services.push(...one.services);
+      // The store forgets the containers after they are gone.
+      setImmediate(() => ((tasks.length = 0), commit()));
       return { revision: 1, warnings: [] } as never;
     },
     names,
@@ -55,6 +59,7 @@ async function removal(names: readonly string[], setup: Setup = {}): Promise<rea
     signal: new AbortController().signal,
   });
   expect(services).toEqual(removed.length > 0 ? ['web'] : []);
+  expect(tasks).toHaveLength(removed.length > 0 ? 0 : 2);
   return removed;
 }
 
