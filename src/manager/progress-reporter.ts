@@ -204,6 +204,9 @@ export class ProgressReporter {
       this.#formerIds.set(id, idOf(others[0]));
     }
     const { status } = task;
+    // A replacement that never ran is withdrawn. Its line is that of the container that stays.
+    if (isLeaving(task) && status.startedMs === null && others.some((one) => !isLeaving(one)))
+      return null;
     if (isLeaving(task))
       return status.desired !== 'removed' || status.state === 'stopping' || status.state === 'running'
         ? 'Stopping'

@@ -130,3 +130,42 @@ test('a manager that takes over the waiting does not count a goal that was reach
   await late;
   expect(order).toEqual(['replayed', 'stop', 'late']);
 });
+
+test('a failed update does not say that the containers that it has not reached are stopping', async () => {
+  const one = cluster();
+  const { control } = one.manager;
+  const deploy = {
+    resources: {},
+    placement: {},
+    replicas: 3,
+    update_config: { parallelism: 1, order: 'start-first' },
+  };
+  const web = (more = {}) => service({ deploy, healthcheck: { test: ['CMD', 'true'] }, ...more });
+  one.sim.behaviours['web'] = { health: 'healthy' };
+  await up(one, deployment({ web: web() }));
+  const step = one.sim.step.bind(one.sim);
+  one.sim.step = (task, ...given) => {
+    const status = step(task, ...given);
+    return task.rollout !== undefined && status.state === 'running'
+      ? { ...status, health: 'unhealthy' }
+      : status;
+  };
+  const { services, revision: fromRevision } = await control.deploy(
+    deployment({ web: web({ command: ['new'] }) }),
+  );
+  const { signal } = new AbortController();
+  const lines: string[] = [];
+  const follow = async () => {
+    for await (const { id, text } of control.progress({
+      projectName: 'shop',
+      services,
+      fromRevision,
+      goal: 'started',
+      signal,
+    }))
+      lines.push(`${id} ${text}`);
+  };
+  await expect(follow()).rejects.toMatchObject({ code: 'CLUSTER_UPDATE_FAILED' });
+  expect(lines).toContain('Container shop-web-3 Recreate');
+  expect(lines.filter((line) => line.includes('Stopp'))).toEqual([]);
+});
