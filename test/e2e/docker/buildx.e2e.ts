@@ -178,7 +178,8 @@ test.for(['SIGINT', 'SIGKILL'] as const)(
     await expect.poll(() => output, { timeout: 30_000 }).toMatch(/\d begun\n/);
     child.kill(signal);
     await once(child, 'close');
-    expect(await world.leftovers()).toEqual([]);
+    // The client does not wait for the daemon to remove the step's rules.
+    await expect.poll(world.leftovers, { timeout: 30_000 }).toEqual([]);
   },
 );
 
