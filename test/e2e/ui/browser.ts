@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import type { Machine } from '../../lab/machine.ts';
+import { eventually } from '../product/world.ts';
 import { needDebian } from '../programs.ts';
 
 const program = '/usr/lib/chromium/chromium';
@@ -13,10 +14,18 @@ const phone = { width: 390, height: 780 };
 export async function startBrowser(machine?: Machine): Promise<Browser> {
   await needDebian(`${program}=chromium`, '/usr/share/fonts/opentype/inter=fonts-inter');
   const executablePath = machine === undefined ? program : join(machine.dir, 'chromium');
-  if (machine !== undefined)
+  if (machine !== undefined) {
     writeFileSync(executablePath, `#!/bin/sh\nexec ${join(machine.dir, 'shell')} ${program} "$@"\n`, {
       mode: 0o755,
     });
+    // Chromium aborts its connections when an address of the machine changes. So the daemon has made its links
+    // before the browser starts, and the kernel has confirmed their IPv6 addresses.
+    await machine.ok(['info']);
+    await eventually(
+      () => machine.shell('ip -6 -o address show tentative'),
+      (addresses) => addresses.trim() === '',
+    );
+  }
   return chromium.launch({
     executablePath,
     args: [
@@ -114,12 +123,24 @@ async function flawsOfView(page: Page, name: string): Promise<string[]> {
   await save('dark');
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize(phone);
-  await page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
-  const width = await page.evaluate<number>('document.documentElement.scrollWidth');
-  if (width > phone.width) flaws.push(`${width} px wide on a phone`);
+  flaws.push(...(await overflowOf(page)));
   await save('narrow');
   await page.setViewportSize(desktop);
   return flaws.map((one) => `${name}: ${one}`);
+}
+
+/** The page follows a new size within some frames, so only a width that stays is a flaw. */
+async function overflowOf(page: Page): Promise<string[]> {
+  const fits = `innerWidth === ${phone.width} && document.documentElement.scrollWidth <= innerWidth`;
+  try {
+    await eventually(() => page.evaluate<boolean>(fits), Boolean, 10_000);
+    return [];
+  } catch {
+    const wide = await page.evaluate<string[]>(`[...document.querySelectorAll('body *')]
+      .filter((one) => one.getBoundingClientRect().right > ${phone.width} && !one.closest('.table table'))
+      .map((one) => one.outerHTML.slice(0, 200))`);
+    return [`too wide for a phone: ${wide.slice(0, 3).join(', ')}`];
+  }
 }
 
 async function violations(
