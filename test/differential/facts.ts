@@ -25,6 +25,8 @@ const ofDaemon = new RegExp(
     '^NetworkSettings\\.(?:Sandbox\\w+|Networks\\.[^.]+\\.NetworkID)$',
     // Docker only fills these in after a rename, and never uses them.
     '\\.(?:bridge|none)\\.DNSNames$',
+    // A deprecated copy of the first network's address, which Docker keeps after a disconnect.
+    '^Config\\.MacAddress$',
     // Compose's version, and its bookkeeping.
     '^Config\\.Labels\\.com\\.docker\\.compose\\.(?!project$|service$|oneoff$|container-number$)',
     '^Config\\.Labels\\.(?:io\\.flotilla|org\\.opencontainers)\\.',
@@ -58,7 +60,7 @@ export function factsOf(now: Outcome, before: Observation | undefined, way: Way)
     // Docker also reports the end of a container whose creation has failed.
     const wasThere = before?.containers.some((one) => plainName(one.Name) === name) === true;
     if (shown.length > 0 && (wasThere || shown.join() !== 'destroy'))
-      add(`${name}.events`, shown.join(' '));
+      add(`${name}.events`, shown.join(' ').replace('destroy destroy', 'destroy'));
   }
   // Clients work on several containers at once, so the order of lines is left to chance.
   for (const line of linesOf(now.stdout)) add('stdout', line);

@@ -1,16 +1,17 @@
-import type { Difference } from './compare.ts';
+import type { Difference, Way } from './compare.ts';
 import type { Outcome } from './facts.ts';
 import type { Step } from './steps.ts';
 
 export type Intended = {
   /** The sentence in docs/migrating.md, which also gives the reason. */
   readonly text: string;
-  readonly explains?: (one: Difference) => boolean;
+  readonly explains?: (one: Difference, ran: Ran) => boolean;
   /** Whether Flotilla says that it takes another way than Docker. That ends the sequence. */
   readonly parts?: (ran: Ran) => boolean;
 };
 
 type Ran = {
+  readonly way: Way;
   readonly step: Step;
   readonly earlier: readonly Step[];
   /** That of Flotilla. */
@@ -54,32 +55,37 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      'If `flotilla compose up` replaces a container, it also replaces those that share its network, even with ' +
-      '`--no-deps`. Docker Compose leaves them running without a network.',
-    parts: ({ step, stderr }) =>
-      /^compose (?:up|run) .*(?: web| db| side true)\b(?!=)/.test(step) &&
-      /app-(?:side|web)-1  Recreate/.test(stderr),
+      'If `flotilla compose up` creates a container again, it also replaces those that share its network, even with ' +
+      '`--no-deps`. Docker Compose leaves them without a network.',
+    parts: ({ way, step, docker }) =>
+      way === 'command' &&
+      /^compose (?:up|run) /.test(step) &&
+      wasCreated(docker, 'web') &&
+      !wasCreated(docker, 'side') &&
+      containersOf(docker, 'side').length > 0,
   },
   {
     text:
-      'If a tool such as Watchtower has replaced a container whose network others share, `flotilla compose up` ' +
-      'replaces them all, so that they share one network again.',
-    parts: ({ stderr, earlier }) =>
-      earlier.includes('recreate app-web-1') && stderr.includes('app-web-1  Recreate'),
-  },
-  {
-    text: '`flotilla compose start` fails for a named service without containers, because nothing was started.',
-    parts: ({ step, stderr }) =>
-      /^compose start \w/.test(step) && /error \w+: .* has no container to start/.test(stderr),
+      '`flotilla compose start` fails for a named service without containers, because nothing was started. It does ' +
+      'not miss a dependency that `up --no-deps` has left out.',
+    parts: ({ way, step, stderr, earlier, docker }) =>
+      way === 'command' &&
+      step.startsWith('compose start') &&
+      (/error \w+: .* has no container to start/.test(stderr)
+        ? step !== 'compose start'
+        : docker.stderr.includes('is missing dependency') &&
+          earlier.some((one) => one.includes('--no-deps'))),
   },
   {
     text:
       '`prune` keeps the stopped containers that `flotilla compose up` has created, because a completed migration ' +
       'would otherwise run again.',
-    explains: ({ way, step, key, docker }) =>
-      way === 'command' &&
-      step === 'container prune -f' &&
-      (key === 'stdout' ? docker?.includes('app-') === true : /^app-\w+-\d\./.test(key)),
+    explains: ({ way, step, key, docker = '' }, { earlier }) => {
+      const renamed = earlier.flatMap((one) => /^rename app-\S+ (\w+)/.exec(one)?.[1] ?? []);
+      const isOfService = (name: string): boolean => /^app-\w+-\d$/.test(name) || renamed.includes(name);
+      const names = key === 'stdout' ? docker.split(' + ') : [key.split('.')[0]];
+      return way === 'command' && step === 'container prune -f' && names.some(isOfService);
+    },
   },
   {
     text:
@@ -116,18 +122,33 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      'Flotilla refuses at once what Docker only notices at the next start: a missing network, or the namespace of a ' +
-      'missing or stopped container. So `restart` and `compose up` fail before they stop or replace anything.',
-    explains: ({ key, docker = '', flotilla = '' }) =>
-      key === 'stderr' && docker.includes('No such container') && flotilla.includes('Conflict'),
+      'Flotilla refuses at once what Docker only notices at the next start: a missing network, a network for a ' +
+      "container that can't have one, or the namespace of a missing or stopped container. So `restart` and " +
+      '`compose up` fail before they stop or replace anything.',
+    explains: ({ step, key, docker = '', flotilla = '' }) =>
+      key === 'stderr' &&
+      // The request has two faults, and each side names the one that it notices first.
+      ((docker.includes('No such container') && flotilla.includes('Conflict')) ||
+        (/^network (?:dis)?connect/.test(step) &&
+          /container sharing network|\(none\) mode|is not connected/.test(docker) &&
+          flotilla.includes('network extra not found'))),
     parts: ({ step, stderr, docker }) =>
       (/^network connect|^create .*--network extra/.test(step) &&
         docker.code === 0 &&
+        /not found|no such network|cannot be connected to/.test(stderr)) ||
+      (docker.stderr.includes('networking: network extra not found') &&
+        step.startsWith('run ') &&
         /not found|no such network/.test(stderr)) ||
-      (step.includes('--network container:') && /no such container/i.test(stderr)) ||
+      ((/--(?:network|pid) container:/.test(step) ||
+        (step.startsWith('recreate ') && /namespace.*No such container/.test(docker.stderr))) &&
+        /no such container/i.test(stderr)) ||
       (docker.code !== 0 &&
         !/^(?:start|recreate) /.test(step) &&
         /(?:join\w*|share) \w+ namespace/.test(stderr)),
+  },
+  {
+    text: 'A container can be killed while a paused one shares its processes. With cgroup v1, Docker fails to do that.',
+    parts: ({ docker }) => docker.stderr.includes('did not receive an exit event'),
   },
   {
     text:
@@ -183,3 +204,15 @@ export const intended: readonly Intended[] = [
     },
   },
 ];
+
+function containersOf({ containers }: Outcome, service: string): readonly any[] {
+  return containers.filter(
+    ({ Config: { Labels } }) =>
+      Labels['com.docker.compose.service'] === service &&
+      Labels['com.docker.compose.oneoff'] === 'False',
+  );
+}
+
+function wasCreated({ events }: Outcome, service: string): boolean {
+  return events.some(({ action, name }) => action === 'create' && name.endsWith(`app-${service}-1`));
+}

@@ -122,16 +122,22 @@ async function runOnce(
   const ours: Outcome[] = [];
   /** A difference that stays is only reported after the step that has caused it. */
   let known = new Set<string>();
-  const isNew = (one: Difference): boolean =>
-    !known.has(textOf(one)) && !intended.some(({ explains }) => explains?.(one));
   for (const [index, step] of steps.entries()) {
     counts.steps += 1;
     const done = steps.slice(0, index + 1);
     const expected = factsOf(theirs[index], theirs[index - 1], way);
     engine.observer.beginStep();
     const ran = await engine.run(step);
-    const both = { step, earlier: steps.slice(0, index), stderr: ran.stderr, docker: theirs[index] };
+    const both = {
+      way,
+      step,
+      earlier: steps.slice(0, index),
+      stderr: ran.stderr,
+      docker: theirs[index],
+    };
     if (intended.some(({ parts }) => parts?.(both))) break;
+    const isNew = (one: Difference): boolean =>
+      !known.has(textOf(one)) && !intended.some(({ explains }) => explains?.(one, both));
     const look = async (): Promise<Difference[]> => {
       ours[index] = { ...ran, ...(await engine.observer.look(pathsOf(done))) };
       return differencesOf({ way, step }, expected, factsOf(ours[index], ours[index - 1], way));

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { eventually, home } from '../e2e/product/world.ts';
 import { clientVersions, type Engine } from './engines.ts';
@@ -10,6 +11,7 @@ import { files, pathsOf, type Step } from './steps.ts';
 import { undisturbed } from './undisturbed.ts';
 
 const dir = join(home, '.cache', 'differential');
+const signalMs = 1000;
 
 /** Returns Docker's outcome of each step. Docker runs a sequence only once, and is only started for that. */
 export function recorder(
@@ -43,6 +45,8 @@ async function record(docker: Engine, steps: readonly Step[]): Promise<Outcome[]
   for (const [index, step] of steps.entries()) {
     docker.observer.beginStep();
     const { code, stdout, stderr } = await docker.run(step);
+    // The command returns before the signal has had its effect.
+    if (step.startsWith('kill -s')) await setTimeout(signalMs);
     const paths = pathsOf(steps.slice(0, index + 1));
     outcomes.push({
       ...(await eventually(() => docker.observer.look(paths), isAtRest)),
