@@ -30,7 +30,7 @@ import {
   type RebalanceStep,
 } from '../cluster/decide/rebalance.ts';
 import { decideRename } from '../cluster/decide/rename.ts';
-import { refuseStoppedOwners } from '../cluster/decide/stacks/stopped-owners.ts';
+import { refuseLostOwners, refuseStoppedOwners } from '../cluster/decide/stacks/stopped-owners.ts';
 import { decideReplica, type ReplicaCommand } from '../cluster/decide/replica.ts';
 import { decideRollback, type Rollback } from '../cluster/decide/rollback.ts';
 import { serviceRollback } from '../cluster/decide/service-change.ts';
@@ -182,10 +182,9 @@ export function createControl(options: {
   return {
     check: async (deployment) => {
       const view = store.view();
-      return {
-        view,
-        decision: starting(view, refuseIfAny(decideUp(view, deployment, planner.idGenerator))),
-      };
+      const decision = refuseIfAny(decideUp(view, deployment, planner.idGenerator));
+      refuseStoppedOwners(view, decision.changes);
+      return { view, decision };
     },
     deploy: (deployment, checked) =>
       change((view, idGenerator) => {
@@ -222,8 +221,7 @@ export function createControl(options: {
     start: (one) =>
       changeServices(one, (view) => {
         const decision = decideStart(view, one);
-        // Otherwise the owners start first, and the end of a restore must not be refused.
-        return one.isAlone === true ? starting(view, decision) : decision;
+        return one.isRestore === true ? decision : starting(view, decision);
       }),
     restart: (one) =>
       changeServices(one, (view) => starting(view, withServices(decideRestart(view, one)))),
@@ -279,8 +277,9 @@ export function createControl(options: {
   };
 }
 
-/** For the commands that start some containers without others. */
-function starting<Given extends Pick<Decision, 'changes'>>(view: View, decision: Given): Given {
+/** For the commands that start existing containers. */
+function starting(view: View, decision: Decision): Decision {
+  refuseLostOwners(view, decision.changes);
   refuseStoppedOwners(view, decision.changes);
   return decision;
 }

@@ -1,4 +1,5 @@
 import { compareText } from '../base/compare-text.ts';
+import { servicesToStart, type StartOptions } from '../cluster/decide/commands.ts';
 import { type DataKind, dataOf, findData } from '../cluster/decide/data.ts';
 import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
@@ -85,6 +86,8 @@ export type Queries = {
   readonly record: <Value>(of: Collection<Value>, key: string) => RecordObject<Value> | null;
   readonly records: <Value>(of: Collection<Value>) => readonly RecordObject<Value>[];
   readonly services: (projectName: string) => readonly ServiceObject[];
+  /** The named services and their dependencies. Errors: those of `servicesToStart`. */
+  readonly servicesToStart: (options: StartOptions) => readonly ServiceObject[];
   /** The tasks of one project, or all (null). Sorted by project, service and slot. */
   readonly tasks: (projectName: string | null) => readonly TaskObject[];
   /** The tasks of a project, and those of its guests (model/services/compose-labels.ts) as if they were its own. */
@@ -190,6 +193,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     record: (of, key) => recordOf(store.view(), of, key),
     records: (of) => recordsOf(store.view(), of),
     services: (projectName) => servicesOfProject(store.view(), projectName),
+    servicesToStart: (options) => servicesToStart(store.view(), options),
     tasks: (projectName) => {
       const view = store.view();
       const tasks =

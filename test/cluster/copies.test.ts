@@ -15,6 +15,8 @@ import {
 import { decideDownWithGuests, decideUp } from '../../src/cluster/decide/docker-clients/take-over.ts';
 import { decideRename } from '../../src/cluster/decide/rename.ts';
 import { decideNetworkRemove } from '../../src/cluster/decide/resources.ts';
+import { refuseLostOwners } from '../../src/cluster/decide/stacks/stopped-owners.ts';
+import { composeHashOf } from '../../src/cluster/lower/compose-hash.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { allRouted } from '../../src/cluster/view/ingress.ts';
 import { decideRemoveTask } from '../../src/manager/control.ts';
@@ -299,6 +301,17 @@ describe.for([{ network_mode: 'service:vpn' }, { pid: 'service:vpn' }, { volumes
       );
     });
 
+    test("is replaced by `up` of it alone, and a tool's copy of the other stays", () => {
+      const { machine, shop } = deployed(services('0'));
+      machine.replace('shop-vpn-1', 'remove first');
+      const copy = machine.id('shop-vpn-1');
+      machine.deploy({ ...shop, options: { ...shop.options, services: ['app'], noDeps: true } });
+      const app = machine.task('shop-app-1');
+      expect(app?.joins).toEqual([copy]);
+      machine.deploy(shop);
+      expect([machine.id('shop-vpn-1'), machine.task('shop-app-1')]).toEqual([copy, app]);
+    });
+
     test("that can't be created without it fails at once, and the present one stays", () => {
       const { machine, shop } = deployed(services('0'));
       const app = machine.id('shop-app-1');
@@ -323,6 +336,48 @@ describe.for([{ network_mode: 'service:vpn' }, { pid: 'service:vpn' }, { volumes
     });
   },
 );
+
+describe('a container in the network of another', () => {
+  const services = (user = '0') => ({
+    vpn: service({ user }),
+    app: service({ network_mode: 'service:vpn' }),
+  });
+
+  test.for(['removed', 'replaced'])('is not restarted after a tool has %s that one', (what) => {
+    const { machine } = deployed(services());
+    const former = machine.id('shop-vpn-1');
+    if (what === 'removed') machine.remove('shop-vpn-1');
+    else machine.replace('shop-vpn-1', 'remove first');
+    const changes = decideRestart(machine.view, { ...all, services: ['vpn'], withDependents: true });
+    expect(() => refuseLostOwners(machine.view, changes)).toThrow(
+      `joining network namespace of container: No such container: ${former}`,
+    );
+  });
+
+  test("that is a tool's copy is only replaced once along with that one", () => {
+    const { machine, shop } = deployed(services());
+    const joins = [machine.id('shop-vpn-1')];
+    const own = machine.service('app');
+    machine.replace('shop-app-1', 'remove first', {
+      network_mode: `container:${joins[0]}`,
+      networks: {},
+      labels: {
+        'com.docker.compose.project': 'shop',
+        'com.docker.compose.service': 'app',
+        'com.docker.compose.container-number': '1',
+        'com.docker.compose.config-hash': composeHashOf(own, { joins }),
+      },
+    });
+    const copy = machine.id('shop-app-1');
+    machine.deploy(shop);
+    expect(machine.id('shop-app-1')).toBe(copy);
+    machine.deploy(deployment(services('1')));
+    const successor = machine.task('shop-app-1');
+    expect(successor?.joins).toEqual([machine.id('shop-vpn-1')]);
+    machine.deploy(deployment(services('1')));
+    expect(machine.id('shop-app-1')).toBe(successor?.containerId);
+  });
+});
 
 test('a command only touches the services of its files', () => {
   const { machine } = deployed({ web: service(), debug: service() });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decideRemove, decideStart } from '../../src/cluster/decide/commands.ts';
+import { decideRemove, decideStart, servicesToStart } from '../../src/cluster/decide/commands.ts';
 import { deployed, down } from './shop.ts';
 import { dependsOn, service, type World } from './world.ts';
 
@@ -38,4 +38,13 @@ test('start fails if it has no container to start', () => {
   expect(start(without('web'), { services: ['web'], fileServices: ['web'] })).toThrow(
     'service "web" has no container to start',
   );
+});
+
+test('start reaches the dependencies of a dependency whose containers were removed', () => {
+  const needing = (name: string) => service({ depends_on: dependsOn({ [name]: 'service_started' }) });
+  const world = deployed({ db: service(), api: needing('db'), web: needing('api') });
+  world.decide((view) => decideRemove(view, { ...down, services: ['api'], isStopping: true }).changes);
+  world.settle();
+  const started = servicesToStart(world.view, { projectName: 'shop', services: ['web'] });
+  expect(started.map((one) => one.name).sort()).toEqual(['db', 'web']);
 });

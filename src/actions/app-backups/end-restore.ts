@@ -55,7 +55,7 @@ export async function endRestore(given: Command, project: string): Promise<Contr
   const leftovers = { phase: 'fetching' } as const;
   if (record.phase === 'done') {
     if (command.context.queries.services(project).length > 0)
-      started = await control.start({ projectName: project, services: [] });
+      started = await control.start({ projectName: project, services: [], isRestore: true });
     await note({ ...leftovers, created: [] });
   } else {
     if (record.phase === 'changing') {
@@ -127,7 +127,11 @@ async function undo(
     services.map((one) => one.name).filter((name) => former[name]?.isRunning === isRunning);
   const isPartly = names(false).length > 0;
   if (names(true).length > 0)
-    await control.start({ projectName: project, services: isPartly ? names(true) : [] });
+    await control.start({
+      projectName: project,
+      services: isPartly ? names(true) : [],
+      isRestore: true,
+    });
   if (isPartly) await control.stop({ ...all, services: names(false) });
 }
 

@@ -30,7 +30,6 @@ import { isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { signalNumber } from '../../os/spawn.ts';
 import { admitStart } from '../policy/admit.ts';
-import { checkOwners } from './joined-containers.ts';
 import { noteStart } from './failed-starts.ts';
 import { checkFreeName, nameReleased } from './free-name.ts';
 import { updateContainerAction } from './update-container.ts';
@@ -45,7 +44,6 @@ export const containerCommandActions: readonly Action[] = [
   managerAction(startContainer, (context, input, caller) =>
     onContainer(context, input, (container) => {
       if (container.state === 'paused') refusePaused([container.name]);
-      if (!isUp(container)) checkOwners(context, container.id);
       return start(context, container, caller);
     }),
   ),
@@ -56,7 +54,6 @@ export const containerCommandActions: readonly Action[] = [
     onContainer(context, input, async (container) => {
       const options = stopOptionsOf(input);
       await takeSlot(context, container, caller);
-      checkOwners(context, container.id);
       // After a start that has failed, a restart of its service would replace the container.
       if (['created', 'exited'].includes(container.state) && standaloneTask(context, container) !== null)
         await start(context, container, caller);
@@ -90,8 +87,11 @@ export const containerCommandActions: readonly Action[] = [
     await nameReleased(context, to);
     checkFreeName(context, to);
     await context.control.rename(id, to);
+    if (nodeId !== null) return {};
+    // An agent that doesn't know the new name yet would restore the old one.
+    await context.networkApplied(context.store.view().revision);
     // The agent does the same; this waits for it.
-    if (nodeId === null) await context.engine.containers.rename(id, to);
+    await context.engine.containers.rename(id, to);
     return {};
   }),
   updateContainerAction,

@@ -2,8 +2,8 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { namedContainersOf } from '../../model/services/borrowed.ts';
 import type { Service } from '../../model/project.ts';
-import type { ManagerContext } from '../context.ts';
-import { specOf, taskNamed } from './summaries.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import { taskNamed } from './summaries.ts';
 import { AppError } from '../../base/app-error.ts';
 import { defaultNetwork } from '../../model/standalone.ts';
 
@@ -25,7 +25,7 @@ export function missingContainers(
     );
   return services.flatMap(([name, service]) =>
     namedContainersOf(service).flatMap(({ key, reference }): Diagnostic[] => {
-      if (isOwn(reference) || taskNamed(queries, reference) !== null) return [];
+      if (isOwn(reference) || ownerNamed(queries, reference) !== null) return [];
       return [
         {
           severity: 'error',
@@ -47,7 +47,7 @@ export function missingContainers(
  */
 export function withResolvedContainers(queries: Queries, service: Service): Service {
   const owners = namedContainersOf(service).flatMap(({ key, reference }) => {
-    const owner = key.startsWith('volumes_from') ? null : taskNamed(queries, reference);
+    const owner = key.startsWith('volumes_from') ? null : ownerNamed(queries, reference);
     return owner === null ? [] : [[key, `container:${owner.containerId}`]];
   });
   const { external_links: links, networks = {} } = service;
@@ -59,25 +59,9 @@ export function withResolvedContainers(queries: Queries, service: Service): Serv
   };
 }
 
-/** Before a start on this node: the containers whose namespaces it joins still exist. Errors: ENGINE_CONTAINER_SPEC. */
-export function checkOwners({ queries, engine }: ManagerContext, containerId: string): void {
-  const task = engine.containers.get(containerId) === null ? null : queries.taskOfContainer(containerId);
-  const spec = task === null ? undefined : specOf(queries, task);
-  const names = { network_mode: 'network', pid: 'PID', ipc: 'IPC' } as const;
-  for (const key of ['network_mode', 'pid', 'ipc'] as const) {
-    const [, owner] = /^container:(.+)/.exec(spec?.[key] ?? '') ?? [];
-    if (owner !== undefined && taskNamed(queries, owner) === null)
-      throw new AppError({
-        code: 'ENGINE_CONTAINER_SPEC',
-        message: `joining ${names[key]} namespace of container: No such container: ${owner}`,
-        hint: `remove ${task?.containerName}, and create it again`,
-      });
-  }
-}
-
 function resolvedLink(queries: Queries, link: string): string {
   const [reference = '', alias = reference] = link.split(':');
-  const target = taskNamed(queries, reference);
+  const target = ownerNamed(queries, reference);
   if (target !== null)
     return target.containerName === reference ? link : `${target.containerName}:${alias}`;
   throw new AppError({
@@ -85,4 +69,9 @@ function resolvedLink(queries: Queries, link: string): string {
     message: `could not get container for ${reference}: No such container: ${reference}`,
     hint: 'flotilla ps -a lists all containers',
   });
+}
+
+/** The store knows a container for a moment after `rm` has returned. */
+function ownerNamed(queries: Queries, reference: string): TaskObject | null {
+  return taskNamed(queries, reference, (one) => one.desired !== 'removed');
 }

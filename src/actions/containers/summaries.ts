@@ -134,9 +134,13 @@ export function isHere(engine: Engine, reference: string): boolean {
 }
 
 /** Finds a task by the name, the ID, or a unique ID prefix of its container. */
-export function taskNamed(queries: Queries, given: string): TaskObject | null {
+export function taskNamed(
+  queries: Queries,
+  given: string,
+  isCandidate: (task: TaskObject) => boolean = () => true,
+): TaskObject | null {
   const reference = withoutSlash(given);
-  const tasks = queries.tasks(null);
+  const tasks = queries.tasks(null).filter(isCandidate);
   const exact = tasks.find((one) => one.containerName === reference || one.containerId === reference);
   if (exact !== undefined) return exact;
   const [only, ...others] = tasks.filter((one) => one.containerId.startsWith(reference));

@@ -67,7 +67,8 @@ export const projectActions: readonly Action[] = [
           goal,
           body.timeoutMs ?? null,
           async (parts) => {
-            refusePaused(pausedIn(context, { projectName, services: namesIn(context, selection) }));
+            const services = context.queries.servicesToStart(selection).map((one) => one.name);
+            refusePaused(pausedIn(context, { projectName, services }));
             await admitStart(context, caller, {
               projectName,
               services: (control) => control.start(selection),
@@ -153,14 +154,6 @@ function selectionOf(
   },
 ): Selection {
   return { projectName, services: body.services ?? [], fileServices: body.knownServices ?? null };
-}
-
-function namesIn(
-  { queries }: ManagerContext,
-  { projectName, services, fileServices }: Selection,
-): readonly string[] {
-  if (services.length > 0) return services;
-  return fileServices ?? queries.services(projectName).map((one) => one.name);
 }
 
 /** For a dry run, the control changes nothing. */
@@ -262,8 +255,11 @@ async function* reportingRestarts(
   change: AsyncIterable<ChangeEvent>,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const before = new Map(queries.tasks(projectName).map((one) => [one.id, one.status.startedMs]));
-  yield* change;
-  for (const { id, containerId, status } of queries.tasks(projectName))
-    if (before.has(id) && before.get(id) !== status.startedMs)
-      eventLog.addOfContainer(containerId, 'restart', {});
+  try {
+    yield* change;
+  } finally {
+    for (const { id, containerId, status } of queries.tasks(projectName))
+      if (before.has(id) && before.get(id) !== status.startedMs)
+        eventLog.addOfContainer(containerId, 'restart', {});
+  }
 }

@@ -6,6 +6,7 @@ import type { Service } from '../../model/project.ts';
 import {
   get,
   networksOfProject,
+  revisionsOfProject,
   servicesOfProject,
   tasksOfService,
   volumesOfProject,
@@ -60,6 +61,8 @@ export function decideStop(view: View, options: StopOptions): Change[] {
 export type StartOptions = Omit<StopOptions, 'stopGraceMs'> & {
   /** Only the named services start, whatever the state of their dependencies: `start CONTAINER`. */
   readonly isAlone?: boolean;
+  /** The end of a restore, which must not be refused for a single container. */
+  readonly isRestore?: boolean;
   /** See `withClaims`. */
   readonly takenPorts?: readonly number[];
 };
@@ -72,10 +75,15 @@ export function decideStart(
   view: View,
   options: StartOptions,
 ): { readonly changes: readonly Change[]; readonly services: readonly string[] } {
-  const services = chosen(view, options, options.isAlone !== true);
+  const services = servicesToStart(view, options);
   checkStart(view, services, options);
   const changes = services.flatMap((service) => startOne(view, service, options));
   return { changes, services: changes.length === 0 ? [] : services.map((one) => one.name).sort() };
+}
+
+/** Errors: CLUSTER_PROJECT_NOT_FOUND, CLUSTER_SERVICE_NOT_FOUND. */
+export function servicesToStart(view: View, options: StartOptions): ServiceObject[] {
+  return chosen(view, options, options.isAlone !== true);
 }
 
 function startOne(view: View, service: ServiceObject, options: StartOptions): Change[] {
@@ -101,12 +109,8 @@ export function decideRestart(
   options: StopOptions & { readonly withDependents: boolean },
 ): Change[] {
   const named = chosen(view, options, false);
-  const names = options.withDependents
-    ? withRestartedDependents(
-        specsOf(view, options.projectName),
-        named.map((one) => one.name),
-      )
-    : named.map((one) => one.name);
+  const asked = [...options.services, ...named.map((one) => one.name)];
+  const names = options.withDependents ? withRestartedDependents(specsOf(view, options), asked) : asked;
   return servicesOfProject(view, options.projectName)
     .filter((one) => names.includes(one.name) && one.desired !== 'removed' && mayTouch(one, options))
     .flatMap((service) => {
@@ -340,7 +344,7 @@ function chosen(
   refuseUnknown(services, options);
   const named = options.services.filter((name) => services.some((one) => one.name === name));
   if (named.length === 0 && options.services.length > 0) return [];
-  const selection = select(specsOf(view, options.projectName), { services: named, withDependencies });
+  const selection = select(specsOf(view, options), { services: named, withDependencies });
   // One-off containers are only included if they are named.
   const isMeant = (one: ServiceObject): boolean =>
     one.run?.of == null || options.services.includes(one.name);
@@ -357,11 +361,22 @@ function mayTouch(
   return services.includes(name) || fileServices?.includes(name) !== false;
 }
 
-function specsOf(view: View, projectName: string): { readonly services: Record<string, Service> } {
+/** With the services whose containers were removed, because dependencies lead through them. */
+function specsOf(
+  view: View,
+  { projectName, services }: Pick<StopOptions, 'projectName' | 'services'>,
+): { readonly services: Record<string, Service> } {
+  const deployed = Object.entries(revisionsOfProject(view, projectName)[0]?.services ?? {});
+  const unknown: Service = { command: null, entrypoint: null };
   return {
-    services: Object.fromEntries(
-      servicesOfProject(view, projectName).map((one) => [one.name, one.spec]),
-    ),
+    services: Object.fromEntries([
+      ...services.map((name) => [name, unknown]),
+      ...deployed.map(([name, one]) => [
+        name,
+        get(view, 'definition', one.definitionId)?.spec ?? unknown,
+      ]),
+      ...servicesOfProject(view, projectName).map((one) => [one.name, one.spec]),
+    ]),
   };
 }
 

@@ -80,6 +80,8 @@ function passOne(context: Context): Change[] {
     next.desired === 'prepared' &&
     verdict.kind === 'holds' &&
     mayStart(next) &&
+    // It would be started, and then restarted when its turn comes: see `restart` in stops.ts.
+    next.restartCount >= service.restartCount &&
     !isReplacedElsewhere(context) &&
     !hasLostPort(ports, next) &&
     holdOn(view, next) === undefined &&

@@ -85,7 +85,7 @@ function isOver({ view, service, tasks }: ServiceContext): boolean {
 
 function keep(context: ServiceContext): Orchestration {
   const { service, tasks, nowMs } = context;
-  const released = releaseSpared(service, tasks);
+  const released = releaseSpared(context);
   if (released.length > 0) return { changes: released, wakeAtMs: null };
   const slots = slotsOf(context);
   const held = heldBack(context, slots);

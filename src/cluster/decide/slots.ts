@@ -2,7 +2,7 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { UpdateVersion } from '../../model/service-update.ts';
 import { isAlive } from '../state/node-use.ts';
-import { taskOfContainer, type View } from '../state/view.ts';
+import type { View } from '../state/view.ts';
 import { type IdGenerator, unstored } from './draft.ts';
 import {
   freshStatus,
@@ -16,9 +16,7 @@ import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
 import type { Slot } from './update.ts';
 import { dependenciesHold } from './verdict.ts';
-import { isCopy } from './docker-clients/kept-copies.ts';
-import { namespaceServices } from './namespaces.ts';
-import { asVersionOf } from './versions.ts';
+import { followsOwner } from './stacks/lost-owners.ts';
 
 /** What is decided about one service: its containers, and the other services of its application. */
 export type ServiceContext = {
@@ -52,7 +50,7 @@ export function slotsOf(context: ServiceContext): FilledSlot[] {
     const current = staying.filter(
       (task) =>
         isCurrent(task, service) &&
-        !hasLostNamespace(context, task) &&
+        !followsOwner(context.view, service, task) &&
         !missesItsVolumes(context.view, service, task) &&
         !isToMove(context.view, service, task),
     );
@@ -88,30 +86,6 @@ export function isServing(task: TaskObject): boolean {
 /** The same for a container that may be stopping. */
 function hasServed(task: TaskObject): boolean {
   return isAlive(task) && task.rollout?.readyMs !== null && task.misplacedBecause === undefined;
-}
-
-/**
- * A container that shares the namespace or the volumes of a replaced container is replaced, too. A command on the other
- * container alone does not affect it: that leaves no container, or a tool's copy.
- */
-function hasLostNamespace({ project, service }: ServiceContext, task: TaskObject): boolean {
-  // A replacement would run a completed job again.
-  if (task.joins.length === 0 || task.isDone) return false;
-  const isStanding = (id: string): boolean => {
-    const owner = taskOfContainer(project.view, id);
-    return owner !== null && !isLeaving(owner);
-  };
-  if (task.joins.every(isStanding)) return false;
-  return namespaceServices(asVersionOf(service, task).spec).every(({ serviceName }) => {
-    const owner = project.services.get(serviceName);
-    const tasks = project.tasks.get(serviceName) ?? [];
-    return (
-      owner !== undefined &&
-      (owner.vacantSlots ?? []).length === 0 &&
-      tasks.some((one) => !isLeaving(one)) &&
-      !tasks.some((one) => isCopy(owner, one))
-    );
-  });
 }
 
 /** Which of two tasks in one slot stays: the one that is further ahead. */

@@ -22,6 +22,7 @@ import { severalWriterWarnings } from './locations/several-writers.ts';
 import { checkPathChanges } from './locations/changed-paths.ts';
 import { endedRuns } from './stacks/ended-runs.ts';
 import { joinedServices } from './stacks/joined-services.ts';
+import { isStranded } from './stacks/lost-owners.ts';
 import { resolveServiceNetworks } from './stacks/service-networks.ts';
 import { isGlobal } from './neighbours.ts';
 import { checkNodeVersions } from './node-versions.ts';
@@ -55,7 +56,7 @@ import { checkTakenPorts } from './taken-ports.ts';
 import { checkTemplates, keepsTemplates } from './stacks/template-checks.ts';
 import { isToRetry } from './update.ts';
 import { presentVersion, withVersion } from './versions.ts';
-import { ignoringOthers, wakeByDeployment, withoutSkipped } from './wake.ts';
+import { ignoringOthers, staysDone, wakeByDeployment, withoutSkipped } from './wake.ts';
 import { withRelease } from './releases/begin-release.ts';
 import { completeWithoutRunning } from './releases/one-offs.ts';
 import { withoutOverrides } from './container-update.ts';
@@ -273,7 +274,12 @@ function serviceChanges(
           existing,
           tasks,
         });
+  const isCutOff =
+    existing !== undefined &&
+    redeploy === undefined &&
+    tasks.some((one) => isStranded(view, existing, one) && !staysDone(existing, one, options));
   const isForced =
+    isCutOff ||
     ((options.forceRecreate || options.renewAnonVolumes) &&
       (options.alwaysRecreateDeps || input.selection.named.includes(name))) ||
     (options.alwaysRecreateDeps && !input.selection.named.includes(name));

@@ -29,17 +29,24 @@ export function wake(service: ServiceObject, tasks: readonly TaskObject[]): Chan
 export function wakeByDeployment(
   service: ServiceObject,
   tasks: readonly TaskObject[],
-  { noStart, noRerun = false }: DeploymentOptions,
+  options: DeploymentOptions,
 ): Change[] {
   // NOTE: `create` starts nothing, but recreates containers that could not be created.
-  const due = noStart ? tasks.filter((task) => task.status.state === 'rejected') : tasks;
+  const due = options.noStart ? tasks.filter((task) => task.status.state === 'rejected') : tasks;
   const failed = due.filter((task) => isToTryAgain(service, task));
-  const isKept = (task: TaskObject): boolean => task.isDone && (noRerun || isJob(service.spec));
-  const others = due.filter((task) => !isKept(task) && !failed.includes(task));
+  const others = due.filter((task) => !staysDone(service, task, options) && !failed.includes(task));
   return [
     ...failed.map((task) => patch<'task'>(task, { desired: 'removed', ...endOf(task) })),
     ...wake(service, others),
   ];
+}
+
+export function staysDone(
+  { spec }: ServiceObject,
+  task: TaskObject,
+  options: DeploymentOptions,
+): boolean {
+  return task.isDone && (options.noRerun === true || isJob(spec));
 }
 
 /** A container that has failed in an update is recreated, unless it may still be converting data. */

@@ -47,6 +47,7 @@ describe('cp', { timeout: 120_000 }, () => {
     command: sh -c 'cat /out/given /bound/given >/out/report; stat -c %a /tmp >>/out/report'
     volumes: ["out:/out", "./bound:/bound", "./fixed:/fixed:ro", "seeded:/var"]
     tmpfs: [/scratch]
+  sealed: {image: busybox, command: "true", read_only: true, volumes: ["out:/out"]}
 volumes: {out: {}, seeded: {}}`,
       { given: 'given\n', 'fixed/one': 'one\n' },
     );
@@ -56,6 +57,8 @@ volumes: {out: {}, seeded: {}}`,
     expect(read('bound/given')).toBe('given\n');
     expect(await fails('compose cp given job:/fixed/')).toContain('read-only');
     expect(await fails('compose cp given job:/scratch/')).toContain('/scratch is in memory');
+    expect(await fails('compose cp given sealed:/')).toContain('read-only');
+    await words('compose cp given sealed:/out/again');
     await words('compose up');
     await words('compose cp job:/out/report report');
     expect(read('report')).toBe('given\ngiven\n1777\n');
@@ -135,7 +138,7 @@ describe('one container of a project', { timeout: 120_000 }, () => {
   });
 
   test('starts and is updated whatever the state of its dependencies', async () => {
-    const { name, words, sh, read } =
+    const { name, words, fails, sh, read } =
       project(`  seed: {image: busybox, command: "sh -c 'echo seeded >>/log/runs'", volumes: ["./log:/log"]}
   db: {${sleeping}, healthcheck: {test: "test ! -e /sick", interval: 100ms, retries: 1, timeout: 60s}}
   web: {${sleeping}, environment: ["V=\${V:-1}"], depends_on: {db: {condition: service_healthy}, seed: {condition: service_completed_successfully}}}`);
@@ -147,6 +150,9 @@ describe('one container of a project', { timeout: 120_000 }, () => {
     );
     await words('compose up -d --no-deps web', { V: '2' });
     expect(await sh('web', 'echo $V')).toBe('2');
+    await words('compose pause db');
+    expect(await fails('compose start web')).toContain(`flotilla unpause ${name}-db-1`);
+    await words('compose unpause db');
     await words('compose stop');
     await words(`start ${name}-web-1`);
     expect(await words('compose ps --services --status running')).toBe('web');

@@ -2,8 +2,7 @@ import type { ServiceObject } from '../../../model/objects.ts';
 import { requestKey } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { composeHashOf } from '../../lower/compose-hash.ts';
-import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
-import { namespaceServices } from '../namespaces.ts';
+import { tasksOfService, type View } from '../../state/view.ts';
 import { stableText } from '../stable-text.ts';
 import { versionOf } from '../versions.ts';
 
@@ -14,7 +13,7 @@ export function isCopy(service: ServiceObject, task: TaskObject): boolean {
 
 /**
  * The copies that `up` leaves alone. As for Docker Compose, the service has not changed, and the copy has its image and
- * the hash of its definition. If other services use its namespaces, it is replaced, so that they follow.
+ * the hash of its definition.
  */
 export function keptCopies(view: View, before: ServiceObject, after: ServiceObject): TaskObject[] {
   const tasks = tasksOfService(view, before.id).filter((task) => {
@@ -25,8 +24,5 @@ export function keptCopies(view: View, before: ServiceObject, after: ServiceObje
   if (tasks.length === 0) return [];
   const definitionOf = (one: ServiceObject): string =>
     stableText([one.spec, one.refs, one.specHash, one.forceCount]);
-  const isJoined = servicesOfProject(view, before.projectName).some(({ spec }) =>
-    namespaceServices(spec).some((one) => one.serviceName === before.name),
-  );
-  return definitionOf(before) === definitionOf(after) && !isJoined ? tasks : [];
+  return definitionOf(before) === definitionOf(after) ? tasks : [];
 }

@@ -1,11 +1,14 @@
 import { AppError } from '../../../base/app-error.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
+import { isStandalone } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isLeaving } from '../facts.ts';
-import { namespaceKeys } from '../namespaces.ts';
+import { namespaceKeys, namespaceServices } from '../namespaces.ts';
+import { asVersionOf } from '../versions.ts';
+import { isStranded, lostOwnersOf } from './lost-owners.ts';
 
 /**
  * A command can't start a container in the namespace of a stopped one: behind a stopped VPN, it would reach the
@@ -25,10 +28,54 @@ export function refuseStoppedOwners(view: View, changes: readonly Change[]): voi
         message:
           key === 'network_mode'
             ? `cannot join network namespace of a non running container: container ${owner.containerName} is ${state}`
-            : `failed to join ${key.toUpperCase()} namespace: container ${owner.containerId} is not running`,
+            : `${failedToJoin(key)}: container ${owner.containerId} is not running`,
         hint: `flotilla start ${owner.containerName}`,
       });
     }
+}
+
+/** The same for a command that starts existing containers: their owners have to exist. */
+export function refuseLostOwners(view: View, changes: readonly Change[]): void {
+  const tasks = [...startedBy(view, changes).values()].flatMap((service) =>
+    tasksOfService(view, service.id).flatMap((task) => (isLeaving(task) ? [] : [{ service, task }])),
+  );
+  for (const { service, task } of tasks)
+    for (const key of namespaceKeys) {
+      const lost = lostOwnerOf(view, service, task, key);
+      if (lost === undefined) continue;
+      const doing =
+        key === 'network_mode' ? 'joining network namespace of container' : failedToJoin(key);
+      const why = `${task.containerName} shares the ${sharedThings[key]} of a container that was removed or replaced`;
+      const fix = isStandalone(service.projectName)
+        ? `remove ${task.containerName}, and create it again`
+        : `flotilla compose up -d ${service.name} replaces it`;
+      throw new AppError({
+        code: 'ENGINE_NAMESPACE',
+        message: `${doing}: No such container: ${lost}`,
+        hint: `${why}: ${fix}`,
+      });
+    }
+}
+
+const sharedThings = { network_mode: 'network', pid: 'processes', ipc: 'IPC namespace' } as const;
+
+function failedToJoin(key: string): string {
+  return `failed to join ${key.toUpperCase()} namespace`;
+}
+
+function lostOwnerOf(
+  view: View,
+  service: ServiceObject,
+  task: TaskObject,
+  key: (typeof namespaceKeys)[number],
+): string | undefined {
+  const { spec } = asVersionOf(service, task);
+  const [kind, name = ''] = (spec[key] ?? '').split(':');
+  if (kind === 'container')
+    return ownersOf(view, service, `${kind}:${name}`).length > 0 ? undefined : name;
+  if (kind !== 'service' || !isStranded(view, service, task)) return undefined;
+  const id = task.joins[namespaceServices(spec).findIndex((one) => one.serviceName === name)];
+  return lostOwnersOf(view, task).find((one) => one === id);
 }
 
 function isToRun(task: TaskObject): boolean {

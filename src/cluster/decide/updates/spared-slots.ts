@@ -3,6 +3,9 @@ import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { put } from '../draft.ts';
 import { isLeaving, isSettled } from '../facts.ts';
+import type { ServiceContext } from '../slots.ts';
+import { followsOwner } from '../stacks/lost-owners.ts';
+import { versionOf } from '../versions.ts';
 
 /** Whether `up --no-recreate` adds containers, which get the new definition while the others keep theirs. */
 export function isGrowing(
@@ -21,12 +24,17 @@ export function sparing(tasks: readonly TaskObject[], specHash: string): Pick<Se
   return slots.length === 0 ? {} : { spared: { specHash, slots: Object.fromEntries(slots) } };
 }
 
-/** The successor of a spared container gets the current version. */
-export function releaseSpared(service: ServiceObject, tasks: readonly TaskObject[]): Change[] {
+/**
+ * The successor of a spared container gets the current version. So does one that follows its owner, unless that would
+ * take away a newer image.
+ */
+export function releaseSpared({ view, service, tasks }: ServiceContext): Change[] {
   const { spared, ...rest } = service;
   if (spared === undefined) return [];
+  const isRenewed = (task: TaskObject): boolean =>
+    followsOwner(view, service, task) && versionOf(service, task)?.image?.id === service.image?.id;
   const staying = tasks.filter(
-    (one) => spared.specHash === service.specHash && one.slot in spared.slots,
+    (one) => spared.specHash === service.specHash && one.slot in spared.slots && !isRenewed(one),
   );
   const left = sparing(staying, service.specHash);
   const isSame = Object.keys(left.spared?.slots ?? {}).length === Object.keys(spared.slots).length;
