@@ -30,7 +30,7 @@ import {
   type RebalanceStep,
 } from '../cluster/decide/rebalance.ts';
 import { decideRename } from '../cluster/decide/rename.ts';
-import { refuseLostOwners, refuseStoppedOwners } from '../cluster/decide/stacks/stopped-owners.ts';
+import { refuseGoneOwners, refuseStoppedOwners } from '../cluster/decide/stacks/stopped-owners.ts';
 import { decideReplica, type ReplicaCommand } from '../cluster/decide/replica.ts';
 import { decideRollback, type Rollback } from '../cluster/decide/rollback.ts';
 import { serviceRollback } from '../cluster/decide/service-change.ts';
@@ -183,6 +183,7 @@ export function createControl(options: {
     check: async (deployment) => {
       const view = store.view();
       const decision = refuseIfAny(decideUp(view, deployment, planner.idGenerator));
+      refuseGoneOwners(view, decision.changes, { mayCreate: true });
       refuseStoppedOwners(view, decision.changes);
       return { view, decision };
     },
@@ -279,7 +280,7 @@ export function createControl(options: {
 
 /** For the commands that start existing containers. */
 function starting(view: View, decision: Decision): Decision {
-  refuseLostOwners(view, decision.changes);
+  refuseGoneOwners(view, decision.changes);
   refuseStoppedOwners(view, decision.changes);
   return decision;
 }

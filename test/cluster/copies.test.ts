@@ -14,8 +14,9 @@ import {
 } from '../../src/cluster/decide/docker-clients/copies.ts';
 import { decideDownWithGuests, decideUp } from '../../src/cluster/decide/docker-clients/take-over.ts';
 import { decideRename } from '../../src/cluster/decide/rename.ts';
+import { decideReplica } from '../../src/cluster/decide/replica.ts';
 import { decideNetworkRemove } from '../../src/cluster/decide/resources.ts';
-import { refuseLostOwners } from '../../src/cluster/decide/stacks/stopped-owners.ts';
+import { refuseGoneOwners } from '../../src/cluster/decide/stacks/stopped-owners.ts';
 import { composeHashOf } from '../../src/cluster/lower/compose-hash.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { allRouted } from '../../src/cluster/view/ingress.ts';
@@ -349,9 +350,75 @@ describe('a container in the network of another', () => {
     if (what === 'removed') machine.remove('shop-vpn-1');
     else machine.replace('shop-vpn-1', 'remove first');
     const changes = decideRestart(machine.view, { ...all, services: ['vpn'], withDependents: true });
-    expect(() => refuseLostOwners(machine.view, changes)).toThrow(
+    expect(() => refuseGoneOwners(machine.view, changes)).toThrow(
       `joining network namespace of container: No such container: ${former}`,
     );
+  });
+
+  test("follows it, although it also has the volumes of a tool's copy", () => {
+    const file = (user: string) => ({
+      ...services(user),
+      data: service(),
+      app: service({ network_mode: 'service:vpn', volumes_from: ['data'] }),
+    });
+    const { machine, shop } = deployed(file('0'));
+    machine.replace('shop-data-1', 'remove first');
+    machine.deploy(shop);
+    machine.deploy(deployment(file('1')));
+    expect(machine.task('shop-app-1')?.joins).toEqual([
+      machine.id('shop-vpn-1'),
+      machine.id('shop-data-1'),
+    ]);
+  });
+
+  test('that has completed as a job does not keep the others from starting', () => {
+    const machine = new Machine({ daemonVersion: '0.2.0' });
+    machine.behaviours.job = { exits: 0 };
+    const deploy = { mode: 'replicated-job', resources: {}, placement: {} };
+    machine.deploy(
+      deployment({ vpn: service(), job: service({ network_mode: 'service:vpn', deploy }) }),
+    );
+    machine.replace('shop-vpn-1', 'remove first');
+    machine.run((view) => decideStop(view, all));
+    const { view } = machine;
+    expect(() => refuseGoneOwners(view, decideStart(view, all).changes)).not.toThrow();
+    expect(() => refuseGoneOwners(view, decideRestart(view, { ...all, withDependents: true }))).toThrow(
+      expect.objectContaining({ hint: expect.stringContaining('up -d --force-recreate job') }),
+    );
+  });
+
+  test('can be restarted while another replica is stranded', () => {
+    const { machine } = deployed({
+      vpn: service({ scale: 2 }),
+      app: service({ scale: 2, network_mode: 'service:vpn' }),
+    });
+    machine.remove('shop-vpn-2');
+    const restart = (name: string) => () => {
+      const command = {
+        containerId: machine.id(name),
+        action: 'restart',
+        stopGraceMs: null,
+        stopSignal: null,
+      };
+      refuseGoneOwners(machine.view, decideReplica(machine.view, command));
+    };
+    expect(restart('shop-app-1')).not.toThrow();
+    expect(restart('shop-app-2')).toThrow('No such container');
+  });
+
+  test('that is stopped and stranded is replaced by a redeployment, and refused by --no-recreate', () => {
+    const { machine, shop } = deployed(services());
+    machine.replace('shop-vpn-1', 'remove first');
+    machine.run((view) => decideStop(view, { ...all, services: ['app'] }));
+    const check = (options: object) => () => {
+      const given = { ...shop, options: { ...shop.options, ...options } };
+      const { changes } = decideUp(machine.view, given, machine.idGenerator);
+      refuseGoneOwners(machine.view, changes, { mayCreate: true });
+    };
+    expect(check({ noRecreate: true })).toThrow('No such container');
+    expect(check({})).not.toThrow();
+    machine.deploy({ ...shop, redeploy: { keptImages: [] } });
+    expect(machine.task('shop-app-1')?.joins).toEqual([machine.id('shop-vpn-1')]);
   });
 
   test("that is a tool's copy is only replaced once along with that one", () => {

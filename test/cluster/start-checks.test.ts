@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
-import { decideRemove, decideStart, servicesToStart } from '../../src/cluster/decide/commands.ts';
+import {
+  decideRemove,
+  decideRestart,
+  decideStart,
+  servicesToStart,
+} from '../../src/cluster/decide/commands.ts';
 import { deployed, down } from './shop.ts';
-import { dependsOn, service, type World } from './world.ts';
+import { dependsOn, deployment, service, World } from './world.ts';
 
 const services = {
   db: service({ healthcheck: { test: ['CMD', 'true'] } }),
@@ -47,4 +52,26 @@ test('start reaches the dependencies of a dependency whose containers were remov
   world.settle();
   const started = servicesToStart(world.view, { projectName: 'shop', services: ['web'] });
   expect(started.map((one) => one.name).sort()).toEqual(['db', 'web']);
+});
+
+test('a restart that waits for a node that is down does not hold back containers elsewhere', () => {
+  const world = new World({ daemonVersion: '0.2.0' });
+  world.join('node2', { daemonVersion: '0.2.0' });
+  world.connectNetworks();
+  const on = (name: string) => ({
+    resources: {},
+    placement: { constraints: [`node.hostname==${name}`] },
+  });
+  const depends_on = dependsOn({ db: 'service_started' }, { required: false });
+  const web = service({ restart: 'always', deploy: on('n1'), depends_on });
+  world.up(deployment({ db: service({ deploy: on('node2') }), web }));
+  world.settle();
+  const wait = () => Array.from({ length: 50 }, () => world.tick());
+  world.cut('node2');
+  wait();
+  world.decide((view) => decideRestart(view, { ...down, services: [], withDependents: true }));
+  wait();
+  world.reboot();
+  wait();
+  expect(world.show()).toContain('web-1 running/running');
 });

@@ -60,7 +60,7 @@ export function factsOf(now: Outcome, before: Observation | undefined, way: Way)
     // Docker also reports the end of a container whose creation has failed.
     const wasThere = before?.containers.some((one) => plainName(one.Name) === name) === true;
     if (shown.length > 0 && (wasThere || shown.join() !== 'destroy'))
-      add(`${name}.events`, shown.join(' ').replace('destroy destroy', 'destroy'));
+      add(`${name}.events`, shown.join(' '));
   }
   // Clients work on several containers at once, so the order of lines is left to chance.
   for (const line of linesOf(now.stdout)) add('stdout', line);

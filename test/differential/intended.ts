@@ -14,7 +14,8 @@ type Ran = {
   readonly way: Way;
   readonly step: Step;
   readonly earlier: readonly Step[];
-  /** That of Flotilla. */
+  /** Those of Flotilla. */
+  readonly code: number;
   readonly stderr: string;
   readonly docker: Outcome;
 };
@@ -57,17 +58,18 @@ export const intended: readonly Intended[] = [
     text:
       'If `flotilla compose up` creates a container again, it also replaces those that share its network, even with ' +
       '`--no-deps`. Docker Compose leaves them without a network.',
-    parts: ({ way, step, docker }) =>
+    parts: ({ way, step, code, docker }) =>
       way === 'command' &&
       /^compose (?:up|run) /.test(step) &&
+      code === docker.code &&
       wasCreated(docker, 'web') &&
       !wasCreated(docker, 'side') &&
       containersOf(docker, 'side').length > 0,
   },
   {
     text:
-      '`flotilla compose start` fails for a named service without containers, because nothing was started. It does ' +
-      'not miss a dependency that `up --no-deps` has left out.',
+      '`flotilla compose start` fails for a named service without containers, because nothing was started. It starts ' +
+      'a service even if `up --no-deps` has left out its dependency.',
     parts: ({ way, step, stderr, earlier, docker }) =>
       way === 'command' &&
       step.startsWith('compose start') &&
@@ -122,8 +124,8 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      'Flotilla refuses at once what Docker only notices at the next start: a missing network, a network for a ' +
-      "container that can't have one, or the namespace of a missing or stopped container. So `restart` and " +
+      'Flotilla refuses at once what Docker only notices at the next start: a missing network, `network connect` for a ' +
+      'container without a network of its own, or the namespace of a missing or stopped container. So `restart` and ' +
       '`compose up` fail before they stop or replace anything.',
     explains: ({ step, key, docker = '', flotilla = '' }) =>
       key === 'stderr' &&
@@ -148,7 +150,9 @@ export const intended: readonly Intended[] = [
   },
   {
     text: 'A container can be killed while a paused one shares its processes. With cgroup v1, Docker fails to do that.',
-    parts: ({ docker }) => docker.stderr.includes('did not receive an exit event'),
+    parts: ({ docker, earlier }) =>
+      docker.stderr.includes('did not receive an exit event') &&
+      /--pid container:.*pause /.test(earlier.join()),
   },
   {
     text:

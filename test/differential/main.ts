@@ -125,14 +125,14 @@ async function runOnce(
   for (const [index, step] of steps.entries()) {
     counts.steps += 1;
     const done = steps.slice(0, index + 1);
-    const expected = factsOf(theirs[index], theirs[index - 1], way);
+    const expected = factsOf(withoutFailedCreation(step, theirs[index]), theirs[index - 1], way);
     engine.observer.beginStep();
     const ran = await engine.run(step);
     const both = {
       way,
       step,
       earlier: steps.slice(0, index),
-      stderr: ran.stderr,
+      ...ran,
       docker: theirs[index],
     };
     if (intended.some(({ parts }) => parts?.(both))) break;
@@ -154,6 +154,13 @@ async function runOnce(
     );
   }
   return failures;
+}
+
+/** Docker also reports the end of a copy that it could not create. */
+function withoutFailedCreation(step: Step, outcome: Outcome): Outcome {
+  const ends = outcome.events.filter((one) => one.action === 'destroy');
+  if (!step.startsWith('recreate ') || outcome.code === 0 || ends.length !== 2) return outcome;
+  return { ...outcome, events: outcome.events.filter((one) => one !== ends[1]) };
 }
 
 /** Without the container's name, which may change. */

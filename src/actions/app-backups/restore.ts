@@ -326,7 +326,7 @@ async function loadDump(restoring: Restoring, { part, place, nodeId }: Fetched):
   if (part.dump === undefined) return;
   const { service, load } = part.dump;
   const start = (): ReturnType<typeof context.control.start> =>
-    context.control.start({ projectName: project, services: [service] });
+    context.control.start({ projectName: project, services: [service], isRestore: true });
   await relay(restoring, follow(context, caller, project, 'healthy', healthyMsMax, start));
   const event = { kind: 'progress', id: partText(part) } as const;
   report({ ...event, status: 'working', text: 'Loading' });

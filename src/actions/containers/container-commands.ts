@@ -12,6 +12,7 @@ import {
   waitForContainer,
 } from '../../api/containers.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { waitUntil } from '../../base/wait-until.ts';
 import { knownSignal } from '../../engine/container/known-signal.ts';
 import { isUp } from '../../model/container.ts';
 import type { ControlResponse } from '../../manager/control.ts';
@@ -88,10 +89,12 @@ export const containerCommandActions: readonly Action[] = [
     checkFreeName(context, to);
     await context.control.rename(id, to);
     if (nodeId !== null) return {};
-    // An agent that doesn't know the new name yet would restore the old one.
-    await context.networkApplied(context.store.view().revision);
-    // The agent does the same; this waits for it.
-    await context.engine.containers.rename(id, to);
+    // The agent goes first: until it knows the new name, it would restore the old one.
+    const { containers } = context.engine;
+    const isRenamed = (): boolean => containers.get(id)?.name !== from;
+    await waitUntil(isRenamed, containers.onEvent, { clock: context.clock, msMax: renameMsMax });
+    // It may be busy with this container.
+    await containers.rename(id, to);
     return {};
   }),
   updateContainerAction,
@@ -110,6 +113,8 @@ export const containerCommandActions: readonly Action[] = [
     };
   }),
 ];
+
+const renameMsMax = 2_000;
 
 async function onContainer(
   context: ManagerContext,

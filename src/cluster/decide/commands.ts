@@ -61,7 +61,7 @@ export function decideStop(view: View, options: StopOptions): Change[] {
 export type StartOptions = Omit<StopOptions, 'stopGraceMs'> & {
   /** Only the named services start, whatever the state of their dependencies: `start CONTAINER`. */
   readonly isAlone?: boolean;
-  /** The end of a restore, which must not be refused for a single container. */
+  /** Skips the checks of owners, so that one container can't block a restore. */
   readonly isRestore?: boolean;
   /** See `withClaims`. */
   readonly takenPorts?: readonly number[];
@@ -361,7 +361,10 @@ function mayTouch(
   return services.includes(name) || fileServices?.includes(name) !== false;
 }
 
-/** With the services whose containers were removed, because dependencies lead through them. */
+/**
+ * With the services whose containers were removed, because dependencies lead through them. The last revision may lack
+ * one that the command names.
+ */
 function specsOf(
   view: View,
   { projectName, services }: Pick<StopOptions, 'projectName' | 'services'>,

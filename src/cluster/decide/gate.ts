@@ -80,7 +80,7 @@ function passOne(context: Context): Change[] {
     next.desired === 'prepared' &&
     verdict.kind === 'holds' &&
     mayStart(next) &&
-    // It would be started, and then restarted when its turn comes: see `restart` in stops.ts.
+    // Wait for a pending restart, or the container would start twice.
     next.restartCount >= service.restartCount &&
     !isReplacedElsewhere(context) &&
     !hasLostPort(ports, next) &&

@@ -16,7 +16,7 @@ import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
 import type { Slot } from './update.ts';
 import { dependenciesHold } from './verdict.ts';
-import { followsOwner } from './stacks/lost-owners.ts';
+import { followsOwner } from './stacks/gone-owners.ts';
 
 /** What is decided about one service: its containers, and the other services of its application. */
 export type ServiceContext = {

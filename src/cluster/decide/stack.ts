@@ -7,11 +7,13 @@ import { withoutEmptyItems } from '../../model/empty-items.ts';
 import type { ServiceObject, ServiceRefs, ServiceRun, ServiceVersion } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
 import { isStandalone } from '../../model/standalone.ts';
+import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { checkAutoscale, withAutoscaledCounts } from '../autoscale/deployment.ts';
 import { refuse } from '../lower/refuse.ts';
 import { abandonedSchedules } from '../schedules/backup-warnings.ts';
 import { checkTriggers } from '../schedules/job-deployment.ts';
+import { isAlive } from '../state/node-use.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { type IdGenerator, patch, put, unstored } from './draft.ts';
 import { checkDataSize, checkSize } from './stacks/application-size.ts';
@@ -22,7 +24,7 @@ import { severalWriterWarnings } from './locations/several-writers.ts';
 import { checkPathChanges } from './locations/changed-paths.ts';
 import { endedRuns } from './stacks/ended-runs.ts';
 import { joinedServices } from './stacks/joined-services.ts';
-import { isStranded } from './stacks/lost-owners.ts';
+import { strandingOwners } from './stacks/gone-owners.ts';
 import { resolveServiceNetworks } from './stacks/service-networks.ts';
 import { isGlobal } from './neighbours.ts';
 import { checkNodeVersions } from './node-versions.ts';
@@ -274,12 +276,14 @@ function serviceChanges(
           existing,
           tasks,
         });
-  const isCutOff =
+  // A redeployment leaves it alone as long as it runs.
+  const isStranded = (task: TaskObject): boolean =>
     existing !== undefined &&
-    redeploy === undefined &&
-    tasks.some((one) => isStranded(view, existing, one) && !staysDone(existing, one, options));
+    strandingOwners(view, existing, task).length > 0 &&
+    !staysDone(existing, task, options) &&
+    (redeploy === undefined || !(isAlive(task) || task.isDone));
   const isForced =
-    isCutOff ||
+    tasks.some(isStranded) ||
     ((options.forceRecreate || options.renewAnonVolumes) &&
       (options.alwaysRecreateDeps || input.selection.named.includes(name))) ||
     (options.alwaysRecreateDeps && !input.selection.named.includes(name));

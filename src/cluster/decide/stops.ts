@@ -4,6 +4,7 @@ import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
 import { patch } from './draft.ts';
 import { isCurrent, isLeaving, isQuiet, isWantedSlot } from './facts.ts';
+import { isOutOfReach } from './relocate.ts';
 import type { ServiceContext } from './slots.ts';
 import { endOf } from './task-history.ts';
 
@@ -51,7 +52,7 @@ export function restart(context: ServiceContext): Change[] {
     if (service.ignoredDependencies?.includes(edge.to) === true) return false;
     return (project.tasks.get(edge.to) ?? []).some(
       (task) =>
-        isRestartDue(task, dependency) ||
+        (isRestartDue(task, dependency) && !isOutOfReach(context.view, task)) ||
         (edge.condition === 'service_healthy' &&
           task.status.state === 'running' &&
           task.status.health === 'starting'),

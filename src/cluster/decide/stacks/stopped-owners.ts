@@ -3,12 +3,13 @@ import type { ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
+import { applyChanges } from '../../state/apply.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isLeaving } from '../facts.ts';
-import { namespaceKeys, namespaceServices } from '../namespaces.ts';
+import { namespaceKeys } from '../namespaces.ts';
 import { asVersionOf } from '../versions.ts';
-import { isStranded, lostOwnersOf } from './lost-owners.ts';
+import { strandingOwners } from './gone-owners.ts';
 
 /**
  * A command can't start a container in the namespace of a stopped one: behind a stopped VPN, it would reach the
@@ -34,48 +35,58 @@ export function refuseStoppedOwners(view: View, changes: readonly Change[]): voi
     }
 }
 
-/** The same for a command that starts existing containers: their owners have to exist. */
-export function refuseLostOwners(view: View, changes: readonly Change[]): void {
-  const tasks = [...startedBy(view, changes).values()].flatMap((service) =>
-    tasksOfService(view, service.id).flatMap((task) => (isLeaving(task) ? [] : [{ service, task }])),
-  );
-  for (const { service, task } of tasks)
+/** The same for an owner that is gone. `mayCreate`: the command may also create a container that another one names. */
+export function refuseGoneOwners(
+  view: View,
+  changes: readonly Change[],
+  { mayCreate = false } = {},
+): void {
+  let after: View | undefined;
+  for (const { service, task } of existingTasksStartedBy(view, changes))
     for (const key of namespaceKeys) {
-      const lost = lostOwnerOf(view, service, task, key);
-      if (lost === undefined) continue;
-      const doing =
-        key === 'network_mode' ? 'joining network namespace of container' : failedToJoin(key);
-      const why = `${task.containerName} shares the ${sharedThings[key]} of a container that was removed or replaced`;
-      const fix = isStandalone(service.projectName)
-        ? `remove ${task.containerName}, and create it again`
-        : `flotilla compose up -d ${service.name} replaces it`;
-      throw new AppError({
-        code: 'ENGINE_NAMESPACE',
-        message: `${doing}: No such container: ${lost}`,
-        hint: `${why}: ${fix}`,
-      });
+      const choice = asVersionOf(service, task).spec[key] ?? '';
+      const [kind, name = ''] = choice.split(':');
+      if (kind === 'container' && !mayCreate && ownersOf(view, service, choice).length === 0) {
+        const anew = `remove ${task.containerName}, and create it again`;
+        throw goneOwner(key, name, isStandalone(task.projectName) ? anew : `create ${name} first`);
+      }
+      if (kind !== 'service') continue;
+      after ??= applyChanges(view, { ...view, changes }).view;
+      const gone = strandingOwners(after, service, task).find((one) => one.serviceName === name);
+      if (gone === undefined) continue;
+      const up = `flotilla compose up -d ${task.isDone ? '--force-recreate ' : ''}${service.name}`;
+      const why = `${task.containerName} still belongs to a former container of ${name}`;
+      throw goneOwner(key, gone.containerId, `${why}; to replace it: ${up}`);
     }
 }
 
-const sharedThings = { network_mode: 'network', pid: 'processes', ipc: 'IPC namespace' } as const;
+function existingTasksStartedBy(
+  view: View,
+  changes: readonly Change[],
+): { readonly service: ServiceObject; readonly task: TaskObject }[] {
+  const objects = changes.flatMap((one) => (one.kind === 'put' ? [one.object] : []));
+  const ids = new Set(
+    objects.filter((one) => one.kind === 'task' && isStart(view, one)).map((one) => one.id),
+  );
+  return [...startedBy(view, changes).values()].flatMap((service) => {
+    const isRestarted = service.restartCount > (get(view, 'service', service.id)?.restartCount ?? 0);
+    return tasksOfService(view, service.id)
+      .filter((task) => !isLeaving(task) && (isRestarted || ids.has(task.id)))
+      .map((task) => ({ service, task }));
+  });
+}
+
+function goneOwner(key: string, reference: string, hint: string): AppError {
+  const doing = key === 'network_mode' ? 'joining network namespace of container' : failedToJoin(key);
+  return new AppError({
+    code: 'ENGINE_NAMESPACE',
+    message: `${doing}: No such container: ${reference}`,
+    hint,
+  });
+}
 
 function failedToJoin(key: string): string {
   return `failed to join ${key.toUpperCase()} namespace`;
-}
-
-function lostOwnerOf(
-  view: View,
-  service: ServiceObject,
-  task: TaskObject,
-  key: (typeof namespaceKeys)[number],
-): string | undefined {
-  const { spec } = asVersionOf(service, task);
-  const [kind, name = ''] = (spec[key] ?? '').split(':');
-  if (kind === 'container')
-    return ownersOf(view, service, `${kind}:${name}`).length > 0 ? undefined : name;
-  if (kind !== 'service' || !isStranded(view, service, task)) return undefined;
-  const id = task.joins[namespaceServices(spec).findIndex((one) => one.serviceName === name)];
-  return lostOwnersOf(view, task).find((one) => one === id);
 }
 
 function isToRun(task: TaskObject): boolean {
@@ -88,10 +99,7 @@ function startedBy(view: View, changes: readonly Change[]): ReadonlyMap<string, 
   const changed = new Map(objects.flatMap((one) => (one.kind === 'service' ? [[one.id, one]] : [])));
   const ids = objects.flatMap((one) => {
     if (one.kind === 'service') return isAnotherRun(get(view, 'service', one.id), one) ? [one.id] : [];
-    if (one.kind !== 'task' || one.desired === 'stopped' || isLeaving(one)) return [];
-    const before = get(view, 'task', one.id);
-    const isStarted = before?.desired !== one.desired || before.restartCount !== one.restartCount;
-    return isStarted ? [one.serviceId] : [];
+    return one.kind === 'task' && isStart(view, one) ? [one.serviceId] : [];
   });
   return new Map(
     ids.flatMap((id) => {
@@ -99,6 +107,12 @@ function startedBy(view: View, changes: readonly Change[]): ReadonlyMap<string, 
       return service?.desired === 'running' ? [[id, service]] : [];
     }),
   );
+}
+
+function isStart(view: View, task: TaskObject): boolean {
+  if (task.desired === 'stopped' || isLeaving(task)) return false;
+  const before = get(view, 'task', task.id);
+  return before?.desired !== task.desired || before.restartCount !== task.restartCount;
 }
 
 function isAnotherRun(before: ServiceObject | undefined, after: ServiceObject): boolean {

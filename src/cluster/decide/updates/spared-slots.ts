@@ -4,7 +4,7 @@ import type { Change } from '../../../model/transaction.ts';
 import { put } from '../draft.ts';
 import { isLeaving, isSettled } from '../facts.ts';
 import type { ServiceContext } from '../slots.ts';
-import { followsOwner } from '../stacks/lost-owners.ts';
+import { followsOwner } from '../stacks/gone-owners.ts';
 import { versionOf } from '../versions.ts';
 
 /** Whether `up --no-recreate` adds containers, which get the new definition while the others keep theirs. */

@@ -1,0 +1,48 @@
+import type { ServiceObject } from '../../../model/objects.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
+import { taskOfContainer, type View } from '../../state/view.ts';
+import { isCopy } from '../docker-clients/kept-copies.ts';
+import { isCurrent, isLeaving, projectGraph } from '../facts.ts';
+import { namespaceServices } from '../namespaces.ts';
+import { asVersionOf } from '../versions.ts';
+
+/** The owners of a container are those whose namespaces or volumes it shares. This is what happens when one is gone. */
+
+type GoneOwner = {
+  readonly serviceName: string;
+  readonly containerId: string;
+  /** A deployment has replaced it, and not a command on that container alone. */
+  readonly isRedeployed: boolean;
+  readonly hasSuccessor: boolean;
+};
+
+/** A deployment has replaced its owner, so it is replaced, too. A replacement would run a completed job again. */
+export function followsOwner(view: View, service: ServiceObject, task: TaskObject): boolean {
+  const gone = task.isDone ? [] : goneOwnersOf(view, service, task);
+  return gone.some((one) => one.isRedeployed) && gone.every((one) => one.hasSuccessor);
+}
+
+/**
+ * The owners that were removed, or replaced by a tool. The container is stranded: it keeps running, but can't start
+ * again until `up` replaces it.
+ */
+export function strandingOwners(view: View, service: ServiceObject, task: TaskObject): GoneOwner[] {
+  if (isLeaving(task) || !isCurrent(task, service)) return [];
+  return goneOwnersOf(view, service, task).filter((one) => !one.isRedeployed);
+}
+
+function goneOwnersOf(view: View, service: ServiceObject, task: TaskObject): GoneOwner[] {
+  return task.joins.flatMap((containerId, index) => {
+    const former = taskOfContainer(view, containerId);
+    if (former !== null && !isLeaving(former)) return [];
+    const { serviceName = '' } = namespaceServices(asVersionOf(service, task).spec)[index] ?? {};
+    const project = projectGraph(view, service.projectName);
+    const [owner, tasks = []] = [project.services.get(serviceName), project.tasks.get(serviceName)];
+    const isRedeployed =
+      owner !== undefined &&
+      owner.desired !== 'removed' &&
+      (owner.vacantSlots ?? []).length === 0 &&
+      !tasks.some((one) => isCopy(owner, one));
+    return [{ serviceName, containerId, isRedeployed, hasSuccessor: !tasks.every(isLeaving) }];
+  });
+}
