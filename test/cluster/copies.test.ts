@@ -18,6 +18,7 @@ import { decideReplica } from '../../src/cluster/decide/replica.ts';
 import { decideNetworkRemove } from '../../src/cluster/decide/resources.ts';
 import { refuseGoneOwners } from '../../src/cluster/decide/stacks/stopped-owners.ts';
 import { composeHashOf } from '../../src/cluster/lower/compose-hash.ts';
+import { emptyServices, strandedContainers } from '../../src/cluster/problems/removed-containers.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { allRouted } from '../../src/cluster/view/ingress.ts';
 import { decideRemoveTask } from '../../src/manager/control.ts';
@@ -385,6 +386,25 @@ describe('a container in the network of another', () => {
     expect(() => refuseGoneOwners(view, decideRestart(view, { ...all, withDependents: true }))).toThrow(
       expect.objectContaining({ hint: expect.stringContaining('up -d --force-recreate job') }),
     );
+  });
+
+  test('is a problem until `up` has replaced it, and so is a removed service that should keep running', () => {
+    const { machine, shop } = deployed({
+      ...services(),
+      vpn: service({ restart: 'always' }),
+      once: service(),
+    });
+    const problems = () =>
+      [emptyServices, strandedContainers]
+        .flatMap((find) => [...find({ view: machine.view })])
+        .map((one) => `${one.kind} ${one.serviceName}`);
+    machine.replace('shop-vpn-1', 'remove first');
+    expect(problems()).toEqual(['network-lost app']);
+    machine.remove('shop-vpn-1');
+    machine.remove('shop-once-1');
+    expect(problems()).toEqual(['exited vpn', 'network-lost app']);
+    machine.deploy(shop);
+    expect(problems()).toEqual([]);
   });
 
   test('can be restarted while another replica is stranded', () => {

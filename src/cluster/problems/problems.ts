@@ -13,6 +13,7 @@ import {
   wrongClocks,
 } from './nodes.ts';
 import { failingReceivers } from './receivers.ts';
+import { emptyServices, strandedContainers } from './removed-containers.ts';
 import { badCertificates, deadRoutes, failedProxies } from './routes.ts';
 import { waitingRestores } from './restores.ts';
 import {
@@ -37,6 +38,8 @@ const finders: readonly Finder[] = [
   closedListeners,
   takenPorts,
   failingServices,
+  emptyServices,
+  strandedContainers,
   failedUpdates,
   failedReleases,
   deadRoutes,

@@ -201,7 +201,7 @@ export function whyHint(view: View, service: ServiceObject): string {
   return `correct what \`flotilla why ${name}\` shows, and deploy again`;
 }
 
-function aboutService(
+export function aboutService(
   view: View,
   service: ServiceObject,
 ): Pick<Finding, 'subject' | 'projectName' | 'serviceName'> {

@@ -15,6 +15,7 @@ export const problemKinds = [
   'unhealthy',
   'not-started',
   'waits-for-node',
+  'network-lost',
   'update-paused',
   'update-rolled-back',
   'route-dead',

@@ -22,6 +22,17 @@ const closedTunnel: Scene = {
   },
 };
 
+const removedOwner: Scene = {
+  kinds: ['network-lost'],
+  cause: async ({ up, ok }) => {
+    const on = (keys: string): string => serviceOn('node.hostname==node1', keys);
+    const file = `services: {vpn: ${on(sleeps)}, app: ${on(`${sleeps}, network_mode: "service:vpn"`)}}`;
+    await up('home', file);
+    await ok('compose -p home rm -sf vpn');
+    return () => up('home', file);
+  },
+};
+
 const closedStore: Scene = {
   kinds: ['manager-unreachable'],
   cause: async ({ worker, ok }) => {
@@ -144,6 +155,7 @@ const missedNight: Scene = {
 /** By the title of their test. They need three machines. The one that sets the clocks comes last. */
 export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a closed port of the tunnels': [closedTunnel],
+  'a removed VPN container': [removedOwner],
   'a closed port of a manager': [closedStore],
   'no node for a standby copy': [noStandbyNode],
   'a lost standby copy': [lostStandbyNode],
