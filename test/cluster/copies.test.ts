@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import {
   decideRemove,
   decideRestart,
+  decideScale,
   decideStart,
   decideStop,
 } from '../../src/cluster/decide/commands.ts';
@@ -18,7 +19,7 @@ import { decideReplica } from '../../src/cluster/decide/replica.ts';
 import { decideNetworkRemove } from '../../src/cluster/decide/resources.ts';
 import { refuseGoneOwners } from '../../src/cluster/decide/stacks/stopped-owners.ts';
 import { composeHashOf } from '../../src/cluster/lower/compose-hash.ts';
-import { emptyServices, strandedContainers } from '../../src/cluster/problems/removed-containers.ts';
+import { emptyServices, lostNetworks } from '../../src/cluster/problems/removed-containers.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { allRouted } from '../../src/cluster/view/ingress.ts';
 import { decideRemoveTask } from '../../src/manager/control.ts';
@@ -395,7 +396,7 @@ describe('a container in the network of another', () => {
       once: service(),
     });
     const problems = () =>
-      [emptyServices, strandedContainers]
+      [emptyServices, lostNetworks]
         .flatMap((find) => [...find({ view: machine.view })])
         .map((one) => `${one.kind} ${one.serviceName}`);
     machine.replace('shop-vpn-1', 'remove first');
@@ -405,6 +406,32 @@ describe('a container in the network of another', () => {
     expect(problems()).toEqual(['exited vpn', 'network-lost app']);
     machine.deploy(shop);
     expect(problems()).toEqual([]);
+  });
+
+  test('stays a problem while nothing can replace it', () => {
+    const isReported = ({ view }: Machine): boolean => [...lostNetworks({ view })].length === 1;
+    const scaled = deployed(services()).machine;
+    scaled.run((view) => decideScale(view, { projectName: 'shop', replicas: { vpn: 0 } }));
+    const waiting = deployed(services());
+    waiting.machine.remove('shop-vpn-1');
+    waiting.machine.deploy(deployment(services(), { options: { services: ['app'], noDeps: true } }));
+    const app = service({ network_mode: 'service:vpn', volumes_from: ['data'] });
+    const file = (user: string) => ({ ...services(user), data: service(), app });
+    const borrowing = deployed(file('0')).machine;
+    borrowing.remove('shop-data-1');
+    borrowing.deploy(deployment(file('1'), { options: { services: ['vpn'] } }));
+    expect([scaled, waiting.machine, borrowing].map(isReported)).toEqual([true, true, true]);
+  });
+
+  test('that has completed is replaced by a redeployment that runs it again', () => {
+    const machine = new Machine({ daemonVersion: '0.2.0' });
+    machine.behaviours.app = { exits: 0 };
+    const shop = deployment(services());
+    machine.deploy(shop);
+    machine.replace('shop-vpn-1', 'remove first');
+    machine.run((view) => decideStop(view, all));
+    machine.deploy({ ...shop, redeploy: { keptImages: [] } });
+    expect(machine.task('shop-app-1')?.joins).toEqual([machine.id('shop-vpn-1')]);
   });
 
   test('can be restarted while another replica is stranded', () => {

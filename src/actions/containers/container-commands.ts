@@ -93,7 +93,7 @@ export const containerCommandActions: readonly Action[] = [
     const { containers } = context.engine;
     const isRenamed = (): boolean => containers.get(id)?.name !== from;
     await waitUntil(isRenamed, containers.onEvent, { clock: context.clock, msMax: renameMsMax });
-    // It may be busy with this container.
+    // If the agent is still busy, rename the container here.
     await containers.rename(id, to);
     return {};
   }),

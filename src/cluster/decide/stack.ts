@@ -16,6 +16,7 @@ import { checkTriggers } from '../schedules/job-deployment.ts';
 import { isAlive } from '../state/node-use.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { type IdGenerator, patch, put, unstored } from './draft.ts';
+import { isCurrent } from './facts.ts';
 import { checkDataSize, checkSize } from './stacks/application-size.ts';
 import { withChosenPorts } from './chosen-ports.ts';
 import { versionFor } from './updates/deployed-version.ts';
@@ -276,12 +277,16 @@ function serviceChanges(
           existing,
           tasks,
         });
-  // A redeployment leaves it alone as long as it runs.
+  const wasDown = existing !== undefined && existing.desired !== 'running';
+  const isLeftAlone = redeploy !== undefined && !wasDown && !options.services.includes(name);
+  const waking = isLeftAlone ? { ...options, noRerun: true } : options;
+  // A redeployment only replaces a stranded container that it has to start.
   const isStranded = (task: TaskObject): boolean =>
     existing !== undefined &&
+    isCurrent(task, existing) &&
     strandingOwners(view, existing, task).length > 0 &&
-    !staysDone(existing, task, options) &&
-    (redeploy === undefined || !(isAlive(task) || task.isDone));
+    !staysDone(existing, task, waking) &&
+    (redeploy === undefined || !isAlive(task));
   const isForced =
     tasks.some(isStranded) ||
     ((options.forceRecreate || options.renewAnonVolumes) &&
@@ -291,7 +296,6 @@ function serviceChanges(
   const isScaledByHand = versions?.[name]?.isScaledByHand ?? existing?.isScaledByHand;
   const composeHash =
     isKept && !isExtended ? existing.composeHash : context.deployment.serviceHashes[name];
-  const wasDown = existing !== undefined && existing.desired !== 'running';
   const defined: ServiceObject = {
     kind: 'service',
     ...unstored,
@@ -349,11 +353,7 @@ function serviceChanges(
   // Only files that are deployed can have news for an unchanged one-off, as in a directory that it mounts.
   const due =
     redeploy === undefined && run === undefined ? tasks : withoutSkipped(tasks, options.services);
-  const isLeftAlone = redeploy !== undefined && !wasDown && !options.services.includes(name);
-  return [
-    ...changes,
-    ...wakeByDeployment(service, due, isLeftAlone ? { ...options, noRerun: true } : options),
-  ];
+  return [...changes, ...wakeByDeployment(service, due, waking)];
 }
 
 function withoutName({ of, isAutoRemoved, hasInputOnce }: ServiceRun): ServiceRun {

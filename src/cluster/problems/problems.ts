@@ -13,7 +13,7 @@ import {
   wrongClocks,
 } from './nodes.ts';
 import { failingReceivers } from './receivers.ts';
-import { emptyServices, strandedContainers } from './removed-containers.ts';
+import { emptyServices, lostNetworks } from './removed-containers.ts';
 import { badCertificates, deadRoutes, failedProxies } from './routes.ts';
 import { waitingRestores } from './restores.ts';
 import {
@@ -39,7 +39,7 @@ const finders: readonly Finder[] = [
   takenPorts,
   failingServices,
   emptyServices,
-  strandedContainers,
+  lostNetworks,
   failedUpdates,
   failedReleases,
   deadRoutes,

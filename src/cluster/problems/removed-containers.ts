@@ -21,12 +21,12 @@ export function* emptyServices({ view }: Facts): Iterable<Finding> {
         severity: 'critical',
         title: 'Removed',
         cause: `the containers of ${service.name} were removed, and nothing replaces them`,
-        fix: `run \`flotilla compose up -d ${service.name}\` in the application's directory`,
+        fix: upAgain(service.name),
       };
   }
 }
 
-export function* strandedContainers({ view }: Facts): Iterable<Finding> {
+export function* lostNetworks({ view }: Facts): Iterable<Finding> {
   for (const service of allOf(view, 'service')) {
     const [kind, owner] = service.spec.network_mode?.split(':') ?? [];
     if (kind !== 'service' || service.desired !== 'running' || service.run !== undefined) continue;
@@ -41,7 +41,11 @@ export function* strandedContainers({ view }: Facts): Iterable<Finding> {
         severity: 'critical',
         title: 'No network',
         cause: `${stranded.containerName} has lost its network, because the container of ${owner} was removed or replaced`,
-        fix: `run \`flotilla compose up -d ${service.name}\` in the application's directory`,
+        fix: upAgain(service.name),
       };
   }
+}
+
+function upAgain(serviceName: string): string {
+  return `run \`flotilla compose up -d ${serviceName}\` in the application's directory`;
 }

@@ -2,7 +2,7 @@ import type { ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { taskOfContainer, type View } from '../../state/view.ts';
 import { isCopy } from '../docker-clients/kept-copies.ts';
-import { isCurrent, isLeaving, projectGraph } from '../facts.ts';
+import { isLeaving, projectGraph } from '../facts.ts';
 import { namespaceServices } from '../namespaces.ts';
 import { asVersionOf } from '../versions.ts';
 
@@ -27,8 +27,10 @@ export function followsOwner(view: View, service: ServiceObject, task: TaskObjec
  * again until `up` replaces it.
  */
 export function strandingOwners(view: View, service: ServiceObject, task: TaskObject): GoneOwner[] {
-  if (isLeaving(task) || !isCurrent(task, service)) return [];
-  return goneOwnersOf(view, service, task).filter((one) => !one.isRedeployed);
+  const gone = isLeaving(task) ? [] : goneOwnersOf(view, service, task);
+  const removed = gone.filter((one) => !one.isRedeployed);
+  // Without one of its owners, it can't follow the others either.
+  return removed.every((one) => one.hasSuccessor) ? removed : gone;
 }
 
 function goneOwnersOf(view: View, service: ServiceObject, task: TaskObject): GoneOwner[] {
@@ -41,8 +43,9 @@ function goneOwnersOf(view: View, service: ServiceObject, task: TaskObject): Gon
     const isRedeployed =
       owner !== undefined &&
       owner.desired !== 'removed' &&
+      owner.replicas > 0 &&
       (owner.vacantSlots ?? []).length === 0 &&
-      !tasks.some((one) => isCopy(owner, one));
+      !tasks.some((one) => !isLeaving(one) && isCopy(owner, one));
     return [{ serviceName, containerId, isRedeployed, hasSuccessor: !tasks.every(isLeaving) }];
   });
 }

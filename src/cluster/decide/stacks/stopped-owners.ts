@@ -6,7 +6,7 @@ import type { Change } from '../../../model/transaction.ts';
 import { applyChanges } from '../../state/apply.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
-import { isLeaving } from '../facts.ts';
+import { isCurrent, isLeaving } from '../facts.ts';
 import { namespaceKeys } from '../namespaces.ts';
 import { asVersionOf } from '../versions.ts';
 import { strandingOwners } from './gone-owners.ts';
@@ -35,7 +35,7 @@ export function refuseStoppedOwners(view: View, changes: readonly Change[]): voi
     }
 }
 
-/** The same for an owner that is gone. `mayCreate`: the command may also create a container that another one names. */
+/** Nor can it start one whose owner is gone. `mayCreate`: skips `container:` owners, which the command may create. */
 export function refuseGoneOwners(
   view: View,
   changes: readonly Change[],
@@ -50,12 +50,12 @@ export function refuseGoneOwners(
         const anew = `remove ${task.containerName}, and create it again`;
         throw goneOwner(key, name, isStandalone(task.projectName) ? anew : `create ${name} first`);
       }
-      if (kind !== 'service') continue;
+      if (kind !== 'service' || !isCurrent(task, service)) continue;
       after ??= applyChanges(view, { ...view, changes }).view;
       const gone = strandingOwners(after, service, task).find((one) => one.serviceName === name);
       if (gone === undefined) continue;
       const up = `flotilla compose up -d ${task.isDone ? '--force-recreate ' : ''}${service.name}`;
-      const why = `${task.containerName} still belongs to a former container of ${name}`;
+      const why = `${task.containerName} shares a namespace with a container of ${name} that no longer exists`;
       throw goneOwner(key, gone.containerId, `${why}; to replace it: ${up}`);
     }
 }
