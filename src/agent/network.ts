@@ -145,7 +145,7 @@ export class NodeNetwork {
     if (trouble !== null) await apply();
   }
 
-  /** Finishes what is under way. Later requests, such as those of timers, apply nothing: the network has a new agent. */
+  /** Finishes what is under way. Later requests, as from timers, apply nothing: a new agent has the network. */
   async close(): Promise<void> {
     if (this.#isDeferred && this.#isStale) await this.sync().catch(() => undefined);
     while (this.#queued !== null || this.#running !== null) {

@@ -124,9 +124,9 @@ export const intended: readonly Intended[] = [
   },
   {
     text:
-      'Flotilla refuses at once what Docker only notices at the next start: a missing network, `network connect` for a ' +
-      'container without a network of its own, or the namespace of a missing or stopped container. So `restart` and ' +
-      '`compose up` fail before they stop or replace anything.',
+      'Flotilla refuses at once what Docker only notices at the next start: a missing network, `network connect` ' +
+      'for a container without a network of its own, or the namespace of a missing or stopped container. ' +
+      'So `restart` and `compose up` fail before they stop or replace anything.',
     explains: ({ step, key, docker = '', flotilla = '' }) =>
       key === 'stderr' &&
       // The request has two faults, and each side names the one that it notices first.

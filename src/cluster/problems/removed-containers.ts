@@ -40,7 +40,9 @@ export function* lostNetworks({ view }: Facts): Iterable<Finding> {
         kind: 'network-lost',
         severity: 'critical',
         title: 'No network',
-        cause: `${stranded.containerName} has lost its network, because the container of ${owner} was removed or replaced`,
+        cause:
+          `${stranded.containerName} has lost its network, because the container of ${owner} was ` +
+          'removed or replaced',
         fix: upAgain(service.name),
       };
   }
