@@ -187,7 +187,9 @@ function driverOf({ blocks, driver }: Pick<NetworkObject, 'blocks' | 'driver'>):
 function isInUse(queries: Queries, { id }: Pick<NetworkObject, 'id'>): boolean {
   return (
     queries.users('networks', id) !== '' ||
-    queries.tasks(null).some((task) => task.attachments.some((one) => one.networkId === id))
+    queries
+      .tasks(null)
+      .some((task) => task.desired !== 'removed' && task.attachments.some((one) => one.networkId === id))
   );
 }
 
