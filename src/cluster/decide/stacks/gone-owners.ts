@@ -11,12 +11,12 @@ import { asVersionOf } from '../versions.ts';
 type GoneOwner = {
   readonly serviceName: string;
   readonly containerId: string;
-  /** A deployment has replaced it, and not a command on that container alone. */
+  /** A deployment has replaced the owner. False if `rm` or a tool has removed the owner alone. */
   readonly isRedeployed: boolean;
   readonly hasSuccessor: boolean;
 };
 
-/** A deployment has replaced its owner, so it is replaced, too. A replacement would run a completed job again. */
+/** Whether the container is replaced along with its owner. A completed job is not, because it would run again. */
 export function followsOwner(view: View, service: ServiceObject, task: TaskObject): boolean {
   const gone = task.isDone ? [] : goneOwnersOf(view, service, task);
   return gone.some((one) => one.isRedeployed) && gone.every((one) => one.hasSuccessor);

@@ -35,7 +35,7 @@ export function refuseStoppedOwners(view: View, changes: readonly Change[]): voi
     }
 }
 
-/** Nor can it start one whose owner is gone. `mayCreate`: skips `container:` owners, which the command may create. */
+/** Refuses to start a container whose owner is gone. `mayCreate`: the command may create a `container:` owner. */
 export function refuseGoneOwners(
   view: View,
   changes: readonly Change[],
