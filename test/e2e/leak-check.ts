@@ -54,18 +54,24 @@ export function leaks(before: Baseline, after: Traces): string[] {
   return count > 0 ? [...found, `descriptors: ${count} more (${more.join(', ')})`] : found;
 }
 
-/**
- * Waits until nothing is left, or returns what remains at the deadline, because the kernel releases some
- * objects a moment later.
- */
-export async function settledLeaks(
+export function settledLeaks(
   before: Baseline,
   scope: readonly string[],
-  deadlineMs: number = 3000,
+  kept?: RegExp,
 ): Promise<string[]> {
-  const end = performance.now() + deadlineMs;
+  return settled(() => leaks(before, takeTraces(scope)).filter((one) => kept?.test(one) !== true));
+}
+
+const settleMs = 10_000;
+
+/**
+ * Waits until nothing is left, or returns what remains at the deadline: the kernel releases some objects a moment
+ * later, and the daemon removes a network's rules after `down` has returned.
+ */
+export async function settled(findLeft: () => string[]): Promise<string[]> {
+  const end = performance.now() + settleMs;
   for (;;) {
-    const left = leaks(before, takeTraces(scope));
+    const left = findLeft();
     if (left.length === 0 || performance.now() > end) return left;
     await new Promise((resolve) => setTimeout(resolve, 20));
   }

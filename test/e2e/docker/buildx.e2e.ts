@@ -112,9 +112,10 @@ test("a step reaches the client's SSH agent", async () => {
     socket.on('data', () => socket.write(Buffer.from('000000050c00000000', 'hex'))),
   );
   await once(agent.listen(path), 'listening');
+  // NOTE: buildx sends the length of an answer and its body separately.
   const script =
-    "const s = net.connect(process.env.SSH_AUTH_SOCK); s.write(Buffer.from('000000010b', 'hex'));" +
-    "s.on('data', (d) => { console.log('answer', d[4]); s.end(); })";
+    "const s = net.connect(process.env.SSH_AUTH_SOCK); s.write(Buffer.from('000000010b', 'hex')); const got = [];" +
+    "s.on('data', (d) => { if (got.push(...d) === 9) { console.log('answer', got[4]); s.end(); } })";
   const image = /^FROM (\S+)/m.exec(
     readFileSync(join(home, 'examples/links/api/Dockerfile'), 'utf8'),
   )?.[1];

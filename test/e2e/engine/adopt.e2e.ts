@@ -61,11 +61,7 @@ test('killing the daemon stops no container; the next one adopts running, exited
   for (const id of [running, ending, waiting])
     await engine.containers.remove(id, { force: true, volumes: true });
   await engine.containers.close();
-  expect(
-    (await settledLeaks(before, scope)).filter(
-      (one) => !/cgroups: \S*\/flotilla-e2e-\w+$|descriptors/.test(one),
-    ),
-  ).toEqual([]);
+  expect(await settledLeaks(before, scope, /cgroups: \S*\/flotilla-e2e-\w+$|descriptors/)).toEqual([]);
   dropRoots(roots);
 });
 

@@ -76,9 +76,7 @@ describe('killing the daemon at any step leaves a complete container or none', (
         dir,
       ).toEqual([]);
     await engine.containers.close();
-    expect(
-      (await settledLeaks(before, scope)).filter((one) => !/cgroups: \S*\/flotilla-e2e-\w+$/.test(one)),
-    ).toEqual([]);
+    expect(await settledLeaks(before, scope, /cgroups: \S*\/flotilla-e2e-\w+$/)).toEqual([]);
     dropRoots(roots);
   });
 });

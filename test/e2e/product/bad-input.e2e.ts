@@ -301,6 +301,7 @@ describe('`up` rejects the file, and changes nothing', () => {
     expect((await world.run(['compose', 'up', '-d'], { cwd })).code).toBe(1);
     expect(await stock()).toEqual(before);
     await world.ok(['compose', 'down', '-t', '0', '--remove-orphans'], { cwd });
+    expect(await world.leftovers()).toEqual([]);
   });
 });
 

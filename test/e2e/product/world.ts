@@ -15,7 +15,7 @@ import { instanceOf } from '../../../src/membership/identity.ts';
 import { type KernelNames, kernelNames } from '../../../src/net/link-names.ts';
 import { allPids, readOfProcess, signalIfThere } from '../../processes.ts';
 import { type Ran, runProcess, type RunOptions } from '../../run-process.ts';
-import { leaks, settledLeaks, takeTraces } from '../leak-check.ts';
+import { leaks, settled, takeTraces } from '../leak-check.ts';
 
 export type { Ran } from '../../run-process.ts';
 
@@ -121,15 +121,14 @@ export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
     line,
     line.replace(/, "elem": .*/, '}},'),
   ]);
-  const leftovers = async (): Promise<string[]> => {
-    const left = await settledLeaks(before, scope);
-    return [
-      ...left,
-      ...nftTable(names.table)
-        .filter((line) => !tableBefore.includes(line))
-        .map((line) => `nft: ${line}`),
-    ];
-  };
+  const traces = (): string[] => [
+    ...leaks(before, takeTraces(scope)),
+    ...nftTable(names.table)
+      .filter((line) => !tableBefore.includes(line))
+      .map((line) => `nft: ${line}`)
+      .sort(),
+  ];
+  const leftovers = (): Promise<string[]> => settled(traces);
   const world: World = {
     dir,
     run,
@@ -137,10 +136,7 @@ export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
     start,
     daemonPid,
     killDaemon,
-    traces: () =>
-      leaks(before, takeTraces(scope))
-        .concat(nftTable(names.table).filter((line) => !tableBefore.includes(line)))
-        .sort(),
+    traces,
     project: (files) => {
       projects += 1;
       const folder = join(dir, 'projects', `p${projects}`);
