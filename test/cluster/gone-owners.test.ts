@@ -6,6 +6,7 @@ import {
   decideStart,
   decideStop,
 } from '../../src/cluster/decide/commands.ts';
+import { decideTakeSlot } from '../../src/cluster/decide/docker-clients/copies.ts';
 import { decideUp } from '../../src/cluster/decide/docker-clients/take-over.ts';
 import { decideReplica } from '../../src/cluster/decide/replica.ts';
 import { refuseGoneOwners } from '../../src/cluster/decide/stacks/stopped-owners.ts';
@@ -216,6 +217,32 @@ describe('a container in the network of another', () => {
     expect(check({ noRecreate: true })).toThrow('No such container');
     expect(check({})).not.toThrow();
     machine.deploy({ ...shop, redeploy: { keptImages: [] } });
+    expect(machine.task('shop-app-1')?.joins).toEqual([machine.id('shop-vpn-1')]);
+  });
+
+  test("that is a tool's copy with the ID of a former owner can't start, and is a problem until `up`", () => {
+    const { machine, shop } = deployed({
+      vpn: service(),
+      app: service({ network_mode: 'service:vpn', restart: 'always' }),
+    });
+    const network_mode = `container:${machine.id('shop-vpn-1')}`;
+    machine.replace('shop-vpn-1', 'remove first');
+    const create = machine.inspect('shop-app-1', { network_mode, networks: {} });
+    machine.remove('shop-app-1');
+    create();
+    const containerId = machine.id('shop-app-1');
+    machine.run((view) => decideTakeSlot(view, containerId, machine.idGenerator));
+    const { view } = machine;
+    for (const changes of [
+      decideStart(view, all).changes,
+      decideReplica(view, { containerId, action: 'start', stopGraceMs: null, stopSignal: null }),
+    ])
+      expect(() => refuseGoneOwners(view, changes)).toThrow(
+        expect.objectContaining({ hint: expect.stringContaining('flotilla compose up -d app') }),
+      );
+    expect([...lostNetworks({ view })].map((one) => one.serviceName)).toEqual(['app']);
+    machine.deploy(shop);
+    expect(machine.show()).toBe('app-1 running/running\nvpn-1 running/running');
     expect(machine.task('shop-app-1')?.joins).toEqual([machine.id('shop-vpn-1')]);
   });
 

@@ -141,9 +141,7 @@ export const intended: readonly Intended[] = [
       (docker.stderr.includes('networking: network extra not found') &&
         step.startsWith('run ') &&
         /not found|no such network/.test(stderr)) ||
-      ((/--(?:network|pid) container:/.test(step) ||
-        (step.startsWith('recreate ') && /namespace.*No such container/.test(docker.stderr))) &&
-        /no such container/i.test(stderr)) ||
+      (/--(?:network|pid) container:/.test(step) && /no such container/i.test(stderr)) ||
       (docker.code !== 0 &&
         !/^(?:start|recreate) /.test(step) &&
         /(?:join\w*|share) \w+ namespace/.test(stderr)),

@@ -41,11 +41,10 @@ export async function* preflight(
   options: CheckOptions,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { queries, sharedDirs } = on;
-  // A standalone container only needs its ports when it starts.
-  const hasNoPorts = deployment.options.noStart && isStandalone(deployment.project.name);
+  const isOnlyCreated = deployment.options.noStart && isStandalone(deployment.project.name);
   const services = startedServices(deployment).map(([name, one]): Named => [
     name,
-    hasNoPorts ? { ...one, ports: [] } : one,
+    isOnlyCreated ? withoutNeedsOfStart(one) : one,
   ]);
   await refuseProxyConflicts(on, { deployment, services }, options.signal);
   const isCluster = queries.all('node').length > 1;
@@ -127,6 +126,15 @@ export function wantedImages(
 }
 
 type Named = readonly [name: string, service: Service];
+
+/**
+ * A standalone container only needs its ports when it starts. So it is with a network that it shares by ID: an updater
+ * has already removed the original, so refusing the copy would lose its settings. Its start is refused instead.
+ */
+function withoutNeedsOfStart(service: Service): Service {
+  const isSharedById = /^container:[0-9a-f]{64}$/.test(service.network_mode ?? '');
+  return { ...service, ports: [], ...(isSharedById ? { network_mode: 'none' } : {}) };
+}
 
 /** The services that a deployment starts: the named ones and their dependencies, or all. */
 export function startedServices({ project, options }: Deployment): readonly Named[] {

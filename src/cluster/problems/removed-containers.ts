@@ -32,7 +32,9 @@ export function* lostNetworks({ view }: Facts): Iterable<Finding> {
     if (kind !== 'service' || service.desired !== 'running' || service.run !== undefined) continue;
     const stranded = tasksOfService(view, service.id).find(
       (task) =>
-        isAlive(task) && strandingOwners(view, service, task).some((one) => one.serviceName === owner),
+        // An updater's copy that was refused its start also counts.
+        (isAlive(task) || task.status.startedMs === null) &&
+        strandingOwners(view, service, task).some((one) => one.serviceName === owner),
     );
     if (stranded !== undefined)
       yield {

@@ -127,6 +127,12 @@ test('a container whose network is gone stays as it is, and an exited one is not
     Id,
     State: { Status: 'exited', Health: { Status: 'unhealthy' } },
   });
+  // An updater removes it before it creates the copy, which then has the only record of its settings.
+  const { HostConfig } = await inspected();
+  await ok('DELETE', '/containers/joined');
+  await create('joined', { HostConfig });
+  expect((await send('POST', '/containers/joined/start')).text).toContain('No such container');
+  expect(await inspected()).toMatchObject({ HostConfig, State: { Status: 'created' } });
 });
 
 test('requests that are wrong get their status and the name of the setting', async () => {

@@ -170,24 +170,32 @@ function versionOfCopy(
     ...asked,
     ...(secrets === undefined ? {} : { secrets: service.spec.secrets ?? [] }),
     ...(configs === undefined ? {} : { configs: service.spec.configs ?? [] }),
-    ...Object.fromEntries(shared.map(({ key, owner }) => [key, `service:${owner.serviceName}`])),
+    ...Object.fromEntries(shared.map(({ key, choice }) => [key, choice])),
     deploy: { ...deploy, resources: {} },
   };
   const refs = { ...own.refs, secrets: service.refs.secrets, configs: service.refs.configs };
   return {
     version: { spec, refs, image: own.image ?? null, specHash: sha256Hex(task.containerId) },
-    joins: shared.map(({ owner }) => owner.containerId),
+    joins: shared.map((one) => one.containerId),
   };
 }
 
-/** The namespaces that the copy shares with containers of its application: it is replaced when those are. */
+/**
+ * The namespaces that the copy shares with containers of its application: it is replaced when those are. If the owner
+ * is already gone, the service's definition tells whose container that was.
+ */
 function sharedNamespaces(
   view: View,
   spec: Service,
-  { projectName }: ServiceObject,
-): { readonly key: string; readonly owner: TaskObject }[] {
+  service: ServiceObject,
+): { readonly key: string; readonly choice: string; readonly containerId: string }[] {
   return namespaceKeys.flatMap((key) => {
-    const owner = taskOfContainer(view, spec[key]?.replace(/^container:/, '') ?? '');
-    return owner?.projectName === projectName ? [{ key, owner }] : [];
+    const [kind, containerId = ''] = spec[key]?.split(':') ?? [];
+    if (kind !== 'container') return [];
+    const owner = taskOfContainer(view, containerId);
+    const choice = owner === null ? (service.spec[key] ?? '') : `service:${owner.serviceName}`;
+    const isOwn =
+      owner === null ? choice.startsWith('service:') : owner.projectName === service.projectName;
+    return isOwn ? [{ key, choice, containerId }] : [];
   });
 }
