@@ -337,8 +337,11 @@ export function fakeEngine(options: {
       const one = row(id);
       if ([...rows.values()].some((other) => other !== one && other.spec.name === name))
         throw new AppError({ code: 'ENGINE_CONTAINER_NAME', message: `the name ${name} is taken` });
+      const oldName = one.spec.name;
+      if (oldName === name) return;
       one.spec = { ...one.spec, name };
       one.info = { ...one.info, name };
+      emit({ kind: 'renamed', containerId: id, oldName, timeMs: now() });
     },
     rewriteFile: async (id, target, content) => {
       const one = row(id);

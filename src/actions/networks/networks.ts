@@ -16,6 +16,7 @@ import { isUp } from '../../model/container.ts';
 import { macOf } from '../../model/node-network.ts';
 import type { NetworkObject } from '../../model/objects.ts';
 import { defaultNetwork } from '../../model/standalone.ts';
+import type { TaskObject } from '../../model/task-object.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import type { Context } from '../context.ts';
 import { pruneEvent } from '../events/prune-event.ts';
@@ -126,12 +127,7 @@ export const networkActions: readonly Action[] = [
         message: `${name} is a pre-defined network and can't be removed`,
       });
     const network = findNetwork(queries, name);
-    const tasks = queries
-      .tasks(null)
-      .filter(
-        (task) =>
-          task.desired !== 'removed' && task.attachments.some((one) => one.networkId === network.id),
-      );
+    const tasks = attachedTasks(queries, network.id);
     for (const { containerId } of tasks) await exitReported(context, containerId);
     await context.resources.removeNetwork(network.id);
     const names = tasks.map((one) => one.containerName).join(', ');
@@ -185,12 +181,17 @@ function driverOf({ blocks, driver }: Pick<NetworkObject, 'blocks' | 'driver'>):
 }
 
 function isInUse(queries: Queries, { id }: Pick<NetworkObject, 'id'>): boolean {
-  return (
-    queries.users('networks', id) !== '' ||
-    queries
-      .tasks(null)
-      .some((task) => task.desired !== 'removed' && task.attachments.some((one) => one.networkId === id))
-  );
+  return queries.users('networks', id) !== '' || attachedTasks(queries, id).length > 0;
+}
+
+/** The store knows a container for a moment after `rm` has returned. */
+function attachedTasks(queries: Queries, networkId: string): readonly TaskObject[] {
+  return queries
+    .tasks(null)
+    .filter(
+      (task) =>
+        task.desired !== 'removed' && task.attachments.some((one) => one.networkId === networkId),
+    );
 }
 
 /** By name, id, or the beginning of one id. */

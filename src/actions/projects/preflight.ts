@@ -128,8 +128,8 @@ export function wantedImages(
 type Named = readonly [name: string, service: Service];
 
 /**
- * A standalone container only needs its ports when it starts. So it is with a network that it shares by ID: an updater
- * has already removed the original, so refusing the copy would lose its settings. Its start is refused instead.
+ * A standalone container only needs its ports, and a network that it shares by ID, when it starts. An updater removes a
+ * container before it creates the copy, so refusing that copy would lose the settings.
  */
 function withoutNeedsOfStart(service: Service): Service {
   const isSharedById = /^container:[0-9a-f]{64}$/.test(service.network_mode ?? '');
