@@ -1,6 +1,7 @@
 import { compareText } from '../base/compare-text.ts';
 import { servicesToStart, type StartOptions } from '../cluster/decide/commands.ts';
 import { type DataKind, dataOf, findData } from '../cluster/decide/data.ts';
+import { runningImage } from '../cluster/decide/docker-clients/kept-copies.ts';
 import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
@@ -137,6 +138,7 @@ export type Queries = {
   readonly specOf: typeof specWithReplicas;
   /** The definition that a container was created with; null if it is not stored any more. */
   readonly versionOf: typeof versionOf;
+  readonly runningImage: (service: ServiceObject) => ReturnType<typeof runningImage>;
   readonly rollbackVersion: typeof rollbackVersion;
   readonly rollbackDeployment: (rollback: Rollback) => PreparedDeployment | null;
   readonly serviceRollback: (name: Parameters<typeof serviceRollback>[1]) => PreparedDeployment;
@@ -253,6 +255,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     oneOfData: (kind, reference) => findData(store.view(), kind, reference),
     specOf: specWithReplicas,
     versionOf,
+    runningImage: (service) => runningImage(store.view(), service),
     rollbackVersion,
     rollbackDeployment: (rollback) => rollbackDeployment(store.view(), rollback),
     serviceRollback: (name) => serviceRollback(store.view(), name),

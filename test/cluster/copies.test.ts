@@ -8,6 +8,8 @@ import {
 import { assignedTask } from '../../src/cluster/view/assignment.ts';
 import { decideContainerUpdate } from '../../src/cluster/decide/container-update.ts';
 import { withCopies } from '../../src/cluster/decide/docker-clients/copies.ts';
+import { runningImage } from '../../src/cluster/decide/docker-clients/kept-copies.ts';
+import { applicationData } from '../../src/cluster/decide/locations/application-data.ts';
 import { decideDownWithGuests } from '../../src/cluster/decide/docker-clients/take-over.ts';
 import { decideNetworkRemove } from '../../src/cluster/decide/resources.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
@@ -41,6 +43,21 @@ describe("a tool's copy", () => {
     maxLength: 3,
   });
   const web = service({ 'x-ingress': [{ host: 'shop.test', port: 80, tls: 'off' }] });
+
+  test.for([
+    ['busybox', 'new'],
+    ['docker.io/library/busybox:latest', 'new'],
+    ['busybox:other', 'old'],
+  ])('of %s means that the service runs the %s image, which a backup records', ([image, id]) => {
+    const machine = new Machine({ daemonVersion: '0.2.0' });
+    machine.deploy({ ...deployment({ web }), images: { web: { id: 'old', digest: null } } });
+    const create = machine.inspect('shop-web-1', { image });
+    machine.remove('shop-web-1');
+    create({ id: 'new', digest: null });
+    machine.start('shop-web-1');
+    expect(runningImage(machine.view, machine.service('web'))?.id).toBe(id);
+    expect(applicationData(machine.view, 'shop').images.web.id).toBe(id);
+  });
 
   test('is the container of its service, with the same addresses, routes and history', () => {
     fc.assert(

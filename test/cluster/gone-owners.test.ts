@@ -160,6 +160,19 @@ describe('a container in the network of another', () => {
     expect(problems()).toEqual([]);
   });
 
+  test('is also a problem if it belongs to no application', () => {
+    const { machine } = deployed({ vpn: service() });
+    const network_mode = `container:${machine.id('shop-vpn-1')}`;
+    machine.inspect('alone', { network_mode, networks: {}, labels: {} })();
+    machine.start('alone');
+    const subjects = () => [...lostNetworks({ view: machine.view })].map((one) => one.subject);
+    expect(subjects()).toEqual([]);
+    machine.replace('shop-vpn-1', 'remove first');
+    expect(subjects()).toEqual([{ type: 'container', name: 'alone' }]);
+    machine.remove('alone');
+    expect(subjects()).toEqual([]);
+  });
+
   test('stays a problem while nothing can replace it', () => {
     const isReported = ({ view }: Machine): boolean => [...lostNetworks({ view })].length === 1;
     const scaled = deployed(services()).machine;
@@ -228,6 +241,7 @@ describe('a container in the network of another', () => {
     const network_mode = `container:${machine.id('shop-vpn-1')}`;
     machine.replace('shop-vpn-1', 'remove first');
     const create = machine.inspect('shop-app-1', { network_mode, networks: {} });
+    machine.run((view) => decideStop(view, { ...all, services: ['app'] }));
     machine.remove('shop-app-1');
     create();
     const containerId = machine.id('shop-app-1');

@@ -6,6 +6,7 @@ import { decideRename } from '../../src/cluster/decide/rename.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { decideRemoveTask } from '../../src/manager/control.ts';
 import type { PreparedDeployment } from '../../src/model/deployment.ts';
+import type { PinnedImage } from '../../src/model/objects.ts';
 import { requestKey, standaloneProject } from '../../src/model/standalone.ts';
 import { deployment, service, World } from './world.ts';
 
@@ -40,8 +41,8 @@ export class Machine extends World {
     this.run((view) => decideRemoveTask(view, id, { volumes: false, stopGraceMs: 0 }, this.idGenerator));
   }
 
-  /** Reads a container, and returns a function that creates its copy. */
-  inspect(name: string, changed: Partial<Service> = {}): () => void {
+  /** Reads a container, and returns a function that creates its copy, with the image that its name refers to then. */
+  inspect(name: string, changed: Partial<Service> = {}): (image?: PinnedImage) => void {
     const { serviceName = '', slot = 1, attachments = [] } = this.task(name) ?? {};
     const spec = service({
       container_name: name,
@@ -58,10 +59,11 @@ export class Machine extends World {
       },
       ...changed,
     });
-    return () => {
+    return (image) => {
       const one = deployment({ [name]: spec }, { name: standaloneProject(String((this.#count += 1))) });
       this.deploy({
         ...one,
+        ...(image && { images: { [name]: image } }),
         project: {
           ...one.project,
           networks: { shop_default: { name: 'shop_default', external: true, ipam: {} } },

@@ -86,7 +86,7 @@ export class ImageChoice {
         given !== undefined ||
         (keptImages.has(serviceName) && service?.image != null) ||
         ((resolveImage ?? 'always') !== 'always' && service?.image?.digest != null);
-      const pin = isKept ? (given ?? service?.image ?? null) : null;
+      const pin = isKept ? (given ?? (service && parts.queries.runningImage(service)) ?? null) : null;
       return { serviceName, name, policy, service, isKept, pin, nodeId: null };
     });
   }

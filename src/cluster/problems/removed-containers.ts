@@ -1,13 +1,18 @@
+import type { ServiceObject } from '../../model/objects.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
-import { isVacant } from '../decide/facts.ts';
+import { isStandalone } from '../../model/standalone.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import { isCopy } from '../decide/docker-clients/kept-copies.ts';
+import { isLeaving, isVacant } from '../decide/facts.ts';
 import { strandingOwners } from '../decide/stacks/gone-owners.ts';
+import { createAgain, ownersOf } from '../decide/stacks/stopped-owners.ts';
 import { restartPolicyOf } from '../restart.ts';
 import { isAlive } from '../state/node-use.ts';
 import { allOf, tasksOfService } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { aboutService } from './services.ts';
 
-/** What a command or a tool leaves behind when it removes or replaces one container of an application. */
+/** What a command or a tool leaves behind when it removes or replaces one container. */
 
 /** Only services that are meant to keep running: a completed migration may be removed. */
 export function* emptyServices({ view }: Facts): Iterable<Finding> {
@@ -28,26 +33,38 @@ export function* emptyServices({ view }: Facts): Iterable<Finding> {
 
 export function* lostNetworks({ view }: Facts): Iterable<Finding> {
   for (const service of allOf(view, 'service')) {
-    const [kind, owner] = service.spec.network_mode?.split(':') ?? [];
-    if (kind !== 'service' || service.desired !== 'running' || service.run !== undefined) continue;
-    const stranded = tasksOfService(view, service.id).find(
-      (task) =>
-        // An updater's copy that was refused its start also counts.
-        (isAlive(task) || task.status.startedMs === null) &&
-        strandingOwners(view, service, task).some((one) => one.serviceName === owner),
+    const isContainer = isStandalone(service.projectName);
+    const mode = service.spec.network_mode ?? '';
+    const [kind, owner] = mode.split(':');
+    if (isContainer ? kind !== 'container' : kind !== 'service' || service.run !== undefined) continue;
+    const lacksOwner = (task: TaskObject): boolean =>
+      isContainer
+        ? ownersOf(view, service, mode).length === 0
+        : strandingOwners(view, service, task).some((one) => one.serviceName === owner);
+    const task = tasksOfService(view, service.id).find(
+      (one) => isWanted(service, one) && lacksOwner(one),
     );
-    if (stranded !== undefined)
-      yield {
-        ...aboutService(view, service),
-        kind: 'network-lost',
-        severity: 'critical',
-        title: 'No network',
-        cause:
-          `${stranded.containerName} has lost its network, because the container of ${owner} was ` +
-          'removed or replaced',
-        fix: upAgain(service.name),
-      };
+    if (task === undefined) continue;
+    const name = task.containerName;
+    const gone = isContainer ? 'the container that provided it' : `the container of ${owner}`;
+    yield {
+      ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
+      kind: 'network-lost',
+      severity: 'critical',
+      title: 'No network',
+      cause: `${name} has lost its network, because ${gone} was removed or replaced`,
+      fix: isContainer ? createAgain(task) : upAgain(service.name),
+    };
   }
+}
+
+/** An updater stops the original, so a copy that it then fails to start looks as if it was stopped on purpose. */
+function isWanted(service: ServiceObject, task: TaskObject): boolean {
+  if (isLeaving(task)) return false;
+  return (
+    (service.desired === 'running' && isAlive(task)) ||
+    (isCopy(service, task) && task.status.startedMs === null)
+  );
 }
 
 function upAgain(serviceName: string): string {

@@ -11,6 +11,7 @@ import { furtherImagesOf } from '../../../model/services/borrowed.ts';
 import { hasTriggers } from '../../../model/services/service-kinds.ts';
 import { isTemplate } from '../../lower/templates.ts';
 import { allOf, get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
+import { runningImage } from '../docker-clients/kept-copies.ts';
 import { isGlobal } from '../neighbours.ts';
 import { versionsOf } from '../revisions.ts';
 import { definitionOf, storedRevision } from '../revisions/stored-revision.ts';
@@ -102,7 +103,9 @@ export function applicationData(view: View, projectName: string): ApplicationDat
       },
     },
     images: Object.fromEntries(
-      versions.flatMap(([name, { image }]) => {
+      versions.flatMap(([name, version]) => {
+        const service = present.find((one) => one.name === name && one.specHash === version.specHash);
+        const image = service === undefined ? version.image : runningImage(view, service);
         if (!image) return [];
         const { chosenMs: _, ...pin } = image;
         return [[name, pin]];

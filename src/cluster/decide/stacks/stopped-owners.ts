@@ -46,10 +46,12 @@ export function refuseGoneOwners(
     for (const key of namespaceKeys) {
       const choice = asVersionOf(service, task).spec[key] ?? '';
       const [kind, name = ''] = choice.split(':');
-      if (kind === 'container' && !mayCreate && ownersOf(view, service, choice).length === 0) {
-        const anew = `remove ${task.containerName}, and create it again`;
-        throw goneOwner(key, name, isStandalone(task.projectName) ? anew : `create ${name} first`);
-      }
+      if (kind === 'container' && !mayCreate && ownersOf(view, service, choice).length === 0)
+        throw goneOwner(
+          key,
+          name,
+          isStandalone(task.projectName) ? createAgain(task) : `create ${name} first`,
+        );
       if (kind !== 'service' || !isCurrent(task, service)) continue;
       after ??= applyChanges(view, { ...view, changes }).view;
       const gone = strandingOwners(after, service, task).find((one) => one.serviceName === name);
@@ -58,6 +60,10 @@ export function refuseGoneOwners(
       const why = `${task.containerName} shares a namespace with a container of ${name} that no longer exists`;
       throw goneOwner(key, gone.containerId, `${why}; to replace it: ${up}`);
     }
+}
+
+export function createAgain({ containerName: name }: TaskObject): string {
+  return `note the settings and volumes that \`flotilla inspect ${name}\` shows, remove it, and create it again`;
 }
 
 function existingTasksStartedBy(
@@ -121,7 +127,7 @@ function isAnotherRun(before: ServiceObject | undefined, after: ServiceObject): 
 }
 
 /** `choice`: `service:NAME`, or `container:` with a name or an ID. */
-function ownersOf(view: View, { projectName }: ServiceObject, choice: string): TaskObject[] {
+export function ownersOf(view: View, { projectName }: ServiceObject, choice: string): TaskObject[] {
   const [kind, name = ''] = choice.split(':');
   const tasks =
     kind === 'container'
