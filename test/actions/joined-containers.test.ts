@@ -28,6 +28,20 @@ test.for([
   );
 });
 
+test.for([
+  ['network_mode', 'd'.repeat(64), true, 0],
+  ['network_mode', 'd'.repeat(64), false, 1],
+  ['network_mode', 'd'.repeat(12), true, 1],
+  ['network_mode', 'other', true, 1],
+  ['pid', 'd'.repeat(64), true, 1],
+])(
+  '%s of the missing container %s, only created: %j, has %i errors',
+  ([key, owner, isOnlyCreated, count]) => {
+    const services = [['app', { [key]: `container:${owner}` }]];
+    expect(missingContainers(queries, 'shop', services, { isOnlyCreated })).toHaveLength(count);
+  },
+);
+
 const joining = { network_mode: 'container:vpn' };
 const removed = { containerName: 'vpn', containerId: 'old', desired: 'removed' };
 

@@ -10,6 +10,7 @@ import { decideContainerUpdate } from '../../src/cluster/decide/container-update
 import { withCopies } from '../../src/cluster/decide/docker-clients/copies.ts';
 import { runningImage } from '../../src/cluster/decide/docker-clients/kept-copies.ts';
 import { applicationData } from '../../src/cluster/decide/locations/application-data.ts';
+import { storedRevision } from '../../src/cluster/decide/revisions/stored-revision.ts';
 import { decideDownWithGuests } from '../../src/cluster/decide/docker-clients/take-over.ts';
 import { decideNetworkRemove } from '../../src/cluster/decide/resources.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
@@ -45,18 +46,23 @@ describe("a tool's copy", () => {
   const web = service({ 'x-ingress': [{ host: 'shop.test', port: 80, tls: 'off' }] });
 
   test.for([
-    ['busybox', 'new'],
-    ['docker.io/library/busybox:latest', 'new'],
-    ['busybox:other', 'old'],
-  ])('of %s means that the service runs the %s image, which a backup records', ([image, id]) => {
+    ['busybox', 3, 'copy'],
+    ['docker.io/library/busybox:latest', 3, 'copy'],
+    ['busybox:other', 3, 'deployment'],
+    ['busybox', 1, 'deployment'],
+  ])('of %s, chosen at %i, leaves backups with the image of the %s', ([image, chosenMs, id]) => {
     const machine = new Machine({ daemonVersion: '0.2.0' });
-    machine.deploy({ ...deployment({ web }), images: { web: { id: 'old', digest: null } } });
+    machine.deploy({
+      ...deployment({ web }),
+      images: { web: { id: 'deployment', digest: null, chosenMs: 2 } },
+    });
     const create = machine.inspect('shop-web-1', { image });
     machine.remove('shop-web-1');
-    create({ id: 'new', digest: null });
+    create({ id: 'copy', digest: null, chosenMs });
     machine.start('shop-web-1');
     expect(runningImage(machine.view, machine.service('web'))?.id).toBe(id);
     expect(applicationData(machine.view, 'shop').images.web.id).toBe(id);
+    expect(storedRevision(machine.view, 'shop', null)?.imagesByName).toEqual({ busybox: id });
   });
 
   test('is the container of its service, with the same addresses, routes and history', () => {

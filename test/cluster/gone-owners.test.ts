@@ -284,3 +284,50 @@ describe('a container in the network of another', () => {
     expect(machine.id('shop-app-1')).toBe(successor?.containerId);
   });
 });
+
+describe('a service in the network of a container that it names', () => {
+  const behindGate = () => {
+    const machine = new Machine({ daemonVersion: '0.2.0' });
+    const gate = (user: string) =>
+      machine.deploy(deployment({ gate: service({ container_name: 'gate', user }) }, { name: 'vpn' }));
+    const shop = deployment({ app: service({ network_mode: 'container:gate' }) });
+    gate('0');
+    machine.deploy(shop);
+    const causes = () => [...lostNetworks({ view: machine.view })].map((one) => one.cause);
+    return { machine, shop, gate, causes };
+  };
+
+  test('is a problem after that one was replaced, until it is recreated', () => {
+    const { machine, shop, gate, causes } = behindGate();
+    expect(causes()).toEqual([]);
+    machine.nowMs += 1000;
+    gate('1');
+    expect(causes()).toEqual([expect.stringContaining('container gate was removed or replaced')]);
+    machine.deploy({ ...shop, options: { ...shop.options, forceRecreate: true } });
+    expect(causes()).toEqual([]);
+  });
+
+  test('whose copy has the ID of a former one is a problem, and never starts; `up` replaces it', () => {
+    const { machine, shop, gate, causes } = behindGate();
+    const create = machine.inspect('shop-app-1', {
+      network_mode: `container:${machine.id('gate')}`,
+      networks: {},
+    });
+    gate('1');
+    machine.remove('shop-app-1');
+    create();
+    const copy = machine.id('shop-app-1');
+    machine.run((view) => decideTakeSlot(view, copy, machine.idGenerator));
+    expect(causes()).toHaveLength(1);
+    const check = (options: object) => () => {
+      const given = { ...shop, options: { ...shop.options, ...options } };
+      const { changes } = decideUp(machine.view, given, machine.idGenerator);
+      refuseGoneOwners(machine.view, changes, { mayCreate: true });
+    };
+    expect(check({ noRecreate: true })).toThrow('No such container');
+    expect(check({})).not.toThrow();
+    machine.deploy(shop);
+    expect(machine.id('shop-app-1')).not.toBe(copy);
+    expect(causes()).toEqual([]);
+  });
+});

@@ -1,6 +1,6 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { Queries } from '../../manager/queries.ts';
-import { namedContainersOf } from '../../model/services/borrowed.ts';
+import { isContainerId, namedContainersOf } from '../../model/services/borrowed.ts';
 import type { Service } from '../../model/project.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { taskNamed } from './summaries.ts';
@@ -12,11 +12,14 @@ type Named = readonly [name: string, service: Service];
 /**
  * `container:NAME` in `network_mode`, `pid`, `ipc` or `volumes_from` needs that container. It may also belong to a
  * service of the same application. Errors: DAEMON_CONTAINER_NOT_FOUND.
+ * `isOnlyCreated`: as in Docker, the ID in `network_mode` is only checked at the start. An updater removes a container
+ * before it creates the copy, so refusing that copy would lose the settings.
  */
 export function missingContainers(
   queries: Queries,
   projectName: string,
   services: readonly Named[],
+  { isOnlyCreated = false } = {},
 ): Diagnostic[] {
   const isOwn = (reference: string): boolean =>
     services.some(
@@ -25,6 +28,7 @@ export function missingContainers(
     );
   return services.flatMap(([name, service]) =>
     namedContainersOf(service).flatMap(({ key, reference }): Diagnostic[] => {
+      if (isOnlyCreated && key === 'network_mode' && isContainerId(reference)) return [];
       if (isOwn(reference) || ownerNamed(queries, reference) !== null) return [];
       return [
         {

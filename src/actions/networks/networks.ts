@@ -184,7 +184,7 @@ function isInUse(queries: Queries, { id }: Pick<NetworkObject, 'id'>): boolean {
   return queries.users('networks', id) !== '' || attachedTasks(queries, id).length > 0;
 }
 
-/** The store knows a container for a moment after `rm` has returned. */
+/** Without removed containers, which the store knows for a moment after `rm` has returned. */
 function attachedTasks(queries: Queries, networkId: string): readonly TaskObject[] {
   return queries
     .tasks(null)

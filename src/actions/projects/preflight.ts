@@ -41,10 +41,11 @@ export async function* preflight(
   options: CheckOptions,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { queries, sharedDirs } = on;
+  // A standalone container only needs its ports when it starts.
   const isOnlyCreated = deployment.options.noStart && isStandalone(deployment.project.name);
   const services = startedServices(deployment).map(([name, one]): Named => [
     name,
-    isOnlyCreated ? withoutNeedsOfStart(one) : one,
+    isOnlyCreated ? { ...one, ports: [] } : one,
   ]);
   await refuseProxyConflicts(on, { deployment, services }, options.signal);
   const isCluster = queries.all('node').length > 1;
@@ -59,7 +60,7 @@ export async function* preflight(
       ? []
       : services.flatMap((one) => unsharedMounts(sharedDirs, deployment, one))),
     ...(await withoutRoot(on, deployment, services)),
-    ...missingContainers(queries, deployment.project.name, services),
+    ...missingContainers(queries, deployment.project.name, services, { isOnlyCreated }),
     ...(isCluster
       ? await checkOnNodes(on, deployment, services, options)
       : await hostProblems(
@@ -126,15 +127,6 @@ export function wantedImages(
 }
 
 type Named = readonly [name: string, service: Service];
-
-/**
- * A standalone container only needs its ports, and a network that it shares by ID, when it starts. An updater removes a
- * container before it creates the copy, so refusing that copy would lose the settings.
- */
-function withoutNeedsOfStart(service: Service): Service {
-  const isSharedById = /^container:[0-9a-f]{64}$/.test(service.network_mode ?? '');
-  return { ...service, ports: [], ...(isSharedById ? { network_mode: 'none' } : {}) };
-}
 
 /** The services that a deployment starts: the named ones and their dependencies, or all. */
 export function startedServices({ project, options }: Deployment): readonly Named[] {

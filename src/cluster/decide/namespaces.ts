@@ -1,6 +1,8 @@
-import { volumesSourcesOf } from '../../model/services/borrowed.ts';
+import { isContainerId, volumesSourcesOf } from '../../model/services/borrowed.ts';
 import type { Service } from '../../model/project.ts';
 import { networkKindOf } from '../../model/services/service-kinds.ts';
+import { taskOfContainer, type View } from '../state/view.ts';
+import { isLeaving } from './facts.ts';
 
 export const namespaceKeys = ['network_mode', 'ipc', 'pid'] as const;
 
@@ -20,6 +22,14 @@ export function namespaceServices(
   for (const { kind, name } of volumesSourcesOf(spec))
     if (kind === 'service') found.push({ serviceName: name, mustRun: false });
   return found;
+}
+
+/** Whether the choice is `container:` with the ID of a container that is gone. */
+export function isGoneForGood(view: View, choice: string = ''): boolean {
+  const [kind, id = ''] = choice.split(':');
+  if (kind !== 'container' || !isContainerId(id)) return false;
+  const owner = taskOfContainer(view, id);
+  return owner === null || isLeaving(owner);
 }
 
 /** The keys of a service's networks in the order of their interfaces: by priority, then by name. */

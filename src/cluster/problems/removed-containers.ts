@@ -1,14 +1,17 @@
 import type { ServiceObject } from '../../model/objects.ts';
-import { hasTriggers } from '../../model/services/service-kinds.ts';
+import { isContainerId } from '../../model/services/borrowed.ts';
+import { hasTriggers, networkKindOf } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { isCopy } from '../decide/docker-clients/kept-copies.ts';
 import { isLeaving, isVacant } from '../decide/facts.ts';
+import { isGoneForGood } from '../decide/namespaces.ts';
 import { strandingOwners } from '../decide/stacks/gone-owners.ts';
-import { createAgain, ownersOf } from '../decide/stacks/stopped-owners.ts';
+import { ownersOf, replacing } from '../decide/stacks/stopped-owners.ts';
+import { asVersionOf } from '../decide/versions.ts';
 import { restartPolicyOf } from '../restart.ts';
 import { isAlive } from '../state/node-use.ts';
-import { allOf, tasksOfService } from '../state/view.ts';
+import { allOf, tasksOfService, type View } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { aboutService } from './services.ts';
 
@@ -34,28 +37,46 @@ export function* emptyServices({ view }: Facts): Iterable<Finding> {
 export function* lostNetworks({ view }: Facts): Iterable<Finding> {
   for (const service of allOf(view, 'service')) {
     const isContainer = isStandalone(service.projectName);
-    const mode = service.spec.network_mode ?? '';
-    const [kind, owner] = mode.split(':');
-    if (isContainer ? kind !== 'container' : kind !== 'service' || service.run !== undefined) continue;
-    const lacksOwner = (task: TaskObject): boolean =>
-      isContainer
-        ? ownersOf(view, service, mode).length === 0
-        : strandingOwners(view, service, task).some((one) => one.serviceName === owner);
-    const task = tasksOfService(view, service.id).find(
-      (one) => isWanted(service, one) && lacksOwner(one),
-    );
-    if (task === undefined) continue;
-    const name = task.containerName;
-    const gone = isContainer ? 'the container that provided it' : `the container of ${owner}`;
-    yield {
-      ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
-      kind: 'network-lost',
-      severity: 'critical',
-      title: 'No network',
-      cause: `${name} has lost its network, because ${gone} was removed or replaced`,
-      fix: isContainer ? createAgain(task) : upAgain(service.name),
-    };
+    if (networkKindOf(service.spec) !== 'shared' || (service.run !== undefined && !isContainer))
+      continue;
+    for (const task of tasksOfService(view, service.id)) {
+      const loss = isWanted(service, task) ? lossOf(view, service, task) : null;
+      if (loss === null) continue;
+      const name = task.containerName;
+      yield {
+        ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
+        kind: 'network-lost',
+        // Nobody may have tried to start it.
+        severity: isContainer && !isAlive(task) ? 'warning' : 'critical',
+        title: 'No network',
+        cause: `${name} has lost its network, because ${loss.owner} was removed or replaced`,
+        fix: loss.fix,
+      };
+      break;
+    }
   }
+}
+
+function lossOf(
+  view: View,
+  service: ServiceObject,
+  task: TaskObject,
+): { readonly owner: string; readonly fix: string } | null {
+  const mode = asVersionOf(service, task).spec.network_mode ?? '';
+  const [kind, name = ''] = mode.split(':');
+  if (kind === 'service')
+    return strandingOwners(view, service, task).some((one) => one.serviceName === name)
+      ? { owner: `the container of ${name}`, fix: upAgain(service.name) }
+      : null;
+  if (kind !== 'container') return null;
+  const fix = replacing(service, task);
+  if (isContainerId(name))
+    return isGoneForGood(view, mode) ? { owner: `container ${name.slice(0, 12)}`, fix } : null;
+  // A container of this name that was created after the start is a successor.
+  const { startedMs } = task.status;
+  const isLost =
+    startedMs !== null && ownersOf(view, service, mode).every((one) => one.createdMs > startedMs);
+  return isLost ? { owner: `container ${name}`, fix } : null;
 }
 
 /** An updater stops the original, so a copy that it then fails to start looks as if it was stopped on purpose. */

@@ -60,3 +60,8 @@ export function builtImageId(
   const id = (user ?? pre_start.find((one) => one.image === reference))?.[builtImageKey];
   return typeof id === 'string' ? id : null;
 }
+
+/** Unlike a name, a complete ID never refers to another container later. */
+export function isContainerId(reference: string): boolean {
+  return /^[0-9a-f]{64}$/.test(reference);
+}

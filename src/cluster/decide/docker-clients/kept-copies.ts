@@ -1,10 +1,11 @@
 import { familiarPullName } from '../../../base/image-reference.ts';
-import type { PinnedImage, ServiceObject } from '../../../model/objects.ts';
+import type { PinnedImage, ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import { requestKey } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { composeHashOf } from '../../lower/compose-hash.ts';
-import { tasksOfService, type View } from '../../state/view.ts';
+import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isCurrent, isLeaving } from '../facts.ts';
+import { isGoneForGood, namespaceKeys } from '../namespaces.ts';
 import { stableText } from '../stable-text.ts';
 import { versionOf } from '../versions.ts';
 
@@ -14,8 +15,8 @@ export function isCopy(service: ServiceObject, task: TaskObject): boolean {
 }
 
 /**
- * The image that a service runs. An updater's copy has a newer one than was deployed, and may have migrated the data,
- * so backups and deployments that keep images use that one.
+ * The image that a service runs. An updater's copy may have a newer one than was deployed, which may have migrated the
+ * data. So backups, and deployments that keep images, use the newest.
  */
 export function runningImage(view: View, service: ServiceObject): PinnedImage | null {
   const nameOf = ({ image = '' }: ServiceObject['spec']): string => familiarPullName(image);
@@ -23,16 +24,34 @@ export function runningImage(view: View, service: ServiceObject): PinnedImage | 
     .filter((task) => !isLeaving(task) && isCurrent(task, service) && isCopy(service, task))
     .flatMap((task) => versionOf(service, task) ?? [])
     .flatMap(({ spec, image }) => (nameOf(spec) === nameOf(service.spec) ? (image ?? []) : []));
-  return ofCopies.find(({ id }) => id !== service.image?.id) ?? service.image ?? null;
+  const [newest = null] = [...ofCopies, ...(service.image ? [service.image] : [])].sort(
+    (a, b) => (b.chosenMs ?? 0) - (a.chosenMs ?? 0),
+  );
+  return newest?.id === service.image?.id ? (service.image ?? null) : newest;
+}
+
+/** The versions of a revision by service. Those that are still deployed have the image that they run. */
+export function withRunningImages(
+  view: View,
+  projectName: string,
+  versions: Readonly<Record<string, ServiceVersion>>,
+): [string, ServiceVersion][] {
+  const services = new Map(servicesOfProject(view, projectName).map((one) => [one.name, one]));
+  return Object.entries(versions).map(([name, version]) => {
+    const service = services.get(name);
+    const isDeployed = service?.specHash === version.specHash;
+    return [name, isDeployed ? { ...version, image: runningImage(view, service) } : version];
+  });
 }
 
 /**
  * The copies that `up` leaves alone. As for Docker Compose, the service has not changed, and the copy has its image and
- * the hash of its definition.
+ * the hash of its definition. A copy that has lost a shared namespace is not left alone.
  */
 export function keptCopies(view: View, before: ServiceObject, after: ServiceObject): TaskObject[] {
   const tasks = tasksOfService(view, before.id).filter((task) => {
     const { spec, image } = versionOf(before, task) ?? {};
+    if (namespaceKeys.some((key) => isGoneForGood(view, spec?.[key]))) return false;
     const hash = spec?.labels?.['com.docker.compose.config-hash'];
     return isCopy(before, task) && hash === composeHashOf(after, task) && image?.id === after.image?.id;
   });

@@ -11,7 +11,7 @@ import { furtherImagesOf } from '../../../model/services/borrowed.ts';
 import { hasTriggers } from '../../../model/services/service-kinds.ts';
 import { isTemplate } from '../../lower/templates.ts';
 import { allOf, get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
-import { runningImage } from '../docker-clients/kept-copies.ts';
+import { withRunningImages } from '../docker-clients/kept-copies.ts';
 import { isGlobal } from '../neighbours.ts';
 import { versionsOf } from '../revisions.ts';
 import { definitionOf, storedRevision } from '../revisions/stored-revision.ts';
@@ -63,7 +63,7 @@ export function applicationData(view: View, projectName: string): ApplicationDat
     ([path, { digest, archive }]) => [path, { digest, parts: [archive] }] as const,
   );
   const files = { ...Object.fromEntries(copies), ...stored.mounted };
-  const versions = Object.entries(versionsOf(view, revision));
+  const versions = withRunningImages(view, projectName, versionsOf(view, revision));
   const present = services.filter((one) => Object.hasOwn(project.services, one.name));
   const external = (kind: 'secret' | 'config'): SavedApplication['external']['secret'] =>
     [...new Set(versions.flatMap(([, { refs }]) => Object.values(refs[`${kind}s`])))].flatMap((id) => {
@@ -103,9 +103,7 @@ export function applicationData(view: View, projectName: string): ApplicationDat
       },
     },
     images: Object.fromEntries(
-      versions.flatMap(([name, version]) => {
-        const service = present.find((one) => one.name === name && one.specHash === version.specHash);
-        const image = service === undefined ? version.image : runningImage(view, service);
+      versions.flatMap(([name, { image }]) => {
         if (!image) return [];
         const { chosenMs: _, ...pin } = image;
         return [[name, pin]];

@@ -6,6 +6,7 @@ import { isDeployedMount, isPartKey, partKey, pathOfPart } from '../../lower/pro
 import { get, revisionsOfProject, type View } from '../../state/view.ts';
 import { presentRevision, versionsOf } from '../revisions.ts';
 import { revisionProject } from '../rollback.ts';
+import { withRunningImages } from '../docker-clients/kept-copies.ts';
 import { sourceOfRevision } from './kept-source.ts';
 
 /**
@@ -50,9 +51,12 @@ export function storedRevision(
       versions.flatMap(([name, { image }]) => (image ? [[name, image.digest ?? image.id]] : [])),
     ),
     imagesByName: Object.fromEntries(
-      versions.flatMap(([, { spec, image }]) =>
-        image && spec.image ? [[spec.image, image.digest ?? image.id]] : [],
-      ),
+      withRunningImages(view, projectName, versionsOf(view, revision))
+        // Of several images with one name, the newest counts.
+        .sort(([, a], [, b]) => (a.image?.chosenMs ?? 0) - (b.image?.chosenMs ?? 0))
+        .flatMap(([, { spec, image }]) =>
+          image && spec.image ? [[spec.image, image.digest ?? image.id]] : [],
+        ),
     ),
     lacks: lacksOf(revision, source),
   };

@@ -29,7 +29,7 @@ export function followsOwner(view: View, service: ServiceObject, task: TaskObjec
 export function strandingOwners(view: View, service: ServiceObject, task: TaskObject): GoneOwner[] {
   const gone = isLeaving(task) ? [] : goneOwnersOf(view, service, task);
   const removed = gone.filter((one) => !one.isRedeployed);
-  // Without one of its owners, it can't follow the others either.
+  // It can't be replaced while one owner has no successor, so it has then lost the redeployed ones, too.
   return removed.every((one) => one.hasSuccessor) ? removed : gone;
 }
 

@@ -1,5 +1,6 @@
 import { AppError } from '../../../base/app-error.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
+import { guestOf } from '../../../model/services/compose-labels.ts';
 import { isStandalone } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
@@ -7,7 +8,7 @@ import { applyChanges } from '../../state/apply.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isCurrent, isLeaving } from '../facts.ts';
-import { namespaceKeys } from '../namespaces.ts';
+import { isGoneForGood, namespaceKeys } from '../namespaces.ts';
 import { asVersionOf } from '../versions.ts';
 import { strandingOwners } from './gone-owners.ts';
 
@@ -46,12 +47,10 @@ export function refuseGoneOwners(
     for (const key of namespaceKeys) {
       const choice = asVersionOf(service, task).spec[key] ?? '';
       const [kind, name = ''] = choice.split(':');
+      if (isGoneForGood(view, choice) && isCurrent(task, service))
+        throw goneOwner(key, name, replacing(service, task));
       if (kind === 'container' && !mayCreate && ownersOf(view, service, choice).length === 0)
-        throw goneOwner(
-          key,
-          name,
-          isStandalone(task.projectName) ? createAgain(task) : `create ${name} first`,
-        );
+        throw goneOwner(key, name, `create ${name} first`);
       if (kind !== 'service' || !isCurrent(task, service)) continue;
       after ??= applyChanges(view, { ...view, changes }).view;
       const gone = strandingOwners(after, service, task).find((one) => one.serviceName === name);
@@ -62,8 +61,12 @@ export function refuseGoneOwners(
     }
 }
 
-export function createAgain({ containerName: name }: TaskObject): string {
-  return `note the settings and volumes that \`flotilla inspect ${name}\` shows, remove it, and create it again`;
+/** How to replace a container that refers to a former owner. */
+export function replacing(service: ServiceObject, { containerName: name }: TaskObject): string {
+  const serviceName = isStandalone(service.projectName) ? guestOf(service)?.serviceName : service.name;
+  return serviceName === undefined
+    ? `note the settings and volumes that \`flotilla inspect ${name}\` shows, remove it, and create it again`
+    : `run \`flotilla compose up -d --force-recreate ${serviceName}\` in the application's directory`;
 }
 
 function existingTasksStartedBy(
