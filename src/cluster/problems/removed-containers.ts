@@ -72,11 +72,11 @@ function lossOf(
   const fix = replacing(service, task);
   if (isContainerId(name))
     return isGoneForGood(view, mode) ? { owner: `container ${name.slice(0, 12)}`, fix } : null;
-  // A container of this name that was created after the start is a successor.
-  const { startedMs } = task.status;
-  const isLost =
-    startedMs !== null && ownersOf(view, service, mode).every((one) => one.createdMs > startedMs);
-  return isLost ? { owner: `container ${name}`, fix } : null;
+  const [named] = ownersOf(view, service, mode);
+  const owner = `container ${name}`;
+  if (named === undefined) return { owner, fix: `create ${name} again, and then ${fix}` };
+  // One that was created after the start is a successor.
+  return named.createdMs > (task.status.startedMs ?? Infinity) ? { owner, fix } : null;
 }
 
 /** An updater stops the original, so a copy that it then fails to start looks as if it was stopped on purpose. */
