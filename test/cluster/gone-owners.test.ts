@@ -297,14 +297,19 @@ describe('a service in the network of a container that it names', () => {
     return { machine, shop, gate, causes };
   };
 
-  test('is a problem after that one was replaced, until it is recreated', () => {
+  test('is a problem after that one was replaced, and is not restarted; `up` replaces it once', () => {
     const { machine, shop, gate, causes } = behindGate();
     expect(causes()).toEqual([]);
     machine.nowMs += 1000;
     gate('1');
     expect(causes()).toEqual([expect.stringContaining('container gate was removed or replaced')]);
-    machine.deploy({ ...shop, options: { ...shop.options, forceRecreate: true } });
+    const restart = decideRestart(machine.view, { ...all, withDependents: true });
+    expect(() => refuseGoneOwners(machine.view, restart)).toThrow('No such container: gate');
+    machine.deploy(shop);
     expect(causes()).toEqual([]);
+    const successor = machine.id('shop-app-1');
+    machine.deploy(shop);
+    expect(machine.id('shop-app-1')).toBe(successor);
   });
 
   test('whose copy has the ID of a former one is a problem, and never starts; `up` replaces it', () => {

@@ -1,7 +1,8 @@
 import { isContainerId, volumesSourcesOf } from '../../model/services/borrowed.ts';
 import type { Service } from '../../model/project.ts';
 import { networkKindOf } from '../../model/services/service-kinds.ts';
-import { taskOfContainer, type View } from '../state/view.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import { allOf, servicesOfProject, taskOfContainer, tasksOfService, type View } from '../state/view.ts';
 import { isLeaving } from './facts.ts';
 
 export const namespaceKeys = ['network_mode', 'ipc', 'pid'] as const;
@@ -24,12 +25,39 @@ export function namespaceServices(
   return found;
 }
 
-/** Whether the choice is `container:` with the ID of a container that is gone. */
-export function isGoneForGood(view: View, choice: string = ''): boolean {
-  const [kind, id = ''] = choice.split(':');
-  if (kind !== 'container' || !isContainerId(id)) return false;
-  const owner = taskOfContainer(view, id);
-  return owner === null || isLeaving(owner);
+/** `choice`: `service:NAME`, or `container:` with a name or an ID. */
+export function ownersOf(
+  view: View,
+  { projectName }: { readonly projectName: string },
+  choice: string,
+): TaskObject[] {
+  const [kind, name = ''] = choice.split(':');
+  const tasks =
+    kind === 'container'
+      ? containersNamed(allOf(view, 'task'), name)
+      : kind === 'service'
+        ? servicesOfProject(view, projectName).flatMap((one) =>
+            one.name === name ? tasksOfService(view, one.id) : [],
+          )
+        : [];
+  return tasks.filter((one) => !isLeaving(one));
+}
+
+function containersNamed(tasks: readonly TaskObject[], reference: string): TaskObject[] {
+  const named = tasks.filter((one) => one.containerName === reference);
+  return named.length > 0 ? named : tasks.filter((one) => one.containerId.startsWith(reference));
+}
+
+/** For `container:`: whether no container has that ID any more, or another one has taken that name since the start. */
+export function hasFormerOwner(view: View, task: TaskObject, choice: string = ''): boolean {
+  const [kind, reference = ''] = choice.split(':');
+  if (kind !== 'container') return false;
+  if (isContainerId(reference)) {
+    const owner = taskOfContainer(view, reference);
+    return owner === null || isLeaving(owner);
+  }
+  const joinedMs = Math.max(task.createdMs, task.status.startedMs ?? Infinity);
+  return ownersOf(view, task, choice).some((one) => one.createdMs > joinedMs);
 }
 
 /** The keys of a service's networks in the order of their interfaces: by priority, then by name. */

@@ -25,7 +25,7 @@ import { severalWriterWarnings } from './locations/several-writers.ts';
 import { checkPathChanges } from './locations/changed-paths.ts';
 import { endedRuns } from './stacks/ended-runs.ts';
 import { joinedServices } from './stacks/joined-services.ts';
-import { strandingOwners } from './stacks/gone-owners.ts';
+import { hasLostOwner } from './stacks/gone-owners.ts';
 import { resolveServiceNetworks } from './stacks/service-networks.ts';
 import { isGlobal } from './neighbours.ts';
 import { checkNodeVersions } from './node-versions.ts';
@@ -284,7 +284,7 @@ function serviceChanges(
   const isStranded = (task: TaskObject): boolean =>
     existing !== undefined &&
     isCurrent(task, existing) &&
-    strandingOwners(view, existing, task).length > 0 &&
+    hasLostOwner(view, existing, task) &&
     !staysDone(existing, task, waking) &&
     (redeploy === undefined || !isAlive(task));
   const isForced =

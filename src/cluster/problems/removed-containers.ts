@@ -5,9 +5,9 @@ import { isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { isCopy } from '../decide/docker-clients/kept-copies.ts';
 import { isLeaving, isVacant } from '../decide/facts.ts';
-import { isGoneForGood } from '../decide/namespaces.ts';
+import { hasFormerOwner, ownersOf } from '../decide/namespaces.ts';
 import { strandingOwners } from '../decide/stacks/gone-owners.ts';
-import { ownersOf, replacing } from '../decide/stacks/stopped-owners.ts';
+import { replacing, upAgain } from '../decide/stacks/stopped-owners.ts';
 import { asVersionOf } from '../decide/versions.ts';
 import { restartPolicyOf } from '../restart.ts';
 import { isAlive } from '../state/node-use.ts';
@@ -69,14 +69,11 @@ function lossOf(
       ? { owner: `the container of ${name}`, fix: upAgain(service.name) }
       : null;
   if (kind !== 'container') return null;
+  const owner = `container ${isContainerId(name) ? name.slice(0, 12) : name}`;
   const fix = replacing(service, task);
-  if (isContainerId(name))
-    return isGoneForGood(view, mode) ? { owner: `container ${name.slice(0, 12)}`, fix } : null;
-  const [named] = ownersOf(view, service, mode);
-  const owner = `container ${name}`;
-  if (named === undefined) return { owner, fix: `create ${name} again, and then ${fix}` };
-  // One that was created after the start is a successor.
-  return named.createdMs > (task.status.startedMs ?? Infinity) ? { owner, fix } : null;
+  if (hasFormerOwner(view, task, mode)) return { owner, fix };
+  const isMissing = !isContainerId(name) && ownersOf(view, service, mode).length === 0;
+  return isMissing ? { owner, fix: `create ${name} again, and then ${fix}` } : null;
 }
 
 /** An updater stops the original, so a copy that it then fails to start looks as if it was stopped on purpose. */
@@ -86,8 +83,4 @@ function isWanted(service: ServiceObject, task: TaskObject): boolean {
     (service.desired === 'running' && isAlive(task)) ||
     (isCopy(service, task) && task.status.startedMs === null)
   );
-}
-
-function upAgain(serviceName: string): string {
-  return `run \`flotilla compose up -d ${serviceName}\` in the application's directory`;
 }

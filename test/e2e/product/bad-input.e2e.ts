@@ -289,6 +289,7 @@ describe('`up` rejects the file, and changes nothing', () => {
   });
 
   test('a rejected change does not affect the running application', async () => {
+    const without = await stock();
     const cwd = world.project({
       'compose.yaml': 'services: {a: {image: busybox, command: [sleep, infinity], stop_signal: KILL}}',
     });
@@ -301,7 +302,7 @@ describe('`up` rejects the file, and changes nothing', () => {
     expect((await world.run(['compose', 'up', '-d'], { cwd })).code).toBe(1);
     expect(await stock()).toEqual(before);
     await world.ok(['compose', 'down', '-t', '0', '--remove-orphans'], { cwd });
-    expect(await world.leftovers()).toEqual([]);
+    await eventually(stock, (now) => isDeepStrictEqual(now, without), 5000);
   });
 });
 

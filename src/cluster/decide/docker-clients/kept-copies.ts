@@ -5,7 +5,7 @@ import type { TaskObject } from '../../../model/task-object.ts';
 import { composeHashOf } from '../../lower/compose-hash.ts';
 import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isCurrent, isLeaving } from '../facts.ts';
-import { isGoneForGood, namespaceKeys } from '../namespaces.ts';
+import { hasFormerOwner, namespaceKeys } from '../namespaces.ts';
 import { stableText } from '../stable-text.ts';
 import { versionOf } from '../versions.ts';
 
@@ -51,7 +51,7 @@ export function withRunningImages(
 export function keptCopies(view: View, before: ServiceObject, after: ServiceObject): TaskObject[] {
   const tasks = tasksOfService(view, before.id).filter((task) => {
     const { spec, image } = versionOf(before, task) ?? {};
-    if (namespaceKeys.some((key) => isGoneForGood(view, spec?.[key]))) return false;
+    if (namespaceKeys.some((key) => hasFormerOwner(view, task, spec?.[key]))) return false;
     const hash = spec?.labels?.['com.docker.compose.config-hash'];
     return isCopy(before, task) && hash === composeHashOf(after, task) && image?.id === after.image?.id;
   });

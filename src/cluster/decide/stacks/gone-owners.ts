@@ -3,7 +3,7 @@ import type { TaskObject } from '../../../model/task-object.ts';
 import { taskOfContainer, type View } from '../../state/view.ts';
 import { isCopy } from '../docker-clients/kept-copies.ts';
 import { isLeaving, projectGraph } from '../facts.ts';
-import { namespaceServices } from '../namespaces.ts';
+import { hasFormerOwner, namespaceKeys, namespaceServices } from '../namespaces.ts';
 import { asVersionOf } from '../versions.ts';
 
 /** The owners of a container are those whose namespaces or volumes it shares. This is what happens when one is gone. */
@@ -31,6 +31,15 @@ export function strandingOwners(view: View, service: ServiceObject, task: TaskOb
   const removed = gone.filter((one) => !one.isRedeployed);
   // It can't be replaced while one owner has no successor, so it has then lost the redeployed ones, too.
   return removed.every((one) => one.hasSuccessor) ? removed : gone;
+}
+
+/** Also considers the owners that `container:` names. */
+export function hasLostOwner(view: View, service: ServiceObject, task: TaskObject): boolean {
+  const { spec } = asVersionOf(service, task);
+  return (
+    strandingOwners(view, service, task).length > 0 ||
+    (!isLeaving(task) && namespaceKeys.some((key) => hasFormerOwner(view, task, spec[key])))
+  );
 }
 
 function goneOwnersOf(view: View, service: ServiceObject, task: TaskObject): GoneOwner[] {

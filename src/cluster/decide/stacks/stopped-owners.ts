@@ -6,9 +6,9 @@ import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { applyChanges } from '../../state/apply.ts';
 import { hasEnded } from '../../state/node-use.ts';
-import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
+import { get, tasksOfService, type View } from '../../state/view.ts';
 import { isCurrent, isLeaving } from '../facts.ts';
-import { isGoneForGood, namespaceKeys } from '../namespaces.ts';
+import { hasFormerOwner, namespaceKeys, ownersOf } from '../namespaces.ts';
 import { asVersionOf } from '../versions.ts';
 import { strandingOwners } from './gone-owners.ts';
 
@@ -47,7 +47,7 @@ export function refuseGoneOwners(
     for (const key of namespaceKeys) {
       const choice = asVersionOf(service, task).spec[key] ?? '';
       const [kind, name = ''] = choice.split(':');
-      if (isGoneForGood(view, choice) && isCurrent(task, service))
+      if (hasFormerOwner(view, task, choice) && isCurrent(task, service))
         throw goneOwner(key, name, replacing(service, task));
       if (kind === 'container' && !mayCreate && ownersOf(view, service, choice).length === 0)
         throw goneOwner(key, name, `create ${name} first`);
@@ -66,7 +66,11 @@ export function replacing(service: ServiceObject, { containerName: name }: TaskO
   const serviceName = isStandalone(service.projectName) ? guestOf(service)?.serviceName : service.name;
   return serviceName === undefined
     ? `note the settings and volumes that \`flotilla inspect ${name}\` shows, remove it, and create it again`
-    : `run \`flotilla compose up -d --force-recreate ${serviceName}\` in the application's directory`;
+    : upAgain(serviceName);
+}
+
+export function upAgain(serviceName: string): string {
+  return `run \`flotilla compose up -d ${serviceName}\` in the application's directory`;
 }
 
 function existingTasksStartedBy(
@@ -127,23 +131,4 @@ function isStart(view: View, task: TaskObject): boolean {
 function isAnotherRun(before: ServiceObject | undefined, after: ServiceObject): boolean {
   const keys = ['desired', 'specHash', 'forceCount', 'restartCount'] as const;
   return keys.some((key) => before?.[key] !== after[key]);
-}
-
-/** `choice`: `service:NAME`, or `container:` with a name or an ID. */
-export function ownersOf(view: View, { projectName }: ServiceObject, choice: string): TaskObject[] {
-  const [kind, name = ''] = choice.split(':');
-  const tasks =
-    kind === 'container'
-      ? containersNamed(allOf(view, 'task'), name)
-      : kind === 'service'
-        ? servicesOfProject(view, projectName).flatMap((one) =>
-            one.name === name ? tasksOfService(view, one.id) : [],
-          )
-        : [];
-  return tasks.filter((one) => !isLeaving(one));
-}
-
-function containersNamed(tasks: readonly TaskObject[], reference: string): TaskObject[] {
-  const named = tasks.filter((one) => one.containerName === reference);
-  return named.length > 0 ? named : tasks.filter((one) => one.containerId.startsWith(reference));
 }
