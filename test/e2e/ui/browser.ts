@@ -1,9 +1,10 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import axe from 'axe-core';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import type { Machine } from '../../lab/machine.ts';
-import { eventually } from '../product/world.ts';
+import { eventually, home } from '../product/world.ts';
 import { needDebian } from '../programs.ts';
 
 const program = '/usr/lib/chromium/chromium';
@@ -12,22 +13,21 @@ const phone = { width: 390, height: 780 };
 
 /** Debian's Chromium, which can't reach anything but the daemons of the test. `machine`: it runs there. */
 export async function startBrowser(machine?: Machine): Promise<Browser> {
-  await needDebian(`${program}=chromium`, '/usr/share/fonts/opentype/inter=fonts-inter');
+  await needDebian(
+    `${program}=chromium`,
+    '/usr/share/fonts/opentype/inter=fonts-inter',
+    'cc=gcc',
+    '/usr/include/stdio.h=libc6-dev',
+  );
+  const preload = buildNoNetlink();
   const executablePath = machine === undefined ? program : join(machine.dir, 'chromium');
   if (machine !== undefined) {
-    writeFileSync(executablePath, `#!/bin/sh\nexec ${join(machine.dir, 'shell')} ${program} "$@"\n`, {
-      mode: 0o755,
-    });
-    // Chromium aborts its connections when an address of the machine changes. So the daemon has made its links
-    // before the browser starts, and the kernel has confirmed their IPv6 addresses.
-    await machine.ok(['info']);
-    await eventually(
-      () => machine.shell('ip -6 -o address show tentative'),
-      (addresses) => addresses.trim() === '',
-    );
+    const script = `#!/bin/sh\nexec ${join(machine.dir, 'shell')} env LD_PRELOAD=${preload} ${program} "$@"\n`;
+    writeFileSync(executablePath, script, { mode: 0o755 });
   }
   return chromium.launch({
     executablePath,
+    env: machine === undefined ? { ...process.env, LD_PRELOAD: preload } : process.env,
     args: [
       '--disable-background-networking',
       '--disable-component-update',
@@ -38,6 +38,16 @@ export async function startBrowser(machine?: Machine): Promise<Browser> {
       '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE node1',
     ],
   });
+}
+
+/** Returns the path of the library. Several tests may build it at once. */
+function buildNoNetlink(): string {
+  const path = join(home, '.cache', 'no-netlink.so');
+  const own = `${path}.${process.pid}`;
+  mkdirSync(dirname(path), { recursive: true });
+  execFileSync('cc', ['-shared', '-fPIC', '-o', own, join(import.meta.dirname, 'no-netlink.c')]);
+  renameSync(own, path);
+  return path;
 }
 
 export type Visit = {
