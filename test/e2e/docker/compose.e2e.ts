@@ -98,7 +98,9 @@ describe.skipIf(!hasMicromamba).for(['2.40.1', '5.5.1'])('Docker Compose %s', (v
       // Each removes what the other has made.
       await (version.startsWith('2') ? theirs('down -v') : ours('down -v'));
       expect([await ids(), (await api('GET', '/volumes')).Volumes]).toEqual([[], []]);
-      expect((await world.ok(['network', 'ls'])).stdout).not.toContain(basename(cwd));
+      expect((await world.ok(['network', 'ls', '--format', '{{.Name}}'])).stdout).not.toContain(
+        basename(cwd),
+      );
     },
   );
 
