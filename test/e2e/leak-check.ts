@@ -62,7 +62,7 @@ export function settledLeaks(
   return settled(() => leaks(before, takeTraces(scope)).filter((one) => kept?.test(one) !== true));
 }
 
-const settleMs = 10_000;
+const settleMs = 3000;
 
 /**
  * Waits until nothing is left, or returns what remains at the deadline: the kernel releases some objects a moment
