@@ -47,9 +47,11 @@ export const daemonCodes = {
   DAEMON_WEBHOOK_REPLAYED: 'A webhook has been delivered before.',
   DAEMON_NODE_UNREACHABLE: "The node with the container can't be reached.",
   DAEMON_IMAGES_NOT_SHARED:
-    'An image that was built here, or that has a policy, could not be copied to another manager, so it may be lost with a node (warning).',
+    'An image that was built here, or that has a policy, could not be copied to another manager, ' +
+    'so it may be lost with a node (warning).',
   DAEMON_IMAGE_NOT_RESOLVED:
-    "A deployment doesn't use the image that its name may refer to: the registry didn't answer, or this node's image is older than the deployed one (warning).",
+    "A deployment doesn't use the image that its name may refer to: the registry didn't answer, " +
+    "or this node's image is older than the deployed one (warning).",
   DAEMON_IMAGE_UNSIGNED: "A policy demands a signature that an image lacks, or that can't be checked.",
   DAEMON_IMAGE_VULNERABLE: 'An image has vulnerabilities that a policy or `--fail-on` does not accept.',
   DAEMON_IMAGE_NOT_SCANNED: "A policy demands a scan of an image, which can't be made.",

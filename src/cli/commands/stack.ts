@@ -71,7 +71,8 @@ async function runDeploy({ args: names, options }: Parsed, context: CliContext):
     if (!isAppError(error, 'DAEMON_NODE_OUTDATED') || !/noRerun|resolveImage/.test(error.message))
       throw error;
     context.err.write(
-      'warning: the leader runs an older version, which runs completed containers again, and may miss a tag that has moved\n',
+      'warning: the leader runs an older version, which runs completed containers again, ' +
+        'and may miss a tag that has moved\n',
     );
     const pull = options['resolveImage'] === 'always' ? ['--pull', 'always'] : [];
     return runCompose([...up, ...pull], context, {});

@@ -64,5 +64,8 @@ function withDockerNames(own: Version, isDocker: boolean) {
 
 function sectionOf(title: string, facts: ReturnType<typeof withDockerNames>): string {
   const { Platform, Version, APIVersion, Os, Arch } = facts;
-  return `${title}: ${Platform.Name}\n Version:      ${Version}\n API version:  ${APIVersion}\n OS/Arch:      ${Os}/${Arch}\n`;
+  return (
+    `${title}: ${Platform.Name}\n Version:      ${Version}\n` +
+    ` API version:  ${APIVersion}\n OS/Arch:      ${Os}/${Arch}\n`
+  );
 }

@@ -5,7 +5,9 @@ import { oneOffLabel } from '../../model/services/compose-labels.ts';
 import type { ApiClient } from '../context.ts';
 import { checkServices, type ProjectName } from './project-name.ts';
 
-/** The containers of services; without names, all that come from the files, also by `run`. Errors: CLI_NO_SUCH_SERVICE. */
+/**
+ * The containers of services; without names, all that come from the files, also by `run`. Errors: CLI_NO_SUCH_SERVICE.
+ */
 export async function containersOf(
   client: ApiClient,
   project: ProjectName,

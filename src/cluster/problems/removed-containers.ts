@@ -46,7 +46,7 @@ export function* lostNetworks({ view }: Facts): Iterable<Finding> {
       yield {
         ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
         kind: 'network-lost',
-        // Nobody may have tried to start it.
+        // A standalone container may have been created without any attempt to start it.
         severity: isContainer && !isAlive(task) ? 'warning' : 'critical',
         title: 'No network',
         cause: `${name} has lost its network, because ${loss.owner} was removed or replaced`,

@@ -1,4 +1,5 @@
 import { timeout } from '../../base/clock.ts';
+import { isContainerId } from '../../model/services/borrowed.ts';
 import type { InjectedFile } from '../../model/container-spec.ts';
 import { removeTree } from '../../os/files.ts';
 import { listCgroups } from '../../os/cgroup.ts';
@@ -24,7 +25,6 @@ import { decodeSpec } from './stored-spec.ts';
 import { parseState } from './stored-state.ts';
 import type { StoredState } from './stored-state.ts';
 
-const idPattern = /^[0-9a-f]{64}$/;
 const releaseMsMax = 1000;
 
 /**
@@ -37,7 +37,7 @@ export async function adopt(context: EngineContext): Promise<Map<string, Managed
   prepareRunRoot(context);
   const entries = new Map<string, ManagedContainer>();
   for (const id of listDirSync(layout.containers)) {
-    const state = idPattern.test(id) ? readState(context, id) : null;
+    const state = isContainerId(id) ? readState(context, id) : null;
     const container = state === null ? null : readContainer(context, id, state);
     if (container === null || container.state.phase !== 'ready')
       await removeEverything(context, id, state);
@@ -152,14 +152,14 @@ async function removeUntracked(
   const { layout, cgroups } = context;
   const traces = [
     ...listDirSync(layout.bundles),
-    ...listDirSync(layout.runtimeRoot).filter((name) => idPattern.test(name)),
+    ...listDirSync(layout.runtimeRoot).filter((name) => isContainerId(name)),
     ...listDirSync(layout.exits),
     ...listDirSync(layout.secretsRoot),
     ...listCgroups(cgroups, layout.cgroupParent),
     ...(await context.rootfs.list()),
   ];
   for (const id of new Set(traces)) {
-    if (entries.has(id) || !idPattern.test(id)) continue;
+    if (entries.has(id) || !isContainerId(id)) continue;
     await destroyRun(context, id);
     await context.rootfs.remove(id);
     removeTreeSync(layout.secrets(id));

@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { isContainerId } from '../../model/services/borrowed.ts';
 import { randomHexId } from '../../base/ids.ts';
 import type { ImageConfig } from '../../model/container.ts';
 import type { ContainerSpec, InjectedFile } from '../../model/container-spec.ts';
@@ -50,7 +51,7 @@ export async function createContainer(
   registration: Registration,
 ): Promise<ManagedContainer> {
   const { layout, failpoint } = context;
-  if (!/^[0-9a-f]{64}$/.test(id))
+  if (!isContainerId(id))
     throw new AppError({
       code: 'ENGINE_CONTAINER_SPEC',
       message: `${JSON.stringify(id)} is not a valid container ID: it must be 64 hexadecimal characters`,

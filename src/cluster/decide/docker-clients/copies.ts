@@ -181,8 +181,8 @@ function versionOfCopy(
 }
 
 /**
- * The namespaces that the copy shares with containers of its application: it is replaced when those are. An owner that
- * is already gone is taken for a container of the service that the compose file names.
+ * The namespaces that the copy shares with containers of its application: the copy is replaced when those are. If
+ * an owner is already gone, assume that it belonged to the service that the compose file names.
  */
 function sharedNamespaces(
   view: View,

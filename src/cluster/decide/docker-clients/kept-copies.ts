@@ -15,8 +15,8 @@ export function isCopy(service: ServiceObject, task: TaskObject): boolean {
 }
 
 /**
- * The image that a service runs. An updater's copy may have a newer one than was deployed, which may have migrated the
- * data. So backups, and deployments that keep images, use the newest.
+ * The image that a service runs. An updater's copy may have a newer image than the deployed one, and that image may
+ * have migrated the data. So backups, and deployments that keep images, use the newest image.
  */
 export function runningImage(view: View, service: ServiceObject): PinnedImage | null {
   const nameOf = ({ image = '' }: ServiceObject['spec']): string => familiarPullName(image);
@@ -30,14 +30,14 @@ export function runningImage(view: View, service: ServiceObject): PinnedImage | 
   return newest?.id === service.image?.id ? (service.image ?? null) : newest;
 }
 
-/** The versions of a revision by service. Those that are still deployed have the image that they run. */
+/** The versions of a revision by service. A version that is still deployed gets the image that its service runs. */
 export function withRunningImages(
   view: View,
   projectName: string,
-  versions: Readonly<Record<string, ServiceVersion>>,
+  versions: readonly (readonly [string, ServiceVersion])[],
 ): [string, ServiceVersion][] {
   const services = new Map(servicesOfProject(view, projectName).map((one) => [one.name, one]));
-  return Object.entries(versions).map(([name, version]) => {
+  return versions.map(([name, version]) => {
     const service = services.get(name);
     const isDeployed = service?.specHash === version.specHash;
     return [name, isDeployed ? { ...version, image: runningImage(view, service) } : version];

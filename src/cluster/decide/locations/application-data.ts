@@ -63,7 +63,7 @@ export function applicationData(view: View, projectName: string): ApplicationDat
     ([path, { digest, archive }]) => [path, { digest, parts: [archive] }] as const,
   );
   const files = { ...Object.fromEntries(copies), ...stored.mounted };
-  const versions = withRunningImages(view, projectName, versionsOf(view, revision));
+  const versions = withRunningImages(view, projectName, Object.entries(versionsOf(view, revision)));
   const present = services.filter((one) => Object.hasOwn(project.services, one.name));
   const external = (kind: 'secret' | 'config'): SavedApplication['external']['secret'] =>
     [...new Set(versions.flatMap(([, { refs }]) => Object.values(refs[`${kind}s`])))].flatMap((id) => {

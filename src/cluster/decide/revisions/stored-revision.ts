@@ -51,7 +51,7 @@ export function storedRevision(
       versions.flatMap(([name, { image }]) => (image ? [[name, image.digest ?? image.id]] : [])),
     ),
     imagesByName: Object.fromEntries(
-      withRunningImages(view, projectName, versionsOf(view, revision))
+      withRunningImages(view, projectName, versions)
         // Of several images with one name, the newest counts.
         .sort(([, a], [, b]) => (a.image?.chosenMs ?? 0) - (b.image?.chosenMs ?? 0))
         .flatMap(([, { spec, image }]) =>

@@ -29,11 +29,11 @@ export function followsOwner(view: View, service: ServiceObject, task: TaskObjec
 export function strandingOwners(view: View, service: ServiceObject, task: TaskObject): GoneOwner[] {
   const gone = isLeaving(task) ? [] : goneOwnersOf(view, service, task);
   const removed = gone.filter((one) => !one.isRedeployed);
-  // It can't be replaced while one owner has no successor, so it has then lost the redeployed ones, too.
+  // While any owner has no successor, the container can't be replaced, so the redeployed owners strand it, too.
   return removed.every((one) => one.hasSuccessor) ? removed : gone;
 }
 
-/** Also considers the owners that `container:` names. */
+/** Whether the container is stranded, or an owner that it names with `container:` is gone. */
 export function hasLostOwner(view: View, service: ServiceObject, task: TaskObject): boolean {
   const { spec } = asVersionOf(service, task);
   return (

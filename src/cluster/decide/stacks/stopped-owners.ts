@@ -65,7 +65,7 @@ export function refuseGoneOwners(
 export function replacing(service: ServiceObject, { containerName: name }: TaskObject): string {
   const serviceName = isStandalone(service.projectName) ? guestOf(service)?.serviceName : service.name;
   return serviceName === undefined
-    ? `note the settings and volumes that \`flotilla inspect ${name}\` shows, remove it, and create it again`
+    ? `note the settings and volumes that \`flotilla inspect ${name}\` shows, then remove ${name} and create it again`
     : upAgain(serviceName);
 }
 
