@@ -40,7 +40,7 @@ export default class CountReporter implements Reporter {
       'durations',
       modules.map((module) => `${secondsOf(module).toFixed(1)} ${module.relativeModuleId}`),
     );
-    write('skipped', modules.filter((module) => !lacksCases(module)).flatMap(skippedOf));
+    write('skipped', skippedOf(modules.filter((module) => !lacksCases(module))));
     write('failures', [
       ...modules.flatMap(failuresOf),
       ...unhandled.map((error) => describeFailure('an unhandled error', [error])),
@@ -76,22 +76,28 @@ function failuresOf(module: TestModule): string[] {
   ];
 }
 
-/** Also names suites without tests: a suite whose cases are missing can't even register them. */
-function skippedOf(module: TestModule): string[] {
-  const reasons = [...module.children.allTests()].flatMap((test) => {
-    const result = test.result();
-    if (result.state !== 'skipped') return [];
-    // NOTE: tests are also skipped if a hook fails. They are included in that failure.
-    return result.note ?? (test.options.mode === 'skip' ? '' : []);
+/** A line for each reason. Also names suites without tests: a suite whose cases are missing can't register them. */
+function skippedOf(modules: readonly TestModule[]): string[] {
+  const tests = modules.flatMap((module) => [...module.children.allTests('skipped')]);
+  const counted = [...Map.groupBy(tests, reasonToSkip)].flatMap(([reason, same]) => {
+    const files = new Set(same.map((test) => test.module.relativeModuleId));
+    return reason === null ? [] : `${same.length}, because ${reason}: ${[...files].join(' ')}`;
   });
-  const counted = [...Map.groupBy(reasons, (reason) => reason)].map(
-    ([reason, { length }]) =>
-      `${length} of ${module.relativeModuleId}${reason === '' ? '' : `: ${reason}`}`,
-  );
-  const empty = [...module.children.allSuites()]
+  const empty = modules
+    .flatMap((module) => [...module.children.allSuites()])
     .filter((suite) => suite.state() === 'skipped' && suite.children.size === 0)
-    .map((suite) => `all of ${module.relativeModuleId} > ${suite.fullName}`);
+    .map((suite) => `all of ${suite.module.relativeModuleId} > ${suite.fullName}`);
   return [...counted, ...empty].map((line) => `SKIPPED ${line}`);
+}
+
+/** null: the test was skipped because a hook has failed, and is included in that failure. */
+function reasonToSkip(test: TestCase): string | null {
+  const result = test.result();
+  if (result.state === 'skipped' && result.note !== undefined) return result.note;
+  if (test.options.mode !== 'skip') return null;
+  return (
+    (test.meta() as { skipReason?: string }).skipReason ?? 'they are meant for other machines or targets'
+  );
 }
 
 /** The error of the tested program, wherever it is in the message, and the first lines of the message. */

@@ -13,8 +13,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { makeMemoryDir } from '../../src/os/memory-dir.ts';
 import { listMounts, unmountAll } from '../../src/os/mount.ts';
 import { isOnTmpfs } from '../../src/os/sync-files.ts';
+import { canMount, needsMounts, skipUnless } from '../capabilities.ts';
 
-const isRoot = process.getuid?.() === 0;
 const options = { mode: 0o711, sizeBytesMax: 1024 * 1024, isInUse: () => false };
 let dir: string;
 
@@ -23,11 +23,11 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  if (isRoot) unmountAll(join(dir, 'run'));
+  if (canMount) unmountAll(join(dir, 'run'));
   rmSync(dir, { recursive: true, force: true });
 });
 
-test.skipIf(!isRoot)('a tmpfs is mounted once on a directory on a disk, and keeps its contents', () => {
+test('a tmpfs is mounted once on a directory on a disk, and keeps its contents', needsMounts, () => {
   const run = join(dir, 'run');
   for (let round = 0; round < 2; round += 1) expect(makeMemoryDir(run, options)).toBeNull();
   expect(isOnTmpfs(run)).toBe(true);
@@ -46,6 +46,10 @@ test('contents in use are not hidden by a mount', () => {
   expect(existsSync(join(run, 'kept'))).toBe(true);
 });
 
-test.skipIf(isRoot)('without permission to mount, it stays on disk, and the error is returned', () => {
-  expect(makeMemoryDir(join(dir, 'run'), options)).toBe(isOnTmpfs(dir) ? null : 'EPERM');
-});
+test(
+  'without permission to mount, it stays on disk, and the error is returned',
+  skipUnless(!canMount, 'this user may mount'),
+  () => {
+    expect(makeMemoryDir(join(dir, 'run'), options)).toBe(isOnTmpfs(dir) ? null : 'EPERM');
+  },
+);

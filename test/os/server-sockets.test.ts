@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { hasUnread, hasUnreadIn, isListening, isServing } from '../../src/os/server-sockets.ts';
 import { cpuMs } from '../cpu-time.ts';
+import { needsMounts } from '../capabilities.ts';
 
 /** A program in its own network namespace, where nothing else listens. */
 async function withProgram(program: string, look: (pid: number) => void): Promise<void> {
@@ -20,50 +21,47 @@ async function withProgram(program: string, look: (pid: number) => void): Promis
   }
 }
 
-describe.skipIf(process.getuid?.() !== 0)(
-  'whether a program accepts connections from other hosts',
-  () => {
-    test.for([
-      ['0.0.0.0', true],
-      ['::', true],
-      ['127.0.0.1', false],
-      ['127.0.0.2', false],
-      ['::1', false],
-      ['::ffff:127.0.0.1', false],
-    ] as const)('it listens on %s: %s', async ([host, expected]) => {
-      await withProgram(
-        `require('net').createServer().listen(80, '${host}', () => console.log('ready'))`,
-        (pid) => expect([isListening(pid), isServing(pid)]).toEqual([expected, expected]),
-      );
-    });
+describe('whether a program accepts connections from other hosts', needsMounts, () => {
+  test.for([
+    ['0.0.0.0', true],
+    ['::', true],
+    ['127.0.0.1', false],
+    ['127.0.0.2', false],
+    ['::1', false],
+    ['::ffff:127.0.0.1', false],
+  ] as const)('it listens on %s: %s', async ([host, expected]) => {
+    await withProgram(
+      `require('net').createServer().listen(80, '${host}', () => console.log('ready'))`,
+      (pid) => expect([isListening(pid), isServing(pid)]).toEqual([expected, expected]),
+    );
+  });
 
-    test('it receives UDP packets, so it is serving, but it does not listen', async () => {
-      await withProgram(
-        "const socket = require('dgram').createSocket('udp4'); socket.bind(53, () => console.log('ready'))",
-        (pid) => expect([isListening(pid), isServing(pid)]).toEqual([false, true]),
-      );
-    });
+  test('it receives UDP packets, so it is serving, but it does not listen', async () => {
+    await withProgram(
+      "const socket = require('dgram').createSocket('udp4'); socket.bind(53, () => console.log('ready'))",
+      (pid) => expect([isListening(pid), isServing(pid)]).toEqual([false, true]),
+    );
+  });
 
-    test('it opens no socket, or has exited', async () => {
-      let last = 0;
-      await withProgram("console.log('ready'); setInterval(() => {}, 1000)", (pid) => {
-        expect([isListening(pid), isServing(pid)]).toEqual([false, false]);
-        last = pid;
-      });
-      expect([isListening(last), isServing(last)]).toEqual([false, false]);
+  test('it opens no socket, or has exited', async () => {
+    let last = 0;
+    await withProgram("console.log('ready'); setInterval(() => {}, 1000)", (pid) => {
+      expect([isListening(pid), isServing(pid)]).toEqual([false, false]);
+      last = pid;
     });
+    expect([isListening(last), isServing(last)]).toEqual([false, false]);
+  });
 
-    test('finding out does not walk all connections of the machine', () => {
-      isListening(process.pid);
-      // With /proc/net/tcp, this takes a second on a machine with 24 GB of memory.
-      expect(
-        cpuMs(() => {
-          for (let count = 0; count < 100; count += 1) isListening(process.pid);
-        }),
-      ).toBeLessThan(300);
-    });
-  },
-);
+  test('finding out does not walk all connections of the machine', () => {
+    isListening(process.pid);
+    // With /proc/net/tcp, this takes a second on a machine with 24 GB of memory.
+    expect(
+      cpuMs(() => {
+        for (let count = 0; count < 100; count += 1) isListening(process.pid);
+      }),
+    ).toBeLessThan(300);
+  });
+});
 
 describe('whether a server has read everything that has reached it', () => {
   const head =
@@ -85,10 +83,10 @@ describe('whether a server has read everything that has reached it', () => {
     expect(hasUnreadIn(head + rows + head)).toBe(expected);
   });
 
-  test.skipIf(process.getuid?.() !== 0).for([
+  test.for([
     ['has not read a request', true, true],
     ['has read the request', false, false],
-  ] as const)('a program that %s', async ([, pauseOnConnect, expected]) => {
+  ] as const)('a program that %s', needsMounts, async ([, pauseOnConnect, expected]) => {
     // The write has reached the server when it is done, and a paused connection reads nothing.
     const program = `const net = require('net'), ready = () => console.log('ready');
       net.createServer({ pauseOnConnect: ${pauseOnConnect} }, (socket) => {

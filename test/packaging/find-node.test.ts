@@ -11,6 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { skipUnless } from '../capabilities.ts';
 
 const checkout = join(import.meta.dirname, '..', '..');
 const fallback = `node_modules/node-linux-${process.arch}/bin/node`;
@@ -73,13 +74,17 @@ test('the choice is kept until that Node.js is replaced', () => {
   expect(launched()).toBe('a/node');
 });
 
-test.skipIf(hasSystemNode)('the copy from npm is the fallback, and only with its digest', () => {
-  addNode('a/node', '20.1.0');
-  addNode(fallback, '24.0.0');
-  expect(launched()).toContain('does not have the digest');
-  pinFallback();
-  expect(launched()).toBe(fallback);
-});
+test(
+  'the copy from npm is the fallback, and only with its digest',
+  skipUnless(!hasSystemNode, 'this machine has its own Node.js 24'),
+  () => {
+    addNode('a/node', '20.1.0');
+    addNode(fallback, '24.0.0');
+    expect(launched()).toContain('does not have the digest');
+    pinFallback();
+    expect(launched()).toBe(fallback);
+  },
+);
 
 test('the digest is that of the version in package.json', () => {
   const cwd = join(checkout, 'node_modules');

@@ -12,17 +12,15 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { geteuid } from 'node:process';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { CopyPlace } from '../../../src/engine/build/file-job.ts';
 import { answerJob } from '../../../src/engine/build/file-work.ts';
 import { openSnapshots } from '../../../src/engine/snapshot/overlay.ts';
 import { packFolder } from '../../../src/os/pack-folder.ts';
+import { needsMounts } from '../../capabilities.ts';
 
 // COPY writes to the directory of the new layer, without an overlay. The result has to be the same.
 
-const isRoot = geteuid?.() === 0;
-const why = isRoot ? '' : ' (left out: mounting needs root)';
 const old = 1_000_000_000;
 const latest = 1_500_000_000;
 
@@ -123,7 +121,7 @@ async function layerOf(
   }
 }
 
-describe.runIf(isRoot)(`a layer that is written without an overlay${why}`, () => {
+describe('a layer that is written without an overlay', needsMounts, () => {
   test.for<readonly [string, Copy, ...string[]]>([
     ['a new directory', { from: ['a'], to: '/new/deep' }],
     ['existing directories, of which some stay as they are', { from: ['a'], to: '/app' }],

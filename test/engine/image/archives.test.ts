@@ -20,6 +20,7 @@ import type { FakeRegistry } from '../../fakes/registry.ts';
 import { makeTar } from './tar-maker.ts';
 import type { MadeEntry } from './tar-maker.ts';
 import { openTestImages } from './image-store.ts';
+import { skipUnless } from '../../capabilities.ts';
 
 let dir = '';
 let registry: FakeRegistry;
@@ -185,8 +186,9 @@ describe('save and load', () => {
     expect(sent.digest).toMatch(/^sha256:/);
   });
 
-  test.runIf(existsSync('/usr/bin/skopeo'))(
+  test(
     'skopeo reads what is saved, and its archives are loaded',
+    skipUnless(existsSync('/usr/bin/skopeo'), 'skopeo is not installed'),
     async () => {
       const made = addImage(registry, 'library/app', '1', [tar('a'), tar('b')]);
       await images.pull({ reference: 'app:1' });

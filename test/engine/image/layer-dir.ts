@@ -9,14 +9,12 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { geteuid } from 'node:process';
 import { afterEach, beforeEach } from 'vitest';
 import { LayerWriter } from '../../../src/engine/image/layer-writer.ts';
 import { TarReader } from '../../../src/engine/image/tar-reader.ts';
 import { makeTar } from './tar-maker.ts';
 import type { MadeEntry } from './tar-maker.ts';
-
-export const isRoot = geteuid?.() === 0;
+import { canMount } from '../../capabilities.ts';
 
 type LayerDir = {
   /** Unpacks a layer into its directory, or another one; returns the error code, or null. */
@@ -42,7 +40,7 @@ export function useLayerDir(take: (layer: string) => void): LayerDir {
 }
 
 function unpack(entries: readonly MadeEntry[], into: string): string | null {
-  const writer = new LayerWriter(into, { isRoot });
+  const writer = new LayerWriter(into, { isRoot: canMount });
   try {
     const reader = new TarReader({
       entry: (entry) => writer.entry(entry),

@@ -2,11 +2,11 @@ import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync, statfsSyn
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { getXattr } from '../../../src/os/fd-ops.ts';
-import { isRoot, useLayerDir } from './layer-dir.ts';
+import { useLayerDir } from './layer-dir.ts';
+import { canMount, needsMounts } from '../../capabilities.ts';
 
 let layer = '';
 const { unpack } = useLayerDir((made) => void (layer = made));
-const why = isRoot ? '' : ' (left out: owners and devices need root)';
 
 const tree = (at: string = layer, below: string = ''): string[] =>
   readdirSync(at, { withFileTypes: true })
@@ -95,7 +95,7 @@ describe('a valid layer', () => {
     ]);
     expect(
       Buffer.from(
-        getXattr(join(layer, 'var'), isRoot ? 'trusted.overlay.opaque' : 'user.overlay.opaque') ?? [],
+        getXattr(join(layer, 'var'), canMount ? 'trusted.overlay.opaque' : 'user.overlay.opaque') ?? [],
       ).toString(),
     ).toBe('y');
   });
@@ -115,7 +115,7 @@ describe('a valid layer', () => {
     ).toBe(null);
     const opaque = (name: string): string =>
       Buffer.from(
-        getXattr(join(layer, name), isRoot ? 'trusted.overlay.opaque' : 'user.overlay.opaque') ?? [],
+        getXattr(join(layer, name), canMount ? 'trusted.overlay.opaque' : 'user.overlay.opaque') ?? [],
       ).toString();
     expect([
       tree(),
@@ -160,7 +160,7 @@ describe('a valid layer', () => {
     expect(unpack([{ name: 'f', content: '', pax }])).toBe(isExt4 ? 'ENGINE_LAYER_LIMIT' : null);
   });
 
-  test.skipIf(!isRoot)(`owners, capabilities and devices are set${why}`, () => {
+  test('owners, capabilities and devices are set', needsMounts, () => {
     const capability = Uint8Array.from([1, 0, 0, 2, 0, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
     expect(
       unpack([

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { env } from 'node:process';
 import { describe, expect, test } from 'vitest';
 import { fc } from '../../property.ts';
-import { isRoot, useLayerDir } from './layer-dir.ts';
+import { useLayerDir } from './layer-dir.ts';
 import type { MadeEntry } from './tar-maker.ts';
+import { canMount } from '../../capabilities.ts';
 
 let layer = '';
 const { outside, unpack } = useLayerDir((made) => void (layer = made));
@@ -235,7 +236,7 @@ describe('a malicious layer changes nothing outside', () => {
       name: path,
       type: kinds,
       link,
-      mode: fc.constantFrom(0o777, isRoot ? 0o000 : 0o700, 0o4777),
+      mode: fc.constantFrom(0o777, canMount ? 0o000 : 0o700, 0o4777),
       content: fc.constantFrom('', 'evil'),
     });
     const before = outside();

@@ -17,7 +17,6 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { geteuid } from 'node:process';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LayerWriter } from '../../../src/engine/image/layer-writer.ts';
 import { packLayer } from '../../../src/engine/image/pack-layer.ts';
@@ -26,9 +25,7 @@ import type { TarEntry } from '../../../src/engine/image/tar-reader.ts';
 import { readSkeleton } from '../../../src/engine/image/tar-skeleton.ts';
 import { setXattrAt } from '../../../src/os/fd-ops.ts';
 import { fc } from '../../property.ts';
-
-const isRoot = geteuid?.() === 0;
-const why = isRoot ? '' : ' (left out: it needs root)';
+import { canMount, needsMounts } from '../../capabilities.ts';
 
 let dir = '';
 let upper = '';
@@ -86,7 +83,7 @@ function unpack(tar: Buffer): string {
   const target = join(dir, `unpacked-${count}`);
   mkdirSync(target);
   chmodSync(target, 0o755);
-  const writer = new LayerWriter(target, { isRoot });
+  const writer = new LayerWriter(target, { isRoot: canMount });
   try {
     const reader = new TarReader({
       entry: (entry) => writer.entry(entry),
@@ -226,7 +223,7 @@ describe('a directory is packed as a layer', () => {
   });
 });
 
-describe.runIf(isRoot)(`changes written by overlayfs become a layer${why}`, () => {
+describe('changes written by overlayfs become a layer', needsMounts, () => {
   test('deletions become whiteouts, and a replaced directory is opaque', () => {
     execFileSync('mknod', [join(upper, 'gone'), 'c', '0', '0']);
     mkdirSync(join(upper, 'fresh'));

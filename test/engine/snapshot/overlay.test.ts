@@ -13,12 +13,12 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { geteuid } from 'node:process';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { openSnapshots } from '../../../src/engine/snapshot/overlay.ts';
 import type { SyncQueue } from '../../../src/os/sync-queue.ts';
 import { listMounts } from '../../../src/os/mount.ts';
+import { needsMounts } from '../../capabilities.ts';
 
 const noDisk: SyncQueue = { add: () => undefined, flush: async () => undefined };
 
@@ -36,9 +36,6 @@ function layer(name: string): string {
   writeFileSync(join(path, 'same'), name);
   return path;
 }
-
-const canMount = geteuid?.() === 0;
-const why = canMount ? '' : ' (left out: mounting needs root)';
 
 describe('without mounting', () => {
   test('a snapshot without a record after a crash is removed at the next start', async () => {
@@ -90,9 +87,10 @@ describe('without mounting', () => {
   });
 });
 
-describe(`mounted${why}`, () => {
-  test.skipIf(!canMount)(
+describe('mounted', () => {
+  test(
     'upper layers hide lower ones, writes only affect the container, and a second mount changes nothing',
+    needsMounts,
     async () => {
       const snapshots = await openSnapshots(join(dir, 'root'), noDisk);
       const layers = [layer('a'), layer('b')];
@@ -123,7 +121,7 @@ describe(`mounted${why}`, () => {
     },
   );
 
-  test.skipIf(!canMount)('missing mount points exist, and never hide files of the image', async () => {
+  test('missing mount points exist, and never hide files of the image', needsMounts, async () => {
     const snapshots = await openSnapshots(join(dir, 'root'), noDisk);
     const image = layer('image');
     mkdirSync(join(image, 'etc'));
@@ -148,7 +146,7 @@ describe(`mounted${why}`, () => {
     }
   });
 
-  test.skipIf(!canMount)('more layers than fit into one page of options can be mounted', async () => {
+  test('more layers than fit into one page of options can be mounted', needsMounts, async () => {
     const snapshots = await openSnapshots(join(dir, 'a-root,with:marks'), noDisk);
     const names = Array.from(
       { length: limits.imageLayersMax },
@@ -170,30 +168,27 @@ describe(`mounted${why}`, () => {
     }
   });
 
-  test.skipIf(!canMount)(
-    'an image with a duplicate layer, or without layers, can be mounted',
-    async () => {
-      const snapshots = await openSnapshots(join(dir, 'root'), noDisk);
-      const [a, b] = [layer('a'), layer('b')];
-      await snapshots.prepare('twice', [a, b, a]);
-      await snapshots.prepare('none', []);
-      try {
-        expect(
-          readFileSync(
-            join(
-              (await snapshots.mount('twice', { hasDevices: false, changes: 'durable' })).rootfs,
-              'same',
-            ),
-            'utf8',
+  test('an image with a duplicate layer, or without layers, can be mounted', needsMounts, async () => {
+    const snapshots = await openSnapshots(join(dir, 'root'), noDisk);
+    const [a, b] = [layer('a'), layer('b')];
+    await snapshots.prepare('twice', [a, b, a]);
+    await snapshots.prepare('none', []);
+    try {
+      expect(
+        readFileSync(
+          join(
+            (await snapshots.mount('twice', { hasDevices: false, changes: 'durable' })).rootfs,
+            'same',
           ),
-        ).toBe('a');
-        expect(
-          readdirSync((await snapshots.mount('none', { hasDevices: false, changes: 'durable' })).rootfs),
-        ).toEqual(['dev', 'etc', 'proc', 'sys']);
-      } finally {
-        await snapshots.remove('twice');
-        await snapshots.remove('none');
-      }
-    },
-  );
+          'utf8',
+        ),
+      ).toBe('a');
+      expect(
+        readdirSync((await snapshots.mount('none', { hasDevices: false, changes: 'durable' })).rootfs),
+      ).toEqual(['dev', 'etc', 'proc', 'sys']);
+    } finally {
+      await snapshots.remove('twice');
+      await snapshots.remove('none');
+    }
+  });
 });

@@ -5,6 +5,7 @@ import type { ChildProcess } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { canMount } from '../../capabilities.ts';
 
 type Answers = {
   readonly child: ChildProcess;
@@ -117,7 +118,7 @@ await check('kill -9', async () => {
   return `${kills} kills, ${acknowledged} acknowledged writes, all there`;
 });
 
-if (process.getuid?.() !== 0) process.stdout.write('left out, it needs root: a full disk on ext4\n');
+if (!canMount) process.stdout.write('SKIPPED a full disk on ext4: this user may not mount\n');
 else {
   await check('a full disk', async () => {
     const [image, dir] = [join(root, 'disk.img'), join(root, 'disk')];

@@ -13,6 +13,7 @@ import { Wal } from '../../../src/manager/store/wal.ts';
 import type { WalOptions } from '../../../src/manager/store/wal.ts';
 import type { Disk } from '../../../src/os/disk.ts';
 import { realDisk } from '../../../src/os/disk.ts';
+import { needsMounts } from '../../capabilities.ts';
 
 let dir = '';
 beforeEach(() => {
@@ -266,36 +267,33 @@ test('a process that is killed while appending loses nothing that it had acknowl
   expect(acknowledged).toBeGreaterThan(200);
 }, 60_000);
 
-test.skipIf(process.getuid?.() !== 0)(
-  'a full disk loses nothing: the same append succeeds when there is room again',
-  () => {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=200k', 'tmpfs', dir]);
-    try {
-      const { wal } = Wal.open(options());
-      execFileSync('sh', ['-c', `dd if=/dev/zero of=${dir}/junk bs=1k 2>/dev/null; true`]);
-      let index = 0;
-      let refused = 0;
-      for (; index < 3000 && refused === 0;) {
-        try {
-          append(wal, index + 1, index + 1);
-          index += 1;
-        } catch (error) {
-          expect(error).toMatchObject({ code: 'OS_DISK_FULL' });
-          refused += 1;
-        }
+test('a full disk loses nothing: the same append succeeds when there is room again', needsMounts, () => {
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=200k', 'tmpfs', dir]);
+  try {
+    const { wal } = Wal.open(options());
+    execFileSync('sh', ['-c', `dd if=/dev/zero of=${dir}/junk bs=1k 2>/dev/null; true`]);
+    let index = 0;
+    let refused = 0;
+    for (; index < 3000 && refused === 0;) {
+      try {
+        append(wal, index + 1, index + 1);
+        index += 1;
+      } catch (error) {
+        expect(error).toMatchObject({ code: 'OS_DISK_FULL' });
+        refused += 1;
       }
-      expect(refused).toBe(1);
-      rmSync(join(dir, 'junk'));
-      append(wal, index + 1, index + 3);
-      wal.close();
-      expect(indexes(Wal.inspect(options()).batches)).toEqual(
-        Array.from({ length: index + 3 }, (_, at) => at + 1),
-      );
-    } finally {
-      execFileSync('umount', [dir]);
     }
-  },
-);
+    expect(refused).toBe(1);
+    rmSync(join(dir, 'junk'));
+    append(wal, index + 1, index + 3);
+    wal.close();
+    expect(indexes(Wal.inspect(options()).batches)).toEqual(
+      Array.from({ length: index + 3 }, (_, at) => at + 1),
+    );
+  } finally {
+    execFileSync('umount', [dir]);
+  }
+});
 
 type DiskVerb = 'open' | 'write' | 'sync' | 'rename' | 'syncDir' | 'unlink';
 

@@ -1,0 +1,20 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+
+/** Options for a test or a `describe`. If the machine lacks something, the summary of `make test` gives the reason. */
+export function skipUnless(isThere: boolean, reason: string) {
+  return { skip: !isThere, meta: { skipReason: reason } };
+}
+
+/** User ID 0 is not enough: the root of an ordinary container may not mount. */
+export const canMount =
+  spawnSync('unshare', ['--mount', '--net', 'true']).status === 0 && isMachineRoot();
+export const needsMounts = skipUnless(canMount, 'this user may not create mounts and namespaces');
+
+/** The root of a user namespace may mount, but may not create devices or set trusted attributes. */
+function isMachineRoot(): boolean {
+  return (
+    !existsSync('/proc/self/uid_map') ||
+    readFileSync('/proc/self/uid_map', 'utf8').includes('4294967295')
+  );
+}
