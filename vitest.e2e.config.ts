@@ -1,21 +1,23 @@
 import { defineConfig } from 'vitest/config';
 import type { ViteUserConfig } from 'vitest/config';
+import { isolatedPool } from './test/e2e/isolated-pool.ts';
 import { shortSuite } from './test/e2e/short-suite.ts';
 import { SlowFirst } from './test/e2e/slow-first.ts';
 
 // `make test` sets SUITE=short, and `make test-long` SUITE=long. Otherwise, all files run.
 const suite = process.env['SUITE'];
 
-// The tests that need root, the kernel, a runtime or a registry. One process a file: a file may move into namespaces of its own.
+// The tests that need root, the kernel, a runtime or a registry.
 const config: ViteUserConfig = defineConfig({
   test: {
     include: suite === 'short' ? [...shortSuite] : ['test/e2e/**/*.e2e.ts'],
     exclude: suite === 'long' ? [...shortSuite] : [],
-    globalSetup: ['test/e2e/needs-root.ts'],
+    globalSetup: ['test/e2e/prepare-machine.ts'],
     // Later runs don't transform the files that haven't changed.
     fsModuleCache: true,
     fsModuleCachePath: '.cache/vitest',
-    pool: 'forks',
+    setupFiles: ['test/e2e/keep-logs.ts'],
+    pool: isolatedPool,
     isolate: true,
     // They wait for containers most of the time.
     maxWorkers: 3,

@@ -1,6 +1,5 @@
 // Starts examples/fullstack in a daemon of its own, and saves a picture of its page as docs/ui.png.
 import { join } from 'node:path';
-import { freePorts } from '../test/e2e/free-ports.ts';
 import { home, makeWorld } from '../test/e2e/product/world.ts';
 import { see, startBrowser, visit } from '../test/e2e/ui/browser.ts';
 
@@ -9,7 +8,7 @@ const browser = await startBrowser();
 try {
   const options = {
     cwd: join(home, 'examples', 'fullstack'),
-    env: { WEB_PORT: String(await freePorts(1)) },
+    env: { WEB_PORT: '20000' },
     timeoutMs: 400_000,
   };
   await world.ok(['compose', 'up', '-d', '--wait', '--scale', 'api=3', '--scale', 'worker=2'], options);

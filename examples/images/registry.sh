@@ -3,6 +3,7 @@
 #   registry.sh start [PORT]   starts it unless it is running; prints its URL
 #   registry.sh stop           stops the registry that `start` started
 #   registry.sh url            prints its URL; fails if it isn't running
+#   registry.sh again          in another network namespace, serves the same images there; prints the URL
 set -euo pipefail
 home=${DEMO_IMAGES_DIR:-/var/cache/flotilla/demo-images}
 state=$home/registry
@@ -45,13 +46,20 @@ storage:
   cache: {blobdescriptor: inmemory}
 http: {addr: "127.0.0.1:$port"}
 YAML
-  OTEL_TRACES_EXPORTER=none setsid docker-registry serve "$state/config.yml" >"$state/log" 2>&1 </dev/null &
-  echo $! >"$pid_file"
   echo "$port" >"$port_file"
-  for _ in $(seq 100); do
-    url && return
-    kill -0 "$(cat "$pid_file")" 2>/dev/null || { tail -5 "$state/log" >&2; exit 1; }
+  : >"$state/log"
+  serve "$pid_file"
+}
+
+serve() {  # serve PID_FILE: starts a registry with the present configuration, and prints its URL when it answers
+  local port
+  port=$(cat "$port_file")
+  OTEL_TRACES_EXPORTER=none setsid docker-registry serve "$state/config.yml" >>"$state/log" 2>&1 </dev/null &
+  echo $! >"$1"
+  for _ in $(seq 600); do
     sleep 0.05
+    answers "$port" && echo "http://127.0.0.1:$port" && return
+    kill -0 $! 2>/dev/null || { tail -5 "$state/log" >&2; exit 1; }
   done
   echo "the registry does not answer; see $state/log" >&2; exit 1
 }
@@ -68,5 +76,6 @@ case ${1:-} in
   start) exec 8>"$home/.registry.lock"; flock 8; start "${2:-}" 8>&- ;;
   stop) stop ;;
   url) url ;;
-  *) sed -n '2,5s/^# //p' "$0" >&2; exit 2 ;;
+  again) serve /dev/null ;;
+  *) sed -n '2,6s/^# //p' "$0" >&2; exit 2 ;;
 esac

@@ -3,7 +3,6 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from '../e2e/free-ports.ts';
 import { startGitea } from '../e2e/gitea.ts';
 import { eventually, home, makeWorld } from '../e2e/product/world.ts';
 import { type Bench, type BenchContext, type BenchLine, line, median } from './harness.ts';
@@ -26,7 +25,7 @@ async function measure({ runs, note }: BenchContext): Promise<BenchLine[]> {
   await using cleanup = new AsyncDisposableStack();
   const gitea = cleanup.adopt(await startGitea(), (one) => one.close());
   const world = cleanup.adopt(await makeWorld(), (one) => one.close().then(() => undefined));
-  const port = await freePorts(2);
+  const port = 20_000;
   const config = join(world.dir, 'config.json');
   writeFileSync(
     config,

@@ -2,7 +2,6 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { commandLineOf } from '../../src/os/process-handle.ts';
-import { freePorts } from '../e2e/free-ports.ts';
 import { eventually, makeWorld, type World } from '../e2e/product/world.ts';
 import { condaPrefix, hasMicromamba, needDebian } from '../e2e/programs.ts';
 import {
@@ -21,7 +20,8 @@ const peers: ChildProcess[] = [];
 
 async function open(): Promise<Setup> {
   await needDebian('wrk=wrk', '/usr/sbin/haproxy=haproxy', 'openssl=openssl');
-  const [world, firstPort] = await Promise.all([makeWorld(), freePorts(5)]);
+  const world = await makeWorld();
+  const firstPort = 20_000;
   world.setEnv('FLOTILLA_INGRESS_ADDRESS', '127.0.0.1');
   world.setEnv('FLOTILLA_INGRESS_HTTP_PORT', String(firstPort));
   world.setEnv('FLOTILLA_INGRESS_HTTPS_PORT', String(firstPort + 1));

@@ -79,7 +79,7 @@ function count(name: string, cases: readonly Case[], all: readonly CaseResult[])
 async function runBuilds(): Promise<void> {
   if (buildFolders.length === 0) return;
   if (process.env['FLOTILLA_TEST_MIRROR'] === undefined) {
-    console.log('SKIPPED complete builds: they need root; run: sudo make conformance');
+    console.log('SKIPPED complete builds: containers cannot run here');
     return;
   }
   const sets = buildFolders.flatMap((folder) => readBuildSets(folder, process.env['BUILDS']));

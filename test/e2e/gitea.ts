@@ -4,7 +4,6 @@ import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from './free-ports.ts';
 import { eventually } from './product/world.ts';
 import { condaPrefix } from './programs.ts';
 
@@ -17,7 +16,7 @@ export type Gitea = Awaited<ReturnType<typeof startGitea>>;
 export async function startGitea() {
   const program = join(await condaPrefix('gitea=1.25.5'), 'bin', 'gitea');
   const [dir, clones] = [mkdtempSync(join(tmpdir(), 'gitea-')), mkdtempSync(join(tmpdir(), 'clones-'))];
-  const port = await freePorts(2);
+  const port = 21_000;
   const sshPort = port + 1;
   const url = `http://127.0.0.1:${port}`;
   const settings = `RUN_USER = nobody

@@ -9,9 +9,10 @@ import {
   rmdirSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { instanceOf } from '../../src/membership/identity.ts';
 import { cgroupLayout, listCgroups, setFrozen } from '../../src/os/cgroup.ts';
+import { daemonLogs } from '../daemon-logs.ts';
 import { allPids } from '../processes.ts';
 import { type Ran, runProcess, type RunOptions } from '../run-process.ts';
 import { type Space, startSpace } from './space.ts';
@@ -64,6 +65,10 @@ export class Machine {
       ...(options.clockLibrary === null ? {} : clockVariables(options.clockLibrary, this.#clockFile)),
     };
     for (const part of ['run', 'root']) mkdirSync(join(dir, part), { recursive: true });
+    const log = join(dir, 'root', 'daemon.log');
+    daemonLogs.set(`${basename(dirname(dir))}-${name}`, () =>
+      this.#space === null ? log : this.pathOnHost(log),
+    );
     this.setClock(0);
     if (this.#diskMb !== null) {
       execFileSync('truncate', ['-s', `${this.#diskMb}M`, join(dir, 'disk')]);

@@ -9,12 +9,12 @@ mirror=${VM_MIRROR:-http://deb.debian.org/debian}
 arch=${VM_ARCH:-amd64}
 packages=linux-image-cloud-$arch,systemd-sysv,udev,kmod,make,crun,conmon,nftables,iproute2,curl,tini,docker-registry
 packages+=,procps,busybox-static,gcc,libc6-dev,ca-certificates,iputils-ping,conntrack,iptables
-packages+=,apparmor,dbus,e2fsprogs,haproxy
+packages+=,apparmor,dbus,e2fsprogs,haproxy,slirp4netns
 # The checks for arm64 don't need these, and an emulator takes long to install them.
 if [ "$arch" = amd64 ]; then
   packages+=,libpam-systemd,sudo,man-db,ufw,docker.io
   packages+=,git,openssh-client,openssh-server,skopeo,openssl,rsync,restic,zsh,fish,python3-msgpack
-  packages+=,rootlesskit,slirp4netns,uidmap,dbus-user-session
+  packages+=,rootlesskit,uidmap,dbus-user-session,pebble
 fi
 recipe="$suite $packages $(sha256sum "$0" | cut -d' ' -f1)"
 [ "$(cat "$file.recipe" 2>/dev/null)" = "$recipe" ] && exit 0

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
 import { runProcess } from '../../run-process.ts';
-import { freePorts } from '../free-ports.ts';
 import { useWorld } from '../product/use-world.ts';
 import type { World } from '../product/world.ts';
 import { needDebian } from '../programs.ts';
@@ -25,7 +24,7 @@ beforeAll(async () => {
 }, 600_000);
 
 test('a second run of a playbook changes nothing', async () => {
-  const port = await freePorts(1);
+  const port = 20_000;
   const container = {
     name: 'web',
     image: 'site:1',

@@ -6,7 +6,6 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { startFakeRegistry } from '../../fakes/registry.ts';
-import { freePorts } from '../free-ports.ts';
 import { usePrivateRegistry } from '../product/private-registry.ts';
 import { useWorld } from '../product/use-world.ts';
 import { home, type World } from '../product/world.ts';
@@ -223,7 +222,7 @@ test('Compose builds services that share a context, and one on the image of anot
 test('docker compose up --build runs examples/links', async () => {
   const cwd = join(world.dir, 'links');
   cpSync(join(home, 'examples', 'links'), cwd, { recursive: true });
-  const port = await freePorts(1);
+  const port = 20_000;
   const options = { cwd, env: { LINKS_PORT: String(port) }, timeoutMs: 240_000 };
   const page = async (path: string): Promise<string> =>
     await (await fetch(`http://127.0.0.1:${port}${path}`)).text();

@@ -6,7 +6,6 @@ import { useWorld } from '../product/use-world.ts';
 import type { World } from '../product/world.ts';
 import { condaPrefix, hasMicromamba } from '../programs.ts';
 import { dockerSocketOf, type RealClient, realClient } from './real-client.ts';
-import { freePorts } from '../free-ports.ts';
 
 let world: World;
 useWorld((made) => (world = made));
@@ -48,7 +47,7 @@ describe.skipIf(!hasMicromamba).for(['2.40.1', '5.5.1'])('Docker Compose %s', (v
     'runs and updates an application, in turn with `flotilla compose`',
     { timeout: 240_000 },
     async () => {
-      const port = await freePorts(1);
+      const port = 20_000;
       const { ok: api } = dockerClient(dockerSocketOf(world));
       const subnet = `${JSON.parse(readFileSync(join(world.dir, 'config.json'), 'utf8'))
         .addressPools[0].cidr.split('.', 2)

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { BuildNetwork } from '../../../src/engine/build/build-context.ts';
 import type { Engine } from '../../../src/engine/engine.ts';
@@ -13,7 +12,7 @@ import { realRandom } from '../../../src/os/real-random.ts';
 import { dropRoots, newId, newRoots, specOf, stderrLog } from '../engine/setup.ts';
 import type { TestRoots } from '../engine/setup.ts';
 
-// The base images of the examples, created if missing, pulled from their registry and run by the engine.
+// The base images of the examples, pulled from their registry and run by the engine.
 const namespace = `fl-img-${randomBytes(3).toString('hex')}`;
 const noBuilds: BuildNetwork = {
   join: async () => await Promise.reject(new Error('this engine builds nothing')),
@@ -24,12 +23,7 @@ let engine: Engine;
 let before: Traces;
 
 beforeAll(async () => {
-  const out = execFileSync(
-    process.execPath,
-    [join(import.meta.dirname, '../../../examples/images/build.ts')],
-    { encoding: 'utf8' },
-  );
-  const mirror = out.trim().split('\n').at(-1) ?? '';
+  const mirror = process.env['FLOTILLA_TEST_MIRROR'] ?? '';
   execFileSync('ip', ['netns', 'add', namespace]);
   execFileSync('ip', ['-n', namespace, 'link', 'set', 'lo', 'up']);
   roots = newRoots();

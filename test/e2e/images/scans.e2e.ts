@@ -6,7 +6,7 @@ import type { OwnImages } from '../product/own-images.ts';
 import { useOwnImages, useWorld } from '../product/use-world.ts';
 import { eventually, type World } from '../product/world.ts';
 import { hasMicromamba, noMicromamba } from '../programs.ts';
-import { flawsOf, press, startBrowser, visit } from '../ui/browser.ts';
+import { flawsOf, press, noBrowser, skipsBrowser, startBrowser, visit } from '../ui/browser.ts';
 import {
   jqAdvisory,
   lodashAdvisory,
@@ -231,7 +231,8 @@ test('a new database finds the running services with a new vulnerability, withou
   expect(runs().slice(before.length)).not.toContain('syft');
 });
 
-test('the web UI marks signed and vulnerable images, and lists the findings', async () => {
+test('the web UI marks signed and vulnerable images, and lists the findings', async ({ skip }) => {
+  skip(skipsBrowser, noBrowser);
   const { key, pub } = makeKeyPair(world.dir, 'team');
   await world.ok(['image', 'sign', '--key', key, vulnerable]);
   await world.ok([

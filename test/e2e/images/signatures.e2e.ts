@@ -8,7 +8,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { addImage, addIndex, types } from '../../fakes/registry.ts';
 import { withReferrersApi } from '../../fakes/registry-profiles.ts';
 import { privateSigstore } from '../../signing/keyless.ts';
-import { freePorts } from '../free-ports.ts';
 import { type OwnImages, ownImages } from '../product/own-images.ts';
 import { useOwnImages, useWorld } from '../product/use-world.ts';
 import { eventually, type World } from '../product/world.ts';
@@ -72,7 +71,7 @@ describe('with cosign', () => {
     modern = await ownImages();
     withReferrersApi(modern.registry);
     hosts['with'] = modern.registry.host;
-    const addr = (hosts['without'] = `127.0.0.1:${await freePorts(1)}`);
+    const addr = (hosts['without'] = '127.0.0.1:20000');
     const storage = { filesystem: { rootdirectory: join(world.dir, 'registry') } };
     writeFileSync(
       join(world.dir, 'registry.yml'),

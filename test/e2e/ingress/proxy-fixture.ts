@@ -20,14 +20,14 @@ import {
 import { realClock } from '../../../src/os/real-clock.ts';
 import { realRandom } from '../../../src/os/real-random.ts';
 import { untrustedPem } from '../../../src/trust/internal-ca.ts';
-import { freePorts } from '../free-ports.ts';
 
 // The real HAProxy, with servers of this process in place of containers. A file that imports this has its own.
 export const dir = mkdtempSync(`${tmpdir()}/flotilla-proxy-`);
 export const patiently = { timeout: 30_000 };
 const servers: Server[] = [];
 export const held: http.ServerResponse[] = [];
-export let [httpPort, httpsPort, a, b, grpc, secure] = [0, 0, 0, 0, 0, 0];
+export const [httpPort, httpsPort] = [21_030, 21_031];
+export let [a, b, grpc, secure] = [0, 0, 0, 0];
 export let proxy: Proxy;
 export let tls: IngressCertificates;
 export let ca = '';
@@ -125,8 +125,6 @@ export const namesOf = async (url: string, options = {}) => {
 export const plain = [{ host: 'plain.test', tls: 'off' }];
 
 beforeAll(async () => {
-  httpPort = await freePorts(2);
-  httpsPort = httpPort + 1;
   const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out cert -subj /CN=test`;
   const names = 'subjectAltName=DNS:shop.test,DNS:www.shop.test,DNS:*.any.test';
   execFileSync('openssl', [...request.split(' '), '-addext', names], { cwd: dir, stdio: 'ignore' });

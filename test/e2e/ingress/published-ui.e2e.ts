@@ -7,7 +7,7 @@ import type { Machine } from '../../lab/machine.ts';
 import { type Pebble, startPebble } from '../../lab/pebble.ts';
 import { runProcess } from '../../run-process.ts';
 import { needDebian } from '../programs.ts';
-import { flawsOf, press, see, startBrowser, visit } from '../ui/browser.ts';
+import { flawsOf, press, see, noBrowser, skipsBrowser, startBrowser, visit } from '../ui/browser.ts';
 
 // The first machine is alone at first; then the second one joins as its worker. The tests build on each other.
 let lab: Lab;
@@ -130,7 +130,10 @@ test('a worker passes requests and WebSockets to the leader, with the address of
   expect(await curl(first, '/v1/users', ...bearer)).toContain('"name":"ann"');
 }, 240_000);
 
-test('a colleague accepts an invitation from the Users page, and another one signs in with OpenID', async () => {
+test('a colleague accepts an invitation from the Users page, and another one signs in with OpenID', async ({
+  skip,
+}) => {
+  skip(skipsBrowser, noBrowser);
   await first.ok(['ui', 'publish', 'node1', '--tls', 'internal']);
   const browser = await startBrowser(first);
   try {

@@ -5,7 +5,6 @@ import { writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { freePorts } from '../free-ports.ts';
 import { condaPrefix, needDebian } from '../programs.ts';
 
 /** Starts kube-apiserver and its etcd on loopback, with their files in `dir`. Nothing runs pods. */
@@ -14,7 +13,7 @@ export async function startApiServer(dir: string) {
     condaPrefix('kubernetes-server=1.34.3'),
     needDebian('etcd=etcd-server'),
   ]);
-  const port = await freePorts(3);
+  const port = 21_020;
   const [url, etcd, peer] = [
     `https://127.0.0.1:${port}`,
     `http://127.0.0.1:${port + 1}`,

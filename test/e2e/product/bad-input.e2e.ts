@@ -4,14 +4,13 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { endDaemonIn, eventually, home, makeWorld, type Ran, type World } from './world.ts';
 
 // Invalid input (issue 2): each error has a code, its position, the reason and a hint. Nothing has changed,
 // and nothing is left behind.
 let world: World;
 let held: Server;
-const firstPort = await freePorts(3);
+const firstPort = 20_000;
 const [heldPort, rivalPort, freePort] = [firstPort, firstPort + 1, firstPort + 2];
 
 beforeAll(async () => {

@@ -184,7 +184,6 @@ describe('with few descriptors', () => {
         /Max open files\s+\d+\s+(\d+)/.exec(readFileSync(`/proc/${pid}/limits`, 'utf8'))?.[1] ?? '';
       const limit = before.descriptors + 200;
       execFileSync('prlimit', ['--pid', pid, `--nofile=${limit}:`]);
-      // Other tests take their ports from 20000 on (free-ports.ts).
       const ports = deploymentOf(
         'ports',
         'services: {a: {image: busybox, command: [sleep, infinity], stop_signal: KILL, ports: ["19000-19199:1000-1199"]}}',

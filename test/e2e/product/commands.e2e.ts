@@ -2,14 +2,13 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { composeRows, exitOf, output } from './running-commands.ts';
 import { eventually, home, makeWorld, type Ran, type World } from './world.ts';
 
 // The commands as users and scripts use them: output, exit codes, signals (like Docker Compose).
 let world: World;
 let cwd: string;
-const port = await freePorts(1);
+const port = 20_000;
 
 const compose = `
 name: shop

@@ -1,13 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { useWorld } from './use-world.ts';
 import type { World } from './world.ts';
 
 let world: World;
 useWorld((made) => (world = made));
-const port = await freePorts(1);
+const port = 20_000;
 
 test(
   'compose run: a one-off container of a service, after its dependencies',

@@ -2,7 +2,6 @@ import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { failpointNames } from '../../../src/engine/container/failpoint.ts';
-import { freePorts } from '../free-ports.ts';
 import { makeWorld, type World } from './world.ts';
 
 // The daemon is killed at every step of `up` and `down`: the next command recovers.
@@ -10,7 +9,7 @@ let world: World;
 let cwd: string;
 let upMs = 0;
 let downMs = 0;
-const port = await freePorts(1);
+const port = 20_000;
 
 const compose = `
 services:

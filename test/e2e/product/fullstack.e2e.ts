@@ -3,14 +3,13 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { eventually, home, makeWorld, type World } from './world.ts';
 
 // The demo as a user runs it, from `up` to `down -v`.
 let world: World;
 let cwd: string;
 // Any free port, because other programs also use some.
-const port = await freePorts(1);
+const port = 20_000;
 const url = `http://127.0.0.1:${port}`;
 
 beforeAll(async () => {

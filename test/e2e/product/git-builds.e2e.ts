@@ -2,7 +2,6 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_pr
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { useWorld } from './use-world.ts';
 import { eventually, type World } from './world.ts';
 
@@ -39,7 +38,7 @@ async function serve(port: number, command: string, words: readonly string[]): P
 }
 
 beforeAll(async () => {
-  const port = await freePorts(2);
+  const port = 20_000;
   const home = join(world.dir, 'git');
   const app = join(home, 'app');
   const part = join(home, 'part');

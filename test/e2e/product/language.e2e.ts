@@ -2,7 +2,6 @@ import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { eventually, makeWorld, type World } from './world.ts';
 
 // Every supported key in src/model/support, seen from inside a container (Compose specification, services).
@@ -11,7 +10,7 @@ let world: World;
 let cwd: string;
 
 /** Those behind it are published. */
-const port = await freePorts(7);
+const port = 20_000;
 const sleep = 'command: [sleep, infinity], stop_signal: KILL';
 const compose = `
 name: language

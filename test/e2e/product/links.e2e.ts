@@ -1,7 +1,6 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { useWorld } from './use-world.ts';
 import { home, type World } from './world.ts';
 
@@ -13,7 +12,7 @@ test('the example is built, tested in its own image, changed and rebuilt', async
   const cwd = join(world.dir, 'links');
   mkdirSync(cwd);
   cpSync(join(home, 'examples', 'links'), cwd, { recursive: true });
-  const port = await freePorts(1);
+  const port = 20_000;
   const options = { cwd, env: { LINKS_PORT: String(port) }, timeoutMs: 240_000 };
   const page = async (path: string): Promise<string> =>
     await (await fetch(`http://127.0.0.1:${port}${path}`)).text();

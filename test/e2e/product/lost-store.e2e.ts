@@ -1,14 +1,13 @@
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { eventually, makeWorld, type World } from './world.ts';
 
 // A store that knows less than the node must never cause the loss of a container or its data (issue 9, item
 // 7).
 let world: World;
 let cwd: string;
-const port = await freePorts(1);
+const port = 20_000;
 
 const compose = `
 name: kept

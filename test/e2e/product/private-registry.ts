@@ -2,7 +2,6 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_pr
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { eventually } from './world.ts';
 
 /** `secret`, hashed with bcrypt. */
@@ -12,7 +11,7 @@ const users = 'me:$2y$05$sgG7d6zs4NbHsOdprx6O9uQA.Zt8sVLsjrRMLFsIQN4Ebf9YL/yxO\n
 export function usePrivateRegistry(dirOf: () => string, take: (registry: string) => void): void {
   let server: ChildProcess;
   beforeAll(async () => {
-    const port = await freePorts(1);
+    const port = 21_010;
     const registry = `127.0.0.1:${port}`;
     const dir = dirOf();
     const request =

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { useWorld } from './use-world.ts';
 import { eventually, type Ran, type World } from './world.ts';
 
@@ -10,7 +9,7 @@ import { eventually, type Ran, type World } from './world.ts';
 let world: World;
 useWorld((made) => (world = made));
 
-const port = await freePorts(1);
+const port = 20_000;
 const names = async (...more: readonly string[]): Promise<string> =>
   (await world.ok(['ps', '-a', '--format', '{{.Names}} {{.State}}', ...more])).stdout;
 const outcome = ({ code, stdout }: Ran): readonly unknown[] => [code, stdout];

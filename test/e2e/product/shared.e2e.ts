@@ -1,11 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { makeWorld, type Ran, type World } from './world.ts';
 
 // Applications that share a network and a volume, for example behind a reverse proxy (docker/compose#6096,
 // #12889, #10555; docker/for-linux#521).
 let world: World;
-const port = await freePorts(1);
+const port = 20_000;
 beforeAll(async () => {
   world = await makeWorld();
 }, 60_000);

@@ -1,9 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { makeWorld, type Ran, type World } from './world.ts';
 
 let world: World;
-const port = await freePorts(1);
+const port = 20_000;
 beforeAll(async () => {
   world = await makeWorld();
 }, 60_000);

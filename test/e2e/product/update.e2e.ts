@@ -2,12 +2,11 @@ import { writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
 import { makeWorld, type Ran, type World } from './world.ts';
 
 // Replacing a service while requests arrive: docker/compose#734, #5124, #13149.
 let world: World;
-const port = await freePorts(1);
+const port = 20_000;
 beforeAll(async () => {
   world = await makeWorld();
 }, 60_000);

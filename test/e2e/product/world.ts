@@ -1,5 +1,4 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import {
   existsSync,
   mkdirSync,
@@ -9,10 +8,11 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { networkInterfaces, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
 import { instanceOf } from '../../../src/membership/identity.ts';
 import { type KernelNames, kernelNames } from '../../../src/net/link-names.ts';
+import { daemonLogs } from '../../daemon-logs.ts';
 import { allPids, readOfProcess, signalIfThere } from '../../processes.ts';
 import { type Ran, runProcess, type RunOptions } from '../../run-process.ts';
 import { leaks, settled, takeTraces } from '../leak-check.ts';
@@ -50,9 +50,13 @@ export type World = {
   readonly close: () => Promise<string[]>;
 };
 
+/** Each world of a test file gets another pool of addresses. */
+let worldsMade = 0;
+
 export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-world-'));
   const rootDir = join(dir, 'root');
+  daemonLogs.set(basename(dir), () => join(rootDir, 'daemon.log'));
   const mirror = process.env['FLOTILLA_TEST_MIRROR'];
   if (mirror === undefined)
     throw new Error('FLOTILLA_TEST_MIRROR is not set: run the tests by `make e2e`');
@@ -61,7 +65,7 @@ export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
     join(dir, 'config.json'),
     JSON.stringify({
       registries: { mirrors: { 'docker.io': [mirror] } },
-      addressPools: [{ cidr: poolOf(dir), prefixLength: 24 }],
+      addressPools: [{ cidr: `10.${64 + (worldsMade++ % 128)}.0.0/16`, prefixLength: 24 }],
       logLevel,
     }),
   );
@@ -169,27 +173,6 @@ export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
     },
   };
   return world;
-}
-
-const workersMax = 4;
-/** The pools that this process has handed out. An environment without containers has no address that would show it. */
-const givenPools: string[] = [];
-
-/** Concurrent environments must not use the same network: others of this run, and those of other programs. */
-function poolOf(dir: string): string {
-  const [first = 0] = createHash('sha256').update(dir).digest();
-  const worker = Number(process.env['VITEST_POOL_ID'] ?? 0) % workersMax;
-  const used = Object.values(networkInterfaces()).flatMap((all) => all?.map((one) => one.address) ?? []);
-  used.push(...givenPools.slice(-16));
-  const free = Array.from(
-    { length: 128 / workersMax },
-    (_, index) => (first + index) % (128 / workersMax),
-  )
-    .map((index) => `10.${64 + index * workersMax + worker}.`)
-    .find((prefix) => !used.some((address) => address.startsWith(prefix)));
-  if (free === undefined) throw new Error('all networks are in use');
-  givenPools.push(free);
-  return `${free}0.0/16`;
 }
 
 /**

@@ -1,4 +1,5 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import axe from 'axe-core';
@@ -7,14 +8,22 @@ import type { Machine } from '../../lab/machine.ts';
 import { eventually, home } from '../product/world.ts';
 import { needDebian } from '../programs.ts';
 
-const program = '/usr/lib/chromium/chromium';
+/** Debian's program comes first, because its wrapper on the PATH adds flags. A snap doesn't start in the tests. */
+const program = ['/usr/lib/chromium/chromium', 'chromium', 'chromium-browser', 'google-chrome']
+  .map((name) =>
+    spawnSync('sh', ['-c', '"$0" --version >&2 && command -v "$0"', name]).stdout.toString().trim(),
+  )
+  .find((path) => path !== '');
+/** Tests skip themselves with `skip(skipsBrowser, noBrowser)`. In CI, a missing browser is a failure instead. */
+export const skipsBrowser = program === undefined && !process.env['NEED_E2E'];
+export const noBrowser = 'neither Chromium nor Chrome is installed';
 export const desktop = { width: 1280, height: 800 };
 const phone = { width: 390, height: 780 };
 
-/** Debian's Chromium, which can't reach anything but the daemons of the test. `machine`: it runs there. */
+/** Chromium, which can't reach anything but the daemons of the test. `machine`: it runs there. */
 export async function startBrowser(machine?: Machine): Promise<Browser> {
+  if (program === undefined) throw new Error(`${noBrowser}; run: sudo apt-get install -y chromium`);
   await needDebian(
-    `${program}=chromium`,
     '/usr/share/fonts/opentype/inter=fonts-inter',
     'cc=gcc',
     '/usr/include/stdio.h=libc6-dev',
@@ -43,7 +52,7 @@ export async function startBrowser(machine?: Machine): Promise<Browser> {
 /** Returns the path of the library. Several tests may build it at once. */
 function buildNoNetlink(): string {
   const path = join(home, '.cache', 'no-netlink.so');
-  const own = `${path}.${process.pid}`;
+  const own = `${path}.${randomUUID()}`;
   mkdirSync(dirname(path), { recursive: true });
   execFileSync('cc', ['-shared', '-fPIC', '-o', own, join(import.meta.dirname, 'no-netlink.c')]);
   renameSync(own, path);

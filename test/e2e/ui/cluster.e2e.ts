@@ -2,12 +2,22 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import { eventually } from '../product/world.ts';
 import { needDebian } from '../programs.ts';
-import { callFrom, edit, flawsOf, press, see, startBrowser, visit } from './browser.ts';
+import {
+  callFrom,
+  edit,
+  flawsOf,
+  press,
+  see,
+  noBrowser,
+  skipsBrowser,
+  startBrowser,
+  visit,
+} from './browser.ts';
 
 // A manager that serves the web UI over TLS, and two workers. The tests build on each other.
 const url = 'https://node1:8443';
@@ -17,7 +27,7 @@ let second: Machine;
 let third: Machine;
 let browser: Browser;
 let page: Page;
-let errors: readonly string[];
+let errors: readonly string[] = [];
 const flaws: string[] = [];
 
 const input = `
@@ -32,7 +42,9 @@ services:
     deploy: {replicas: 3, update_config: {order: stop-first}, resources: {reservations: {cpus: "0.25", memory: 64M}}}
 `;
 
+beforeEach(({ skip }) => skip(skipsBrowser, noBrowser));
 beforeAll(async () => {
+  if (skipsBrowser) return;
   await needDebian('openssl=openssl', 'curl=curl', 'rsync=rsync', 'restic=restic');
   lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
   [manager, second, third] = lab.machines as [Machine, Machine, Machine];
@@ -69,7 +81,7 @@ beforeAll(async () => {
 }, 400_000);
 afterAll(async () => {
   await browser?.close();
-  await lab.close();
+  await lab?.close();
 });
 afterEach(() => expect([...errors, ...flaws.splice(0)]).toEqual([]));
 

@@ -1,5 +1,5 @@
 // Preloaded into the tests' Chromium, which aborts its requests whenever netlink reports a new or removed address.
-// The daemons of other tests cause those all the time. Without netlink, Chromium takes the network to be unchanging.
+// The test's own containers cause those all the time. Without netlink, Chromium takes the network to be unchanging.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <sys/socket.h>

@@ -2,30 +2,41 @@ import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { OwnImages } from '../product/own-images.ts';
 import { useOwnImages, useWorld } from '../product/use-world.ts';
 import { eventually, type World } from '../product/world.ts';
-import { callFrom, edit, flawsOf, press, see, startBrowser, visit } from './browser.ts';
+import {
+  callFrom,
+  edit,
+  flawsOf,
+  press,
+  see,
+  noBrowser,
+  skipsBrowser,
+  startBrowser,
+  visit,
+} from './browser.ts';
 
 // A user of the web UI on one machine, in Chromium. The tests build on each other.
 let world: World;
 let images: OwnImages;
 let browser: Browser;
 let page: Page;
-let errors: readonly string[];
+let errors: readonly string[] = [];
 let link: string;
 const flaws: string[] = [];
 
 useWorld((made) => (world = made));
 useOwnImages((made) => (images = made));
+beforeEach(({ skip }) => skip(skipsBrowser, noBrowser));
 beforeAll(async () => {
+  if (skipsBrowser) return;
   browser = await startBrowser();
   link = (await world.ok(['ui', '--no-open'])).stdout.trim();
   ({ page, errors } = await visit(browser, link));
 }, 400_000);
-afterAll(() => browser.close());
+afterAll(() => browser?.close());
 afterEach(() => expect([...errors, ...flaws.splice(0)]).toEqual([]));
 
 const look = async (name: string) => void flaws.push(...(await flawsOf(page, name)));
@@ -342,7 +353,7 @@ test('the page says when it is stale, and recovers when the daemon is back', asy
 });
 
 test('the routes show when certificates expire, and why an order has failed', async () => {
-  const [file, port] = [join(world.dir, 'config.json'), await freePorts(3)];
+  const [file, port] = [join(world.dir, 'config.json'), 20_000];
   const settings = {
     ingress: { address: '127.0.0.1', httpPort: port, httpsPort: port + 1 },
     acme: { directory: `https://127.0.0.1:${port + 2}/closed` },

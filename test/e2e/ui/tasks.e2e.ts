@@ -3,20 +3,29 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { basename, dirname, join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../free-ports.ts';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { usePrivateRegistry } from '../product/private-registry.ts';
 import { useWorld } from '../product/use-world.ts';
 import { eventually, type World } from '../product/world.ts';
 import { needDebian } from '../programs.ts';
-import { callFrom, edit, flawsOf, press, see, startBrowser, visit } from './browser.ts';
+import {
+  callFrom,
+  edit,
+  flawsOf,
+  press,
+  see,
+  noBrowser,
+  skipsBrowser,
+  startBrowser,
+  visit,
+} from './browser.ts';
 
 // The daily tasks of someone who only uses the browser. Commands only check the results. The tests build on each other.
 let world: World;
 let browser: Browser;
 let page: Page;
-let errors: readonly string[];
-let port: number;
+let errors: readonly string[] = [];
+const port = 20_000;
 let registry: string;
 let gitServer: ChildProcess | undefined;
 const flaws: string[] = [];
@@ -30,9 +39,10 @@ usePrivateRegistry(
   () => world.dir,
   (host) => (registry = host),
 );
+beforeEach(({ skip }) => skip(skipsBrowser, noBrowser));
 beforeAll(async () => {
+  if (skipsBrowser) return;
   await needDebian('restic=restic', 'git=git');
-  port = await freePorts(4);
   const file = join(world.dir, 'config.json');
   const ingress = { address: '127.0.0.1', httpPort: port, httpsPort: port + 1 };
   writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), ingress }));
@@ -50,7 +60,7 @@ afterAll(async () => {
 });
 afterEach(async () => {
   // A test that has failed must not leave a dialog in the way of the next one.
-  await page.keyboard.press('Escape');
+  await page?.keyboard.press('Escape');
   expect([...errors, ...flaws.splice(0)]).toEqual([]);
 });
 
