@@ -10,7 +10,7 @@ node_modules: package.json package-lock.json
 	@test -L node_modules || scripts/npm-packages.sh
 
 .PHONY: setup demo
-setup:           ## Install the dependencies (crun, conmon, nftables, iproute2 …), build, and put `flotilla` on the PATH
+setup: node_modules  ## Install the dependencies (crun, conmon, nftables, iproute2 …), build, and put `flotilla` on the PATH
 	scripts/setup.sh
 
 demo: setup      ## Run `setup`, start examples/fullstack and examples/links, and print their URLs
@@ -57,7 +57,7 @@ unit: build         ## Run the tests that don't need root
 	vitest run
 
 .PHONY: test-long suites
-test: suites        ## Run the checks, the unit tests and an end-to-end test of each capability; without root, the first two
+test: suites        ## Run the checks, the unit tests and an end-to-end test of each capability, as far as this machine allows
 	@:
 test-long: suites   ## Run all other tests: simulations, recorded cases and the remaining end-to-end tests
 	@:
@@ -116,6 +116,10 @@ wal-crash: node_modules  ## Test the store's log with kill -9, a full disk and f
 .PHONY: e2e
 e2e: build  ## Run the end-to-end tests: [ONLY=engine/escape] [FLOTILLA_RUNTIME=crun|runc] (root)
 	scripts/e2e.sh $(ONLY)
+
+.PHONY: stress
+stress: build  ## Run new and changed test files 20 times beside a busy processor: [BASE=commit] [ONLY=files] [RUNS=n]
+	scripts/stress.sh $(ONLY)
 
 .PHONY: lab
 lab: build       ## Simulate the machines of a cluster, with a shell on each, until Ctrl-C: [NODES=3] (root)

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Runs the conformance cases; as root, also those that build images.
+# Runs the conformance cases; where containers can run, also those that build images.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 run=(node test/conformance/run.ts "$@")
-if [ "$(id -u)" = 0 ]; then exec scripts/with-images.sh "${run[@]}"; else exec "${run[@]}"; fi
+if scripts/can-run-containers.sh >&2; then exec scripts/with-images.sh "${run[@]}"; else exec "${run[@]}"; fi

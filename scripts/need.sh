@@ -13,6 +13,10 @@ is_there() {  # any of the names, a|b|c
 }
 for pair in "$@"; do is_there "${pair%=*}" || packages+=("${pair##*=}"); done
 [ ${#packages[@]} -gt 0 ] || exit 0
+if ! command -v apt-get >/dev/null; then
+  echo "missing: ${packages[*]}; these are Debian's packages, and this machine has no apt-get" >&2
+  exit 1
+fi
 if [ "$(id -u)" != 0 ]; then
   echo "missing: ${packages[*]}; run: sudo apt-get install -y ${packages[*]}" >&2
   exit 1

@@ -3,6 +3,11 @@
 # with Node 18.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+if ! command -v npm >/dev/null; then
+  echo 'npm is not on the PATH. Install it: sudo apt-get install -y nodejs npm' >&2
+  echo 'If only your own user has npm, as with nvm, run make like this: sudo env "PATH=$PATH" make …' >&2
+  exit 1
+fi
 case $(uname -m) in aarch64 | arm64) arch=arm64 ;; *) arch=x64 ;; esac
 node24=node_modules/node-linux-$arch/bin/node
 install() { "$@" ci --ignore-scripts --no-audit --no-fund --loglevel=error; }

@@ -21,4 +21,9 @@ else
   ln -sfn "$PWD/bin/flotilla" /usr/local/bin/flotilla
   packaging/docker-link.sh add
 fi
-bin/flotilla doctor
+found=$(bin/flotilla doctor 2>&1) && { echo "$found"; exit 0; }
+printf '%s\n\n%s\n' "$found" "Containers can't run on this machine:"
+awk '/^[^ ]/ { has_failed = /^✘/ } has_failed' <<<"$found"
+unshare --net --mount true 2>/dev/null ||
+  echo 'Root may not create namespaces here. Use a virtual machine, or start this container with --privileged.'
+exit 1

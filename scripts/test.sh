@@ -1,18 +1,18 @@
 #!/bin/bash
-# test.sh [test] [test-long]: runs the suites of these make targets. Without root, it skips the tests that start
-# containers. It ends with a summary that is short enough for logs that keep only their last lines. The last line is:
-# N passed, N failed. The seconds that each part and each test file took are in .cache/test-durations.txt.
+# test.sh [test] [test-long]: runs the suites of these make targets. It skips the tests that this machine can't run;
+# with NEED_E2E=1, skipping those with containers or a browser is a failure. It ends with a summary that is short enough
+# for logs that keep only their last lines. The last line is: N passed, N failed.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/node_modules/.bin:$PATH
 passed=0 failed=0 lines_max=20 skipped_max=6
-second_tries=test/e2e/second-try.txt
 make=(make --no-print-directory -s -o build)
 COUNTS=$(mktemp -d)
 export COUNTS
 background=
 trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; rm -rf "$COUNTS"' EXIT
-touch "$COUNTS"/{all-failures,all-skipped,all-durations,parts,unstable}
+touch "$COUNTS"/{all-failures,all-skipped,all-durations,parts}
+rm -rf .cache/test-logs
 [ -t 1 ] && export FORCE_COLOR=1
 
 add() {  # add NAME PASSED FAILED: records the result of a part
@@ -35,33 +35,13 @@ unfinished() {  # unfinished NAME [HOW]: records a run that ended without a coun
   add "$1" 0 1
 }
 
-run_suite() {  # run_suite NAME COMMAND…: runs a vitest command; fails if it ended without counts
+suite() {  # suite NAME COMMAND…: runs a vitest command, and adds its counts
+  local name=$1 p f
   rm -f "$COUNTS/counts"
   timed "$@" --reporter=default --reporter="$PWD/test/count-reporter.ts" 2>&1 | tee "$COUNTS/output"
-  [ -s "$COUNTS/counts" ] && cat "$COUNTS/durations" >>"$COUNTS/all-durations"
-}
-
-may_try_again() {  # may_try_again FILE…: there are files, and each is on the list with a reason
-  local file
-  for file in "$@"; do
-    awk -v file="$file" '$1 == file && NF > 1 { found = 1 } END { exit !found }' "$second_tries" || return 1
-  done
-  [ $# -gt 0 ]
-}
-
-# Adds the counts of a vitest command. If only files on the list of second tries have failed, they run once more, alone.
-suite() {  # suite NAME COMMAND…
-  local name=$1 p f again=(); shift
-  run_suite "$name" "$@" || { unfinished "$name"; return; }
+  [ -s "$COUNTS/counts" ] || { unfinished "$name"; return; }
+  cat "$COUNTS/durations" >>"$COUNTS/all-durations"
   cat "$COUNTS/skipped" >>"$COUNTS/all-skipped"
-  mapfile -t again < <(awk '$2 > 0 { print $3 }' "$COUNTS/counts")
-  if may_try_again "${again[@]}"; then
-    awk '$2 == 0' "$COUNTS/counts" >"$COUNTS/clean"
-    echo "$name: once more, alone: ${again[*]}"
-    run_suite "second try" "$@" --no-file-parallelism "${again[@]}" || { unfinished "$name"; return; }
-    awk '$2 == 0 { print $3 }' "$COUNTS/counts" >>"$COUNTS/unstable"
-    cat "$COUNTS/clean" >>"$COUNTS/counts"
-  fi
   read -r p f < <(awk '{ p += $1; f += $2 } END { print p, f }' "$COUNTS/counts")
   cat "$COUNTS/failures" >>"$COUNTS/all-failures"
   add "$name" "$p" "$f"
@@ -99,17 +79,16 @@ failures() {  # prints the failures; the more there are, the fewer lines of each
   [ "$count" -le "$lines_max" ] || echo "… and $((count - lines_max)) more above"
 }
 
-is_root() { [ "$(id -u)" = 0 ]; }
-skip() { echo "SKIPPED $1" >>"$COUNTS/all-skipped"; }
+with_containers() {  # with_containers suite|counted NAME …: runs the part, or says why it can't
+  if [ -z "$obstacle" ]; then "$@"; else echo "SKIPPED $2: $obstacle" >>"$COUNTS/parts"; fi
+}
 
 # These runs are short here; their own make targets run them for longer.
 long_suite() {
   counted 'log under kill -9' wal-crash KILLS=10
   counted 'cases of the consensus core' raft-vectors
   counted 'cases of the Compose language' conformance
-  if is_root; then
-    counted 'managers under faults' chaos EPISODES=10
-  else skip 'managers under faults: they need root'; fi
+  with_containers counted 'managers under faults' chaos EPISODES=10
 }
 
 # Checks and simulations have no deadlines, so they use the processor time that the other tests leave.
@@ -151,7 +130,7 @@ summary() {
   count=$(wc -l <"$COUNTS/all-skipped")
   [ "$count" -le "$skipped_max" ] || echo "SKIPPED … and $((count - skipped_max)) more: .cache/test-skipped.txt"
   failures
-  sed 's/^/failed, then passed alone: /' "$COUNTS/unstable"
+  [ ! -d .cache/test-logs ] || echo "The daemons' logs of the failed tests are in .cache/test-logs"
   echo "$passed passed, $failed failed"
 }
 
@@ -161,11 +140,16 @@ case $(printf '%s\n' "$@" | sort -u | xargs) in
   'test test-long') SUITE=all ;;
   *) echo 'usage: test.sh [test] [test-long]' >&2; exit 2 ;;
 esac
-# Packages for running containers, and for simulating small disks and failing syncs.
-if is_root && ! { scripts/setup.sh && scripts/need.sh mkfs.ext4=e2fsprogs strace=strace openssl=openssl; }; then
-  echo "0 passed, 1 failed"
+# Why tests can't start containers here. It stays empty if they can.
+obstacle=
+{ scripts/can-run-containers.sh && SUITE=$SUITE scripts/e2e-packages.sh; } 2>&1 | tee "$COUNTS/output" ||
+  obstacle=$(tail -1 "$COUNTS/output" | grep . || echo 'their packages could not be installed')
+if [ -n "$obstacle" ] && [ -n "${NEED_E2E:-}" ]; then
+  printf 'FAILED the end-to-end tests must run, but: %s\n0 passed, 1 failed\n' "$obstacle"
   exit 1
 fi
+# strace simulates failing syncs.
+[ "$SUITE" = short ] || scripts/need.sh strace=strace
 # Tests start hundreds of programs from their TypeScript source. With a cache, Node.js removes their types only once.
 export NODE_COMPILE_CACHE=$PWD/.cache/compiled-tests
 # A process group of its own, so that it can be ended with all its processes.
@@ -175,9 +159,7 @@ background=$!
 set +m
 suite 'unit tests' env SUITE="$SUITE" vitest run
 [ "$SUITE" = short ] || long_suite
-if is_root; then
-  suite 'end-to-end tests' env SUITE="$SUITE" IS_SET_UP=1 scripts/e2e.sh
-else skip "end-to-end tests: they need root; run: sudo make $*"; fi
+with_containers suite 'end-to-end tests' env SUITE="$SUITE" IS_CHECKED=1 scripts/e2e.sh
 wait
 background=
 [ "$SUITE" = long ] || count_checks
