@@ -82,5 +82,5 @@ export async function startGitServer(root: string) {
     };
   }
 
-  return { state, repository, close: () => server.close().closeAllConnections() };
+  return { url, state, repository, close: () => server.close().closeAllConnections() };
 }

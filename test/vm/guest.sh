@@ -66,18 +66,20 @@ start_service() {
 . test/vm/guest-checks.sh
 . test/vm/guest-service.sh
 . test/vm/guest-package.sh
+. test/vm/guest-tutorial.sh
 . test/vm/guest-rootless.sh
 . test/vm/guest-throughput.sh
 case $job in
   service | after-reboot) ;; # only what a new user does
   throughput) ;; # nothing else may use the CPU
-  package | rootless | lima | basics) begin; unset FLOTILLA_TEST_MIRROR; PATH=/usr/sbin:/usr/bin ;;
+  package | tutorial | rootless | lima | basics) begin; unset FLOTILLA_TEST_MIRROR; PATH=/usr/sbin:/usr/bin ;;
   *) begin; start_service ;;
 esac
 case $job in
   service) service ;;
   after-reboot) after_reboot ;;
   package) package ;;
+  tutorial) tutorial ;;
   rootless) rootless ;;
   lima) like_lima ;;
   basics) basics ;;

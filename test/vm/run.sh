@@ -18,7 +18,7 @@ case $arch in
   amd64)
     emulator=qemu-system-x86_64 machine=q35 console=ttyS0 emulated=Nehalem disk=$dir/$suite.ext4
     needed=(qemu-system-x86_64=qemu-system-x86)
-    all='package rootless lima no-memory systemd commands powercut plain plain-powercut engine product network'
+    all='package tutorial rootless lima no-memory systemd commands powercut plain plain-powercut engine product network'
     ;;
   arm64)
     emulator=qemu-system-aarch64 machine=virt console=ttyAMA0 emulated=cortex-a72 disk=$dir/$suite-arm64.ext4
@@ -89,7 +89,7 @@ cp -a "$images/registry" "$images"/*.stamp "$work/flotilla/demo-images/"
 # The images contain this machine's certificates, and are built again where those are different.
 cp /etc/ssl/certs/ca-certificates.crt "$work/flotilla/" 2>/dev/null || true
 rm -f "$work/flotilla/demo-images/registry/pid" "$work/flotilla/demo-images/registry/log"
-if [[ " ${checks[*]} " =~ \ (package|rootless|lima|basics)\  ]]; then
+if [[ " ${checks[*]} " =~ \ (package|tutorial|rootless|lima|basics)\  ]]; then
   "$(packaging/find-node.sh)" build/share.ts
   PACKAGE_FORMATS=deb PACKAGE_LEVEL=1 packaging/build.sh "$work/flotilla" "$arch" >/dev/null
 fi
@@ -179,6 +179,7 @@ for check in "${checks[@]}"; do
   cp --sparse=always "$disk" "$work/root.ext4" # each group starts with a new machine
   case $check in
     package) session 'the Debian package' package ;;
+    tutorial) session 'the tutorial' tutorial ;;
     rootless) session 'without root' rootless ;;
     lima) lima ;;
     basics) session 'the package and the examples' basics ;;
