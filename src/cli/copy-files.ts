@@ -1,6 +1,12 @@
 import { basename, dirname } from 'node:path';
-import { copyFromContainer, copyToContainer, statInContainer } from '../api/containers.ts';
+import {
+  copyFromContainer,
+  copyToContainer,
+  inspectContainer,
+  statInContainer,
+} from '../api/containers.ts';
 import { AppError } from '../base/app-error.ts';
+import { refuseReadOnly } from '../docker/containers/read-only.ts';
 import { errorName } from '../os/libc.ts';
 import { packFolder, packNamed } from '../os/pack-folder.ts';
 import { endOfLinks, resolvedPath, statFileSync } from '../os/sync-files.ts';
@@ -116,11 +122,16 @@ async function toContainer(copy: Copy): Promise<number> {
   const owner = keepsOwner ? { asUser: true } : {};
   const find: Find = async (path, { follow }) =>
     await client.call(statInContainer, { name, path, follow });
+  const send = async (path: string, archive: Parameters<typeof sendArchive>[2]): Promise<number> => {
+    if (context.isCalledDocker === true)
+      refuseReadOnly(await client.call(inspectContainer, { name }), path);
+    return await sendArchive(client, { name, path, ...owner }, archive);
+  };
   if (source.path === '-') {
-    const { kind } = await find(target.path, { follow: true });
+    const { kind, path } = await find(target.path, { follow: true });
     if (kind !== 'dir')
       throw refused(`${target.path} must be an existing directory to unpack an archive into`);
-    return await sendArchive(client, { name, path: target.path, ...owner }, context.stdin);
+    return await send(path, context.stdin);
   }
   const given = absolutePath(source.path, context.cwd);
   const isThrough = followsLink || /\/\.?$/.test(source.path);
@@ -134,7 +145,7 @@ async function toContainer(copy: Copy): Promise<number> {
     as === '.'
       ? packFolder(path, { isImage: keepsOwner })
       : packNamed(path, as, { hasOwners: keepsOwner });
-  return await sendArchive(client, { name, path: dir, ...owner }, archive);
+  return await send(dir, archive);
 }
 
 /** The name that the user knows, even if it is that of a link; otherwise that of the directory. */

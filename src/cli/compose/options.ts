@@ -53,7 +53,7 @@ export function scaleFlag(value: unknown): Record<string, number> {
 export function timeFlag(flag: string, value: unknown, nowMs: number): number | null {
   if (value === undefined) return null;
   const given = String(value);
-  const time = timeMsOf(given, nowMs);
+  const time = timeMsOf(given, nowMs) ?? yearlessMsOf(given, nowMs);
   if (time === null)
     throw usage(
       `${flag} takes a time such as 2013-01-02T13:23:37Z or a duration such as 42m, not "${given}"`,
@@ -89,4 +89,15 @@ export function tailFlag(value: unknown): number | null {
   if (tail !== 'all' && !/^\d+$/.test(tail))
     throw usage(`--tail takes a number of lines or all, not "${tail}"`);
   return tail === 'all' ? null : Number(tail);
+}
+
+const monthAndDay = /^\d\d?[/-]\d\d?\b|\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)/i;
+const aheadMsMax = 7 * 86_400_000;
+
+/** `Dec 27 10:00`, as syslog writes it: the latest such date that is at most a week ahead. */
+function yearlessMsOf(date: string, nowMs: number): number | null {
+  if (!monthAndDay.test(date) || Number.isNaN(Date.parse(date))) return null;
+  const year = new Date(nowMs).getFullYear();
+  const times = [year + 1, year, year - 1].map((one) => Date.parse(`${date} ${one}`));
+  return times.find((ms) => ms <= nowMs + aheadMsMax) ?? null;
 }

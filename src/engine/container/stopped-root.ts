@@ -30,8 +30,8 @@ export async function openStoppedRoot(
     prepareSystemDirs(root);
     const mounts = await prepareMounts(context, present, root);
     makeMountPoint(at, 'dir');
-    const readOnly = container.spec.readOnlyRootfs;
-    withRoot(at, (below) => attach(path, below.fd, { isRecursive: false, readOnly }));
+    // `read_only` restricts the container's processes, and there are none.
+    withRoot(at, (below) => attach(path, below.fd, { isRecursive: false, readOnly: false }));
     for (const mount of mounts)
       if (!withRoot(at, (view) => isAttached(view, mount))) absent.push(mount.target);
     return { fd: copyMounts(at, { isRecursive: true, readOnly: false }), absent };
