@@ -17,6 +17,7 @@ import { awaitsRestore } from '../model/data/data-hold.ts';
 import { type NodeVolume, sharedLabel } from '../model/data/data-record.ts';
 import type { VolumeObject } from '../model/objects.ts';
 import { treeSizes } from '../os/tree-size.ts';
+import { volumeLabelsOf } from '../model/services/names.ts';
 import { type Action, action, managerAction } from './action.ts';
 import type { Caller } from './caller.ts';
 import type { Context, ManagerContext } from './context.ts';
@@ -52,7 +53,8 @@ export const volumeActions: readonly Action[] = [
       random,
       nodeId,
     } = context;
-    const { name = randomHexId(random), driver = 'local', labels = {} } = body;
+    const { name = randomHexId(random), driver = 'local', owner } = body;
+    const labels = { ...body.labels, ...(owner && volumeLabelsOf(owner.projectName, owner.key)) };
     // Without options, any volume of this name will do.
     const given = body.options ?? {};
     const options = Object.keys(given).length > 0 ? given : ((await volumes.get(name))?.options ?? {});
@@ -77,6 +79,7 @@ export const volumeActions: readonly Action[] = [
       driver: 'local',
       options: made.options,
       labels: made.labels,
+      owner,
       nodeId,
     });
     return { name };

@@ -11,6 +11,7 @@ import {
   type ValueOf,
 } from '../base/shape.ts';
 import { networkShape } from '../model/project-shape.ts';
+import { resourceOwnerShape } from '../model/services/resource-owner.ts';
 import { message, operation } from './operation.ts';
 
 const texts = listOf(text);
@@ -76,6 +77,8 @@ export const inspectNetwork = operation({
             object({
               Subnet: nullable(text),
               Gateway: nullable(text),
+              /** The network was given this subnet, but no gateway. */
+              IsGatewayImplied: optional(flag),
               IPRange: optional(text),
               AuxiliaryAddresses: optional(mapOf(text)),
             }),
@@ -108,9 +111,8 @@ export const createNetwork = operation({
   permission: 'change',
   runsOn: 'leader',
   summary:
-    'Create a network that does not belong to an application; compose files refer to it with `external: ' +
-    'true`',
-  body: message(object({ name: text, network: networkShape })),
+    'Create a network. Without `owner`, it belongs to no application, and compose files declare it as `external`',
+  body: message(object({ name: text, network: networkShape, owner: optional(resourceOwnerShape) })),
   response: message(object({ id: text })),
 });
 

@@ -10,6 +10,7 @@ import {
   text,
   type ValueOf,
 } from '../base/shape.ts';
+import { resourceOwnerShape } from '../model/services/resource-owner.ts';
 import { message, operation } from './operation.ts';
 
 export type ListedVolume = ValueOf<typeof volume>;
@@ -80,14 +81,15 @@ export const createVolume = operation({
   permission: 'change',
   runsOn: 'thisManager',
   summary:
-    'Create a volume that does not belong to an application. Returns an existing one; generates a name ' +
-    'if none is given',
+    'Create a volume. Without `owner`, it belongs to no application. Returns an existing one; generates a ' +
+    'name if none is given',
   body: message(
     object({
       name: optional(text),
       driver: optional(text),
       options: optional(mapOf(text)),
       labels: optional(mapOf(text)),
+      owner: optional(resourceOwnerShape),
     }),
   ),
   response: message(object({ name: text })),

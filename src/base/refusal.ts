@@ -20,7 +20,7 @@ export function refusalOf(errors: readonly Diagnostic[]): AppError {
   const hints = [...new Set(errors.flatMap((one) => one.hint ?? []))];
   return new AppError({
     code: 'CLUSTER_DEPLOYMENT_REFUSED',
-    message: `the application was rejected for ${errors.length} reasons:\n${errors.map(lineOf).join('\n')}`,
+    message: `the request was rejected for ${errors.length} reasons:\n${errors.map(lineOf).join('\n')}`,
     hint: hints.join('; '),
     reasons: errors,
   });

@@ -73,6 +73,8 @@ export type LoadOptions = {
   readonly keepsEnvFiles?: boolean;
   /** For commands that create no container: `env_file` is not read. */
   readonly skipsEnvFiles?: boolean;
+  /** The networks, volumes, secrets and configs that no service uses stay in the project. */
+  readonly keepsUnused?: boolean;
 };
 
 /** Errors: ProjectError, CLI_NO_COMPOSE_FILE, CLI_NO_SUCH_SERVICE. */
@@ -85,7 +87,7 @@ export async function* loadProject(
   const phases = {
     discardEnvFiles: options.keepsEnvFiles !== true,
     resolveEnvironment: options.skipsEnvFiles !== true,
-    dropUnused: true,
+    dropUnused: options.keepsUnused !== true,
     checkContainerNames: options.isStack !== true,
   };
   for (const [path, target] of Object.entries(source.revision?.source.links ?? {}))

@@ -19,11 +19,11 @@ import {
   decideNetworkRemove,
   decideVolumeCreate,
   decideVolumeRemove,
+  type WantedNetwork,
   type WantedVolume,
 } from '../cluster/decide/resources.ts';
 import { get, type View } from '../cluster/state/view.ts';
 import type { NetworkObject } from '../model/objects.ts';
-import type { Network } from '../model/project.ts';
 import type { Change } from '../model/transaction.ts';
 import type { Planner } from './planner.ts';
 
@@ -32,10 +32,7 @@ import type { Planner } from './planner.ts';
  * durable. Errors: CLUSTER_*, MANAGER_*.
  */
 export type Resources = {
-  readonly createNetwork: (wanted: {
-    readonly name: string;
-    readonly network: Network;
-  }) => Promise<NetworkObject>;
+  readonly createNetwork: (wanted: WantedNetwork) => Promise<NetworkObject>;
   /** The network of containers without `--network`. */
   readonly ensureDefaultNetwork: () => Promise<void>;
   readonly removeNetwork: (id: string) => Promise<void>;

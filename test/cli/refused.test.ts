@@ -24,13 +24,6 @@ describe('an unknown command', () => {
 });
 
 describe('flags that would change the behaviour are never ignored', () => {
-  test('--all-resources is refused by the commands that would create them', () => {
-    expect(() => refuseGlobalFlags({ allResources: true }, 'up')).toThrow(
-      '`compose --all-resources up`',
-    );
-    expect(() => refuseGlobalFlags({ allResources: false }, 'up')).not.toThrow();
-  });
-
   test("--dry-run is rejected by commands that don't support it", () => {
     expect(() => refuseGlobalFlags({ dryRun: true }, 'exec')).toThrow('is not supported yet');
     expect(() => refuseGlobalFlags({ dryRun: true }, 'down')).not.toThrow();

@@ -7,6 +7,7 @@ import { findAnywhere } from '../containers/summaries.ts';
 import type { Context } from '../context.ts';
 import { ambiguousContainer, notFound } from '../not-found.ts';
 import type { AuditedCall } from './audited-call.ts';
+import type { ResourceOwner } from '../../model/services/resource-owner.ts';
 
 type Owned = { readonly name: string; readonly projectName: string | null };
 
@@ -68,12 +69,15 @@ export class Scope {
   }
 
   /** For a new object. Errors: DAEMON_NOT_PERMITTED. */
-  requireName(kind: string, name: string | undefined): void {
-    if (name !== undefined && this.owns({ name, projectName: null })) return;
+  requireName(kind: string, name: string | undefined, owner?: ResourceOwner): void {
+    // The permits that are checked are those of the project that the name begins with.
+    const byName = { name: name ?? '', projectName: null };
+    const isOwners = owner === undefined || owner.projectName === this.ownerOf(byName);
+    if (name !== undefined && this.owns(byName) && isOwners) return;
     throw new AppError({
       code: 'DAEMON_NOT_PERMITTED',
       message: `the name of a ${kind} that ${this.user.name} creates has to begin with one of their projects`,
-      hint: `for example: ${scopedName(this.user.projects?.[0] ?? 'PROJECT', name ?? 'data')}`,
+      hint: `for example: ${scopedName(owner?.projectName ?? this.user.projects?.[0] ?? 'PROJECT', name ?? 'data')}`,
     });
   }
 

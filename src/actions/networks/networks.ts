@@ -216,8 +216,8 @@ function inspect(network: ShownNetwork, queries: Queries, isShown: (containerId:
     const { ipRange = null, auxAddresses = {} } = given ?? {};
     return {
       Subnet,
-      // As in Docker, a pool that was given is shown as it was given. Terraform replaces the network otherwise.
-      Gateway: given?.subnet == null ? Gateway : given.gateway,
+      Gateway,
+      ...(given?.subnet != null && given.gateway === null ? { IsGatewayImplied: true } : {}),
       ...(ipRange === null ? {} : { IPRange: ipRange }),
       ...(Object.keys(auxAddresses).length === 0 ? {} : { AuxiliaryAddresses: auxAddresses }),
     };

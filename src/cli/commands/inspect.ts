@@ -28,11 +28,7 @@ const kinds: Readonly<Record<string, Inspect>> = {
   container: (client, name, size) => client.call(inspectContainer, size ? { name, size } : { name }),
   image: (client, name) => client.call(inspectImage, { name }),
   volume: (client, name) => client.call(inspectVolume, { name }),
-  network: async (client, name) => {
-    const network = await client.call(inspectNetwork, { name });
-    const { shownPools } = await import('../../docker/networks/networks.ts');
-    return { ...network, IPAM: shownPools(network.IPAM) };
-  },
+  network: ofNetwork({ isDocker: false }),
   service: ofSwarm('service'),
   task: ofSwarm('task'),
   node: ofSwarm('node'),
@@ -45,6 +41,14 @@ const asDockerShows: Inspect = async (client, name, size) => {
   const found = await client.call(inspectContainer, size ? { name, size } : { name });
   return (await import('../../docker/containers/inspect.ts')).dockerContainer(found, versionMax);
 };
+
+function ofNetwork(style: { readonly isDocker: boolean }): Inspect {
+  return async (client, name) => {
+    const network = await client.call(inspectNetwork, { name });
+    const { shownPools } = await import('../../docker/networks/networks.ts');
+    return { ...network, IPAM: shownPools(network.IPAM, style) };
+  };
+}
 
 /** Loaded when nothing else has the name. */
 function ofSwarm(kind: keyof typeof swarmKinds): Inspect {
@@ -133,7 +137,9 @@ async function inspectAll(
   const print = format === null ? null : formatPrinter(format);
   const client = await context.daemon();
   const readers: typeof kinds =
-    context.isCalledDocker === true ? { ...kinds, container: asDockerShows } : kinds;
+    context.isCalledDocker === true
+      ? { ...kinds, container: asDockerShows, network: ofNetwork({ isDocker: true }) }
+      : kinds;
   const found: Found[] = [];
   let isMissing = false;
   for (const name of names) {

@@ -18,15 +18,11 @@ const dryRunCommands: readonly string[] = [
 export function refusalOf(command: string, flag: string): string | null {
   if (flag === '--dry-run' && !dryRunCommands.includes(command))
     return "what a running container will do can't be told in advance; nothing was changed";
-  if (flag === '--all-resources' && ['up', 'create', 'run'].includes(command))
-    return 'only networks and volumes that services use are created: use flotilla network create or volume create';
   return null;
 }
 
 /** Rejects unsupported global options that would change what a command does. */
-export function refuseGlobalFlags({ dryRun, allResources }: ComposeFlags, command: string): void {
-  for (const [flag, isSet] of Object.entries({ '--dry-run': dryRun, '--all-resources': allResources })) {
-    const reason = isSet === true ? refusalOf(command, flag) : null;
-    if (reason !== null) throw notSupported(`compose ${flag} ${command}`, reason);
-  }
+export function refuseGlobalFlags({ dryRun }: ComposeFlags, command: string): void {
+  const reason = dryRun === true ? refusalOf(command, '--dry-run') : null;
+  if (reason !== null) throw notSupported(`compose --dry-run ${command}`, reason);
 }

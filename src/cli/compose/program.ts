@@ -85,7 +85,7 @@ function composeProgram(context: CliContext): Command {
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({ writeOut: (text) => context.out.write(text), writeErr: () => undefined })
-    .option('--all-resources', 'With `config`, keep the resources that no service uses')
+    .option('--all-resources', 'Include the resources that no service uses')
     .addOption(
       new Option('--ansi <when>', 'Control when to print ANSI control characters').choices([
         'never',

@@ -70,7 +70,9 @@ export async function removedProjectOf(
   const names = await namesIn(context, files);
   if (result.kind === 'failed') return { ...names, resources: null };
   const networks = Object.values(result.project.networks ?? {});
-  const volumes = Object.values(dropUnused(result.project).volumes ?? {});
+  const volumes = Object.values(
+    (flags.allResources === true ? result.project : dropUnused(result.project)).volumes ?? {},
+  );
   return {
     ...names,
     resources: {

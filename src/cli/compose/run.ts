@@ -37,9 +37,8 @@ export async function run(
   const isDetached = options['detach'] === true;
   const up = parseUpOptions(flags, [service], { ...options, detach: true });
   const modes = printModes(context, flags);
-  const isInteractive = options['interactive'] !== false && !isDetached;
-  const isTty =
-    options['tty'] !== false && context.out.isTty && context.stdin.isTTY === true && !isDetached;
+  const isInteractive = options['interactive'] !== false;
+  const isTty = options['tty'] !== false && context.out.isTty && context.stdin.isTTY === true;
   const end = new AbortController();
   const wanted: OneOffOptions = {
     service,
@@ -57,6 +56,8 @@ export async function run(
       ? {}
       : { runJob: (job) => runDependency(context, flags, { job, options }) }),
   };
+  if (flags.allResources === true)
+    await (await import('./all-resources.ts')).createUnused(context, flags, up);
   const { connection, containerName, locate } = await followDeploy(
     runOneOff(sourceOf(context, flags), wanted, await context.daemon()),
     { context, modes, end, isBuildQuiet: !up.hasBuildProgress },
@@ -65,12 +66,13 @@ export async function run(
     throw await followRun({
       context,
       connection,
-      isTty,
-      isInteractive,
+      isTty: isTty && !isDetached,
+      isInteractive: isInteractive && !isDetached,
       modes,
       isProxying: !isDetached && !isTty,
       isShown: (event) =>
         options['quiet'] !== true &&
+        !(event.kind === 'warning' && event.code === 'CLUSTER_ORPHANS' && !up.hasOrphanWarnings) &&
         !(isPull(event) && options['quietPull'] === true) &&
         !(event.kind === 'progress' && event.id === `Container ${containerName}`),
       onContainer: ({ id }) => {

@@ -1,4 +1,5 @@
 import type { DeploymentOptions } from '../../model/deployment.ts';
+import type { CliContext } from '../context.ts';
 import type { ComposeFlags } from './flags.ts';
 import { optionKey } from '../option-key.ts';
 import { scaleFlag, secondsFlag, text, textList, usage, wordOf } from './options.ts';
@@ -76,6 +77,27 @@ export function parseUpOptions(
   };
 }
 
+/** Docker Compose refuses these pairs of flags. They harm nobody, so under its own name, Flotilla only warns. */
+export function checkHarmlessConflicts(
+  { err, isCalledDocker }: Pick<CliContext, 'err' | 'isCalledDocker'>,
+  options: Options,
+): void {
+  const report = (refusal: string, warning: string): void => {
+    if (isCalledDocker === true) throw usage(refusal);
+    void err.write(`warning: ${warning}\n`);
+  };
+  if (options['renewAnonVolumes'] === true && options['recreate'] === false)
+    report(
+      '--no-recreate and --renew-anon-volumes are incompatible',
+      '--renew-anon-volumes has no effect with --no-recreate',
+    );
+  if (options['attachDependencies'] === true && textList(options['attach']).length > 0)
+    report(
+      'cannot combine --attach and --attach-dependencies',
+      '--attach-dependencies has no effect with --attach',
+    );
+}
+
 function refuseConflicts(flags: ComposeFlags, options: Options): void {
   const refuse = (one: string, other: string): never => {
     throw usage(`${one} and ${other} are incompatible`);
@@ -94,10 +116,6 @@ function refuseConflicts(flags: ComposeFlags, options: Options): void {
     refuse('--force-recreate', '--no-recreate');
   if (options['alwaysRecreateDeps'] === true && options['recreate'] === false)
     refuse('--always-recreate-deps', '--no-recreate');
-  if (options['renewAnonVolumes'] === true && options['recreate'] === false)
-    refuse('--no-recreate', '--renew-anon-volumes');
-  if (options['attachDependencies'] === true && textList(options['attach']).length > 0)
-    throw usage('cannot combine --attach and --attach-dependencies');
   if (options['abortOnContainerExit'] === true && options['abortOnContainerFailure'] === true) {
     throw usage('--abort-on-container-failure cannot be combined with --abort-on-container-exit');
   }
@@ -136,7 +154,7 @@ function deploymentOptions(
     alwaysRecreateDeps: options['alwaysRecreateDeps'] === true,
     noDeps: options['deps'] === false,
     removeOrphans: options['removeOrphans'] === true || flags.areOrphansRemoved === true,
-    renewAnonVolumes: options['renewAnonVolumes'] === true,
+    renewAnonVolumes: options['renewAnonVolumes'] === true && options['recreate'] !== false,
     noStart: options['start'] === false,
     ...(options['rerun'] === false ? { noRerun: true } : {}),
     ...(options['atomic'] === true ? { isAtomic: true } : {}),
@@ -151,7 +169,7 @@ function attachOptions(options: Options): AttachOptions {
   return {
     only: textList(options['attach']),
     without: textList(options['noAttach']),
-    withDependencies: options['attachDependencies'] === true,
+    withDependencies: options['attachDependencies'] === true && textList(options['attach']).length === 0,
     stopOn: options['abortOnContainerFailure'] === true ? 'failure' : stopsOnExit ? 'exit' : null,
     exitCodeFrom,
     isColoured: options['color'] !== false,

@@ -14,7 +14,7 @@ import { runChange } from '../run-change.ts';
 import type { ComposeFlags } from './flags.ts';
 import { sourceOf } from './project-source.ts';
 import type { Deploy } from './up-attached.ts';
-import { parseUpOptions, type UpOptions } from './up-options.ts';
+import { checkHarmlessConflicts, parseUpOptions, type UpOptions } from './up-options.ts';
 import type { Watched } from './watch-files.ts';
 
 /** `compose up` and, with `start: false`, `compose create`. */
@@ -25,6 +25,7 @@ export async function up(
   given: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const options = parseUpOptions(flags, services, given);
+  checkHarmlessConflicts(context, given);
   const modes = printModes(context, flags);
   const terminal = shareTerminal(context, modes);
   const client = await context.daemon();
@@ -71,6 +72,8 @@ export async function up(
   try {
     // A plan ends without a change.
     if ((await followDeploy(until('ready', events), following)) === null) return;
+    if (flags.allResources === true)
+      await (await import('./all-resources.ts')).createUnused(context, flags, options);
     if (attach === null) return await change();
     const { runAttached } = await import('./up-attached.ts');
     await runAttached({

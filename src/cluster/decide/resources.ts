@@ -18,10 +18,11 @@ import { stableText } from './stable-text.ts';
 import { checkMtu, checkPools } from './stack-checks.ts';
 import { networkObject, problem } from './stack-objects.ts';
 import { servicesUsing, userNames } from './users.ts';
+import type { ResourceOwner } from '../../model/services/resource-owner.ts';
 
 /**
- * Networks and volumes that people create by hand. They belong to no application, and only a command removes
- * them.
+ * Networks and volumes that people create by hand. Unless they are given an owner, they belong to no
+ * application, and only a command removes them.
  */
 
 const namePattern = /^[a-zA-Z0-9][a-zA-Z0-9_. -]{0,254}(?<! )$/;
@@ -29,10 +30,16 @@ const reservedNames: ReadonlySet<string> = new Set(['bridge', 'host', 'none', 'd
 
 export type Created<Made> = { readonly changes: readonly Change[]; readonly object: Made };
 
+export type WantedNetwork = {
+  readonly name: string;
+  readonly network: Network;
+  readonly owner?: ResourceOwner | undefined;
+};
+
 /** Returns the network with its subnet, or all errors. */
 export function decideNetworkCreate(
   view: View,
-  { name, network }: { readonly name: string; readonly network: Network },
+  { name, network, owner }: WantedNetwork,
   idGenerator: IdGenerator,
 ): Created<NetworkObject> {
   const others = allOf(view, 'network').filter((one) => one.desired === 'present');
@@ -44,7 +51,7 @@ export function decideNetworkCreate(
     ...checkPools(network, { key: name, name, others }),
   ].filter((one) => one.severity === 'error');
   if (problems.length > 0) throw refusalOf(problems);
-  return makeNetwork(view, { name, network }, idGenerator);
+  return makeNetwork(view, { name, network, owner }, idGenerator);
 }
 
 export function decideDefaultNetwork(view: View, idGenerator: IdGenerator): readonly Change[] {
@@ -57,11 +64,18 @@ export function decideDefaultNetwork(view: View, idGenerator: IdGenerator): read
 
 function makeNetwork(
   view: View,
-  { name, network }: { readonly name: string; readonly network: Network },
+  { name, network, owner }: WantedNetwork,
   idGenerator: IdGenerator,
 ): Created<NetworkObject> {
   const id = idGenerator.id();
-  const wanted = networkObject({ projectName: null, key: name, name, definition: network, id });
+  const wanted = networkObject({
+    projectName: null,
+    key: name,
+    ...owner,
+    name,
+    definition: network,
+    id,
+  });
   const [change] = allocateSubnet(view, wanted);
   const made = change?.kind === 'put' && change.object.kind === 'network' ? change.object : wanted;
   if (made.error !== null) {
@@ -133,12 +147,14 @@ export function decideNetworkRemove(view: View, network: NetworkObject): Change[
   ];
 }
 
-export type WantedVolume = Pick<VolumeObject, 'name' | 'driver' | 'options' | 'labels' | 'nodeId'>;
+export type WantedVolume = Pick<VolumeObject, 'name' | 'driver' | 'options' | 'labels' | 'nodeId'> & {
+  readonly owner?: ResourceOwner | undefined;
+};
 
 /** No change if a volume of this name exists. */
 export function decideVolumeCreate(
   view: View,
-  { nodeId, ...wanted }: WantedVolume,
+  { nodeId, owner, ...wanted }: WantedVolume,
   idGenerator: IdGenerator,
 ): Change[] {
   const existing = volumeNamed(view, wanted.name);
@@ -153,6 +169,7 @@ export function decideVolumeCreate(
       ...wanted,
       projectName: null,
       key: wanted.name,
+      ...owner,
       nodeId,
       desired: 'present',
       specHash: sha256Hex(stableText({ driver, options, labels })),

@@ -21,7 +21,7 @@ import { stableText } from './stable-text.ts';
 import { patch, put, unstored, type IdGenerator } from './draft.ts';
 import { volumeNamed } from './node-bindings.ts';
 import { servicesUsing, userNames } from './users.ts';
-import { scopedName } from '../../model/services/names.ts';
+import { scopedName, volumeLabelsOf } from '../../model/services/names.ts';
 
 /** The store objects for the elements of a compose file: IDs by key, changes and errors. */
 export type Resolved = {
@@ -74,9 +74,7 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
             message: isStandalone(project.name)
               ? `network ${name} not found`
               : `network ${name} declared as external, but could not be found`,
-            hint:
-              `create it with \`flotilla network create ${name}\`, or start the application that it ` +
-              'belongs to',
+            hint: creationHint(project.name, `network create ${name}`),
             path: `networks.${key}`,
           }),
         );
@@ -228,9 +226,7 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
           problem({
             code: 'CLUSTER_VOLUME_NOT_FOUND',
             message: `external volume "${name}" not found`,
-            hint:
-              `create it with \`flotilla volume create ${name}\`, or start the application that it ` +
-              'belongs to',
+            hint: creationHint(project.name, `volume create ${name}`),
             path: `volumes.${key}`,
           }),
         );
@@ -239,11 +235,7 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
     const shape = {
       driver: definition.driver ?? 'local',
       options: definition.driver_opts ?? {},
-      labels: {
-        ...definition.labels,
-        'com.docker.compose.project': project.name,
-        'com.docker.compose.volume': key,
-      },
+      labels: { ...definition.labels, ...volumeLabelsOf(project.name, key) },
     };
     const specHash = sha256Hex(stableText(shape));
     if (existing === undefined) {
@@ -407,4 +399,10 @@ export function resolveLogins(context: StackContext, images: readonly string[]):
 export function registryOf(image: string): string {
   const parsed = parseImageName(image);
   return parsed.ok ? parsed.value.domain : '';
+}
+
+/** For a missing network or volume. A standalone container has no application to speak of. */
+function creationHint(projectName: string, command: string): string {
+  const create = `create it with \`flotilla ${command}\``;
+  return isStandalone(projectName) ? create : `${create}, or start the application that it belongs to`;
 }

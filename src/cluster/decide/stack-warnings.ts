@@ -89,7 +89,9 @@ export function orphanWarning(view: View, orphans: readonly ServiceObject[]): Di
     severity: 'warning',
     code: 'CLUSTER_ORPHANS',
     message: `Found orphan containers ([${names.sort().join(' ')}]) for this project`,
-    hint: 'if you removed or renamed the service, run the command again with --remove-orphans',
+    hint: orphans.every((one) => one.run !== undefined)
+      ? 'earlier runs have left them: add --remove-orphans to remove them, and --rm to leave no new one'
+      : 'if you removed or renamed the service, run the command again with --remove-orphans',
     path: 'services',
   });
 }

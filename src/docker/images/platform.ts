@@ -1,6 +1,7 @@
 import { isRecord, textIn } from '../../base/record.ts';
 import { badRequest, notFound } from '../errors.ts';
 import type { Query } from '../query.ts';
+import { readPlatform } from '../../base/platform.ts';
 
 type Image = { readonly Os: string; readonly Architecture: string };
 
@@ -21,4 +22,13 @@ export function checkPlatformOf(name: string, { Os, Architecture }: Image, query
     `image with reference ${name} was found but its platform (${actual}) ` +
       `does not match the specified platform (${wanted})`,
   );
+}
+
+/** The parameter `platform` of a pull. A client would take status 404 to mean that the image doesn't exist. */
+export function pulledPlatform(query: Query): string | undefined {
+  const text = query.text('platform');
+  // The host only completes the result, which is not needed here.
+  const read = readPlatform(text ?? 'linux', { os: 'linux', architecture: '', variant: '' });
+  if (!read.ok) throw badRequest(read.message);
+  return text;
 }

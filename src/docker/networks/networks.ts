@@ -31,7 +31,7 @@ export function networkDetails({ Containers, Peers, IPAM, ...network }: Inspecte
   );
   return {
     ...network,
-    IPAM: { ...shownPools(IPAM), Options: null },
+    IPAM: { ...shownPools(IPAM, { isDocker: true }), Options: null },
     Ingress: false,
     ConfigFrom: { Network: '' },
     ConfigOnly: false,
@@ -40,11 +40,19 @@ export function networkDetails({ Containers, Peers, IPAM, ...network }: Inspecte
   };
 }
 
-/** Without the gateways that were not given. */
-export function shownPools({ Config, ...rest }: InspectedNetwork['IPAM']): object {
+/** Docker shows a pool as it was given. Terraform replaces a network that shows a gateway which it has not set. */
+export function shownPools(
+  { Config, ...rest }: InspectedNetwork['IPAM'],
+  { isDocker }: { readonly isDocker: boolean },
+): object {
   return {
     ...rest,
-    Config: Config.map((one) => present({ ...one, Gateway: one.Gateway ?? undefined })),
+    Config: Config.map(({ IsGatewayImplied = false, ...one }) =>
+      present({
+        ...one,
+        Gateway: isDocker && IsGatewayImplied ? undefined : (one.Gateway ?? undefined),
+      }),
+    ),
   };
 }
 

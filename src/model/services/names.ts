@@ -38,3 +38,8 @@ export function imageNameOf(project: Project, name: string): string {
   const image = project.services[name]?.image ?? '';
   return image === '' ? `${project.name}-${name}` : image;
 }
+
+/** The labels by which Docker's tools recognise a volume of a compose file. */
+export function volumeLabelsOf(projectName: string, key: string): Readonly<Record<string, string>> {
+  return { 'com.docker.compose.project': projectName, 'com.docker.compose.volume': key };
+}

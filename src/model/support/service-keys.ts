@@ -40,6 +40,7 @@ import {
   restartConditionRule,
   restartRule,
   securityOptionRule,
+  startIntervalRule,
   signalRule,
   sysctlsRule,
   updateOrderRule,
@@ -327,10 +328,11 @@ const process: readonly KeyRow[] = [
   ...restricted(securityOptionRule, 'security_opt.[]'),
   ...supported(
     'healthcheck',
-    ...['disable', 'interval', 'retries', 'test', 'timeout', 'start_period', 'start_interval'].map(
+    ...['disable', 'interval', 'retries', 'test', 'timeout', 'start_period'].map(
       (key) => `healthcheck.${key}`,
     ),
   ),
+  ...restricted(startIntervalRule, 'healthcheck.start_interval'),
   ...supported('logging'),
   ...restricted(logDriverRule, 'logging.driver'),
   ...restricted(logOptionsRule, 'logging.options'),

@@ -474,3 +474,11 @@ export const volumeOptionsRule: ValueRule = matching(
     isRecord(value) && Object.keys(value).every((name) => ['type', 'o', 'device'].includes(name)),
   ['the local driver supports the options type, o and device', 'remove the others'],
 );
+
+export const startIntervalRule: ValueRule = {
+  words: 'together with `start_period`',
+  check: (_value, { service }) =>
+    service?.healthcheck?.start_period === undefined
+      ? ignored('it only applies during a start period; add start_period, unless the image sets one')
+      : honoured,
+};

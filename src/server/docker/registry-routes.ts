@@ -18,6 +18,7 @@ import {
 import { badRequest } from '../../docker/errors.ts';
 import { fullName, nameOf } from '../../docker/images/images.ts';
 import { loginOf, loginOfHeader } from '../../docker/images/logins.ts';
+import { pulledPlatform } from '../../docker/images/platform.ts';
 import { layerLines, pullFailure } from '../../docker/images/progress.ts';
 import { checkPlatform } from './image-routes.ts';
 import {
@@ -119,7 +120,7 @@ async function* pull(request: DockerRequest, name: ImageReference): AsyncIterabl
       throw error;
     });
     const heading = [{ status: `Pulling from ${one.path}`, id: one.digest ?? one.tag }];
-    const images = [{ reference, platform: query.text('platform'), policy: 'always' } as const];
+    const images = [{ reference, platform: pulledPlatform(query), policy: 'always' } as const];
     for await (const event of await events(pullImages, { body: { images, logins: login && [login] } }))
       for (const line of layerLines(event)) yield* [...heading.splice(0), line];
     const { Id, RepoDigests } = await call(inspectImage, { name: reference });

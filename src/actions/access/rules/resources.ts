@@ -39,7 +39,9 @@ export const resourceRules: readonly Rule[] = [
       ),
     }),
   }),
-  rule(networks.createNetwork, { check: ({ body }, scope) => scope.requireName('network', body.name) }),
+  rule(networks.createNetwork, {
+    check: ({ body }, scope) => scope.requireName('network', body.name, body.owner),
+  }),
   rule(networks.removeNetwork, {
     check: ({ name }, scope) => ({ name: networkId(scope, name, ownsNetwork) }),
   }),
@@ -70,8 +72,8 @@ export const resourceRules: readonly Rule[] = [
   rule(downloadFromVolume, { check: checkVolume }),
   rule(volumes.removeVolume, { check: checkVolume }),
   rule(volumes.createVolume, {
-    check: ({ body: { name } }, scope) => {
-      scope.requireName('volume', name);
+    check: ({ body: { name, owner } }, scope) => {
+      scope.requireName('volume', name, owner);
       // An existing one is returned.
       scope.require(volumeOwner(scope, name ?? '') ?? '');
     },
