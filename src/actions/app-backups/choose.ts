@@ -4,16 +4,14 @@ import { isLimited } from '../../model/access/user.ts';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { partText } from '../../model/backups/manifest.ts';
 import { underName } from '../../model/backups/rehearsal.ts';
-import { repositoryOf } from '../../model/confine/names.ts';
 import { chooseSnapshot, factOf, manifestTag, snapshotText } from '../../model/data/snapshots.ts';
 import type { Service } from '../../model/project.ts';
 import { listSnapshots } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
-import { Reach } from '../confine/reach.ts';
-import { notPermitted } from '../confine/refusal.ts';
 import { confined } from '../projects/deploy.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
+import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 import { warn } from './steps.ts';
 
@@ -53,8 +51,9 @@ export async function chooseBackup(
       `choose another one: ${hint}`,
     );
   const backup = project === from ? inPlace(command, saved) : asCopy(command, saved, project);
-  await confined(command.context, backup.deployment, caller);
-  if (isLimited(caller.user) || backup.deployment.isConfined === true) confineData(command, backup);
+  if (project !== from) await confineCopy(command, saved, { project, user: caller.user });
+  const { isConfined } = await confined(command.context, backup.deployment, caller);
+  if (isConfined === true) confineData(command, backup);
   return { backup, text };
 }
 
@@ -111,25 +110,4 @@ function isOfOther({ context }: Command, { kind, name }: Part, project: string):
       .all('volume')
       .some((one) => one.name === name && (one.projectName ?? project) !== project)
   );
-}
-
-/** Whoever has the repository's password can write a manifest, so everything in it is checked like a request. */
-function confineData(
-  { context }: Command,
-  { deployment: { project }, parts, external, images }: Manifest,
-): void {
-  const needs = [
-    ...parts.flatMap(({ kind, name }) => (kind === 'anonymous' ? [] : [{ kind, value: name }])),
-    ...(['secret', 'config'] as const).flatMap((kind) =>
-      external[kind].map(({ name }) => ({ kind, value: name })),
-    ),
-  ];
-  const [missing] = new Reach(context, project.name).missing(needs.map((one) => ({ ...one, path: '' })));
-  if (missing !== undefined) throw notPermitted(project.name, missing, 'the backup');
-  for (const [name, { id, digest, snapshot }] of Object.entries(images)) {
-    const isNamed =
-      digest !== null && repositoryOf(digest) === repositoryOf(project.services[name]?.image ?? '');
-    if (snapshot === undefined && !isNamed)
-      throw notPermitted(project.name, { kind: 'image', value: digest ?? id }, `service ${name}`);
-  }
 }

@@ -115,7 +115,8 @@ export async function* up(
   let whenKept: (() => Promise<ChangeEvent[]>) | undefined;
   let undoneBy: RevisionObject | null = null;
   const change = async (): ReturnType<typeof control.deploy> => {
-    // A restore may have begun while the images were pulled.
+    // While the images were pulled, a permit may have been withdrawn, or a restore may have begun.
+    await confined(context, deployment, { ...caller, isPlan: true });
     if (!isDryRun && !isRestore) refuseDuringRestore(context, name);
     const before = context.queries.workingRevision(name);
     const result = await control.deploy(admitted, isSame ? checked : undefined);
@@ -159,12 +160,16 @@ export async function* up(
 }
 
 /** Every way to deploy passes here. Errors: DAEMON_NOT_PERMITTED if it is more than a deployer may have. */
-export async function confined<Given extends Deployment>(
+export async function confined<Given extends Deployment & Pick<PreparedDeployment, 'kept'>>(
   context: ManagerContext,
   deployment: Given,
   caller: Caller & Pick<CheckOptions, 'logins'> & { readonly isPlan?: boolean },
 ): Promise<Given> {
-  if (!isLimited(caller.user) && deployment.isConfined !== true) return deployment;
+  // A rollback has the mark of its revision. An amended revision may have rights that an admin has added.
+  const { kept } = deployment;
+  const isMarked =
+    deployment.isConfined === true || (kept?.isConfined === true && kept.isAmended !== true);
+  if (!isLimited(caller.user) && !isMarked) return deployment;
   const { confineDeployment } = await import('../confine/deployments.ts');
   return confineDeployment(context, { ...deployment, isConfined: true }, caller);
 }
@@ -329,6 +334,9 @@ async function* rollback(
     deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);
   const restored = deployment && { deployment, services: startedServices(deployment) };
   if (restored !== null) await refuseProxyConflicts(context, restored, caller.signal);
+  // After another deployment in the meantime, the previous revision is not the one that was checked.
+  const latest = context.queries.rollbackDeployment(wanted);
+  if (latest !== null) await confined(context, latest, caller);
   const result = await control.rollback({ ...wanted, missingFiles });
   const id = `Revision ${result.restored}`;
   yield { kind: 'progress', id, status: 'working', text: 'Restoring' };

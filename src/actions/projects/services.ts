@@ -85,6 +85,8 @@ export const serviceActions: readonly Action[] = [
       await confined(context, deployment, caller);
       await admitRollback(context, caller, deployment);
       const missingFiles = await missingFilesOf(context, deployment, caller.signal);
+      // After another update in the meantime, the previous version is not the one that was checked.
+      await confined(context, context.queries.serviceRollback({ projectName, serviceName }), caller);
       return context.control.rollbackService({ projectName, serviceName, missingFiles });
     }),
   ),
