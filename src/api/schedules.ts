@@ -121,3 +121,13 @@ export const runBackupSchedule = operation({
   parameters: { name: text },
   response: message(runShape),
 });
+
+export const acceptBackupLoss = operation({
+  method: 'POST',
+  path: '/v1/backup-schedules/{name}/accept-loss',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary: 'Confirm that the loss of data that a schedule has found was intended. No backup is removed',
+  parameters: { name: text },
+  response: message(none),
+});

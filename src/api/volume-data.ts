@@ -13,6 +13,7 @@ import {
   type ValueOf,
   variants,
 } from '../base/shape.ts';
+import { suspectedLoss } from '../model/backups/records.ts';
 import { connection, events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
 
@@ -159,6 +160,7 @@ export const volumeStepResult = object({
   sizeBytes: optional(number),
   freeBytes: optional(number),
   isReplaced: optional(flag),
+  losses: optional(listOf(suspectedLoss)),
   snapshot: optional(text),
 });
 

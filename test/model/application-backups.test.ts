@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { reasonToKeep } from '../../src/model/backups/manifest.ts';
 import { underName } from '../../src/model/backups/rehearsal.ts';
 import { needsOf } from '../../src/model/confine/needs.ts';
 import { fc } from '../property.ts';
@@ -10,24 +9,6 @@ const part = (fields = {}) => ({
   origin: '1',
   sizeBytes: 10e6,
   ...fields,
-});
-const cache = (slot: number, sizeBytes = 1000) =>
-  part({ kind: 'anonymous', name: '/cache', owner: { serviceName: 'web', slot }, sizeBytes });
-
-test.for([
-  [[part()], [part({ sizeBytes: 6e6 })], null],
-  [[part()], [part(), cache(1)], null],
-  [[part(), cache(1), cache(2)], [part(), cache(1, 1)], null],
-  [[part()], [part({ origin: '2' })], 'volume shop_db was replaced since'],
-  [[part(), cache(1)], [cache(1, 99e6)], 'the newest one lacks volume shop_db'],
-  [
-    [part(), cache(1)],
-    [part({ sizeBytes: 4e6 }), cache(1, 99e6)],
-    'volume shop_db has shrunk to less than half',
-  ],
-  [[cache(1)], [cache(1, 0)], 'the backup has shrunk to less than half'],
-])('an older backup %j beside %j is kept because: %s', ([older, newest, reason]) => {
-  expect(reasonToKeep(older, newest)).toBe(reason);
 });
 
 const bind = (source: string, fields = {}) => ({ type: 'bind', source, target: '/t', ...fields });

@@ -5,7 +5,7 @@ import {
   shellArgv,
   strictly,
 } from '../../src/actions/volume-data/container-command.ts';
-import { chooseSnapshot, decideRetention, tagsOf } from '../../src/model/data/snapshots.ts';
+import { chooseSnapshot, ofSchedule, tagsOf } from '../../src/model/data/snapshots.ts';
 import { reasonIn, resticFailure } from '../../src/os/programs/restic-process.ts';
 
 const nowMs = Date.parse('2026-03-02T00:00:00Z');
@@ -21,22 +21,10 @@ const snapshots = (...rows: string[]) =>
     };
   });
 
-test('a schedule only counts what its installation has made of the present volume', () => {
-  const all = snapshots('old', 'a A 1', 'b A 2', 'c B 2', 'd A.7 2', 'e A 2', 'f A 2');
-  const own = { schedule: 'data', installation: 'A', origin: '2', keep: 2 };
-  expect(decideRetention(all, own)).toEqual({ newest: all[6], expired: [all[2]], former: [all[1]] });
-  expect(decideRetention(all, { ...own, schedule: 'other' }).expired).toEqual([]);
-});
-
-test('the snapshot just made is kept, although a wrong clock has dated others later', () => {
-  const all = snapshots('a A 1', 'b A 1', 'c A 1');
-  const own = { schedule: 'data', installation: 'A', origin: '1', newestId: 'a' };
-  expect(decideRetention(all, { ...own, keep: 1 })).toMatchObject({
-    newest: all[0],
-    expired: all.slice(1),
-  });
-  expect(decideRetention(all, { ...own, keep: 2 }).expired).toEqual([all[1]]);
-  expect(decideRetention(all, { ...own, keep: 4 }).expired).toEqual([]);
+test('a schedule only counts what its installation has made', () => {
+  const all = snapshots('old', 'a A 1', 'b A 2', 'c B 2', 'd A.7 2');
+  expect(ofSchedule(all, { schedule: 'data', installation: 'A' })).toEqual([all[1], all[2]]);
+  expect(ofSchedule(all, { schedule: 'other', installation: 'A' })).toEqual([]);
 });
 
 test('a restore warns of a snapshot from the future, and names the last other one', () => {

@@ -100,7 +100,7 @@ export function backUpApplication(command: Command, wanted: Wanted): Promise<voi
       saved.map(([, one]) => one),
     );
     if (series === undefined) return;
-    await removeOld(command, { archive, series }, made).catch((error: unknown) => {
+    await removeOld(command, { archive, series }, snapshot.id).catch((error: unknown) => {
       if (!isAppError(error)) throw error;
       throw backupFailure(
         `the backup was made, but the old ones could not be removed: ${error.message}`,

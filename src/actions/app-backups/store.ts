@@ -10,7 +10,8 @@ import type { Caller } from '../caller.ts';
 import { backUpStoreTo } from '../cluster/store.ts';
 import type { ManagerContext } from '../context.ts';
 import { checkInput } from '../volume-data/backup.ts';
-import { forgetExpired, repositoryOn } from '../volume-data/restic-steps.ts';
+import { asOnePart, forgetOld } from '../volume-data/old-snapshots.ts';
+import { repositoryOn } from '../volume-data/restic-steps.ts';
 
 type Wanted = ValueOf<typeof backUpStoreToRepository.body.shape>;
 
@@ -35,8 +36,14 @@ export async function backUpStore(
     const tags = [storeTag, ...tagsOf({ installation, schedule: series?.name })];
     const { id: snapshot } = await backUp(repository, { name: storeTag, input }, tags);
     if (series !== undefined) {
-      const own = { schedule: series.name, keep: series.keep, installation, newestId: snapshot };
-      await forgetExpired(repository, await listSnapshots(repository, storeTag), own);
+      const { losses } = await forgetOld(context, repository, {
+        series,
+        installation,
+        newestId: snapshot,
+        snapshots: await listSnapshots(repository, storeTag),
+        partsOf: asOnePart(repository, 'the store'),
+      });
+      await (await context.schedules.backups()).noteLosses(series.name, losses);
     }
     return { snapshot, clusterId, revision, sizeBytes, warnings };
   } finally {

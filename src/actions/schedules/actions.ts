@@ -1,4 +1,5 @@
 import {
+  acceptBackupLoss,
   listBackupSchedules,
   listJobs,
   putBackupSchedule,
@@ -38,6 +39,10 @@ export const scheduleActions: readonly Action[] = [
   }),
   managerAction(resumeBackupSchedule, async ({ schedules }, { name }) => {
     await (await schedules.backups()).resume(name);
+    return null;
+  }),
+  managerAction(acceptBackupLoss, async ({ schedules }, { name }) => {
+    await (await schedules.backups()).acceptLoss(name);
     return null;
   }),
   managerAction(runBackupSchedule, async ({ schedules }, { name }) =>

@@ -5,7 +5,8 @@ import { backUpVolume } from '../../api/volume-data.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { counted, humanSize } from '../../base/units.ts';
 import { type BackupReport, clusterOfBackup } from '../../manager/store/ops/backup.ts';
-import { hasShrunk } from '../../model/data/snapshots.ts';
+import type { SuspectedLoss } from '../../model/backups/records.ts';
+import { decideRetention, type SizedBackup } from '../../model/backups/retention.ts';
 import type { BackupPlan } from '../../model/schedules/schedules.ts';
 import { fileFacts, listDir, removeFile } from '../../os/files.ts';
 import type { Caller } from '../caller.ts';
@@ -19,8 +20,9 @@ export async function performBackup(
     nodeId,
     facts,
     clock,
+    manager,
     dispatch,
-  }: Pick<NodeParts, 'nodeId' | 'facts' | 'clock'> & { readonly dispatch: Dispatch },
+  }: Pick<NodeParts, 'nodeId' | 'facts' | 'clock' | 'manager'> & { readonly dispatch: Dispatch },
   { name, plan: { source, keep } }: { readonly name: string; readonly plan: BackupPlan },
   signal: AbortSignal,
 ): Promise<string> {
@@ -37,7 +39,8 @@ export async function performBackup(
     const file = `${name}-${stamp}.backup`;
     const made = await here.call(backupStore, { body: { path: `${source.dir}/${file}` } }, signal);
     const { path } = made;
-    await removeOldFiles(source.dir, { name, keep, made, warn });
+    const losses = await removeOldFiles(source.dir, { name, keep, made, warn });
+    await (await manager?.schedules.backups())?.noteLosses(name, losses);
     return [`${path} on ${facts.hostname}`, ...notes].join('; ');
   }
   const series = { name, keep };
@@ -66,7 +69,7 @@ export async function performBackup(
   return notes.join('; ');
 }
 
-/** Removes the older files of a schedule, but not those of other installations, or those that are much larger. */
+/** Removes the files that a schedule no longer keeps, but not those of other installations. */
 async function removeOldFiles(
   dir: string,
   {
@@ -80,22 +83,20 @@ async function removeOldFiles(
     readonly made: Pick<BackupReport, 'path' | 'clusterId'>;
     readonly warn: (warning: string) => void;
   },
-): Promise<void> {
-  const older = (await listDir(dir))
+): Promise<readonly SuspectedLoss[]> {
+  const files = (await listDir(dir))
     .filter((one) => one.startsWith(name) && /^-\d{8}T\d{9}Z\.backup$/.test(one.slice(name.length)))
-    .map((one) => `${dir}/${one}`)
-    .filter((path) => basename(path) !== basename(made.path) && isBackupOf(path, made.clusterId));
-  const sizeOf = async (path: string): Promise<number> => (await fileFacts(path))?.sizeBytes ?? 0;
-  const newestBytes = await sizeOf(made.path);
-  let keptCount = 0;
-  for (const path of older
-    .sort()
-    .reverse()
-    .slice(keep - 1))
-    if (hasShrunk({ olderBytes: await sizeOf(path), newestBytes })) keptCount += 1;
-    else await removeFile(path);
-  if (keptCount > 0)
-    warn(`kept ${counted(keptCount, 'older file')}, because the backup has shrunk to less than half`);
+    .filter((one) => isBackupOf(`${dir}/${one}`, made.clusterId));
+  const all: SizedBackup[] = [];
+  for (const id of files.sort())
+    all.push({
+      id,
+      parts: [{ name: 'the store', sizeBytes: (await fileFacts(`${dir}/${id}`))?.sizeBytes ?? 0 }],
+    });
+  const { expired, kept, losses } = decideRetention(all, { keep, newestId: basename(made.path) });
+  for (const [reason, ids] of kept) warn(`kept ${counted(ids.length, 'older file')}, because ${reason}`);
+  for (const id of expired) await removeFile(`${dir}/${id}`);
+  return losses;
 }
 
 function isBackupOf(path: string, clusterId: string): boolean {

@@ -65,15 +65,22 @@ export async function backUp(command: Command, name: string, wanted: Backup): Pr
       code: 'ENGINE_VOLUME_BACKUP',
       message: `no service mounts volume ${name}`,
     });
-  await askRestic(command, node, { kind: 'forget', name, repository, series, newestId: snapshot }).catch(
-    (error: unknown) => {
-      if (!isAppError(error)) throw error;
-      throw backupFailure(
-        `the snapshot was made, but the old ones could not be removed: ${error.message}`,
-        'see docs/backup.md',
-      );
-    },
-  );
+  const { losses } = await askRestic(command, node, {
+    kind: 'forget',
+    name,
+    repository,
+    series,
+    newestId: snapshot,
+  }).catch((error: unknown) => {
+    if (!isAppError(error)) throw error;
+    throw backupFailure(
+      `the snapshot was made, but the old ones could not be removed: ${error.message}`,
+      'see docs/backup.md',
+    );
+  });
+  // A node before 0.4.0 doesn't look for losses.
+  if (losses !== undefined)
+    await (await command.context.schedules.backups()).noteLosses(series.name, losses);
 }
 
 /** Makes the snapshot, and ends the hold. */

@@ -1,12 +1,10 @@
 import { basename, dirname, join } from 'node:path';
 import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
-import { counted, humanSize } from '../../base/units.ts';
+import { humanSize } from '../../base/units.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import {
   chooseSnapshot,
-  decideRetention,
   factOf,
-  hasShrunk,
   manifestTag,
   originOf,
   snapshotText,
@@ -19,16 +17,15 @@ import type { Repository } from '../../os/programs/restic-process.ts';
 import {
   awaitWritable,
   backUp,
-  forget,
   leastSpaceFor,
   listSnapshots,
   openRepository,
   restoreFiles,
-  sizeOf,
   type Snapshot,
 } from '../../os/programs/restic.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runDump, runLoad } from './container-command.ts';
+import { asOnePart, forgetOld } from './old-snapshots.ts';
 import { whileStopped } from './volume-users.ts';
 
 type Step<Kind> = Extract<VolumeStep, { readonly kind: Kind }>;
@@ -53,11 +50,14 @@ export async function takeResticStep(
     const { id, sizeBytes } = await backUpVolume(context, step, repository);
     return { snapshot: id, sizeBytes };
   }
-  if (step.kind === 'forget') await forgetOld(context, step, repository);
-  else {
-    await openRepository(repository, step.isToCreate);
-    if (step.isToWrite === true) await awaitWritable(repository);
+  if (step.kind === 'forget') {
+    const snapshots = await listSnapshots(repository, tagOf(step.name));
+    const partsOf = asOnePart(repository, `volume ${step.name}`);
+    const { losses } = await forgetOld(context, repository, { ...step, snapshots, partsOf });
+    return { losses };
   }
+  await openRepository(repository, step.isToCreate);
+  if (step.isToWrite === true) await awaitWritable(repository);
   return {};
 }
 
@@ -98,48 +98,6 @@ async function backUpVolume(
   const source = { dir: dirname(volume.mountpoint), name: basename(volume.mountpoint) };
   return whileStopped(engine, { name, signal: repository.signal }, (signal) =>
     backUp({ ...repository, signal }, source, [...tags, 'files']),
-  );
-}
-
-async function forgetOld(
-  context: Context,
-  { name, series, installation, newestId }: Step<'forget'>,
-  repository: Repository,
-): Promise<void> {
-  await forgetExpired(repository, await listSnapshots(repository, tagOf(name)), {
-    schedule: series.name,
-    keep: series.keep,
-    newestId,
-    installation,
-    origin: originOf(await volumeOn(context, name)),
-    volume: name,
-  });
-}
-
-/** Removes the snapshots that a schedule no longer keeps. In: those of one volume, or of the store. */
-export async function forgetExpired(
-  repository: Repository,
-  snapshots: readonly Snapshot[],
-  { volume: name, ...own }: Parameters<typeof decideRetention>[1] & { readonly volume?: string },
-): Promise<void> {
-  const { newest, expired, former } = decideRetention(snapshots, own);
-  const reportKept = (kept: readonly Snapshot[], reason: string): void => {
-    const ids = kept.map(({ id }) => id.slice(0, 8)).join(' ');
-    if (kept.length > 0)
-      repository.warn(
-        `kept ${counted(kept.length, 'older snapshot')}, because ${reason} (to remove: restic forget --prune ${ids})`,
-      );
-  };
-  reportKept(former, `volume ${name} was replaced since`);
-  if (newest === undefined || expired.length === 0) return;
-  const newestBytes = await sizeOf(repository, newest);
-  const larger: Snapshot[] = [];
-  for (const one of expired)
-    if (hasShrunk({ olderBytes: await sizeOf(repository, one), newestBytes })) larger.push(one);
-  reportKept(larger, `the backup has shrunk to ${humanSize(newestBytes)}, which is less than half`);
-  await forget(
-    repository,
-    expired.filter((one) => !larger.includes(one)).map(({ id }) => id),
   );
 }
 

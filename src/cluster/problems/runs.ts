@@ -1,6 +1,8 @@
 import { humanDuration } from '../../base/units.ts';
+import { lossRecords } from '../../model/backups/records.ts';
 import { isFinished, lastTried, pauseRecords, runRecords, stateText } from '../../model/git.ts';
 import {
+  type BackupPlan,
   type BackupRecord,
   backupRecords,
   isOpen,
@@ -10,7 +12,7 @@ import {
 } from '../../model/schedules/schedules.ts';
 import { scopedName } from '../../model/services/names.ts';
 import { jobsOfProject } from '../schedules/job-deployment.ts';
-import { recordsOf } from '../state/records.ts';
+import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { releaseOf } from '../decide/releases/release-outcome.ts';
@@ -100,7 +102,31 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
       failedRun({ kind: 'backup-failed', title: 'Backup failed', name, runs: value.runs, fix }) ??
       overdueBackup(facts, { ...value, name, createdMs });
     if (failure !== null) yield { ...failure, ...about, key: 'runs', severity: 'critical' };
+    const loss = shrunkBackup(facts, name, source);
+    if (loss !== null) yield { ...loss, ...about, severity: 'critical' };
   }
+}
+
+function shrunkBackup({ view }: Facts, name: string, source: BackupPlan['source']): Failure | null {
+  const record = recordOf(view, lossRecords, name)?.value;
+  const loss = record?.losses.find((one) => !record.accepted.includes(one.backup));
+  if (loss === undefined) return null;
+  return {
+    kind: 'backup-shrunk',
+    title: 'Data may be lost',
+    cause: `${loss.cause} since backup ${loss.backup}, which schedule ${name} therefore keeps`,
+    fix:
+      `to get the data back, ${restoreAdvice(source, loss.backup)}, and then run \`flotilla backup run ${name}\`; ` +
+      `if it was deleted on purpose: \`flotilla backup accept-loss ${name}\``,
+  };
+}
+
+function restoreAdvice(source: BackupPlan['source'], backup: string): string {
+  if (source.kind === 'application')
+    return `run \`flotilla compose -p ${source.name} restore --snapshot ${backup}\``;
+  if (source.kind !== 'volume') return 'restore the store from that backup (see docs/recovery.md)';
+  const load = source.command === undefined ? '' : ' --load COMMAND';
+  return `run \`flotilla volume restore --snapshot ${backup}${load} ${source.name}\``;
 }
 
 function pausedBackup(name: string, { pausedMs }: BackupRecord): Failure | null {

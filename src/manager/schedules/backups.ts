@@ -8,6 +8,7 @@ import {
   removeRecord,
 } from '../../cluster/state/records.ts';
 import type { View } from '../../cluster/state/view.ts';
+import { lossRecords, type SuspectedLoss } from '../../model/backups/records.ts';
 import { scheduleText } from '../../model/schedules/cron.ts';
 import {
   type BackupPlan,
@@ -30,6 +31,10 @@ export type Backups = {
   readonly resume: (name: string) => Promise<void>;
   /** Out: the run that it has queued, or one that was already waiting. */
   readonly run: (name: string) => Promise<Run>;
+  /** Stores what a run has found. A series of backups without a schedule has no record. */
+  readonly noteLosses: (name: string, losses: readonly SuspectedLoss[]) => Promise<void>;
+  /** Errors: CLUSTER_BACKUP_NOT_FOUND, CLUSTER_BACKUP_REFUSED. */
+  readonly acceptLoss: (name: string) => Promise<void>;
 };
 
 export const backupSchedulesMax = 200;
@@ -88,7 +93,23 @@ export function createBackups(parts: ScheduleParts, performer: Promise<PerformBa
     remove: (name) =>
       records.write((view) => {
         find(view, name);
-        return { changes: [removeRecord(backupRecords, name)], result: undefined };
+        const losses =
+          recordOf(view, lossRecords, name) === null ? [] : [removeRecord(lossRecords, name)];
+        return { changes: [removeRecord(backupRecords, name), ...losses], result: undefined };
+      }),
+    noteLosses: (name, losses) => noteLosses(parts, name, losses),
+    acceptLoss: (name) =>
+      records.write((view) => {
+        find(view, name);
+        const losses = recordOf(view, lossRecords, name)?.value.losses;
+        if (losses === undefined)
+          throw new AppError({
+            code: 'CLUSTER_BACKUP_REFUSED',
+            message: `schedule ${name} has found no loss of data`,
+            hint: 'flotilla status',
+          });
+        const accepted = losses.map((one) => one.backup);
+        return { changes: [putRecord(lossRecords, name, { losses, accepted })], result: undefined };
       }),
     resume: (name) =>
       records.write((view) => {
@@ -110,6 +131,19 @@ export function createBackups(parts: ScheduleParts, performer: Promise<PerformBa
         };
       }),
   };
+}
+
+async function noteLosses(
+  { store, records }: ScheduleParts,
+  name: string,
+  losses: readonly SuspectedLoss[],
+): Promise<void> {
+  if (recordOf(store.view(), backupRecords, name) === null) return;
+  if (losses.length === 0 && recordOf(store.view(), lossRecords, name) === null) return;
+  await records.edit((table) => {
+    if (losses.length === 0) table.remove(lossRecords, name);
+    else table.put(lossRecords, name, { accepted: [], ...table.get(lossRecords, name), losses });
+  });
 }
 
 function find(view: View, name: string): BackupRecord {

@@ -13,7 +13,6 @@ import {
   textLike,
   type ValueOf,
 } from '../../base/shape.ts';
-import { hasShrunk } from '../data/snapshots.ts';
 import { deploymentShape } from '../deployment-shape.ts';
 import { variables } from '../revisions/variables.ts';
 
@@ -72,34 +71,4 @@ export function partText({ kind, name, owner }: Pick<Part, 'kind' | 'name' | 'ow
   return kind === 'path'
     ? `Path ${name}`
     : `Anonymous volume ${name} of ${owner?.serviceName}.${owner?.slot}`;
-}
-
-/** The size of a smaller part says little: logs and caches come and go. */
-const smallPartBytes = 1024 * 1024;
-
-/** Why a backup must not be removed although there is a newer one; null if it may be. */
-export function reasonToKeep(older: readonly Part[], newest: readonly Part[]): string | null {
-  const total = (parts: readonly Part[]): number => parts.reduce((sum, one) => sum + one.sizeBytes, 0);
-  for (const one of older) {
-    const now = newest.find(
-      (other) => other.kind === one.kind && other.name === one.name && isSameOwner(one, other),
-    );
-    // Replicas come and go.
-    if (now === undefined && (one.owner?.slot ?? 1) > 1) continue;
-    const name = partText(one).replace(/^./, (first) => first.toLowerCase());
-    if (now === undefined) return `the newest one lacks ${name}`;
-    if (now.origin !== one.origin) return `${name} was replaced since`;
-    if (
-      one.sizeBytes > smallPartBytes &&
-      hasShrunk({ olderBytes: one.sizeBytes, newestBytes: now.sizeBytes })
-    )
-      return `${name} has shrunk to less than half`;
-  }
-  return hasShrunk({ olderBytes: total(older), newestBytes: total(newest) })
-    ? 'the backup has shrunk to less than half'
-    : null;
-}
-
-function isSameOwner({ owner: a }: Part, { owner: b }: Part): boolean {
-  return a?.serviceName === b?.serviceName && a?.slot === b?.slot;
 }

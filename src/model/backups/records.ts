@@ -60,3 +60,13 @@ export const lastBackupRecords = collection(
   'last-backups',
   object({ timeMs: number, origins: mapOf(text), isDump: optional(flag) }),
 );
+
+/** A backup, by its snapshot or file, that has much more data than the newest one of its schedule. */
+export type SuspectedLoss = ValueOf<typeof suspectedLoss>;
+export const suspectedLoss = object({ backup: text, cause: text });
+
+/** By schedule: what its last run has found, newest first. `accepted`: the backups whose loss was intended. */
+export const lossRecords = collection(
+  'backup-losses',
+  object({ losses: listOf(suspectedLoss), accepted: listOf(text) }),
+);

@@ -1,6 +1,6 @@
 import type { ClusterObject } from '../objects.ts';
 
-/** Whose a restic snapshot is, which one a restore takes, and which ones a schedule may remove. */
+/** Whose a restic snapshot is, and which one a restore takes. */
 
 type Tagged = { readonly id: string; readonly time: string; readonly tags: readonly string[] };
 
@@ -17,11 +17,6 @@ export type SnapshotFacts = {
   /** Of the manifest of such a backup. */
   readonly revision?: string | undefined;
   readonly size?: string | undefined;
-};
-
-type Series = Pick<SnapshotFacts, 'schedule' | 'installation' | 'origin'> & {
-  readonly keep: number;
-  readonly newestId?: string | undefined;
 };
 
 type Choice = Pick<SnapshotFacts, 'installation'> & {
@@ -140,33 +135,12 @@ export function chooseSnapshot<T extends Tagged>(
   return { snapshot, warnings };
 }
 
-/**
- * Sorts the snapshots of a schedule. `expired`: those of the present volume, except for the last `keep`. `former`:
- * those of volumes that had its name before, which are never removed. Those of other installations are in neither list.
- * In: those of one volume name, oldest first. `newestId`: the one just made, whose time a wrong clock may have set.
- */
-export function decideRetention<T extends Tagged>(
+/** The snapshots that this installation has made for a schedule. */
+export function ofSchedule<T extends Tagged>(
   all: readonly T[],
-  { keep, newestId = '', ...own }: Series,
-): { readonly newest: T | undefined; readonly expired: readonly T[]; readonly former: readonly T[] } {
-  const series = all.filter(
-    (one) =>
-      factOf(one, 'schedule') === own.schedule && factOf(one, 'installation') === own.installation,
+  { schedule, installation }: Pick<SnapshotFacts, 'schedule' | 'installation'>,
+): T[] {
+  return all.filter(
+    (one) => factOf(one, 'schedule') === schedule && factOf(one, 'installation') === installation,
   );
-  const present = series.filter((one) => factOf(one, 'origin') === own.origin);
-  const newest = present.findLast((one) => one.id.startsWith(newestId));
-  const others = present.filter((one) => one !== newest);
-  return {
-    newest,
-    expired: others.slice(0, Math.max(0, present.length - keep)),
-    former: series.filter((one) => !present.includes(one)),
-  };
-}
-
-/** A backup that has less than half the size of an older one may have lost data, so it doesn't replace that one. */
-export function hasShrunk(sizes: {
-  readonly olderBytes: number;
-  readonly newestBytes: number;
-}): boolean {
-  return sizes.newestBytes * 2 < sizes.olderBytes;
 }

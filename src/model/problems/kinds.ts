@@ -25,6 +25,7 @@ export const problemKinds = [
   'backup-failed',
   'backup-overdue',
   'backup-paused',
+  'backup-shrunk',
   'restore-unfinished',
   'standby-missing',
   'standby-old',

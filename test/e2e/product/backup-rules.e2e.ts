@@ -68,7 +68,7 @@ test('the snapshots of a volume that was replaced or has shrunk are kept', { tim
   );
   await inDb(production, 'rm /data/rows');
   expect(await runSchedule(production)).toContain(
-    'kept 1 older snapshot, because the backup has shrunk',
+    'kept 1 older snapshot, because volume app_data has shrunk',
   );
   expect(snapshotCount()).toBe(4);
   const events = await production.ok(['events', '--since', '10m', '--until', '0s']);

@@ -1,4 +1,5 @@
 import {
+  acceptBackupLoss,
   listBackupSchedules,
   type ListedBackupSchedule,
   putBackupSchedule,
@@ -63,6 +64,10 @@ const resume = defineCommand('backup resume', runResume, (command) =>
   command.description('Resume a schedule that the restore of the store has paused').argument('<name>'),
 );
 
+const acceptLoss = defineCommand('backup accept-loss', runAcceptLoss, (command) =>
+  command.description('Confirm that the data of a schedule was deleted on purpose').argument('<name>'),
+);
+
 const rm = defineCommand('backup rm', runRm, (command) =>
   command.description('Remove a schedule, and keep its backups').argument('<name>'),
 );
@@ -71,6 +76,7 @@ export const backupCommand: Definition = defineGroup({
   name: 'backup',
   about: 'Manage scheduled backups',
   commands: {
+    'accept-loss': async () => acceptLoss,
     history: async () => history,
     ls: async () => ls,
     resume: async () => resume,
@@ -166,6 +172,11 @@ async function runNow({ args: [name = ''] }: Parsed, context: CliContext): Promi
 
 async function runResume({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {
   await (await context.daemon()).call(resumeBackupSchedule, { name });
+  await context.out.write(`${name}\n`);
+}
+
+async function runAcceptLoss({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {
+  await (await context.daemon()).call(acceptBackupLoss, { name });
   await context.out.write(`${name}\n`);
 }
 

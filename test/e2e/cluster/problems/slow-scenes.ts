@@ -118,6 +118,23 @@ const interruptedRestore: Scene = {
   },
 };
 
+const shrunkBackup: Scene = {
+  kinds: ['backup-shrunk'],
+  cause: async ({ manager, ok }) => {
+    const env = { RESTIC_REPOSITORY: join(manager.dir, 'notes'), RESTIC_PASSWORD: 'open sesame' };
+    await ok('run --rm -v notes:/notes busybox cp /etc/passwd /notes');
+    await manager.ok(
+      [...'backup schedule notes --volume notes --init --cron'.split(' '), '0 0 29 2 *'],
+      { env },
+    );
+    await ok('backup run notes');
+    await ok('run --rm -v notes:/notes busybox rm /notes/passwd');
+    await ok('backup run notes');
+    return () => ok('backup accept-loss notes');
+  },
+  after: ({ ok }) => ok('backup rm notes'),
+};
+
 async function schedule({ manager, ok }: Site, name: string, ...flags: string[]): Promise<void> {
   const dir = join(manager.dir, name);
   mkdirSync(dir);
@@ -161,6 +178,7 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a lost standby copy': [lostStandbyNode],
   'a lost volume with a standby copy': [lostVolumeNode],
   'an interrupted restore': [interruptedRestore],
+  'an emptied volume with backups': [shrunkBackup],
   'a restored store': [restoredStore],
   'a missed backup': [missedNight],
 };

@@ -1,0 +1,94 @@
+import { isEmptied, shrinkText, type Sizes } from '../data/data-loss.ts';
+import type { SuspectedLoss } from './records.ts';
+
+/** A backup of any kind. That of a volume or of the store has one part. */
+export type SizedBackup = { readonly id: string; readonly parts: readonly SizedPart[] };
+
+export type SizedPart = {
+  /** `volume shop_db`, `the store` */
+  readonly name: string;
+  /** The container that has this part for itself. */
+  readonly owner?: { readonly serviceName: string; readonly slot: number } | undefined;
+  readonly origin?: string | undefined;
+  readonly sizeBytes: number;
+};
+
+export type Retention = {
+  /** The IDs of the backups to remove. */
+  readonly expired: readonly string[];
+  /** By reason: the IDs of the backups that stay although they are not among the last `keep`. */
+  readonly kept: ReadonlyMap<string, readonly string[]>;
+  /** Newest first. */
+  readonly losses: readonly SuspectedLoss[];
+};
+
+/** Up to this size, halving is no reason for an alarm: logs and caches come and go. */
+const smallPartBytes = 1024 * 1024;
+/** The losses have to fit into one message between nodes, and into one record. */
+const lossesMax = 20;
+
+/**
+ * Which backups a schedule removes after a run. A backup stays if it may have data that the newest one lacks.
+ * In: the schedule's backups, oldest first. `newestId`: the one just made, which a wrong clock may have dated earlier.
+ */
+export function decideRetention(
+  all: readonly SizedBackup[],
+  { keep, newestId }: { readonly keep: number; readonly newestId: string },
+): Retention {
+  const newest = all.findLast(({ id }) => id.startsWith(newestId));
+  const expired: string[] = [];
+  const kept = new Map<string, string[]>();
+  const losses: SuspectedLoss[] = [];
+  if (newest === undefined) return { expired, kept, losses };
+  const older = all.filter((one) => one !== newest).toReversed();
+  for (const [index, { id, parts }] of older.entries()) {
+    const [cause] = parts.flatMap((one) => lossOf(one, newest) ?? []);
+    if (cause !== undefined && losses.length < lossesMax) losses.push({ backup: id, cause });
+    if (index < keep - 1) continue;
+    const [reason] = parts.flatMap((one) => reasonToKeep(one, parts, newest) ?? []);
+    if (reason === undefined) expired.push(id);
+    else kept.set(reason, [...(kept.get(reason) ?? []), id]);
+  }
+  return { expired, kept, losses };
+}
+
+function reasonToKeep(part: SizedPart, parts: readonly SizedPart[], newest: SizedBackup): string | null {
+  const now = samePartIn(newest, part);
+  if (now === undefined) {
+    // Replicas come and go, unless they had most of the data.
+    const sizes = { olderBytes: totalBytes(parts), newestBytes: totalBytes(newest.parts) };
+    const isSpare = (part.owner?.slot ?? 1) > 1 && !isHalved(sizes);
+    return isSpare ? null : `the newest one lacks ${part.name}`;
+  }
+  if (now.origin !== part.origin) return `${part.name} was replaced since`;
+  return isHalved({ olderBytes: part.sizeBytes, newestBytes: now.sizeBytes })
+    ? `${part.name} has shrunk to less than half`
+    : null;
+}
+
+/** A part that the newest backup lacks is no loss, because somebody has removed it from the application. */
+function lossOf(part: SizedPart, newest: SizedBackup): string | null {
+  const sizes = {
+    olderBytes: part.sizeBytes,
+    newestBytes: (samePartIn(newest, part) ?? part).sizeBytes,
+  };
+  const isLost = part.sizeBytes > smallPartBytes ? isHalved(sizes) : isEmptied(sizes);
+  return isLost ? shrinkText(part.name, sizes) : null;
+}
+
+function isHalved({ olderBytes, newestBytes }: Sizes): boolean {
+  return newestBytes * 2 < olderBytes;
+}
+
+function totalBytes(parts: readonly SizedPart[]): number {
+  return parts.reduce((sum, one) => sum + one.sizeBytes, 0);
+}
+
+function samePartIn({ parts }: SizedBackup, { name, owner }: SizedPart): SizedPart | undefined {
+  return parts.find(
+    (one) =>
+      one.name === name &&
+      one.owner?.serviceName === owner?.serviceName &&
+      one.owner?.slot === owner?.slot,
+  );
+}

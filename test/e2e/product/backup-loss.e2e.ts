@@ -1,0 +1,49 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { needDebian } from '../programs.ts';
+import { useWorld } from './use-world.ts';
+import type { World } from './world.ts';
+
+let world: World;
+useWorld((made) => void (world = made));
+
+const file = `name: wiki
+services:
+  app: {image: busybox, command: sleep 1d, stop_grace_period: 0s, network_mode: none, volumes: [db:/db, files:/files]}
+volumes: {db: {}, files: {}}`;
+const ok = async (line: string, ...more: string[]) =>
+  (await world.ok([...line.split(' '), ...more])).stdout;
+const problems = async () =>
+  JSON.parse((await world.run(['status', '--format', 'json'])).stdout).problems;
+const untilProblems = (...names: string[]) =>
+  expect
+    .poll(problems, { timeout: 60_000, interval: 500 })
+    .toMatchObject(names.map((name) => ({ kind: 'backup-shrunk', subject: { name } })));
+
+test('an emptied small volume keeps its backups, and is a problem until a fix is used', async () => {
+  await needDebian('restic=restic', 'rsync=rsync');
+  await world.ok(['compose', 'up', '-d'], { cwd: world.project({ 'compose.yaml': file }) });
+  onTestFinished(async () => void (await ok('compose -p wiki down -v')));
+  await ok('exec wiki-app-1 sh -c', 'echo pages >/db/f; seq 10000 >/files/f');
+  const env = { RESTIC_REPOSITORY: join(world.dir, 'restic'), RESTIC_PASSWORD: 'correct-horse' };
+  for (const one of ['whole --application wiki', 'single --volume wiki_db'])
+    await world.ok([...`backup schedule ${one} --keep 1 --init --cron`.split(' '), '0 0 29 2 *'], {
+      env,
+    });
+  for (const name of ['whole', 'single']) await ok('backup run', name);
+  await expect(ok('backup accept-loss single')).rejects.toThrow('has found no loss');
+  await ok('exec wiki-app-1 rm /db/f');
+  for (const name of ['whole', 'single']) expect(await ok('backup run', name)).toContain('kept 1 older');
+  await untilProblems('single', 'whole');
+  const [single, whole] = (await problems()).map(({ fix }) => fix.match(/(?<=`flotilla )[^`]+/g));
+  await ok(single[2]);
+  await ok('backup run single');
+  await untilProblems('whole');
+  for (const restore of [single[0], whole[0]]) {
+    await ok('exec wiki-app-1 rm -f /db/f');
+    await ok(restore);
+    expect(await ok('exec wiki-app-1 cat /db/f')).toBe('pages\n');
+  }
+  await ok(whole[1]);
+  await untilProblems();
+}, 400_000);

@@ -1,0 +1,69 @@
+import { expect, test } from 'vitest';
+import { decideRetention, type SizedBackup } from '../../src/model/backups/retention.ts';
+import { fc } from '../property.ts';
+
+const db = (sizeBytes: number, origin = '1') => ({ name: 'db', origin, sizeBytes });
+const files = (slot: number, sizeBytes = 5e6) => ({
+  name: 'files',
+  owner: { serviceName: 'web', slot },
+  sizeBytes,
+});
+const shrunk = 'db has shrunk to less than half';
+
+test.for([
+  [[db(10e6)], [db(5e6)], undefined, false],
+  [[db(0)], [db(0), files(1)], undefined, false],
+  [[files(1), files(2)], [files(1)], undefined, false],
+  [[files(1, 1), files(2)], [files(1, 1)], 'the newest one lacks files', false],
+  [[db(1), files(1)], [files(1)], 'the newest one lacks db', false],
+  [[db(10)], [db(10, '2')], 'db was replaced since', false],
+  [[db(10)], [db(0, '2')], 'db was replaced since', true],
+  [[db(10e6)], [db(5e6 - 1)], shrunk, true],
+  [[db(1000)], [db(101)], shrunk, false],
+  [[db(1000)], [db(100)], shrunk, true],
+  [[db(1), files(1)], [db(0), files(1)], shrunk, true],
+] as const)('%j before %j is kept because: %s; alarm: %s', ([older, newest, reason, isLoss]) => {
+  const all = [
+    { id: 'a', parts: older },
+    { id: 'b', parts: newest },
+  ];
+  const { expired, kept, losses } = decideRetention(all, { keep: 1, newestId: 'b' });
+  expect([[...kept.keys()][0], expired.length === 0, losses.length > 0]).toEqual([
+    reason,
+    reason !== undefined,
+    isLoss,
+  ]);
+});
+
+test('the backup just made stays although others have later dates, and without it nothing is removed', () => {
+  const all = ['a', 'b', 'c'].map((id) => ({ id, parts: [db(1)] }));
+  expect(decideRetention(all, { keep: 2, newestId: 'a' }).expired).toEqual(['b']);
+  expect(decideRetention(all, { keep: 1, newestId: 'd' }).expired).toEqual([]);
+});
+
+test('in any history, the last backup with the data of an empty volume stays, and is reported at once', () => {
+  const size = fc.constantFrom(0, 0, 1, 900e3, 3e6, 5e6, 1e10);
+  const parts = fc
+    .tuple(size, fc.constantFrom('1', '1', '2'), size)
+    .map(([a, origin, b]) => [db(a, origin), files(1, b)]);
+  fc.assert(
+    fc.property(fc.array(parts, { maxLength: 20 }), fc.integer({ min: 1, max: 5 }), (history, keep) => {
+      const made: SizedBackup[] = [];
+      let stored: SizedBackup[] = [];
+      for (const now of history) {
+        const newest = { id: `${made.length}.`, parts: now };
+        made.push(newest);
+        const { expired, losses } = decideRetention([...stored, newest], { keep, newestId: newest.id });
+        stored = [...stored, newest].filter(({ id }) => !expired.includes(id));
+        expect(stored.slice(-keep)).toEqual(made.slice(-keep));
+        expect(stored.slice(0, -keep).map((one) => one.parts)).not.toContainEqual(now);
+        for (const at of [0, 1]) {
+          const last = made.findLast((one) => one.parts[at].sizeBytes > 0);
+          if (last === undefined || last === newest) continue;
+          expect(stored).toContain(last);
+          expect(losses.map((one) => one.backup)).toContain(last.id);
+        }
+      }
+    }),
+  );
+});
