@@ -3,6 +3,7 @@ import {
   integer,
   listOf,
   named,
+  none,
   nullable,
   number,
   object,
@@ -46,6 +47,17 @@ export const promoteVolume = operation({
     'The former node keeps its files under another name',
   parameters: { name: text },
   response: events(changeEvent),
+});
+
+export const acceptVolumeLoss = operation({
+  method: 'POST',
+  path: '/v1/volumes/{name}/accept-loss',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary:
+    'Confirm that a volume was emptied on purpose, so that its standby copy can be replaced or removed',
+  parameters: { name: text },
+  response: message(none),
 });
 
 const generation = { id: text, generation: integer };

@@ -158,6 +158,7 @@ export const volumeStepResult = object({
     listOf(object({ name: text, labels: mapOf(text), createdMs: number, users: listOf(text) })),
   ),
   sizeBytes: optional(number),
+  fileCount: optional(number),
   freeBytes: optional(number),
   isReplaced: optional(flag),
   losses: optional(listOf(suspectedLoss)),

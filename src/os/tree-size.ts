@@ -9,13 +9,20 @@ const batchSize = 200;
  * or enters other file systems, even if files change in the meantime.
  */
 export async function treeSizes(dirs: readonly string[]): Promise<ReadonlyMap<string, number>> {
-  const sizes = new Map<string, number>();
+  return new Map(Array.from(await measureTrees(dirs), ([dir, one]) => [dir, one.sizeBytes]));
+}
+
+type TreeSize = { sizeBytes: number; fileCount: number };
+
+/** Like `treeSizes`, with the number of files. */
+export async function measureTrees(dirs: readonly string[]): Promise<ReadonlyMap<string, TreeSize>> {
+  const sizes = new Map<string, TreeSize>();
   for (let at = 0; at < dirs.length; at += batchSize)
     await addSizes(dirs.slice(at, at + batchSize), sizes);
   return sizes;
 }
 
-async function addSizes(dirs: readonly string[], sizes: Map<string, number>): Promise<void> {
+async function addSizes(dirs: readonly string[], sizes: Map<string, TreeSize>): Promise<void> {
   // NOTE: only a starting point can be called `.`, whatever names a container gives to its files.
   const start = ['(', '-name', '.', '-printf', String.raw`%H\0`, ')'];
   const file = ['!', '-type', 'd', '-printf', String.raw`%s %b %n %i\0`];
@@ -23,7 +30,7 @@ async function addSizes(dirs: readonly string[], sizes: Map<string, number>): Pr
     ['find', ...dirs.map((dir) => `${dir}/.`), '-xdev', ...start, '-o', ...file],
     { stdio: ['ignore', 'pipe', 'ignore'] },
   );
-  let dir = '';
+  let tree: TreeSize = { sizeBytes: 0, fileCount: 0 };
   let linked = new Set<string>();
   let rest = '';
   for await (const chunk of child.stdout?.setEncoding('utf8') ?? []) {
@@ -31,15 +38,16 @@ async function addSizes(dirs: readonly string[], sizes: Map<string, number>): Pr
     rest = records.pop() ?? '';
     for (const record of records) {
       if (record.startsWith('/')) {
-        dir = record.slice(0, -'/.'.length);
+        tree = { sizeBytes: 0, fileCount: 0 };
         linked = new Set();
-        sizes.set(dir, 0);
+        sizes.set(record.slice(0, -'/.'.length), tree);
         continue;
       }
       const [size = '', blocks = '', names = '', inode = ''] = record.split(' ');
       if (names !== '1' && linked.has(inode)) continue;
       if (names !== '1') linked.add(inode);
-      sizes.set(dir, (sizes.get(dir) ?? 0) + Math.min(Number(size), Number(blocks) * blockBytes));
+      tree.sizeBytes += Math.min(Number(size), Number(blocks) * blockBytes);
+      tree.fileCount += 1;
     }
   }
   await child.ended;

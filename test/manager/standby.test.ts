@@ -21,6 +21,7 @@ import { createSchedules } from '../../src/manager/schedules/schedules.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
 import { standbyRecords } from '../../src/model/standby/standby.ts';
+import { fc } from '../property.ts';
 import { deployment, service, World } from '../cluster/world.ts';
 import { ManualClock } from '../fakes/manual-clock.ts';
 import { memoryStore } from '../fakes/memory-store.ts';
@@ -79,7 +80,15 @@ async function setUp(standby: object = {}, { db = {}, versions = ['0.3.0', '0.3.
     standbys.promoting(name, (_promotion, save) =>
       save({ left: [{ name, createdMs: 1, copyName: `${name}.former` }], holdId: null, isAuto }),
     );
-  const nodes = { calls: [] as string[], createdMs: 1, failing: '', snapshot: Promise.resolve() };
+  const nodes = {
+    calls: [] as string[],
+    createdMs: 1,
+    bytes: 100,
+    fileCount: 10,
+    isSilent: false,
+    failing: '',
+    snapshot: Promise.resolve(),
+  };
   schedules.reachStandbysWith({
     copy: async ({ generation, fromNodeId, toNodeId, names, beforeSending }) => {
       const volumes = names.map((name) => ({ name, labels: {}, createdMs: nodes.createdMs }));
@@ -89,6 +98,15 @@ async function setUp(standby: object = {}, { db = {}, versions = ['0.3.0', '0.3.
       if (nodes.failing.includes(toNodeId))
         throw new AppError({ code: 'ENGINE_VOLUME_COPY', message: 'full' });
       return { generation, fromNodeId, nodeId: toNodeId, timeMs: clock.nowMs(), pauseMs: 5, volumes };
+    },
+    measure: async (_nodeId, names) => {
+      if (nodes.isSilent) throw new AppError({ code: 'DAEMON_NODE_UNREACHABLE', message: 'silent' });
+      return {
+        volumes: names.map((name) => ({ name, labels: {}, createdMs: nodes.createdMs })),
+        sizes: Object.fromEntries(
+          names.map((name) => [name, { sizeBytes: nodes.bytes, fileCount: nodes.fileCount }]),
+        ),
+      };
     },
     tidy: async (nodeId, { generation, statuses }) => {
       if (generation === undefined && statuses === undefined) nodes.calls.push(`remove ${nodeId}`);
@@ -249,6 +267,103 @@ describe('copies', () => {
     nodes.createdMs = 2;
     await pass(21);
     expect(nodes.calls.slice(1)).toEqual(['keep node1', 'copy node2 node1', 'copy node2 node1']);
+  });
+});
+
+describe('the last good copy', () => {
+  const every = { every: '5s' };
+  const down = (view) =>
+    decideDown(view, {
+      projectName: 'shop',
+      removeVolumes: false,
+      services: [],
+      stopGraceMs: null,
+      removeOrphans: true,
+      fileServices: null,
+    });
+
+  test('outlives any commands while the data is unreachable or gone', async () => {
+    const commands = {
+      undeclare: ({ up }) => up(shop(null)),
+      declare: ({ up }) => up(shop(every)),
+      down: ({ decide }) => decide(down),
+      removeService: ({ up }) =>
+        up(deployment({ web: service({ network_mode: 'none' }) }, { options: { removeOrphans: true } })),
+      drainStandby: ({ change }) => change('node1', { availability: 'drain' }),
+      newLeader: ({ store }) => [false, true].forEach((one) => store.setLeader(one)),
+      cut: ({ cut }) => cut('node2'),
+      returnEmpty: ({ nodes, change }) => {
+        Object.assign(nodes, { isSilent: false, bytes: 0 });
+        return change('node2', { status: 'ready' });
+      },
+    };
+    const faults = fc.constantFrom(
+      { isSilent: true },
+      { bytes: 10 },
+      { fileCount: 1 },
+      { bytes: 0, createdMs: 2 },
+    );
+    const lists = fc.array(fc.constantFrom(...Object.keys(commands)), { minLength: 1, maxLength: 5 });
+    const property = fc.asyncProperty(faults, lists, async (fault, names) => {
+      const own = await setUp(every);
+      Object.assign(own.nodes, fault);
+      for (const name of names) {
+        await commands[name](own);
+        await pass(6);
+      }
+      await own.change('node1', { availability: 'active' });
+      expect(own.nodes.calls).toEqual(['copy node2 node1']);
+      expect(own.standbys.plan('shop_data').copy.nodeId).toBe('node1');
+      await Promise.all(closers.splice(0).map((close) => close()));
+    });
+    await fc.assert(property, { numRuns: 30 });
+  });
+
+  test.for([
+    [every, 'copy node2 node1'],
+    [null, 'remove node1'],
+  ] as const)('with x-standby %j is a problem until the loss is accepted', async ([standby, next]) => {
+    const { nodes, up, problems, standbys } = await setUp(every);
+    await expect(standbys.acceptLoss('shop_data')).rejects.toThrow('no standby copy has found a loss');
+    nodes.bytes = 0;
+    await up(shop(standby));
+    await pass(6);
+    expect(problems()).toMatchObject([{ kind: 'volume-emptied' }]);
+    await standbys.acceptLoss('shop_data');
+    await pass(15);
+    expect([problems(), nodes.calls.slice(1).at(-1)]).toEqual([[], next]);
+  });
+
+  test('is offered after the node of its volume was removed', async () => {
+    const { cut, up, decide, change, problems, promote } = await setUp();
+    for (const one of ['node2', 'node1']) await cut(one);
+    await up(shop(null));
+    await decide(down);
+    await decide((view) => decideRemoveNode(view, 'node2', { isForced: true, hasLeft: false }));
+    await change('node1', { status: 'ready' });
+    expect(problems()).toMatchObject([{ kind: 'standby-waiting' }]);
+    await promote('shop_data');
+  });
+
+  test('becomes a volume if a restore has left the volume empty', async () => {
+    const { nodes, standbys } = await setUp();
+    await Promise.all([standbys.restoring(['shop_data'], async () => (nodes.bytes = 0)), pass(3)]);
+    expect(nodes.calls.slice(1)).toEqual(['keep node1', 'copy node2 node1']);
+  });
+
+  test('of a second volume outlives the service, and the first volume', async () => {
+    const { up, decide, cut, standbys, nodes } = await setUp(every);
+    await up(shop(every, {}, { logs: {} }));
+    await decide((view) =>
+      allOf(view, 'volume').map((one) => patch<'volume'>(one, { nodeId: 'node2' })),
+    );
+    await pass(6);
+    await cut('node2');
+    await decide(down);
+    const { group, volume } = standbys.plan('shop_logs');
+    expect(group.volumeIds).toHaveLength(2);
+    await decide(() => [patch<'volume'>(volume, { desired: 'removed' })]);
+    expect(nodes.calls.slice(-2)).toEqual(['keep node1', 'remove node1']);
   });
 });
 

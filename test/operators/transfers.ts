@@ -36,7 +36,7 @@ export function fakeTransfers(machine: Machine): VolumeTransfers {
   const dirOf = ({ name, id }: Incoming): string => `${root}/${name}/${id}`;
   removeCopies(root);
   return {
-    survey: async () => ({ sizeBytes: 1, freeBytes: 2 }),
+    survey: async () => ({ sizeBytes: 1, fileCount: 1, freeBytes: 2 }),
     send: async (name, pipe, signal) => {
       await machine.work('sends a volume', signal);
       await sendEntries([...(await machine.entriesOf(name))], pipe);

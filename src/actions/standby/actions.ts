@@ -1,4 +1,10 @@
-import { listStandbyCopies, planPromotion, promoteVolume, takeStandbyStep } from '../../api/standby.ts';
+import {
+  acceptVolumeLoss,
+  listStandbyCopies,
+  planPromotion,
+  promoteVolume,
+  takeStandbyStep,
+} from '../../api/standby.ts';
 import { assert } from '../../base/assert.ts';
 import type { StandbyNodes } from '../../manager/standby/parts.ts';
 import { type Action, action, managerAction } from '../action.ts';
@@ -23,6 +29,10 @@ export const standbyActions: readonly Action[] = [
       (await import('./promote.ts')).promote(command, name, { isAuto: false }),
     ),
   ),
+  managerAction(acceptVolumeLoss, async ({ schedules }, { name }) => {
+    await (await schedules.standbys()).acceptLoss(name);
+    return null;
+  }),
   action(takeStandbyStep, async (context, { body }) =>
     (await import('./on-node.ts')).serveStep(context, body),
   ),
@@ -33,6 +43,8 @@ export function standbyNodes(context: Context): StandbyNodes {
   const commandOf = (signal: AbortSignal): Promise<Command> => unattended(asManager(context), signal);
   return {
     copy: async (round, signal) => (await import('./copy.ts')).copyToStandby(context, round, signal),
+    measure: async (nodeId, names, signal) =>
+      (await import('./copy.ts')).measureVolumes(context.node(nodeId), names, signal),
     tidy: async (nodeId, kept, signal) => {
       const { takeStep } = await import('./copy.ts');
       await takeStep(context.node(nodeId), { kind: 'tidy', ...kept }, { signal });

@@ -7,13 +7,14 @@ import {
 import { AppError } from '../../base/app-error.ts';
 import { assert } from '../../base/assert.ts';
 import { humanSize } from '../../base/units.ts';
-import type { Round } from '../../manager/standby/parts.ts';
-import type { StandbyCopy } from '../../model/standby/standby.ts';
+import type { Round, StandbyNodes } from '../../manager/standby/parts.ts';
+import type { DataSize } from '../../model/data/data-loss.ts';
+import type { CopiedVolume, StandbyCopy } from '../../model/standby/standby.ts';
 import type { Pipe } from '../../os/programs/program-pipe.ts';
 import type { Context } from '../context.ts';
 import type { Node } from '../node.ts';
 import { copyImages } from '../volume-data/copy-images.ts';
-import { joinSteps, runStep } from '../volume-data/steps.ts';
+import { joinSteps, runStep, takeStep as takeVolumeStep } from '../volume-data/steps.ts';
 
 export function takeStep(
   node: Node,
@@ -68,6 +69,26 @@ export async function copyToStandby(
   await takeStep(to, { kind: 'seal', ...step }, { signal });
   const { afterMs, pauseMs } = snapshot;
   return { generation, nodeId: to.id, fromNodeId: from.id, timeMs: beganMs + afterMs, pauseMs, volumes };
+}
+
+/** A survey only has the sum of the sizes, so each volume gets its own. */
+export async function measureVolumes(
+  node: Node,
+  names: readonly string[],
+  signal: AbortSignal,
+): ReturnType<StandbyNodes['measure']> {
+  const volumes: CopiedVolume[] = [];
+  const sizes: Record<string, DataSize> = {};
+  for (const name of names) {
+    const found = await takeVolumeStep(
+      node,
+      { kind: 'survey', names: [name], slots: [], isSized: true },
+      { signal },
+    );
+    volumes.push(...(found.volumes ?? []));
+    sizes[name] = { sizeBytes: found.sizeBytes ?? 0, fileCount: found.fileCount };
+  }
+  return { volumes, sizes };
 }
 
 function lacksRoom(

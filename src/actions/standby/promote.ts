@@ -78,6 +78,9 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
     slot: labels[slotLabel],
     copyName: copyNameOf(promoting, own, { name, verb: 'former' }),
   }));
+  // The promotion ends the copy, which may have the last files of a removed service's anonymous volumes.
+  const unused = copy.volumes.filter((one) => !copied.includes(one) && slotLabel in one.labels);
+  if (hold === null) await keepAsVolumes(promoting, volume.id, { ...copy, volumes: unused });
   const installed: string[] = [];
   let stored: Awaited<ReturnType<Store>>;
   let isSent = false;

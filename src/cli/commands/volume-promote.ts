@@ -44,7 +44,7 @@ function consequences(standby: StandbyStatus, nowMs: number): string[] {
       : []),
     ...(others.length === 0 ? [] : [`These volumes are promoted with it: ${others.join(', ')}.`]),
   ];
-  if (from === null) return lines;
+  if (from === null || (isFromUp && standby.isEmptied === true)) return lines;
   if (isFromUp)
     return [
       ...lines,

@@ -5,6 +5,7 @@ export const volumeCommand: Definition = defineGroup({
   name: 'volume',
   about: 'Manage volumes',
   commands: {
+    'accept-loss': async () => (await import('./volume-accept-loss.ts')).volumeAcceptLossCommand,
     backup: async () => (await import('./backups/volume-data.ts')).volumeBackupCommand,
     create: async () => (await import('./volume-create.ts')).volumeCreateCommand,
     inspect: async () => (await import('./inspect.ts')).volumeInspectCommand,

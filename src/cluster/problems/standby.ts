@@ -13,8 +13,8 @@ export function* oldStandbyCopies(facts: Facts): Iterable<Finding> {
   const { view } = facts;
   for (const standby of standbysOf(view)) {
     const { volume, record } = standby;
-    if (volume.nodeId === null || (view.tables.node.size < 2 && record.nodeIds.length === 0)) continue;
-    const failure = waitingCopy(facts, standby) ?? oldCopy(facts, standby);
+    if (view.tables.node.size < 2 && record.nodeIds.length === 0) continue;
+    const failure = waitingCopy(facts, standby) ?? onlyCopy(facts, standby) ?? oldCopy(facts, standby);
     if (failure !== null)
       yield {
         ...failure,
@@ -52,8 +52,37 @@ function waitingCopy({ view }: Facts, standby: Standby): Failure | null {
   };
 }
 
+/** The copy has data that the volume has lost, or that has left the cluster with the volume's node. */
+function onlyCopy({ view }: Facts, standby: Standby): Failure | null {
+  const {
+    volume,
+    record: { emptied },
+  } = standby;
+  const copy = copyOf(view, standby);
+  if (copy === null) return null;
+  const name = emptied?.[0] ?? volume.name;
+  const promotion = `to continue with the copy: \`flotilla volume promote ${name}\``;
+  if (volume.nodeId === null)
+    return {
+      kind: 'standby-waiting',
+      title: 'Standby copy waits',
+      cause: `the node of volume ${name} was removed, and ${copy.node.hostname} has a standby copy`,
+      fix: promotion,
+    };
+  if (emptied === undefined) return null;
+  return {
+    kind: 'volume-emptied',
+    title: 'Data may be lost',
+    cause:
+      `nearly all data is gone from ${emptied.join(', ')}, so the standby copy on ${copy.node.hostname} ` +
+      'stays as it is, and no new copies are made',
+    fix: `${promotion}; if the data was deleted on purpose: \`flotilla volume accept-loss ${name}\``,
+  };
+}
+
 function oldCopy({ view, nowMs }: Facts, standby: Standby): Failure | null {
   const { volume, policy, record } = standby;
+  if (volume.nodeId === null || !standby.isDeclared) return null;
   const copy = copyOf(view, standby);
   const dueMs = (copy?.timeMs ?? volume.updatedMs) + ageMsMax(policy);
   if (nowMs <= dueMs && (copy !== null || record.failure === undefined)) return null;

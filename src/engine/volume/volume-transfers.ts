@@ -14,7 +14,7 @@ import { originLabel } from '../../model/data/snapshots.ts';
 import { exchange } from '../../os/exchange.ts';
 import { type Pipe, requireProgram } from '../../os/programs/program-pipe.ts';
 import { type CopyPass, receiveTree, sendTree, syncTree } from '../../os/programs/rsync.ts';
-import { treeSizes } from '../../os/tree-size.ts';
+import { measureTrees } from '../../os/tree-size.ts';
 import type { KeyedLock } from '../container/keyed-lock.ts';
 import { checkVolumeName, type StoredVolume, type VolumeFiles } from './volume-files.ts';
 
@@ -29,7 +29,7 @@ export type VolumeTransfers = {
   readonly survey: (
     names: readonly string[],
     hostname: string,
-  ) => Promise<{ readonly sizeBytes: number; readonly freeBytes: number }>;
+  ) => Promise<{ readonly sizeBytes: number; readonly fileCount: number; readonly freeBytes: number }>;
   readonly send: (name: string, pipe: Pipe, signal: AbortSignal) => Promise<void>;
   readonly receive: (
     incoming: Incoming & { readonly pass: CopyPass },
@@ -81,8 +81,12 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
     survey: async (names, hostname) => {
       requireProgram('rsync', hostname);
       await ensureDir(root, 0o711);
-      const sizes = [...(await treeSizes(names.map(files.dataOf))).values()];
-      return { sizeBytes: sizes.reduce((sum, one) => sum + one, 0), freeBytes: await freeBytes(root) };
+      const sizes = [...(await measureTrees(names.map(files.dataOf))).values()];
+      return {
+        sizeBytes: sizes.reduce((sum, one) => sum + one.sizeBytes, 0),
+        fileCount: sizes.reduce((sum, one) => sum + one.fileCount, 0),
+        freeBytes: await freeBytes(root),
+      };
     },
     send: async (name, pipe, signal) => {
       checkVolumeName(name);

@@ -1,3 +1,4 @@
+import type { Measured } from '../../cluster/decide/standby/last-copy.ts';
 import type { CopiedVolume, StandbyCopy, StandbyStatus } from '../../model/standby/standby.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 
@@ -26,6 +27,7 @@ export type Kept = {
 /** The work on the nodes, which actions/standby does for the leader. */
 export type StandbyNodes = {
   readonly copy: (round: Round, signal: AbortSignal) => Promise<StandbyCopy>;
+  readonly measure: (nodeId: string, names: readonly string[], signal: AbortSignal) => Promise<Measured>;
   readonly tidy: (
     nodeId: string,
     kept: Kept & { readonly id: string },

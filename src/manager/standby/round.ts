@@ -1,13 +1,14 @@
-import { isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { volumesOf } from '../../cluster/decide/locations/groups.ts';
 import { tasksOfGroup } from '../../cluster/decide/locations/move.ts';
-import { type Standby, standbysOf } from '../../cluster/decide/standby/groups.ts';
 import {
-  afterRound,
-  orphansOf,
-  requireNoRestore,
-  standbyNode,
-} from '../../cluster/decide/standby/rounds.ts';
+  endangeredVolumes,
+  originalsOf,
+  type Standby,
+  standbysOf,
+} from '../../cluster/decide/standby/groups.ts';
+import { judgeCopy, type Measured } from '../../cluster/decide/standby/last-copy.ts';
+import { afterRound, requireNoRestore, standbyNode } from '../../cluster/decide/standby/rounds.ts';
 import { statusesOf } from '../../cluster/decide/standby/status.ts';
 import { putRecord, recordOf, removeRecord } from '../../cluster/state/records.ts';
 import { get } from '../../cluster/state/view.ts';
@@ -25,8 +26,13 @@ export async function makeCopy(parts: RoundParts, standby: Standby): Promise<voi
   const { volume, group, policy, record } = standby;
   const { id } = volume;
   let toNodeId: string | undefined;
+  let sizes: Measured['sizes'] = {};
   try {
+    // A round that would be refused again need not pause the containers.
+    if (record.emptied !== undefined) await protectCopy(parts, standby, []);
     const to = standbyNode(store.view(), standby, clock.nowMs());
+    // The last round may have failed because the directory of a volume is gone.
+    if (record.failure !== undefined) await protectCopy(parts, standby, []);
     toNodeId = to.id;
     await update(parts, id, (now) => ({
       ...now,
@@ -41,13 +47,11 @@ export async function makeCopy(parts: RoundParts, standby: Standby): Promise<voi
       slots: group.slots,
       tasks: tasksOfGroup(store.view(), group),
       pauseMsMax: policy.pauseMsMax,
-      beforeSending: (volumes: readonly CopiedVolume[]) => {
-        // A restore may have begun since the start of the round.
-        requireNoRestore(store.view(), group);
-        return keepOrphans(parts, standby, volumes);
+      beforeSending: async (volumes: readonly CopiedVolume[]) => {
+        sizes = await protectCopy(parts, standby, volumes);
       },
     };
-    const copy = await nodes.copy(round, signal);
+    const copy = { ...(await nodes.copy(round, signal)), sizes };
     await update(parts, id, (now) => afterRound(now, { copy }));
   } catch (error) {
     await noteFailure(parts, id, { error, nodeId: toNodeId });
@@ -80,6 +84,13 @@ export async function noteFailure(
 
 /** Removes the files of an obsolete record, and then the record. Nodes that are down are waited for. */
 export async function removeCopies(parts: RoundParts, id: string): Promise<void> {
+  const view = parts.store.view();
+  // The removal of one volume must not take the last data of the others in its copy.
+  await keepParts(
+    parts,
+    id,
+    endangeredVolumes(view, recordOf(view, standbyRecords, id)?.value ?? { nodeIds: [] }),
+  );
   // If `x-standby` returns meanwhile, the record must not name a copy that is gone.
   await update(parts, id, ({ nodeIds }) => ({ nodeIds }));
   await tidyNodes(parts, id, {});
@@ -89,18 +100,63 @@ export async function removeCopies(parts: RoundParts, id: string): Promise<void>
   });
 }
 
-async function keepOrphans(
+/** For a copy that no other will follow. Once the record no longer names it, its files are obsolete. */
+export async function releaseCopy(parts: RoundParts, standby: Standby): Promise<void> {
+  await protectCopy(parts, standby, []);
+  await update(parts, standby.volume.id, ({ nodeIds }) => ({ nodeIds }));
+}
+
+/**
+ * Measures the volumes before their copy is replaced or removed. `copied`: those of the next copy, also anonymous ones.
+ * Errors: CLUSTER_STANDBY_FAILED if the copy has to stay.
+ */
+async function protectCopy(
   parts: RoundParts,
-  { volume, record: { copy } }: Standby,
-  present: readonly CopiedVolume[],
+  standby: Standby,
+  copied: readonly CopiedVolume[],
+): Promise<Measured['sizes']> {
+  const { store, nodes, signal } = parts;
+  const { volume, group, record } = standby;
+  const names = [...volumesOf(store.view(), group), ...originalsOf(store.view(), record)].flatMap(
+    (one) => (one.nodeId === group.nodeId ? one.name : []),
+  );
+  const { volumes, sizes } = await nodes.measure(group.nodeId, [...new Set(names)], signal);
+  // A restore may have begun since the start of the round.
+  requireNoRestore(store.view(), group);
+  const latest = {
+    ...standby,
+    record: recordOf(store.view(), standbyRecords, volume.id)?.value ?? record,
+  };
+  const { emptied, toKeep } = judgeCopy(store.view(), latest, {
+    volumes: [...copied, ...volumes],
+    sizes,
+  });
+  if (emptied.length > 0) {
+    await update(parts, volume.id, (now) => ({ ...now, emptied }));
+    throw new AppError({
+      code: 'CLUSTER_STANDBY_FAILED',
+      message: `nearly all data is gone from ${emptied.join(', ')}, so the last copy stays`,
+      hint: 'flotilla status',
+    });
+  }
+  await keepParts(parts, volume.id, toKeep);
+  await update(parts, volume.id, ({ emptied: _emptied, ...rest }) => rest);
+  return sizes;
+}
+
+/** Makes volumes of these parts of a copy. If its node is down, this fails until that has returned or is removed. */
+async function keepParts(
+  parts: RoundParts,
+  id: string,
+  kept: readonly { readonly name: string }[],
 ): Promise<void> {
   const { store, nodes, signal } = parts;
-  const volumes = copy === undefined ? [] : orphansOf(store.view(), copy, present);
-  if (copy === undefined || volumes.length === 0) return;
-  // If its node is down, this fails, and the copy stays as it is until that node has returned or is removed.
-  if (get(store.view(), 'node', copy.nodeId) !== undefined)
-    await nodes.keep(volume.id, { ...copy, volumes }, signal);
-  await update(parts, volume.id, ({ copy: _copy, ...rest }) => rest);
+  const copy = recordOf(store.view(), standbyRecords, id)?.value.copy;
+  if (copy === undefined || kept.length === 0 || get(store.view(), 'node', copy.nodeId) === undefined)
+    return;
+  const volumes = copy.volumes.filter(({ name }) => kept.some((one) => one.name === name));
+  await nodes.keep(id, { ...copy, volumes }, signal);
+  await update(parts, id, ({ copy: _copy, emptied: _emptied, ...rest }) => rest);
 }
 
 /** In: what some nodes keep, by their IDs. The others remove everything, and leave the record. */

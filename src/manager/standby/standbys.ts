@@ -2,7 +2,9 @@ import { AppError, isAppError } from '../../base/app-error.ts';
 import { Draft } from '../../cluster/decide/draft.ts';
 import { allHolds, decideRelease } from '../../cluster/decide/locations/holds.ts';
 import { tasksOfGroup } from '../../cluster/decide/locations/move.ts';
+import { restoreObstacle } from '../../cluster/decide/locations/restoring.ts';
 import { copyOf, type Standby, standbyNamed, standbysOf } from '../../cluster/decide/standby/groups.ts';
+import { decideAcceptedLoss } from '../../cluster/decide/standby/last-copy.ts';
 import {
   autoFailover,
   decidePromotion,
@@ -18,7 +20,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { ScheduleParts } from '../schedules/parts.ts';
 import { repeat } from '../schedules/repeat.ts';
 import type { StandbyNodes } from './parts.ts';
-import { makeCopy, noteFailure, removeCopies, type RoundParts } from './round.ts';
+import { makeCopy, noteFailure, releaseCopy, removeCopies, type RoundParts } from './round.ts';
 
 /** The leader's part in standby copies. */
 export type Standbys = {
@@ -39,6 +41,8 @@ export type Standbys = {
    * next copies are then made at once. Errors: CLUSTER_DATA_BUSY.
    */
   readonly restoring: <T>(names: readonly string[], replace: () => Promise<T>) => Promise<T>;
+  /** Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_STANDBY_FAILED, CLUSTER_DATA_BUSY. */
+  readonly acceptLoss: (name: string) => Promise<void>;
 };
 
 /** Also ends the hold. Out: the revision before the promotion, and the tasks that it has replaced. */
@@ -90,6 +94,10 @@ export function createStandbys(parts: ScheduleParts, performer: Promise<StandbyN
         const promotion = planPromotion(store.view(), name);
         return install(promotion, (done) => storePromotion(parts, { name, promotion }, done));
       }),
+    acceptLoss: (name) =>
+      withoutRounds([standbyNamed(store.view(), name)?.volume.id ?? name], 'given up', () =>
+        parts.records.write((view) => ({ changes: decideAcceptedLoss(view, name), result: undefined })),
+      ),
     restoring: (names, replace) => {
       const ids = names.flatMap((name) => standbyNamed(store.view(), name)?.volume.id ?? []);
       return withoutRounds(ids, 'restored', async () => {
@@ -165,7 +173,6 @@ function dueJobs({ store, clock }: RoundParts, leadsSinceMs: number): Due[] {
     nodeId: '',
     run: (parts) => removeCopies(parts, id),
   }));
-  if (view.tables.node.size < 2) return removals;
   const jobOf = (standby: Standby): Due[] => {
     const { volume, group, policy } = standby;
     const auto = autoFailover(view, standby, leadsSinceMs);
@@ -179,6 +186,18 @@ function dueJobs({ store, clock }: RoundParts, leadsSinceMs: number): Due[] {
         },
       ];
     if (get(view, 'node', group.nodeId)?.status !== 'ready') return [];
+    if (!standby.isDeclared || view.tables.node.size < 2)
+      // A backup may be older than `x-standby`. If its restore is undone, the key returns.
+      return standby.record.copy === undefined || restoreObstacle(view, group) !== null
+        ? []
+        : [
+            {
+              id: volume.id,
+              dueMs: 0,
+              nodeId: group.nodeId,
+              run: (parts) => releaseCopy(parts, standby),
+            },
+          ];
     const copy = copyOf(view, standby);
     // NOTE: a copy from the future means that a clock was wrong.
     const isCurrent = copy?.fromNodeId === group.nodeId && copy.timeMs <= clock.nowMs();

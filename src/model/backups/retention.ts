@@ -1,4 +1,5 @@
-import { isEmptied, shrinkText, type Sizes } from '../data/data-loss.ts';
+import { humanSize } from '../../base/units.ts';
+import { type DataSize, isEmptied } from '../data/data-loss.ts';
 import type { SuspectedLoss } from './records.ts';
 
 /** A backup of any kind. That of a volume or of the store has one part. */
@@ -56,32 +57,28 @@ function reasonToKeep(part: SizedPart, parts: readonly SizedPart[], newest: Size
   const now = samePartIn(newest, part);
   if (now === undefined) {
     // Replicas come and go, unless they had most of the data.
-    const sizes = { olderBytes: totalBytes(parts), newestBytes: totalBytes(newest.parts) };
-    const isSpare = (part.owner?.slot ?? 1) > 1 && !isHalved(sizes);
+    const isSpare = (part.owner?.slot ?? 1) > 1 && !isHalved(totalOf(parts), totalOf(newest.parts));
     return isSpare ? null : `the newest one lacks ${part.name}`;
   }
   if (now.origin !== part.origin) return `${part.name} was replaced since`;
-  return isHalved({ olderBytes: part.sizeBytes, newestBytes: now.sizeBytes })
-    ? `${part.name} has shrunk to less than half`
-    : null;
+  return isHalved(part, now) ? `${part.name} has shrunk to less than half` : null;
 }
 
 /** A part that the newest backup lacks is no loss, because somebody has removed it from the application. */
 function lossOf(part: SizedPart, newest: SizedBackup): string | null {
-  const sizes = {
-    olderBytes: part.sizeBytes,
-    newestBytes: (samePartIn(newest, part) ?? part).sizeBytes,
-  };
-  const isLost = part.sizeBytes > smallPartBytes ? isHalved(sizes) : isEmptied(sizes);
-  return isLost ? shrinkText(part.name, sizes) : null;
+  const now = samePartIn(newest, part) ?? part;
+  const isLost = part.sizeBytes > smallPartBytes ? isHalved(part, now) : isEmptied(part, now);
+  return isLost
+    ? `${part.name} has shrunk from ${humanSize(part.sizeBytes)} to ${humanSize(now.sizeBytes)}`
+    : null;
 }
 
-function isHalved({ olderBytes, newestBytes }: Sizes): boolean {
-  return newestBytes * 2 < olderBytes;
+function isHalved(before: DataSize, now: DataSize): boolean {
+  return now.sizeBytes * 2 < before.sizeBytes;
 }
 
-function totalBytes(parts: readonly SizedPart[]): number {
-  return parts.reduce((sum, one) => sum + one.sizeBytes, 0);
+function totalOf(parts: readonly SizedPart[]): DataSize {
+  return { sizeBytes: parts.reduce((sum, one) => sum + one.sizeBytes, 0) };
 }
 
 function samePartIn({ parts }: SizedBackup, { name, owner }: SizedPart): SizedPart | undefined {

@@ -1,13 +1,14 @@
-import { humanSize } from '../../base/units.ts';
+import { number, object, optional, type ValueOf } from '../../base/shape.ts';
 
-/** The size of some data in a backup or a standby copy, and its size now. */
-export type Sizes = { readonly olderBytes: number; readonly newestBytes: number };
+/** How much data there is. Backups and nodes before 0.4.0 don't count files. */
+export type DataSize = ValueOf<typeof dataSize>;
+export const dataSize = object({ sizeBytes: number, fileCount: optional(number) });
 
-/** At most a tenth is left, however small the data was. Programs often create a few new files in an empty volume. */
-export function isEmptied({ olderBytes, newestBytes }: Sizes): boolean {
-  return olderBytes > 0 && newestBytes * 10 <= olderBytes;
-}
-
-export function shrinkText(name: string, { olderBytes, newestBytes }: Sizes): string {
-  return `${name} has shrunk from ${humanSize(olderBytes)} to ${humanSize(newestBytes)}`;
+/**
+ * At most a tenth of the bytes or of the files is left, however small the data was. Programs often create a few new
+ * files in an empty volume.
+ */
+export function isEmptied(before: DataSize, now: DataSize): boolean {
+  const isGone = (had = 0, left = had): boolean => had > 0 && left * 10 <= had;
+  return isGone(before.sizeBytes, now.sizeBytes) || isGone(before.fileCount, now.fileCount);
 }

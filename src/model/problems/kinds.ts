@@ -30,6 +30,7 @@ export const problemKinds = [
   'standby-missing',
   'standby-old',
   'standby-waiting',
+  'volume-emptied',
   'release-failed',
   'git-paused',
   'git-unreachable',

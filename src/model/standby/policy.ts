@@ -14,6 +14,13 @@ export type StandbyPolicy = {
   readonly failover: 'manual' | 'auto';
 };
 
+/** For a copy that has outlived its `x-standby`. */
+export const undeclaredPolicy: StandbyPolicy = {
+  everyMs: 60_000,
+  pauseMsMax: 2_000,
+  failover: 'manual',
+};
+
 /** A node must be down for this long before a copy takes over without a command: a reboot must not cost data. */
 export const failoverDelayMs = 5 * 60_000;
 

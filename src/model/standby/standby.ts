@@ -13,6 +13,7 @@ import {
   type ValueOf,
 } from '../../base/shape.ts';
 import { humanDuration } from '../../base/units.ts';
+import { dataSize } from '../data/data-loss.ts';
 import { collection } from '../record.ts';
 
 /** A volume as its node had it when it was copied. */
@@ -30,6 +31,8 @@ const copyShape = object({
   timeMs: number,
   pauseMs: number,
   volumes: listOf(copiedVolumeShape),
+  /** The size of each named volume. Copies of version 0.3.0 have no sizes. */
+  sizes: optional(mapOf(dataSize)),
   /** A restore has replaced the files since. Promoting this copy would undo that restore. */
   isBeforeRestore: optional(flag),
 });
@@ -41,6 +44,8 @@ const recordShape = object({
   nodeIds: listOf(text),
   /** The node that had the volumes before a promotion. It gets the copies when it has returned. */
   formerNodeId: optional(text),
+  /** The volumes that have lost nearly all the data that the copy has. The copy is neither replaced nor removed. */
+  emptied: optional(listOf(text)),
   /** Why the last attempt has failed, and on the way to which node. */
   failure: optional(object({ message: text, hint: optional(text), nodeId: optional(text) })),
 });
@@ -54,7 +59,8 @@ export const standbyStatusShape = named(
   'The standby copy of a volume. `node`, `timeMs` and `pauseMs` are null while there is none. `from`: the node that ' +
     'has the volume. `volumes`: all that are copied and promoted together. ' +
     '`failure`: why the last attempt has failed. ' +
-    '`isBeforeRestore`: a backup was restored after the copy was made.',
+    '`isBeforeRestore`: a backup was restored after the copy was made. ' +
+    '`isEmptied`: one of the volumes has lost nearly all its data since.',
   object({
     volume: text,
     projectName: nullable(text),
@@ -66,6 +72,7 @@ export const standbyStatusShape = named(
     pauseMs: nullable(number),
     isTooOld: flag,
     isBeforeRestore: flag,
+    isEmptied: optional(flag),
     everyMs: number,
     failover: oneOf('manual', 'auto'),
     failure: nullable(text),

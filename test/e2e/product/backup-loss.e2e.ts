@@ -1,11 +1,12 @@
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { needDebian } from '../programs.ts';
 import { useWorld } from './use-world.ts';
 import type { World } from './world.ts';
 
 let world: World;
 useWorld((made) => void (world = made));
+afterAll(() => ok('compose -p wiki down -v'));
 
 const file = `name: wiki
 services:
@@ -23,7 +24,6 @@ const untilProblems = (...names: string[]) =>
 test('an emptied small volume keeps its backups, and is a problem until a fix is used', async () => {
   await needDebian('restic=restic', 'rsync=rsync');
   await world.ok(['compose', 'up', '-d'], { cwd: world.project({ 'compose.yaml': file }) });
-  onTestFinished(async () => void (await ok('compose -p wiki down -v')));
   await ok('exec wiki-app-1 sh -c', 'echo pages >/db/f; seq 10000 >/files/f');
   const env = { RESTIC_REPOSITORY: join(world.dir, 'restic'), RESTIC_PASSWORD: 'correct-horse' };
   for (const one of ['whole --application wiki', 'single --volume wiki_db'])

@@ -1,9 +1,9 @@
 import { derived } from '../../../base/derived.ts';
 import { type DataGroup, isOldCopy } from '../../../model/data/data-hold.ts';
 import type { NodeObject, VolumeObject } from '../../../model/objects.ts';
-import { policyOf, type StandbyPolicy } from '../../../model/standby/policy.ts';
+import { policyOf, type StandbyPolicy, undeclaredPolicy } from '../../../model/standby/policy.ts';
 import { type StandbyCopy, type StandbyRecord, standbyRecords } from '../../../model/standby/standby.ts';
-import { recordOf } from '../../state/records.ts';
+import { recordOf, recordsOf } from '../../state/records.ts';
 import { allOf, get, type View } from '../../state/view.ts';
 import { groupOf, volumesOf } from '../locations/groups.ts';
 import { servicesUsing } from '../users.ts';
@@ -16,6 +16,8 @@ export type Standby = {
   readonly group: DataGroup;
   readonly policy: StandbyPolicy;
   readonly record: StandbyRecord;
+  /** false: `x-standby` is gone. The last copy stays until the node has shown that it still has the data. */
+  readonly isDeclared: boolean;
 };
 
 const declaredIn = derived((volumes: readonly VolumeObject[]) =>
@@ -28,8 +30,12 @@ function declaredVolumes(view: View): readonly VolumeObject[] {
 
 /** If a group has several volumes with the key, one that has a copy already stands for it. */
 export const standbysOf: (view: View) => readonly Standby[] = derived((view: View) => {
-  const all = declaredVolumes(view).flatMap((one) => standbyOf(view, one) ?? []);
-  const rank = ({ record }: Standby): number => Number(record.copy === undefined);
+  const volumeIds = recordsOf(view, standbyRecords).flatMap(({ key, value }) => (value.copy ? key : []));
+  const copied = volumesOf(view, { volumeIds }).filter((one) => one.desired === 'present');
+  const all = [...new Set([...declaredVolumes(view), ...copied])].flatMap(
+    (one) => standbyOf(view, one) ?? [],
+  );
+  const rank = ({ record }: Standby): number => (record.emptied ? 0 : record.copy ? 1 : 2);
   const found: Standby[] = [];
   for (const one of all.sort((a, b) => rank(a) - rank(b)))
     if (!found.some(({ group }) => group.volumeIds.includes(one.volume.id))) found.push(one);
@@ -39,18 +45,42 @@ export const standbysOf: (view: View) => readonly Standby[] = derived((view: Vie
 /** The strictest settings of the group's volumes apply. */
 function standbyOf(view: View, volume: VolumeObject): Standby | null {
   const record = recordOf(view, standbyRecords, volume.id)?.value ?? { nodeIds: [] };
+  // The services that have tied the volumes of a copy together may be gone when the copy is needed.
+  const needed = endangeredVolumes(view, record).flatMap(({ id }) =>
+    recordOf(view, standbyRecords, id)?.value.copy === undefined ? id : [],
+  );
   const group =
     volume.nodeId === null
       ? { nodeId: '', volumeIds: unplacedIds(view, volume, record), slots: [], serviceIds: [] }
-      : groupOf(view, { nodeId: volume.nodeId, volumeIds: [volume.id], serviceIds: [] });
+      : groupOf(view, { nodeId: volume.nodeId, volumeIds: [volume.id, ...needed], serviceIds: [] });
   const policies = volumesOf(view, group).flatMap((one) => policyOf(one) ?? []);
-  if (policies.length === 0) return null;
+  if (policies.length === 0)
+    return record.copy === undefined
+      ? null
+      : { volume, group, policy: undeclaredPolicy, record, isDeclared: false };
   const policy: StandbyPolicy = {
     everyMs: Math.min(...policies.map((one) => one.everyMs)),
     pauseMsMax: Math.min(...policies.map((one) => one.pauseMsMax)),
     failover: policies.every((one) => one.failover === 'auto') ? 'auto' : 'manual',
   };
-  return { volume, group, policy, record };
+  return { volume, group, policy, record, isDeclared: true };
+}
+
+/** The named volumes of a copy that nobody has removed since. */
+export function originalsOf(view: View, { copy }: StandbyRecord): VolumeObject[] {
+  return allOf(view, 'volume').filter(
+    ({ name, desired, createdMs }) =>
+      desired === 'present' &&
+      copy?.volumes.some((one) => one.name === name) === true &&
+      createdMs <= copy.timeMs,
+  );
+}
+
+/** The volumes whose only data may be in this copy: their node is down or gone, or a volume was emptied. */
+export function endangeredVolumes(view: View, record: StandbyRecord): VolumeObject[] {
+  return originalsOf(view, record).filter(
+    ({ nodeId }) => record.emptied !== undefined || get(view, 'node', nodeId ?? '')?.status !== 'ready',
+  );
 }
 
 function unplacedIds(view: View, volume: VolumeObject, { copy }: StandbyRecord): string[] {

@@ -34,6 +34,11 @@ export function standbyRefusalOf(
         reason: `has the standby copy of volume ${name}, whose own node is down, too`,
         hint: `start one of the two nodes; or, to give up the copy: flotilla node rm --force ${node.id}`,
       };
+    if (copy?.nodeId === node.id && !isForced && standby.record.emptied !== undefined)
+      return {
+        reason: `has the standby copy of volume ${name}, with data that the volume's own node has lost`,
+        hint: `start the node; or, to give up the copy: flotilla volume accept-loss ${name}`,
+      };
   }
   return null;
 }

@@ -113,8 +113,8 @@ export function afterRound(
 }
 
 /**
- * The keys of the records whose files can go: the volume is gone or has lost `x-standby`, or the copy of another
- * volume has its files.
+ * The keys of the records whose files can go: the volume is gone, it has neither `x-standby` nor a copy, or the copy of
+ * another volume has its files.
  */
 export function obsoleteRecords(view: View): string[] {
   const standbys = standbysOf(view);

@@ -27,6 +27,7 @@ export function statusesOf(view: View, standby: Standby, nowMs: number): Standby
       pauseMs: copy?.pauseMs ?? null,
       isTooOld: copy !== null && nowMs - copy.timeMs > ageMsMax(policy),
       isBeforeRestore: copy?.isBeforeRestore === true,
+      ...(record.emptied && { isEmptied: true }),
       everyMs: policy.everyMs,
       failover: policy.failover,
       failure: record.failure?.message ?? null,

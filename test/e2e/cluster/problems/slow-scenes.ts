@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Machine } from '../../../lab/machine.ts';
+import { nextCopy } from '../../../lab/standby-lab.ts';
 import { stopDaemon } from '../../releases/release.ts';
 import { patiently, type Scene, serviceOn, sleeps } from './scene.ts';
 import { boot, type Site } from './site.ts';
@@ -95,6 +96,17 @@ const lostVolumeNode: Scene = {
   },
 };
 
+const emptiedVolume: Scene = {
+  kinds: ['volume-emptied'],
+  cause: async (site) => {
+    await deployWithStandby(site);
+    await site.ok('compose -p ledger exec -T db cp /etc/passwd /data');
+    await nextCopy(site.manager, 'ledger_data');
+    await site.ok('compose -p ledger exec -T db rm /data/passwd');
+    return () => site.ok('volume accept-loss ledger_data');
+  },
+};
+
 const interruptedRestore: Scene = {
   kinds: ['node-down', 'restore-unfinished'],
   sideEffects: ['waits-for-node'],
@@ -177,6 +189,7 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'no node for a standby copy': [noStandbyNode],
   'a lost standby copy': [lostStandbyNode],
   'a lost volume with a standby copy': [lostVolumeNode],
+  'an emptied volume with a standby copy': [emptiedVolume],
   'an interrupted restore': [interruptedRestore],
   'an emptied volume with backups': [shrunkBackup],
   'a restored store': [restoredStore],

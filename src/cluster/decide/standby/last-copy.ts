@@ -1,0 +1,57 @@
+import { AppError } from '../../../base/app-error.ts';
+import { type DataSize, isEmptied } from '../../../model/data/data-loss.ts';
+import { type CopiedVolume, standbyRecords } from '../../../model/standby/standby.ts';
+import type { Change } from '../../../model/transaction.ts';
+import { putRecord } from '../../state/records.ts';
+import { get, type View } from '../../state/view.ts';
+import { findVolume } from '../locations/groups.ts';
+import { originalsOf, type Standby, standbyNamed } from './groups.ts';
+import { orphansOf } from './rounds.ts';
+
+/** What a node has now. `sizes`: of each named volume; 0 if the node lacks it. */
+export type Measured = {
+  readonly volumes: readonly CopiedVolume[];
+  readonly sizes: Readonly<Record<string, DataSize>>;
+};
+
+/**
+ * What prevents the replacement or the removal of a copy. `emptied`: the copy has to stay for these volumes, so that
+ * it can be promoted. `toKeep`: these parts have to become volumes of their own first.
+ */
+export function judgeCopy(
+  view: View,
+  { record, group }: Standby,
+  now: Measured,
+): { readonly emptied: readonly string[]; readonly toKeep: readonly CopiedVolume[] } {
+  const { copy } = record;
+  if (copy === undefined || get(view, 'node', copy.nodeId) === undefined)
+    return { emptied: [], toKeep: [] };
+  const emptied = originalsOf(view, record).flatMap(({ name }) => {
+    // A copy without sizes may have any data.
+    const before = copy.sizes?.[name] ?? { sizeBytes: 1 };
+    return isEmptied(before, now.sizes[name] ?? before) ? name : [];
+  });
+  const isToPromote =
+    copy.sizes !== undefined && copy.nodeId !== group.nodeId && copy.isBeforeRestore !== true;
+  if (emptied.length > 0 && isToPromote) return { emptied, toKeep: [] };
+  const orphans = orphansOf(view, copy, now.volumes);
+  return {
+    emptied: [],
+    toKeep: copy.volumes.filter((one) => orphans.includes(one) || emptied.includes(one.name)),
+  };
+}
+
+/** Lets the next round replace or remove the copy. Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_STANDBY_FAILED. */
+export function decideAcceptedLoss(view: View, name: string): Change[] {
+  findVolume(view, name);
+  const standby = standbyNamed(view, name);
+  const { emptied, copy, failure: _, ...rest } = standby?.record ?? { nodeIds: [] };
+  if (standby === undefined || emptied === undefined || copy === undefined)
+    throw new AppError({
+      code: 'CLUSTER_STANDBY_FAILED',
+      message: `no standby copy has found a loss of data in volume ${name}`,
+      hint: 'flotilla status',
+    });
+  const sizes = { ...copy.sizes, ...Object.fromEntries(emptied.map((one) => [one, { sizeBytes: 0 }])) };
+  return [putRecord(standbyRecords, standby.volume.id, { ...rest, copy: { ...copy, sizes } })];
+}
