@@ -22,6 +22,9 @@ export type PeerSecurity = {
 
 export type PeerTransportOptions = {
   readonly memberId: string;
+  /** Where the others reach this member. Each connection tells it to `onIntroduced` at the other end. */
+  readonly address?: string;
+  readonly onIntroduced?: (member: string, address: string) => void;
   /** Cluster and incarnation: connections from others are rejected. */
   readonly clusterKey: string;
   /** An address for a server of its own, or a server that passes on the connections for `peerPath`. */
@@ -147,6 +150,13 @@ function acceptInto(incoming: Set<WebSocket>, options: PeerTransportOptions): Up
     }
     server.handleUpgrade(request, socket, head, (connection) => {
       incoming.add(connection);
+      const address = request.headers['x-flotilla-address'];
+      if (
+        typeof address === 'string' &&
+        /^[\w.:[\]-]+$/.test(address) &&
+        URL.canParse(`ws://${address}`)
+      )
+        options.onIntroduced?.(from, address);
       // NOTE: twice as long as on the other side, which sends the heartbeats.
       const heard = endWhenSilent(
         connection,
@@ -254,7 +264,7 @@ class Dialler {
     const outgoing = peer?.lanes.get(lane);
     if (peer === undefined || outgoing === undefined || outgoing.socket !== null || this.#isClosed)
       return;
-    const { security, clusterKey, memberId, clock, onLost } = this.#options;
+    const { security, clusterKey, memberId, address = '', clock, onLost } = this.#options;
     const socket = new WebSocket(`${security === null ? 'ws' : 'wss'}://${peer.address}${peerPath}`, {
       perMessageDeflate: false,
       maxPayload: 1024,
@@ -263,6 +273,7 @@ class Dialler {
       headers: {
         'x-flotilla-cluster': clusterKey,
         'x-flotilla-member': memberId,
+        'x-flotilla-address': address,
         'x-flotilla-lane': lane,
       },
       ...(security === null ? {} : security.client),

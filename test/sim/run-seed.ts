@@ -165,6 +165,7 @@ class Run {
         isEncrypted,
         isSmall,
         address: isFirst ? '' : id,
+        knownPeers: network.invitation(voters),
         chunkBytes,
         mutations: options.hostMutations ?? new Set(),
         raftMutations: options.raftMutations ?? new Set(),

@@ -1,4 +1,5 @@
 import { elections } from './scenarios/elections.ts';
+import { growth } from './scenarios/growth.ts';
 import { keys } from './scenarios/keys.ts';
 import { members } from './scenarios/members.ts';
 import type { Scenario } from './scenarios/scenario.ts';
@@ -12,6 +13,7 @@ export const scenarios: readonly Scenario[] = [
   ...elections,
   ...writes,
   ...members,
+  ...growth,
   ...versions,
   ...snapshots,
   ...transfers,

@@ -6,6 +6,7 @@ import type { Random } from '../../src/base/random.ts';
 import type { Change } from '../../src/model/transaction.ts';
 import { openKeys } from '../../src/manager/store/key-file.ts';
 import { KeyRotation } from '../../src/manager/store/key-rotation.ts';
+import type { Envelope } from '../../src/manager/store/member-messages.ts';
 import { StoreMember } from '../../src/manager/store/store-member.ts';
 import { recoverState } from '../../src/manager/store/recover-state.ts';
 import { plainKeys } from '../../src/manager/store/seal.ts';
@@ -43,6 +44,8 @@ export type SimMemberOptions = {
   readonly isEncrypted: boolean;
   readonly isSmall: boolean;
   readonly address: string;
+  /** The addresses in its invitation. */
+  readonly knownPeers: ReadonlyMap<string, string>;
   readonly chunkBytes: number;
   readonly mutations: HostMutations;
   readonly raftMutations: ReadonlySet<RaftMutation>;
@@ -101,6 +104,8 @@ export class SimMember {
   rotation: KeyRotation | null = null;
   /** The version that it runs from the next start on. */
   featureLevel = 1;
+  /** The address that it announces from the next start on. Without one, the others reach it under its ID. */
+  address: string;
   /** The error of its wall clock. */
   wallOffsetMs = 0;
   /** The speed of its clock, since when, and its value at that time. */
@@ -117,6 +122,7 @@ export class SimMember {
 
   constructor(options: SimMemberOptions) {
     this.options = options;
+    this.address = options.address;
   }
 
   get id(): string {
@@ -172,6 +178,9 @@ export class SimMember {
       oracles.sameState(this.id, recovered.state, 'recovered');
       const logRunner = this.#runner(logStorage, life, this.lanes.log);
       const bulkRunner = isSmall ? logRunner : this.#runner(bulkStorage, life, this.lanes.bulk);
+      let peers: ReadonlyMap<string, string> = new Map();
+      const isOpen = (id: string): boolean =>
+        peers.has(id) && peers.get(id) === network.addresses.get(id);
       const node: StoreMember = new StoreMember(
         {
           clock: {
@@ -186,9 +195,11 @@ export class SimMember {
           logRunner,
           bulkRunner,
           transport: {
-            send: (envelope, lane) => network.send(envelope, lane),
-            setPeers: () => undefined,
-            isOpen: () => true,
+            send: (envelope, lane) => {
+              if (isOpen(envelope.to)) network.send(envelope, lane);
+            },
+            setPeers: (next) => void (peers = next),
+            isOpen,
             close: () => undefined,
           },
           onFatal: (error) => this.#died(life, error),
@@ -211,10 +222,10 @@ export class SimMember {
         {
           memberId: this.id,
           clusterId,
-          address: this.options.address,
+          address: this.address,
           featureLevel: this.featureLevel,
           entryLevel,
-          knownPeers: new Map(),
+          knownPeers: this.options.knownPeers,
           limits,
           recovered,
           mutations: this.options.mutations,
@@ -243,9 +254,18 @@ export class SimMember {
               mutations: this.options.mutations,
             });
       this.state = 'up';
+      network.addresses.set(this.id, this.address || this.id);
+      const introduced = new Map<string, string>();
+      const receive = (envelope: Envelope): void => {
+        const address = network.addresses.get(envelope.from) ?? '';
+        if (network.hasIntroductions && introduced.get(envelope.from) !== address)
+          node.peerIntroduced(envelope.from, address);
+        introduced.set(envelope.from, address);
+        node.receive(envelope);
+      };
       network.attach(
         this.id,
-        (envelope) => this.#schedule(life, 0, () => node.receive(envelope), false),
+        (envelope) => this.#schedule(life, 0, () => receive(envelope), false),
         (other) => this.#schedule(life, 0, () => node.peerLost(other), false),
       );
       this.options.trace?.(

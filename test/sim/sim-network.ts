@@ -31,6 +31,12 @@ export class SimNetwork {
   readonly cut: Set<string> = new Set();
   readonly #receivers: Map<string, (envelope: Envelope) => void> = new Map();
   readonly #lost: Map<string, (other: string) => void> = new Map();
+  /** Where each member listens. */
+  readonly addresses: Map<string, string> = new Map();
+  /** Whether members tell their address when they connect, which those of version 0.3.0 don't. */
+  hasIntroductions = true;
+  /** Selects messages that never arrive. */
+  isLost: ((envelope: Envelope) => boolean) | null = null;
   sentCount = 0;
   /**
    * The time that a chunk of a snapshot takes on the only slow link, which transfers them one after the
@@ -45,6 +51,11 @@ export class SimNetwork {
     this.#scheduler = scheduler;
     this.#random = random;
     this.faults = faults;
+  }
+
+  /** The addresses that a new member knows: those of the first members, and of all that have started so far. */
+  invitation(firstVoters: readonly string[]): ReadonlyMap<string, string> {
+    return new Map([...firstVoters.map((id) => [id, id] as const), ...this.addresses]);
   }
 
   attach(member: string, receive: (envelope: Envelope) => void, lost: (other: string) => void): void {
@@ -71,6 +82,7 @@ export class SimNetwork {
     const { faults } = this;
     const random = this.#random;
     if (this.cut.has(`${envelope.from}>${envelope.to}`) || random.float() < faults.dropRate) return;
+    if (this.isLost?.(envelope) === true) return;
     let sent = envelope;
     if (faults.isEncoded || envelope.message.kind === 'snapshot-chunk') {
       const bytes = encodeEnvelope(envelope);

@@ -68,6 +68,7 @@ export class SimWorld {
         isEncrypted,
         isSmall: false,
         address: '',
+        knownPeers: this.network.invitation(voters),
         chunkBytes: has('host-snapshot-in-one-message') ? 1 << 30 : 4096,
         mutations: options.hostMutations ?? new Set(),
         raftMutations: options.raftMutations ?? new Set(),
@@ -77,9 +78,10 @@ export class SimWorld {
     for (const id of voters) this.start(id);
   }
 
-  start(id: string): SimMember {
+  start(id: string, featureLevel?: number): SimMember {
     const member = this.members.get(id) ?? this.#make(id);
     this.members.set(id, member);
+    member.featureLevel = featureLevel ?? member.featureLevel;
     member.start();
     return member;
   }

@@ -6,7 +6,7 @@ import { refusedResponse } from './member-messages.ts';
 import type { MemberContext } from './member-types.ts';
 import { atRisk, refused, storeClosed } from './membership-errors.ts';
 import { planMemberChange, singleChange } from './membership-plan.ts';
-import { featureLevelFirst } from './store-state.ts';
+import { appliedIndex, featureLevelFirst } from './store-state.ts';
 
 type Respond = (response: CallResponse) => void;
 type Waiting = { readonly index: number; readonly term: number; readonly respond: Respond };
@@ -45,6 +45,8 @@ export class Membership {
   #handed: { readonly call: MemberCall; readonly respond: Respond; readonly deadlineMs: number }[] = [];
   /** When each member was last heard from. */
   readonly #heardMs: Map<MemberId, number> = new Map();
+  /** For each learner, an index at which it is a member. It gets no vote before it has acknowledged that entry. */
+  #learnerSince: ReadonlyMap<MemberId, number> = new Map();
   #isAnnouncing = false;
   #isStopped = false;
 
@@ -125,6 +127,7 @@ export class Membership {
 
   /** A membership change was applied. */
   applied(index: number, term: number): void {
+    this.#noteLearners();
     const due = this.#waiting.filter((one) => one.index <= index);
     this.#waiting = this.#waiting.filter((one) => one.index > index);
     for (const one of due) {
@@ -142,7 +145,15 @@ export class Membership {
     }
   }
 
+  #noteLearners(): void {
+    const state = this.#member.state();
+    this.#learnerSince = new Map(
+      state.conf.learners.map((id) => [id, this.#learnerSince.get(id) ?? appliedIndex(state)]),
+    );
+  }
+
   leaderChanged(): void {
+    this.#noteLearners();
     if (this.#member.softState().isLeading) this.#member.env.soon(() => this.#announce());
     if (this.#member.softState().role === 'leader') return;
     if (this.#member.softState().leader !== null) {
@@ -435,7 +446,8 @@ export class Membership {
   #isCaughtUp(member: MemberStatus, lastIndex: number): boolean {
     const { promoteEntriesMax } = this.#member.options.limits;
     const isBehind = member.state === 'snapshot' || lastIndex - member.match > promoteEntriesMax;
-    return !isBehind && this.isActive(member.member);
+    const hasJoined = member.match >= (this.#learnerSince.get(member.member) ?? 1);
+    return hasJoined && !isBehind && this.isActive(member.member);
   }
 
   #promoteOne(): void {

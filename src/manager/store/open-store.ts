@@ -116,6 +116,8 @@ export async function openStore(options: OpenStoreOptions): Promise<OpenedStore>
         ? emptyTransport
         : await options.connect({
             identity,
+            address: options.address,
+            introduced: (member, address) => node?.peerIntroduced(member, address),
             receive: (envelope) => node?.receive(envelope),
             lost: (member) => node?.peerLost(member),
           });

@@ -121,6 +121,8 @@ export class OpenedStore implements ManagerStore {
   readonly heardMs = (memberId: MemberId): number | null =>
     this.#options.node.membership.heardMs(memberId);
 
+  readonly isConnected = (memberId: MemberId): boolean => this.#options.node.isConnected(memberId);
+
   readonly status = (): StoreStatus => {
     const { node, identity, rotation } = this.#options;
     const core = node.core.status();

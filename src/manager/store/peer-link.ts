@@ -13,6 +13,8 @@ import { decodeEnvelope, encodeEnvelope } from './message-codec.ts';
 /** Creates the transport of one member; `lost` is called when a connection to another member breaks. */
 export type ConnectPeers = (self: {
   readonly identity: Identity;
+  readonly address: string;
+  readonly introduced: (member: MemberId, address: string) => void;
   readonly receive: (envelope: Envelope) => void;
   readonly lost: (member: MemberId) => void;
 }) => Promise<PeerTransport>;
@@ -24,11 +26,13 @@ export function wsPeers(options: {
   readonly clock: Clock;
   readonly log: Log;
 }): ConnectPeers {
-  return async ({ identity, receive, lost }) => {
+  return async ({ identity, address, introduced, receive, lost }) => {
     const frames = await openPeerTransport({
       ...options,
       memberId: identity.memberId,
       clusterKey: clusterKey(identity),
+      address,
+      onIntroduced: introduced,
       onLost: lost,
       onFrame: (from, frame) => {
         const envelope = readFrame(from, frame, options.log);

@@ -41,6 +41,7 @@ export class StoreMember {
   readonly #spare: SpareSegment;
   readonly #ready: ReadyHandler;
   readonly #current: CurrentState;
+  readonly #addresses: AddressBook;
   readonly proposals: Proposals;
   readonly reads: Reads;
   readonly membership: Membership;
@@ -95,6 +96,7 @@ export class StoreMember {
     };
     this.#context = context;
     const addresses = new AddressBook(options.memberId, options.knownPeers);
+    this.#addresses = addresses;
     this.#spare = new SpareSegment(context);
     this.#persister = new Persister({
       runner: env.logRunner,
@@ -272,7 +274,18 @@ export class StoreMember {
   isReachable(member: MemberId): boolean {
     return this.leadership.isLeader
       ? this.membership.isActive(member) && !this.#leaderless.has(member)
-      : this.#context.env.transport.isOpen(member);
+      : this.isConnected(member);
+  }
+
+  isConnected(member: MemberId): boolean {
+    return this.#context.env.transport.isOpen(member);
+  }
+
+  /** A member has connected, and told its address. */
+  peerIntroduced(member: MemberId, address: string): void {
+    if (this.#isStopped) return;
+    this.#addresses.introduce(member, address);
+    this.#context.env.transport.setPeers(this.#addresses.of(this.state));
   }
 
   /** The connection to a member was lost: entries that were sent ahead may be lost. */

@@ -49,6 +49,8 @@ export type ClusterStore = {
   /** When another member was last heard from, monotonic; null if never. */
   readonly heardMs: (memberId: string) => number | null;
   readonly status: () => StoreStatus;
+  /** Whether a member's port has accepted a connection of this one. Only the embedded store has such connections. */
+  readonly isConnected?: (memberId: string) => boolean;
   /** Transfers the leadership if possible, then stops and releases all resources. */
   readonly close: () => Promise<void>;
 };

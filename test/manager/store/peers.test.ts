@@ -214,3 +214,16 @@ describe('the listener of a member', () => {
     expect(await knock(port, good)).toBe('closed 1009');
   });
 });
+
+test('a new member answers a leader whose address is missing in its invitation', async () => {
+  const [first = expect.unreachable()] = await cluster(1);
+  const port = await freePort();
+  await first.changeMembers({
+    kind: 'join',
+    memberId: 'm2',
+    address: `${ownHost}:${port}`,
+    featureLevel: featureLevelOwn,
+  });
+  await open('m2', port, { kind: 'join', identity: { ...first.invite('m2'), knownPeers: [] } });
+  await until('two voters', () => first.status().members.every((one) => one.role === 'voter'));
+});
