@@ -374,6 +374,13 @@ test('a silent manager is no problem while it restarts', () => {
     revision: world.view.revision + 1,
     changes,
   }).view;
-  const after = (ms: number) => kinds(world, { silentMembers: ['m'], nowMs: stoppedMs + ms });
+  const after = (ms: number) => kinds(world, { silentMembers: [{ id: 'm' }], nowMs: stoppedMs + ms });
   expect([after(5000), after(30_000)]).toEqual([[], ['warning manager-unreachable']]);
+  const fixOf = (isConnected?: boolean) =>
+    problemsOf(world, {
+      silentMembers: [{ id: 'm', address: 'a:2400', isConnected }],
+      nowMs: stoppedMs + 30_000,
+    })[0].fix;
+  expect(fixOf(false)).toMatch(/a:2400 .* port/);
+  expect(fixOf(true) + fixOf()).not.toContain('port');
 });

@@ -20,8 +20,13 @@ export type Facts = Now & {
   /** By application: why the leader keeps failing to poll its repository. */
   readonly pollErrors: ReadonlyMap<string, string>;
   readonly hasQuorum: boolean;
-  /** The member IDs of the managers that the leader can't reach. */
-  readonly silentMembers: readonly string[];
+  /** The members of the store that don't answer the leader. */
+  readonly silentMembers: readonly {
+    readonly id: string;
+    readonly address: string | null;
+    /** Whether the leader has a connection to it; undefined with etcd, where it needs none. */
+    readonly isConnected: boolean | undefined;
+  }[];
   /** By host. */
   readonly certificates: ReadonlyMap<string, CertificateStatus>;
 };

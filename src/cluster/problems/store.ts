@@ -18,12 +18,13 @@ export function* lostQuorum({ hasQuorum }: Facts): Iterable<Finding> {
 
 /** A manager whose node is up can still be cut off from the store. One that restarts has announced that. */
 export function* silentManagers({ view, silentMembers, nowMs }: Facts): Iterable<Finding> {
-  for (const node of allOf(view, 'node'))
+  for (const node of allOf(view, 'node')) {
+    const member = silentMembers.find((one) => one.id === node.memberId);
     if (
       node.role === 'manager' &&
       node.status === 'ready' &&
       nowMs - (node.stoppedMs ?? -Infinity) >= restartGraceMs &&
-      silentMembers.includes(node.memberId ?? '')
+      member !== undefined
     )
       yield {
         kind: 'manager-unreachable',
@@ -31,9 +32,28 @@ export function* silentManagers({ view, silentMembers, nowMs }: Facts): Iterable
         severity: 'warning',
         title: 'Unreachable',
         subject: nodeSubject(node),
-        cause: `the leader can't reach the store of the manager ${node.hostname}`,
-        fix: `open port 2377/tcp of ${node.hostname} for the other managers, and check \`flotilla store status\``,
+        ...explainSilence(node.hostname, member),
       };
+  }
+}
+
+function explainSilence(
+  hostname: string,
+  { address, isConnected }: Facts['silentMembers'][number],
+): Pick<Finding, 'cause' | 'fix'> {
+  if (isConnected === false)
+    return {
+      cause: `the leader can't reach the store of the manager ${hostname}`,
+      fix: `check that ${address} is an address of ${hostname}, and open that TCP port for the other managers`,
+    };
+  return {
+    cause: isConnected
+      ? `the leader is connected to the manager ${hostname}, but its store does not answer`
+      : `the manager ${hostname} has no contact with etcd`,
+    fix:
+      `on ${hostname}, read \`flotilla store status\` and the daemon's log; ` +
+      'upgrade it if `flotilla node ls` shows an older version',
+  };
 }
 
 /** The first has a finder of its own, and the second is only advice. */

@@ -7,7 +7,7 @@ import type { ClusterStore } from '../store/store.ts';
 
 /** Adds what this manager's store knows to the other facts, and finds the problems. */
 export function problemsOfStore(
-  store: Pick<ClusterStore, 'view' | 'status'>,
+  store: Pick<ClusterStore, 'view' | 'status' | 'isConnected'>,
   facts: Pick<Facts, 'nowMs' | 'reports' | 'proxyErrors' | 'pollErrors'>,
   before: readonly ClusterProblem[],
 ): ClusterProblem[] {
@@ -21,7 +21,11 @@ export function problemsOfStore(
       view,
       nextTime,
       hasQuorum: leadership.leaderId !== null,
-      silentMembers: silent.map((one) => one.id),
+      silentMembers: silent.map(({ id, address }) => ({
+        id,
+        address,
+        isConnected: store.isConnected?.(id),
+      })),
       certificates: certificateStatuses(view, facts.nowMs),
     },
     before,
