@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the package that over-ssh.sh has put beside it, and removes that directory. The files beside it say what for:
 #   to upgrade a node: NODE_ID, and NODE_UNLOCK_KEY for a manager with autolock
-#   to add a node:     NODE_TOKEN, NODE_MANAGER, and optionally NODE_ADDRESS
+#   to add a node:     NODE_TOKEN, NODE_MANAGER, and optionally NODE_ADDRESS and the package's NODE_VERSION
 set -eu
 here=${0%/*}
 case $here in /var/tmp/flotilla.*) ;; *) echo "only over-ssh.sh runs this" >&2 && exit 1 ;; esac
@@ -12,6 +12,11 @@ unpacked=
 fail() {
   echo "$(uname -n): $*" >&2
   exit 1
+}
+join_with() {
+  address=$(cat "$here/NODE_ADDRESS")
+  "$1" swarm join --token "$(cat "$here/NODE_TOKEN")" ${address:+"--advertise-addr=$address"} \
+    "$(cat "$here/NODE_MANAGER")"
 }
 
 if [ "$(id -u)" != 0 ]; then
@@ -27,7 +32,14 @@ if [ -s "$here/NODE_ID" ]; then
   [ "$id" = "$(cat "$here/NODE_ID")" ] || fail "this machine is not node $(cat "$here/NODE_ID")"
 elif command -v flotilla >/dev/null; then
   state=$(flotilla info --format '{{.Swarm.LocalNodeState}}') || fail "Flotilla is installed here, but does not answer"
-  [ "$state" = inactive ] || fail "this machine is already part of a swarm; to leave it, run there: flotilla swarm leave"
+  if [ "$state" != inactive ]; then
+    version=$(cat "$here/NODE_VERSION")
+    [ -z "$version" ] || [ "$version" = "$(flotilla info --format '{{.ServerVersion}}')" ] ||
+      fail "this machine is already part of a swarm; to leave it, run there: flotilla swarm leave"
+    # An earlier attempt may have come this far. The command refuses another swarm, role or address.
+    join_with flotilla
+    exit
+  fi
 fi
 
 flotilla=/opt/flotilla/bin/flotilla
@@ -52,8 +64,7 @@ else
 fi
 
 if [ -s "$here/NODE_TOKEN" ]; then
-  address=$(cat "$here/NODE_ADDRESS")
-  $flotilla swarm join --token "$(cat "$here/NODE_TOKEN")" ${address:+"--advertise-addr=$address"} "$(cat "$here/NODE_MANAGER")"
+  join_with $flotilla
 elif [ -s "$here/NODE_UNLOCK_KEY" ]; then
   $flotilla swarm unlock <"$here/NODE_UNLOCK_KEY"
 fi

@@ -14,7 +14,7 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 
 cp "$home/packaging/on-node.sh" "$work"
-for name in NODE_ID NODE_UNLOCK_KEY NODE_TOKEN NODE_MANAGER NODE_ADDRESS; do
+for name in NODE_ID NODE_UNLOCK_KEY NODE_TOKEN NODE_MANAGER NODE_ADDRESS NODE_VERSION; do
   printenv $name >"$work/$name" || true
   unset $name
 done

@@ -3,9 +3,11 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import type { Secret } from '../base/secret.ts';
-import { openStore } from '../manager/store/open-store.ts';
+import { openStore, type OpenStoreOptions } from '../manager/store/open-store.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
 import { wsPeers } from '../manager/store/peer-link.ts';
+import { whenReplayed } from '../manager/store/replayed.ts';
+import { setAsideForRejoin } from '../manager/store/ops/recover.ts';
 import { clusterLimits, laptopLimits } from '../manager/store/store-limits.ts';
 import { peerSecurity } from '../membership/managers.ts';
 import { type OwnMembership, storeDirOf } from '../membership/membership.ts';
@@ -31,7 +33,7 @@ export function openNodeStore(options: NodeStoreOptions): Promise<ManagerStore> 
   const now = cluster?.membership.now ?? null;
   const dir = storeDirOf(rootDir, now);
   if (cluster === null || now === null)
-    return openStore({
+    return openAlone({
       ...rest,
       dir,
       limits: laptopLimits,
@@ -50,4 +52,21 @@ export function openNodeStore(options: NodeStoreOptions): Promise<ManagerStore> 
     connect: wsPeers({ listen: cluster.listener, security, clock: rest.clock, log: rest.log }),
     isSmall: false,
   });
+}
+
+/**
+ * Up to version 0.3.0, a manager that left before it had caught up kept its part of the cluster's log. It is no member
+ * there, so it could never change anything. Such a store is set aside.
+ */
+async function openAlone(options: OpenStoreOptions): Promise<ManagerStore> {
+  const store = await openStore(options);
+  const { memberId, firstVoters } = store.identity();
+  if (firstVoters.includes(memberId)) return store;
+  const { commitIndex } = store.status();
+  await whenReplayed(store, options.clock);
+  if (store.view().revision < commitIndex || store.addresses().some((one) => one.id === memberId))
+    return store;
+  await store.close();
+  options.log.warn('cluster.failed-join-set-aside', { dir: setAsideForRejoin(options.dir) });
+  return openStore(options);
 }

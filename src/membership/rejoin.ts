@@ -1,5 +1,5 @@
 import { readmitNode } from '../api/membership.ts';
-import { AppError } from '../base/app-error.ts';
+import { AppError, isAppError } from '../base/app-error.ts';
 import type { Authority } from '../model/assignment.ts';
 import { featureLevelOwn } from '../manager/store/store-state.ts';
 import { createKeyPair } from '../trust/certificate.ts';
@@ -12,23 +12,30 @@ import { accessIn, type Membership, ownStores } from './membership.ts';
 /**
  * Asks the manager of a restored cluster to take this node back, with its ID and its containers. The token does what
  * certificates may not be able to: they may have expired, or be from a CA that is newer than the backup.
+ * Out: null if the join is only repeated: the node is a member with this role and these addresses.
  * Errors: DAEMON_IN_CLUSTER if the token is for another cluster; those of `askToJoin` and `decideReturn`.
  */
 export async function askToReturn(
   now: Membership,
   follows: Authority | null,
   options: Omit<JoinOptions, 'hostSubnets'>,
-): Promise<Membership> {
+): Promise<Membership | null> {
   const { hostname, listenAddress, advertiseAddress, clock } = options;
   const token = parseToken(options.token);
   const { nodeId, clusterId } = now.identity;
   const { incarnation = 0, revision = 0 } = follows ?? {};
   const { publicKey, privateKey } = createKeyPair();
+  const hasJoined = now.identity.role === 'worker' || now.store !== null;
+  const isRepeated =
+    hasJoined &&
+    token.role === now.identity.role &&
+    advertiseAddress === now.advertiseAddress &&
+    listenAddress === now.listenAddress;
   const ask = async (address: string) => {
     const ca = await caAt(address, token, clock);
     if (ca.clusterId !== clusterId) throw inCluster();
     const credentials = { ...now.credentials, ca: ca.certificate };
-    return managerClient(address, { clusterId, credentials }).call(readmitNode, {
+    const asked = managerClient(address, { clusterId, credentials }).call(readmitNode, {
       body: {
         tokenId: token.id,
         secret: token.secret.reveal(),
@@ -41,8 +48,13 @@ export async function askToReturn(
         follows: { incarnation, revision },
       },
     });
+    return asked.catch((error: unknown) => {
+      if (isRepeated && isAppError(error, 'DAEMON_IN_CLUSTER')) return null;
+      throw error;
+    });
   };
   const admitted = await askLeader({ managers: () => options.managers, clock, ask, nextIf: 'lost' });
+  if (admitted === null) return null;
   const { role, certificate, ca, managers, store } = admitted;
   return {
     identity: { clusterId, nodeId, role, memberId: store?.memberId ?? null },

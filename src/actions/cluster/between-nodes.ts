@@ -15,7 +15,7 @@ import {
   sendHeartbeat,
   takeRole,
 } from '../../api/membership.ts';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { Secret } from '../../base/secret.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { SharedWork } from '../../base/shared-work.ts';
@@ -47,6 +47,7 @@ export const betweenNodeActions: readonly Action[] = [
         refuseOverlaps(context.queries.all('network'), { hostname, hostSubnets });
       },
     });
+    if (admitted.identity.role === 'manager') await removeFailedJoins(context, body);
     return welcome(context, admitted, body);
   }),
   managerAction(readmitNode, async (context, { body }, { peer }) => {
@@ -141,6 +142,25 @@ export const betweenNodeActions: readonly Action[] = [
 
 /** NOTE: a hostile worker could keep the leader busy with many copies of the same image. */
 const copies = new SharedWork<void, never>();
+
+/** Removes what earlier attempts of this machine have left: a member that never got its vote, and its node. */
+async function removeFailedJoins(
+  { store, queries, control, clock }: ManagerContext,
+  { hostname, address }: { readonly hostname: string; readonly address: string },
+): Promise<void> {
+  const learners = store
+    .status()
+    .members.filter((one) => one.role === 'learner' && one.address === address);
+  for (const { id: memberId } of learners) {
+    const node = queries.all('node').find((one) => one.memberId === memberId);
+    if (node?.hostname !== hostname) continue;
+    await changeMembers(store, { kind: 'remove', memberId }, clock);
+    await control.removeNode(node.id, { isForced: false, hasLeft: true }).catch((error: unknown) => {
+      // A node with data stays until the user lets the new node take that over.
+      if (!isAppError(error, 'CLUSTER_NODE_NEEDED')) throw error;
+    });
+  }
+}
 
 async function welcome(
   context: ManagerContext,

@@ -89,7 +89,10 @@ export const swarmActions: readonly Action[] = [
         clock: context.clock,
         ...keptAddresses(body, membership.now),
       };
-      await membership.update(await askToReturn(membership.now, daemon.follows(), asking));
+      const returned = await askToReturn(membership.now, daemon.follows(), asking);
+      if (returned !== null) await membership.update(returned);
+      else if (lacksStore(context, membership.now)) throw inCluster();
+      else caller.warn('this node is already part of this swarm, and only connects to it again');
       restartAfter(caller, daemon);
       return { nodeId: facts.nodeId, role: membership.now.identity.role };
     }
@@ -166,10 +169,20 @@ function etcdStatus(etcd: NonNullable<Context['etcd']>): Partial<SwarmStatus> {
   return { etcdUrl: etcd.url, ...(problem && { isReady: false, storeProblem: problem.message }) };
 }
 
-/** Whether this node is one of several managers. One that waits for etcd goes by their last known addresses. */
+/**
+ * Whether another manager has a vote. A new manager's store may not list that manager itself yet. One that waits for
+ * etcd goes by the last known addresses.
+ */
 function hasOtherManagers({ manager, etcd }: Context, now: Membership): boolean {
-  if (manager !== null) return manager.store.addresses().length > 1;
+  if (manager !== null) {
+    const { members, memberId } = manager.store.status();
+    return members.some((one) => one.role === 'voter' && one.id !== memberId);
+  }
   return etcd !== undefined && now.managers.some((one) => one !== now.advertiseAddress);
+}
+
+function lacksStore({ manager, etcd }: Context, { identity }: Membership): boolean {
+  return identity.role === 'manager' && manager === null && etcd === undefined;
 }
 
 /** A new manager gets its vote when it has caught up, unless the store has enough voters. */
@@ -188,11 +201,13 @@ async function leaveManagers({ store }: ManagerParts, clock: Clock): Promise<voi
 
 /** The last manager keeps the state and its applications, and continues as a single node. */
 async function continueAlone(
-  { store, admission, queries, etcd, daemon }: ManagerContext,
+  { store, admission, queries, etcd, daemon, clock }: ManagerContext,
   own: OwnMembership,
   caller: Caller,
 ): Promise<void> {
   if (queries.all('cluster')[0]?.tuning !== undefined) await admission.update({ tuning: null });
+  for (const { id, role } of store.status().members)
+    if (role === 'learner') await changeMembers(store, { kind: 'remove', memberId: id }, clock);
   const leave = async (movesStore: boolean): Promise<void> => {
     if (movesStore) await store.close();
     await own.continueAlone({ movesStore });

@@ -72,3 +72,15 @@ export async function ok(machine: Machine, script: string): Promise<string> {
     `${machine.name}: ${script} ended with ${code}\n${stdout}\n${stderr}\n${machine.log(10)}`,
   );
 }
+
+/** An sshd with a user who may use sudo. Both pass on the variables that tell the machines of a lab apart. */
+export async function serveSsh(machine: Machine, key: string): Promise<void> {
+  await ok(
+    machine,
+    `useradd --password '*' --home-dir / admin
+    printf 'Defaults env_keep += "FLOTILLA_*"\\nadmin ALL=NOPASSWD: ALL\\n' >/etc/sudoers.d/admin
+    mkdir -p /run/sshd; cp ${key}.pub /etc/ssh/keys
+    /usr/sbin/sshd -f /dev/null -h ${key} -o AuthorizedKeysFile=/etc/ssh/keys \
+      -o "SetEnv=$(env | grep ^FLOTILLA_ | tr '\\n' ' ')" </dev/null >/dev/null 2>&1`,
+  );
+}

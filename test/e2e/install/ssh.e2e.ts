@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { programVersion } from '../../../src/base/version.ts';
 import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
-import { checkout, giveOwnSystem, makePackage, ok, sh } from './packages.ts';
+import { checkout, giveOwnSystem, makePackage, ok, serveSsh, sh } from './packages.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'ssh-'));
 const key = join(dir, 'key');
@@ -17,25 +17,13 @@ let third: Machine;
 let tarball: string;
 let deb: string;
 
-/** An sshd with a user who may use sudo. Both pass on the variables that tell the machines of a lab apart. */
-async function serveSsh(machine: Machine): Promise<void> {
-  await ok(
-    machine,
-    `useradd --password '*' --home-dir / admin
-    printf 'Defaults env_keep += "FLOTILLA_*"\\nadmin ALL=NOPASSWD: ALL\\n' >/etc/sudoers.d/admin
-    mkdir -p /run/sshd; cp ${key}.pub /etc/ssh/keys
-    /usr/sbin/sshd -f /dev/null -h ${key} -o AuthorizedKeysFile=/etc/ssh/keys \
-      -o "SetEnv=$(env | grep ^FLOTILLA_ | tr '\\n' ' ')" </dev/null >/dev/null 2>&1`,
-  );
-}
-
 beforeAll(async () => {
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   writeFileSync(join(dir, 'known'), `* ${readFileSync(`${key}.pub`, 'utf8')}`);
   lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
   [first, second, third] = lab.machines as [Machine, Machine, Machine];
   for (const machine of lab.machines) giveOwnSystem(machine);
-  await Promise.all([serveSsh(second), serveSsh(third)]);
+  await Promise.all([serveSsh(second, key), serveSsh(third, key)]);
   [tarball, deb] = await Promise.all([
     makePackage(dir, 'tar', '99.0.0'),
     makePackage(dir, 'deb', '99.1.0'),
@@ -61,6 +49,15 @@ test('node add installs and joins a machine, as root or with sudo', async () => 
   expect(
     await ok(second, "find /var/tmp /opt -maxdepth 1 -name 'flotilla.*' -newer /etc/ssh/keys"),
   ).toBe('');
+}, 300_000);
+
+test('node add can be repeated, but not with another role', async () => {
+  const ids = await ok(first, 'flotilla node ls -q');
+  await ok(first, `flotilla node add ${ssh} root@node3`);
+  expect((await sh(first, `flotilla node add ${ssh} admin@node2`)).stderr).toContain(
+    'DAEMON_IN_CLUSTER',
+  );
+  expect(await ok(first, 'flotilla node ls -q')).toBe(ids);
 }, 300_000);
 
 test('a node of a cluster is refused before anything is installed, and so is a file that is no package', async () => {

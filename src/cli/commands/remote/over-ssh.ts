@@ -49,7 +49,8 @@ async function runAdd(
 ): Promise<void> {
   if (!/^[^\s-]\S*$/.test(destination)) throw usage(`"${destination}" is not [USER@]HOST`);
   const file = text(options['package']);
-  const path = file === null ? '' : (await readPackage(absolutePath(file, context.cwd))).path;
+  const given = file === null ? null : await readPackage(absolutePath(file, context.cwd));
+  const path = given?.path ?? '';
   const role = options['role'] === 'manager' ? 'manager' : 'worker';
   const client = await context.daemon();
   const { token, address } = await client.call(createJoinToken, { body: { role } });
@@ -58,6 +59,7 @@ async function runAdd(
     NODE_ID: undefined,
     NODE_TOKEN: token,
     NODE_MANAGER: address,
+    NODE_VERSION: given?.version,
     NODE_ADDRESS: text(options['advertiseAddr']) ?? undefined,
   });
   if (!isDone) throw failure(`${destination} was not added`, 'fix the error above, and run this again');
