@@ -69,6 +69,7 @@ test('every released setting still takes effect', () => {
       directory: 'https://ca.example.com/directory',
       email: 'ops@example.com',
       rootFile: '/etc/flotilla/ca.pem',
+      resolvers: ['192.0.2.53:53'],
     },
     metrics: { host: '192.0.2.1', port: 9381 },
     webhookListen: { host: '', port: 7390 },
@@ -77,6 +78,7 @@ test('every released setting still takes effect', () => {
       httpPort: 8080,
       httpsPort: 8443,
       trustedProxies: ['198.51.100.0/24'],
+      proxyProtocolFrom: ['203.0.113.0/24'],
       syslog: '192.0.2.2:514',
     },
     ui: {
@@ -92,6 +94,7 @@ test('every released setting still takes effect', () => {
           clientId: 'flotilla',
           clientSecretFile: '/etc/flotilla/oidc-secret',
           scopes: ['openid', 'email'],
+          emails: { 'ann@example.com': 'admin', '@example.com': 'viewer' },
           groupsClaim: 'roles',
           groups: { ops: 'admin', old: 'change', shop: { role: 'deployer', projects: ['shop'] } },
         },
@@ -100,6 +103,15 @@ test('every released setting still takes effect', () => {
   });
   expect(config.proxies.httpProxy?.reveal()).toBe('http://plain.example.com:3128');
   expect(config.proxies.httpsProxy?.reveal()).toBe('http://tls.example.com:3128');
+});
+
+test('an OpenID provider needs neither a URL of the UI nor groups', () => {
+  const oidc = {
+    issuer: 'https://id.example.com',
+    clientId: 'flotilla',
+    emails: { '@example.com': 'viewer' },
+  };
+  expect(parseConfig(JSON.stringify({ ui: { oidc } }), 'settings.json').ui).toMatchObject({ oidc });
 });
 
 test.for([
