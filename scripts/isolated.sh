@@ -5,7 +5,9 @@ set -euo pipefail
 home=$(cd "$(dirname "$0")/.." && pwd)
 if [ "$1" != --inside ]; then
   exec 8</proc/self/ns/net
-  exec unshare --net --mount --pid --mount-proc --fork --kill-child tini -- "$0" --inside "$@"
+  # If the caller is killed, so is everything in the namespaces.
+  exec setpriv --pdeathsig KILL \
+    unshare --net --mount --pid --mount-proc --fork --kill-child tini -- "$0" --inside "$@"
 fi
 shift
 
