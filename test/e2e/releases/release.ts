@@ -14,7 +14,12 @@ export type Command = {
 };
 
 /** The released commits, with the version that each reports. */
-export const releases = { '2aa70211': '0.1.0', a7724b7e: '0.1.0', '01a5c4fb': '0.2.0' } as const;
+export const releases = {
+  '2aa70211': '0.1.0',
+  a7724b7e: '0.1.0',
+  '01a5c4fb': '0.2.0',
+  '9a7bd0f6': '0.3.0',
+} as const;
 export type Release = keyof typeof releases;
 
 export type ReleaseLab = Lab & {
