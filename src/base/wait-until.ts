@@ -17,3 +17,10 @@ export async function waitUntil(
     const cancel = clock.after(msMax, finish, true);
   });
 }
+
+/** Waits for `work`, but no longer than `msMax`. */
+export async function waitAtMost(clock: Clock, msMax: number, work: Promise<unknown>): Promise<void> {
+  const late = Promise.withResolvers<void>();
+  const cancel = clock.after(msMax, late.resolve, true);
+  await Promise.race([work, late.promise]).finally(cancel);
+}

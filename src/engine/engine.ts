@@ -291,6 +291,10 @@ export type ExecOptions = {
   readonly privileged: boolean;
   /** Files of this node that take the place of its standard input and error. Its output is then discarded. */
   readonly files?: { readonly input: string; readonly errors: string };
+  /**
+   * Ends all processes of the command, without disturbing the container's PID 1. `exitCode` is then 137 within two
+   * seconds, whatever they do. A command with a signal is also ended when the engine closes.
+   */
   readonly signal?: AbortSignal;
 };
 

@@ -51,6 +51,11 @@ export function libcFunction(prototype: string): Call {
   return (...args) => (call ??= lookUp(prototype))(...args);
 }
 
+/** For a structure that points to this memory. */
+export function addressOf(memory: ArrayBufferView): bigint {
+  return ffi().address(memory);
+}
+
 /** Prepares the first call, for processes that will make many. */
 export function loadLibc(): void {
   libc();

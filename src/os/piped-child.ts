@@ -1,6 +1,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { checked, libcFunction } from './libc.ts';
+import { pipesOf } from './process-tree.ts';
 import { type Child, startChild } from './spawn.ts';
 
 const closeOnExec = 0o2000000;
@@ -12,7 +13,7 @@ const closeOnExec = 0o2000000;
 export function startPipedChild(
   argv: readonly string[],
   { hasInput }: { readonly hasInput: boolean },
-): Child {
+): Child & { readonly pipes: readonly string[] } {
   const input = hasInput ? openPipe() : null;
   const [out, err] = [openPipe(), openPipe()];
   const child = startChild(argv, { stdio: [input?.readFd ?? 'ignore', out.writeFd, err.writeFd] });
@@ -30,7 +31,14 @@ export function startPipedChild(
     });
   // NOTE: the caller may wait for the end later, or never.
   ended.catch(() => undefined);
-  return { ...child, stdin, stdout, stderr, ended };
+  return {
+    ...child,
+    stdin,
+    stdout,
+    stderr,
+    ended,
+    pipes: pipesOf(process.pid, [out.readFd, err.readFd]),
+  };
 }
 
 /** Starts a child process that reads one file, and writes its messages to another. It needs nothing of this process. */

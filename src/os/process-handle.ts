@@ -100,13 +100,15 @@ export function commandLineOf(pid: number): string[] | null {
   }
 }
 
-type ProcessStat = {
+export type ProcessStat = {
+  readonly parent: number;
+  readonly session: number;
   readonly state: string;
   readonly threads: number;
   readonly startTicks: number;
 };
 
-function readStat(pid: number): ProcessStat | null {
+export function readStat(pid: number): ProcessStat | null {
   let text: string;
   try {
     text = readFileSync(`/proc/${pid}/stat`, 'utf8');
@@ -118,6 +120,8 @@ function readStat(pid: number): ProcessStat | null {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   return {
     state: fields[0] ?? 'X',
+    parent: Number(fields[1]),
+    session: Number(fields[3]),
     threads: Number(fields[17]),
     startTicks: Number(fields[19]),
   };

@@ -8,15 +8,11 @@ import { pick, type World } from './world.ts';
 
 /** The output of a dump only carries the index, and then the word `end`. */
 const dumps: (readonly Entry[])[] = [];
-const kills = new Map<number, () => void>();
+const running = new Set<number>();
 let pidCount = 0;
 
 export function entriesOfDump(output: string): readonly Entry[] {
   return (output.endsWith(' end') ? dumps[Number.parseInt(output)] : undefined) ?? [torn];
-}
-
-export async function killTree(pid: number): Promise<void> {
-  kills.get(pid)?.();
 }
 
 export function fakeExec(machine: Machine, world: World): Containers['exec'] {
@@ -27,12 +23,14 @@ export function fakeExec(machine: Machine, world: World): Containers['exec'] {
     const [pid, containerPid] = [(pidCount += 1), engine.containers.get(id)?.pid];
     const ended = Promise.withResolvers<number>();
     const end = (code: number): void => {
-      if (kills.delete(pid)) process.handle(() => ended.resolve(code));
+      if (running.delete(pid)) process.handle(() => ended.resolve(code));
     };
-    kills.set(pid, () => end(137));
+    running.add(pid);
+    options.signal?.addEventListener('abort', () => end(137));
+    if (options.signal?.aborted === true) end(137);
     const later = (run: () => void): void =>
       void world.scheduler.after(pick(world.random, [5, 50, 400]), () =>
-        kills.has(pid) && engine.containers.get(id)?.pid === containerPid ? run() : end(137),
+        running.has(pid) && engine.containers.get(id)?.pid === containerPid ? run() : end(137),
       );
     let listener: Parameters<ExecSession['onOutput']>[0] | undefined;
     const print = (text: string): void =>

@@ -16,7 +16,6 @@ const standIns: readonly (readonly [RegExp, string])[] = [
     /\/(save-steps|restore-steps|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
     './fake-disk.ts',
   ],
-  [/\/container-command\.ts \S+\/process-tree\.ts$/, './fake-exec.ts'],
   [/\/src\/actions\/\S+ \S+\/programs\/restic\.ts$/, './fake-restic.ts'],
   [/\/src\/actions\/\S+ \S+\/(still-copies|generations|changed-files)\.ts$/, './fake-copies.ts'],
   [/\/src\/actions\/standby\/\S+ \S+\/rsync\.ts$/, './fake-copies.ts'],

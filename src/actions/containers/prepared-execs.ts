@@ -134,7 +134,7 @@ function serving(context: Context, exec: Exec): Serve {
 async function run(
   context: Context,
   exec: Exec,
-  input: Pick<ExecOptions, 'stdin' | 'signal'>,
+  { stdin, signal }: Pick<ExecOptions, 'stdin' | 'signal'>,
 ): Promise<ExecSession> {
   requireUnused(exec);
   const {
@@ -145,8 +145,11 @@ async function run(
     tty = false,
     privileged = false,
   } = exec.request;
-  const options = { id: exec.id, argv, environment, user, workingDir, tty, privileged, ...input };
+  const options = { id: exec.id, argv, environment, user, workingDir, tty, privileged, stdin };
+  // Only the first process is killed: a job that a user has started with `nohup` outlives the connection.
+  const kill = (): void => exec.session?.kill('SIGKILL');
   const end = (exitCode: number): void => {
+    signal?.removeEventListener('abort', kill);
     const request = { ...exec.request, environment: {} };
     remember(context, Object.assign(exec, { state: 'exited', session: null, request, exitCode }));
   };
@@ -154,6 +157,8 @@ async function run(
   exec.keep();
   try {
     const session = (exec.session = await context.engine.containers.exec(exec.containerId, options));
+    if (signal?.aborted === true) kill();
+    signal?.addEventListener('abort', kill);
     if (exec.request.size !== undefined)
       session.resize(exec.request.size.columns, exec.request.size.rows);
     session.exitCode.then(

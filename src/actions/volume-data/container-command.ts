@@ -4,7 +4,6 @@ import type { Engine, ExecOptions, ExecSession } from '../../engine/engine.ts';
 import type { ContainerInfo } from '../../model/container.ts';
 import { writeChunk } from '../../os/backpressure.ts';
 import { fileFacts, readPieces } from '../../os/files.ts';
-import { killTree } from '../../os/process-tree.ts';
 import { runningUsers } from './volume-users.ts';
 
 /** The commands of `--dump` and `--load`, which run in a container with the volume. */
@@ -80,7 +79,7 @@ export function runLoad(wanted: ContainerCommand, path: string): Promise<void> {
   });
 }
 
-/** All processes of the command are killed if `use` fails or the signal aborts. */
+/** All processes of the command are ended if `use` fails or the signal aborts. */
 async function inContainer<T>(
   { engine, container, command, signal, warn }: ContainerCommand,
   more: Pick<ExecOptions, 'files'>,
@@ -99,25 +98,19 @@ async function inContainer<T>(
     privileged: false,
     stdin: false,
   };
+  const failed = new AbortController();
   const session = await engine.containers.exec(container.id, {
     ...options,
     ...more,
     argv: shellArgv(command),
+    signal: AbortSignal.any([signal, failed.signal]),
   });
-  const kill = (): void =>
-    void session.started().then(() => {
-      const pid = session.pid?.() ?? null;
-      return pid === null ? undefined : killTree(pid);
-    });
-  signal.addEventListener('abort', kill);
-  if (signal.aborted) kill();
   try {
     return await use(session);
   } catch (error) {
-    kill();
+    failed.abort();
+    await Promise.allSettled([session.exitCode]);
     throw error;
-  } finally {
-    signal.removeEventListener('abort', kill);
   }
 }
 

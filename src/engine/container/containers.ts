@@ -16,6 +16,7 @@ import { openContainerFiles, packContainer } from './container-files.ts';
 import { ContainerRuns } from './container-runs.ts';
 import { checkContainerName, createContainer, restoreSecrets } from './create.ts';
 import type { EngineContext } from './engine-context.ts';
+import { ExecEndings } from './exec-endings.ts';
 import { Freezes } from './freezes.ts';
 import { openStoppedRoot } from './stopped-root.ts';
 import { keyedLock } from './keyed-lock.ts';
@@ -41,13 +42,15 @@ export class NodeContainers implements Containers {
   readonly #listeners = new Set<(event: ContainerEvent) => void>();
   readonly #names = new Set<string>();
   readonly #runs: ContainerRuns;
+  readonly #endings: ExecEndings;
   readonly #freezes: Freezes;
   readonly renewLeases: Containers['renewLeases'];
 
   private constructor(context: EngineContext, entries: Map<string, ManagedContainer>) {
     this.#context = context;
     this.#entries = entries;
-    this.#freezes = new Freezes({ context, entries, locked: this.#locked });
+    this.#endings = new ExecEndings(context);
+    this.#freezes = new Freezes({ endings: this.#endings, context, entries, locked: this.#locked });
     this.renewLeases = leasesOf(context, entries);
     this.#runs = new ContainerRuns({
       context,
@@ -77,6 +80,7 @@ export class NodeContainers implements Containers {
   readonly close = async (): Promise<void> => {
     this.#listeners.clear();
     await this.#runs.close();
+    await this.#endings.close();
     for (const one of this.#context.runtimes.all()) one.program.close();
   };
 

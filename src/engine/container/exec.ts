@@ -6,7 +6,8 @@ import { pipeChunks, type Backpressure, writeChunk } from '../../os/backpressure
 import { expectCgroupMove } from '../../os/cgroup-move.ts';
 import { withOomScoreAdj } from '../../os/oom-score.ts';
 import { startChildOnFiles, startPipedChild } from '../../os/piped-child.ts';
-import { processId, signalProcess } from '../../os/process-handle.ts';
+import { isAlive, processId, signalProcess } from '../../os/process-handle.ts';
+import { pipesOf, type Tree } from '../../os/process-tree.ts';
 import { pathExistsSync, readTextSync, removeTreeSync, replaceFileSync } from '../../os/sync-files.ts';
 import { closeRootfs, readTextInside } from '../../os/rootfs.ts';
 import { signalNumber } from '../../os/spawn.ts';
@@ -33,6 +34,11 @@ import { openRootOfProcess, requireRunning } from './require-running.ts';
 import { unmappedId } from './unmapped-id.ts';
 import { resolveUser } from './user.ts';
 
+export type StartedExec = Required<ExecSession> & {
+  /** What tells the command's processes from the others in the container. */
+  readonly traits: () => Pick<Tree, 'pipes' | 'hasFirstEnded'>;
+};
+
 /**
  * Runs a command in a running container, with the container's seccomp filter, capabilities and limits. The
  * runtime enters the namespaces; its descriptors are pipes or a pseudo-terminal.
@@ -43,7 +49,7 @@ export async function execInContainer(
   context: EngineContext,
   container: ManagedContainer,
   options: ExecOptions,
-): Promise<ExecSession> {
+): Promise<StartedExec> {
   const { layout } = context;
   const runtime = await context.runtimes.of(container.spec);
   const run = container.state.run;
@@ -80,13 +86,7 @@ export async function execInContainer(
       );
     const start = (): Session =>
       options.tty
-        ? terminalSession(
-            context.clock,
-            { name: runtime.name, argv, id: container.id },
-            files,
-            options,
-            filterOf,
-          )
+        ? terminalSession(context.clock, { name: runtime.name, argv, id: container.id }, files, filterOf)
         : pipeSession(context.clock, [...argv, container.id], files, options, filterOf);
     const session = withOomScoreAdj(container.spec.oomScoreAdj ?? context.machine.oomScoreAdj, start);
     return {
@@ -169,7 +169,7 @@ async function startedOrOver(clock: Clock, files: Files, ended: Promise<unknown>
   while (!isOver && !pathExistsSync(files.pid)) await Promise.race([over, clock.sleep(startedPollMs)]);
 }
 
-type Session = Omit<ExecSession, 'started'>;
+type Session = Omit<StartedExec, 'started' | 'pid'>;
 type FilterOf = (pass: (chunk: Uint8Array) => Backpressure) => ComplaintFilter;
 
 /**
@@ -193,8 +193,8 @@ function pipeSession(
   let notRun: NotRun | null = null;
   passOn(child.stdout, (chunk) => listener?.('stdout', chunk));
   passOn(child.stderr, filter.take);
-  const stopListening = killOnAbort({ clock, child, files }, options.signal);
   return {
+    traits: traitsFinder(child),
     onOutput: (next) => void (listener = next),
     write: (chunk) => (child.stdin === null ? undefined : writeChunk(child.stdin, chunk)),
     endInput: () => child.stdin?.end(),
@@ -205,10 +205,7 @@ function pipeSession(
         notRun = filter.end(code);
         return notRun?.exitCode ?? code;
       })
-      .finally(() => {
-        stopListening();
-        cleanUp(files);
-      }),
+      .finally(() => cleanUp(files)),
     failure: () => notRun?.error ?? null,
   };
 }
@@ -221,13 +218,7 @@ function passOn(stream: Readable | null, sink: (chunk: Uint8Array) => Backpressu
   setImmediate(() => stream.resume());
 }
 
-function terminalSession(
-  clock: Clock,
-  call: RuntimeCall,
-  files: Files,
-  options: ExecOptions,
-  filterOf: FilterOf,
-): Session {
+function terminalSession(clock: Clock, call: RuntimeCall, files: Files, filterOf: FilterOf): Session {
   const { child, takeTerminal, resize, close } = startOnTerminal(clock, call, files);
   let listener: OutputListener | null = null;
   const filter = filterOf((chunk) => listener?.('stdout', chunk));
@@ -235,8 +226,8 @@ function terminalSession(
   const terminal = startedOrOver(clock, files, child.ended).then(() => takeTerminal(filter.take));
   const write = (chunk: Uint8Array): Promise<void> =>
     terminal.then((one) => one.write(chunk)).catch(() => undefined);
-  const stopListening = killOnAbort({ clock, child, files }, options.signal);
   return {
+    traits: traitsFinder(child),
     onOutput: (next) => void (listener = next),
     write,
     // On a terminal, the end of input is a character, as if the user pressed Ctrl-D.
@@ -250,10 +241,7 @@ function terminalSession(
         notRun = filter.end(code);
         return notRun?.exitCode ?? code;
       })
-      .finally(() => {
-        stopListening();
-        cleanUp(files);
-      }),
+      .finally(() => cleanUp(files)),
     failure: () => notRun?.error ?? null,
   };
 }
@@ -289,13 +277,13 @@ async function sendLater(clock: Clock, send: () => boolean): Promise<boolean> {
   return false;
 }
 
-function killOnAbort(running: Running, signal: AbortSignal | undefined): () => void {
-  const onAbort = (): void => {
-    killProcess(running, 'SIGKILL');
-  };
-  if (signal?.aborted === true) onAbort();
-  signal?.addEventListener('abort', onAbort, { once: true });
-  return () => signal?.removeEventListener('abort', onAbort);
+function traitsFinder({ pid, pipes = [] }: Child & Partial<Pick<Tree, 'pipes'>>): StartedExec['traits'] {
+  const runtime = processId(pid);
+  // NOTE: runc gives the command pipes of its own, and copies from them.
+  return () =>
+    runtime !== null && isAlive(runtime)
+      ? { hasFirstEnded: false, pipes: [...pipes, ...pipesOf(pid)] }
+      : { hasFirstEnded: true, pipes };
 }
 
 function cleanUp(files: Files): void {

@@ -3,6 +3,7 @@ import type { Pause } from '../../os/standby/freeze.ts';
 import { pathExistsSync, removeTreeSync, replaceVolatileSync } from '../../os/sync-files.ts';
 import type { ExecOptions, ExecSession } from '../engine.ts';
 import type { EngineContext } from './engine-context.ts';
+import type { ExecEndings } from './exec-endings.ts';
 import { execInContainer } from './exec.ts';
 import type { KeyedLock } from './keyed-lock.ts';
 import { isRunning, type ManagedContainer } from './managed-container.ts';
@@ -10,6 +11,7 @@ import { isRunning, type ManagedContainer } from './managed-container.ts';
 type Parts = {
   readonly context: EngineContext;
   readonly entries: ReadonlyMap<string, ManagedContainer>;
+  readonly endings: ExecEndings;
   readonly locked: KeyedLock;
 };
 
@@ -48,7 +50,10 @@ export class Freezes {
     const forget = (): void => void this.#execs.delete(exec);
     this.#execs.add(exec);
     exec.session.then((session) => session.exitCode).then(forget, forget);
-    return exec.session;
+    const { signal } = options;
+    return signal === undefined
+      ? exec.session
+      : this.#parts.endings.endOnAbort(container, await exec.session, signal);
   }
 
   /** Holds the locks of all the containers, so that those that are stopped or paused stay so. */
