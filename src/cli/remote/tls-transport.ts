@@ -2,7 +2,8 @@ import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { AppError } from '../../base/app-error.ts';
 import { readSavedIfThere } from '../../os/files.ts';
-import { codeOf, type HttpTransport, transportOver } from '../../wire/http-client.ts';
+import { codeOf, type HttpTransport } from '../../wire/http-client.ts';
+import { transportThroughProxy } from '../../wire/proxy-passage.ts';
 import { httpsUrlOf } from './address.ts';
 import type { Remote } from './contexts.ts';
 
@@ -52,7 +53,7 @@ export async function tlsTransport({
     });
   return {
     host,
-    send: transportOver({ dial, openEvent: 'secureConnect', unreachable, lost, host: url.host }),
+    send: transportThroughProxy({ dial, openEvent: 'secureConnect', unreachable, lost, host: url.host }),
   };
 }
 

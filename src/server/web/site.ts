@@ -2,10 +2,12 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Duplex } from 'node:stream';
 import type { Dispatch } from '../../actions/dispatch.ts';
 import { apiPrefix, signIn } from '../../api/web.ts';
+import { AppError } from '../../base/app-error.ts';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../docker/errors.ts';
 import { failureOf, statusOf } from '../../wire/http-reply.ts';
 import { authorizationOf, createApiServer } from '../../wire/http-server.ts';
+import { acceptPassage, passagePath } from '../../wire/proxy-passage.ts';
 import { nativeRoutes, type VisitorOf } from '../native-routes.ts';
 import { checkOrigin, securityHeaders } from './browser-rules.ts';
 import { sendPageFile } from './page-files.ts';
@@ -78,6 +80,7 @@ class Site {
     const url = urlOf(request);
     if (url.pathname.startsWith(apiPrefix) || this.isDocker(request)) {
       this.#admit(request, request.headers[signIn.keyHeader], response);
+      refuseLostUpgrade(request);
       (await this.#apiFor(request)).emit('request', request, response);
     } else if (url.pathname.startsWith(webhookPath) && this.#options.serveWebhook !== undefined)
       await this.#options.serveWebhook(request, response);
@@ -92,7 +95,16 @@ class Site {
   async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     checkOrigin(request, this.#options.origin, this.#options.isOnAnyPort);
     const key = request.headers['sec-websocket-protocol']?.split(/, */)[1];
-    this.#admit(request, key, socket);
+    const visitor = this.#admit(request, key, socket);
+    if (request.url === passagePath) {
+      const api = await this.#apiFor(request);
+      return acceptPassage(socket, (inner, ...rest) => {
+        // The request in a passage is from whoever has opened it.
+        this.#visitors.set(inner, visitor);
+        inner.headers.authorization = request.headers.authorization;
+        api.emit('upgrade', inner, ...rest);
+      });
+    }
     if (request.headers.upgrade?.toLowerCase() !== 'websocket')
       return void (await this.#apiFor(request)).emit('upgrade', request, socket, head);
     serveTerminal({ request, socket, head }, urlOf(request), {
@@ -103,7 +115,7 @@ class Site {
     });
   }
 
-  #admit(request: IncomingMessage, key: unknown, connection: ServerResponse | Duplex): void {
+  #admit(request: IncomingMessage, key: unknown, connection: ServerResponse | Duplex): Visitor {
     const visitor = this.#signIn.require(request, key);
     this.#visitors.set(request, visitor);
     // The limit is for strangers: logs and terminals can be silent for hours.
@@ -116,6 +128,7 @@ class Site {
       );
     let cancel = watch();
     connection.once('close', () => cancel());
+    return visitor;
   }
 
   /** NOTE: only requests that were admitted reach the routes. */
@@ -149,6 +162,18 @@ class Site {
     if (this.#options.origin === null || /^\/(v1|auth|assets|hooks)\//.test(pathname)) return false;
     return request.headers.authorization !== undefined || /^\/(v\d+\.\d+\/|_ping$)/.test(pathname);
   }
+}
+
+/** Docker's client would report a failure, while its command runs anyway. */
+function refuseLostUpgrade(request: IncomingMessage): void {
+  const { connection = '', upgrade } = request.headers;
+  const isExec = /\/exec\/\w+\/start$/.test(urlOf(request).pathname);
+  if (!isExec || upgrade !== undefined || !/upgrade/i.test(connection)) return;
+  throw new AppError({
+    code: 'DAEMON_BAD_REQUEST',
+    message: "Docker's client can't run a command through the proxy in front of the daemon",
+    hint: 'use `flotilla exec`, or an address from the setting ui.url (docs/ui.md)',
+  });
 }
 
 function urlOf(request: IncomingMessage): URL {

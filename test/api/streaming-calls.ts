@@ -1,0 +1,150 @@
+import type { Operation } from '../../src/api/operation.ts';
+import { allOperations } from '../../src/api/operations.ts';
+
+/** The operations for users that send or receive a stream, by method and path. */
+export const streamingOperations: ReadonlyMap<string, Operation> = new Map(
+  allOperations
+    .filter(({ callers }) => callers === 'users')
+    .filter(
+      ({ body, response }) => response.kind !== 'message' || ['events', 'bytes'].includes(body.kind),
+    )
+    .map((one) => [`${one.method} ${one.path.slice('/v1'.length)}`, one]),
+);
+
+/** What the call of an earlier row has returned. */
+export type Earlier = (row: string) => Buffer;
+type Input = Readonly<Record<string, unknown>>;
+export type Row = readonly [input: Input | ((earlier: Earlier) => Input), outcome: RegExp];
+
+const [project, service, name] = ['shop', 'app', 'shop-app-1'];
+const shout = ['sh', '-c', 'read word; echo "$word!"'];
+const serve = `echo ready; touch /new; nc -ll -p 80 -e head -n 1 & while read word; do echo "$word!"; exit; done`;
+const plain = { image: 'busybox', network_mode: 'none', stdin_open: true, stop_grace_period: '0s' };
+const spec = { ...plain, command: ['sh', '-c', serve] };
+const deploymentOf = (services: object): object => ({
+  project: { name: project, services },
+  workingDir: '/',
+  configFiles: [],
+  serviceHashes: Object.fromEntries(Object.keys(services).map((one) => [one, 'hash'])),
+  secretData: {},
+  configData: {},
+});
+const run = { isAutoRemoved: true, hasInputOnce: true };
+const attached = { isStarted: true, isAttached: true };
+const oneOff = { ...plain, command: shout, container_name: 'one-off' };
+const orderOf = (contexts: object): object => ({
+  dockerfile: { name: 'Dockerfile', text: 'FROM scratch\nLABEL a=b' },
+  contexts,
+  references: ['built'],
+  args: {},
+  labels: {},
+});
+const archive = 'GET /containers/{name}/archive';
+const done = /"kind":"done"/;
+const shouted = /hello!.*"exitCode":0/s;
+const repository = { RESTIC_REPOSITORY: '/none', RESTIC_PASSWORD: 'none' };
+
+/**
+ * A call of each streaming operation, in an order that works, and what it returns. A connection is sent `hello`.
+ * test/e2e/ingress/streams.e2e.ts makes the calls on each way to the daemon.
+ */
+export const streamingCalls: Readonly<Record<string, Row>> = {
+  'POST /images/pull': [{ body: { images: [{ reference: 'busybox', policy: 'always' }] } }, /Pulled/],
+  'POST /projects/{project}/up': [
+    { project, body: { deployment: deploymentOf({ app: spec }), goal: 'started' } },
+    done,
+  ],
+  'GET /containers/{name}/logs': [{ name, follow: true }, /ready/],
+  'GET /containers/{name}/output': [{ name, follow: true }, /stdout/],
+  'GET /projects/{project}/logs': [{ project, follow: true }, /ready/],
+  'POST /containers/{name}/exec': [
+    { name, body: { argv: shout, stdin: true, environment: { LARGE: 'x'.repeat(100_000) } } },
+    shouted,
+  ],
+  'POST /containers/{name}/execs/{exec}/start': [
+    { name, prepared: { argv: shout, stdin: true } },
+    shouted,
+  ],
+  'POST /containers': [
+    {
+      body: {
+        container: { name: null, service: { ...plain, command: shout }, run, hasAllPorts: false },
+        ...attached,
+      },
+    },
+    shouted,
+  ],
+  'POST /projects/{project}/run': [
+    {
+      project,
+      body: {
+        deployment: { ...deploymentOf({ once: oneOff }), run: { ...run, service: 'once', of: service } },
+        ...attached,
+      },
+    },
+    shouted,
+  ],
+  'POST /containers/{name}/ports/{port}': [{ name, port: 80 }, /hello/],
+  'GET /containers/{name}/changes': [{ name }, /\/new/],
+  [archive]: [{ name, path: '/etc/passwd' }, /root:/],
+  'POST /containers/{name}/archive': [
+    (earlier) => ({ name, path: '/tmp', body: [earlier(archive)] }),
+    /^\{/,
+  ],
+  'GET /containers/{name}/export': [{ name }, /root:/],
+  'POST /containers/{name}/attach': [{ name, body: {} }, shouted],
+  'GET /containers/{name}/watch': [{ name, until: 'stopped' }, /ended/],
+  'GET /containers/{name}/exit': [{ name }, /"exitCode":0/],
+  'POST /projects/{project}/start': [{ project, body: {} }, done],
+  'POST /projects/{project}/restart': [{ project, body: {} }, done],
+  'POST /projects/{project}/services/{service}': [
+    { project, service, body: { spec: { ...spec, hostname: 'other' } } },
+    done,
+  ],
+  'POST /projects/{project}/services/{service}/rollback': [{ project, service }, done],
+  'POST /projects/{project}/services/{service}/rebalance': [{ project, service }, done],
+  'POST /projects/{project}/rollback': [{ project, body: {} }, done],
+  'POST /projects/{project}/scale': [{ project, body: { replicas: { app: 1 } } }, done],
+  'POST /projects/{project}/newer-images': [{ project, body: { services: [service] } }, /TODO/],
+  'POST /projects/{project}/source': [
+    {
+      project: 'other',
+      body: {
+        mode: 'check',
+        files: [{ path: 'compose.yaml', text: 'services: {a: {image: busybox}}' }],
+      },
+    },
+    /TODO/,
+  ],
+  'GET /projects/{project}/previous-logs': [{ project }, /ready/],
+  'POST /projects/{project}/stop': [{ project, body: {} }, done],
+  'POST /projects/{project}/rm': [{ project, body: {} }, done],
+  'POST /projects/{project}/down': [{ project, body: {} }, done],
+  'POST /builds/contexts': [(earlier) => ({ body: [earlier(archive)] }), /"id"/],
+  'POST /builds': [{ body: orderOf({}) }, /sha256:/],
+  'POST /builds/dialogue': [{ body: [{ kind: 'order', order: orderOf({}) }] }, /sha256:/],
+  'POST /images/import': [(earlier) => ({ name: 'small', body: [earlier(archive)] }), /sha256:/],
+  'GET /images/{name...}/files': [{ name: 'small' }, /root:/],
+  'GET /image-archive': [{ names: ['small'] }, /manifest\.json/],
+  'POST /image-archive': [(earlier) => ({ body: [earlier('GET /image-archive')] }), /small/],
+  'POST /images/share': [{ body: { names: ['small'] } }, /TODO/],
+  'POST /cluster-images/prune': [{ body: { nodes: [] } }, /TODO/],
+  'GET /volumes/{name}/content': [{ name: 'data', path: '/file' }, /stored/],
+  'GET /changes': [{ isEndless: true }, /^\{/],
+  'GET /events': [{ sinceMs: 0, isEndless: true }, /destroy/],
+  'GET /node-events': [{ sinceMs: 0, isEndless: true }, /destroy/],
+  'GET /audit': [{}, /"action"/],
+  'GET /ingress/logs': [{}, /^(\{|$)/],
+  // The other operations need a second node, a repository or a scanner. The error of their action has to arrive.
+  'POST /images/{name...}/push': [{ name: 'localhost/missing', body: {} }, /TODO/],
+  'GET /scans/running': [{}, /TODO/],
+  'POST /scans/sbom': [{ body: { name: 'localhost:1/missing', format: 'spdx-json' } }, /TODO/],
+  'POST /projects/{project}/backup': [{ project: 'missing', body: {} }, /TODO/],
+  'POST /projects/{project}/restore': [{ project: 'missing', body: {} }, /TODO/],
+  'POST /volumes/{name}/backup': [{ name: 'missing', body: { repository } }, /TODO/],
+  'POST /volumes/{name}/restore': [{ name: 'missing', body: { repository, node: 'missing' } }, /TODO/],
+  'POST /volumes/{name}/move': [{ name: 'missing', body: { node: 'missing' } }, /TODO/],
+  'POST /volumes/{name}/promote': [{ name: 'missing' }, /TODO/],
+  'POST /nodes/{node}/move-data': [{ node: 'missing' }, /TODO/],
+  'GET /git/{project}/log': [{ project: 'missing' }, /TODO/],
+};
