@@ -18,6 +18,7 @@ import type { OwnMembership } from '../membership/membership.ts';
 import type { SplitWatch } from '../membership/split-watch.ts';
 import type { Authority } from '../model/assignment.ts';
 import type { Principal } from '../model/access/user.ts';
+import type { NodeObjects } from '../model/assignment.ts';
 import type { IsolatedNetworks } from '../net/isolated-networks.ts';
 import type { Net } from '../net/net.ts';
 import type { NodeFacts } from '../wire/session.ts';
@@ -43,6 +44,8 @@ export type NodeParts = {
   readonly ingress: () => Promise<NodeIngress>;
   /** On a worker, they only know its own assignment. */
   readonly queries: Queries;
+  /** What this node's agent applies now. */
+  readonly assigned: () => NodeObjects;
   readonly eventLog: EventLog;
   readonly audit: Audit;
   readonly usage: { readonly of: (containerId: string) => UsageSample[] };
@@ -58,7 +61,7 @@ export type NodeParts = {
   /** Both are null outside of a cluster. */
   readonly membership: OwnMembership | null;
   readonly links: Links | null;
-  /** null in a cluster: other nodes answer requests, too. */
+  /** null on a node without a store. */
   readonly lateRemovals: LateRemovals | null;
   readonly daemon: DaemonControls;
   /** Whether a mount of this path gets the socket of a real Docker on this node; absent: never. */

@@ -2,6 +2,7 @@ import type { Operation } from '../api/operation.ts';
 import { joinSwarm } from '../api/swarm.ts';
 import { type AppError, isAppError } from '../base/app-error.ts';
 import { assert } from '../base/assert.ts';
+import { isRecord } from '../base/record.ts';
 import { isNotAccepted } from '../membership/ask-leader.ts';
 import type { Links } from '../membership/links.ts';
 import type { Send } from '../membership/send.ts';
@@ -80,13 +81,16 @@ export function createDispatch(
   };
 
   const dispatch: Dispatch = async (operation, read, caller) => {
+    // What nodes ask of each other never waits for a clean-up, which may depend on it.
+    const lateRemovals = operation.callers === 'users' ? parts.lateRemovals : null;
     const ready = async (): Promise<void> => {
       // The other node may have noticed an election later, or not at all.
       if (caller.via === 'peer' && (operation.runsOn !== 'thisManager' || caller.onNode !== null))
         await links?.requireLeadership();
-      await parts.lateRemovals?.finished();
+      await lateRemovals?.finished();
     };
     const route = async (input: Input, checked: Caller, chosen?: Destination): Promise<unknown> => {
+      await lateRemovals?.finishedOf(namesIn(input));
       const destination = chosen ?? destinationOf(parts, operation, input, checked);
       const result = await send({ operation, input, caller: checked }, destination);
       // NOTE: the warning asks for `swarm join`.
@@ -109,6 +113,12 @@ export function createDispatch(
       throw (isAppError(error, 'DAEMON_NOT_MANAGER') ? etcd.problem() : null) ?? error;
     });
   return Object.assign(waiting, { context });
+}
+
+/** The containers and the project that a call names, including a container that it creates. */
+function namesIn({ name, to, project, body }: Input): unknown[] {
+  const created = isRecord(body) ? body['container'] : null;
+  return [name, to, project, isRecord(created) ? created['name'] : null];
 }
 
 function byOperation(actions: readonly Action[]): ReadonlyMap<Operation, Action> {

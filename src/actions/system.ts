@@ -7,7 +7,11 @@ import { type Action, action } from './action.ts';
 import type { Context } from './context.ts';
 
 export const systemActions: readonly Action[] = [
-  action(ping, async () => 'pong' as const),
+  action(ping, async (context, { cleanedUp }, { signal }) => {
+    if (cleanedUp === true)
+      await (await import('./containers/await-clean-up.ts')).awaitCleanUp(context, signal);
+    return 'pong' as const;
+  }),
   action(version, async ({ facts }) => ({
     Version: programVersion,
     NodeVersion: process.version,

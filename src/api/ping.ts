@@ -1,4 +1,4 @@
-import { oneOf } from '../base/shape.ts';
+import { flag, oneOf, optional } from '../base/shape.ts';
 import { message, operation } from './operation.ts';
 
 // NOTE: in its own file, because every command loads it.
@@ -8,6 +8,8 @@ export const ping = operation({
   path: '/v1/ping',
   permission: 'read',
   runsOn: 'here',
-  summary: 'Check that the daemon responds',
+  summary:
+    'Check that the daemon responds. With `cleanedUp`, it first finishes the removals on its node',
+  parameters: { cleanedUp: optional(flag) },
   response: message(oneOf('pong')),
 });

@@ -43,7 +43,8 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
   let started: Agent | null = null;
   // The daemon does not start if this fails.
   agent.then((one) => (started = one)).catch(() => undefined);
-  const queries = wiring.manager?.queries ?? queriesOf(() => started?.objects ?? noObjects);
+  const assigned: NodeParts['assigned'] = () => started?.objects ?? noObjects;
+  const queries = wiring.manager?.queries ?? queriesOf(assigned);
   const usage = new UsageHistory(engine.containers, clock);
   const audit = createAudit({ ...role, clock, log, facts });
   const { HOME, PATH, DOCKER_CONFIG } = wiring.env;
@@ -72,7 +73,8 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     proxy: wiring.proxy,
     ingress: async () => (await agent).ingress,
     proxies: config.registries.proxies,
-    lateRemovals: membership === null ? new LateRemovals(clock) : null,
+    lateRemovals: wiring.manager === null ? null : new LateRemovals(clock, queries, engine.containers),
+    assigned,
     isSocketOfDocker: (source) => isSocketOfDocker(config, source),
     sharedDirs: config.sharedDirs,
     refreshHost: hostRefresher({ agent, queries, clock, nodeId }),

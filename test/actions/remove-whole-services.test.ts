@@ -42,9 +42,10 @@ async function removal(names: readonly string[], setup: Setup = {}): Promise<rea
     onCommit: (listener) => ((commit = listener), () => undefined),
   } as unknown as Queries;
   const services: string[] = [];
+  const late: unknown[] = [];
   const removed = await removeWholeServices({
+    lateRemovals: { add: (task) => void late.push(task) },
     eventLog: { expectKill: () => undefined },
-    clock: { after: () => () => undefined } as never,
     engine,
     queries,
     removeServices: async (one) => {
@@ -59,7 +60,7 @@ async function removal(names: readonly string[], setup: Setup = {}): Promise<rea
     signal: new AbortController().signal,
   });
   expect(services).toEqual(removed.length > 0 ? ['web'] : []);
-  expect(tasks).toHaveLength(removed.length > 0 ? 0 : 2);
+  expect(late).toHaveLength(removed.length > 0 ? 2 : 0);
   return removed;
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findAnywhere, publishedPortsOf, summarize } from '../../src/actions/containers/summaries.ts';
+import { publishedPortsOf, summarize } from '../../src/actions/containers/summaries.ts';
 import type { ContainerSummary } from '../../src/api/containers.ts';
 import { versionOf } from '../../src/cluster/decide/versions.ts';
 import type { Queries } from '../../src/manager/queries.ts';
@@ -139,11 +139,4 @@ test('a port that is published on all addresses has a line for each address fami
   expect(publishedPortsOf({ ports: [{ ...port, hostIp: '10.0.0.1' }] })).toEqual([
     { ...port, hostIp: '10.0.0.1' },
   ]);
-});
-
-test('a container that this node has removed is not found, although the store still has it', () => {
-  const engine = fakeEngine({ clock: { nowMs: () => 0 } });
-  const task = { nodeId: 'n1', containerId, containerName: 'web-1', desired: 'removed' };
-  const queries = { tasks: () => [task] } as unknown as Queries;
-  expect(() => findAnywhere({ engine, queries, nodeId: 'n1' }, 'web-1')).toThrow(/no such container/i);
 });

@@ -1,7 +1,11 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { createClient } from '../../src/api/client.ts';
+import { ping } from '../../src/api/ping.ts';
+import { isAppError } from '../../src/base/app-error.ts';
 import { listTables } from '../../src/os/netlink-nft.ts';
 import { netlinkFamily, openNetlink } from '../../src/os/netlink-socket.ts';
+import { httpTransport } from '../../src/wire/http-client.ts';
 
 /** What containers and networks leave behind in the kernel and as processes, as sorted text. */
 export type Traces = Readonly<
@@ -62,18 +66,33 @@ export function settledLeaks(
   return settled(() => leaks(before, takeTraces(scope)).filter((one) => kept?.test(one) !== true));
 }
 
-const settleMs = 3000;
+/** The kernel releases these a moment after their last user, and tells nobody. */
+const releasedByKernel = /^(?:links|cgroups|processes|descriptors):/;
+const releaseMsMax = 3000;
 
 /**
- * Waits until nothing is left, or returns what remains at the deadline: the kernel releases some objects a moment
- * later, and the daemon removes a network's rules after `down` has returned.
+ * Returns what is left when the daemon at `socketPath` has finished its clean-up. A mount or a rule is then a leak at
+ * once. Without a daemon that can be asked, everything gets as much time as the kernel.
  */
-export async function settled(findLeft: () => string[]): Promise<string[]> {
-  const end = performance.now() + settleMs;
+export async function settled(findLeft: () => string[], socketPath?: string): Promise<string[]> {
+  const isCleanedUp = socketPath !== undefined && (await cleanedUp(socketPath));
+  const end = performance.now() + releaseMsMax;
   for (;;) {
     const left = findLeft();
-    if (left.length === 0 || performance.now() > end) return left;
+    const mayChange = left.some((one) => !isCleanedUp || releasedByKernel.test(one));
+    if (!mayChange || performance.now() > end) return left;
     await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
+/** false if no daemon runs, if it is locked, or if it is of an earlier release. */
+async function cleanedUp(socketPath: string): Promise<boolean> {
+  try {
+    await createClient(httpTransport({ socketPath })).call(ping, { cleanedUp: true });
+    return true;
+  } catch (error) {
+    if (isAppError(error, 'DAEMON_TIMEOUT')) throw error;
+    return false;
   }
 }
 

@@ -15,6 +15,7 @@ import type { DaemonConfig } from '../../src/daemon/config.ts';
 import { type Git, gitOnDemand } from '../../src/daemon/git.ts';
 import type { Links } from '../../src/membership/links.ts';
 import type { Membership, OwnMembership } from '../../src/membership/membership.ts';
+import { LateRemovals } from '../../src/actions/containers/late-removals.ts';
 import { EventLog } from '../../src/actions/events/event-log.ts';
 import { createManager, type Manager } from '../../src/manager/manager.ts';
 import { queriesOf } from '../../src/manager/queries.ts';
@@ -123,7 +124,8 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     proxies: { httpProxy: new Secret(''), httpsProxy: new Secret(''), noProxy: '' },
     links: cluster.isSwarm ? linksOf(cluster, machine) : null,
     vitals: createVitals(clock, async () => idleUsage),
-    lateRemovals: null,
+    lateRemovals: manager && new LateRemovals(clock, queries, engine.containers),
+    assigned: () => agent.objects,
     audit: only({ isOn: () => false, note: () => undefined }),
     refreshHost: async () => undefined,
     networkApplied: (revision) => agent.whenApplied(revision),

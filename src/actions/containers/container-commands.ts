@@ -32,7 +32,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { signalNumber } from '../../os/spawn.ts';
 import { admitStart } from '../policy/admit.ts';
 import { noteStart } from './failed-starts.ts';
-import { checkFreeName, nameReleased } from './free-name.ts';
+import { checkFreeName } from './free-name.ts';
 import { updateContainerAction } from './update-container.ts';
 import { startStandalone } from './start-standalone.ts';
 import { exitReported } from './watch-container.ts';
@@ -85,7 +85,6 @@ export const containerCommandActions: readonly Action[] = [
         code: 'CLUSTER_NAME_INVALID',
         message: 'Renaming a container with the same name as its current name',
       });
-    await nameReleased(context, to);
     checkFreeName(context, to);
     await context.control.rename(id, to);
     if (nodeId !== null) return {};

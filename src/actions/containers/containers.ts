@@ -15,7 +15,6 @@ import { findAnywhere, findContainer, sizesOf, isNodeDown, summarize, withSizes 
 import { inspect, withDetails } from './inspect-container.ts';
 import { removeWholeServices } from './remove-whole-services.ts';
 import { waitForRemoval } from './wait-for-removal.ts';
-import { waitUntil } from '../../base/wait-until.ts';
 import { releaseContainer } from './release-container.ts';
 import type { ContainerInfo } from '../../model/container.ts';
 import { exitReported } from './watch-container.ts';
@@ -54,8 +53,6 @@ function restartDecided(context: Context, { id, state }: ContainerInfo): Promise
   const task = state === 'exited' ? context.queries.taskOfContainer(id) : null;
   return task?.desired === 'running' ? [exitReported(context, id)] : [];
 }
-
-const forgottenMsMax = 30_000;
 
 type Removal = {
   readonly reference: string;
@@ -101,12 +98,10 @@ async function remove(
     signal,
     isElsewhere: container.nodeId !== null,
   });
-  // Until then, it has its name and its addresses.
-  if (release && container.nodeId === null)
-    await waitUntil(() => queries.get('task', task.id) === null, queries.onCommit, {
-      clock: context.clock,
-      msMax: forgottenMsMax,
-    });
+  if (container.nodeId === null && task.nodeId === nodeId && !signal.aborted)
+    context.lateRemovals?.add(task);
+  // In a cluster, the next call may go to another node.
+  if (context.links !== null) await context.lateRemovals?.finishedOf([container.id]);
   const left = container.nodeId === null ? null : queries.get('task', task.id);
   if (left !== null && isNodeDown(queries, left)) {
     const { hostname } = context.node(container.nodeId);

@@ -1,6 +1,5 @@
 import { createContainer } from '../../api/runs.ts';
 import { AppError } from '../../base/app-error.ts';
-import { waitUntil } from '../../base/wait-until.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { projectLabel, serviceLabel } from '../../model/services/compose-labels.ts';
 import type { Deployment, StandaloneContainer } from '../../model/deployment.ts';
@@ -14,7 +13,6 @@ import { rollBack } from './runs.ts';
 import { standaloneDeployment } from './standalone-deployment.ts';
 
 const slotLabel = 'io.flotilla.slot';
-const removalMsMax = 5_000;
 
 /** A container for another tool. As in Docker, it never pulls, and its ports are only on this node. */
 export const createContainerAction: Action = managerAction(
@@ -47,10 +45,6 @@ export const createContainerAction: Action = managerAction(
         if (event.kind === 'warning') warnings.push(event.message);
     } catch (error) {
       await rollBack(context, deployment);
-      // A client that lists containers next must not find the refused one.
-      const { queries, clock } = context;
-      const isGone = (): boolean => queries.tasks(deployment.project.name).length === 0;
-      await waitUntil(isGone, queries.onCommit, { clock, msMax: removalMsMax });
       throw error;
     }
     const [task] = context.queries.tasks(deployment.project.name);

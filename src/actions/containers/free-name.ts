@@ -1,5 +1,4 @@
 import { AppError } from '../../base/app-error.ts';
-import { waitUntil } from '../../base/wait-until.ts';
 import { checkContainerName } from '../../engine/container/create.ts';
 import type { ManagerContext } from '../context.ts';
 
@@ -19,13 +18,4 @@ export function checkFreeName({ queries, node }: ManagerContext, name: string): 
         'You have to remove (or rename) that container to be able to reuse that name.',
     });
   }
-}
-
-const removalMsMax = 5_000;
-
-/** `rm` returns a moment before the store has forgotten the container, which keeps its name until then. */
-export function nameReleased({ queries, clock }: ManagerContext, name: string): Promise<void> {
-  const isReleased = (): boolean =>
-    !queries.all('task').some((one) => one.containerName === name && one.desired === 'removed');
-  return waitUntil(isReleased, queries.onCommit, { clock, msMax: removalMsMax });
 }

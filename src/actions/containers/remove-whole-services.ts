@@ -1,5 +1,3 @@
-import type { Clock } from '../../base/clock.ts';
-import { waitUntil } from '../../base/wait-until.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Control } from '../../manager/control.ts';
 import type { Queries } from '../../manager/queries.ts';
@@ -9,13 +7,12 @@ import { isAlone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { findContainer, isHere } from './summaries.ts';
 import type { EventLog } from '../events/event-log.ts';
+import type { LateRemovals } from './late-removals.ts';
 import { waitForRemoval } from './wait-for-removal.ts';
 
-const forgottenMsMax = 1_000;
-
 type Options = {
-  readonly clock: Clock;
   readonly eventLog: Pick<EventLog, 'expectKill'>;
+  readonly lateRemovals: Pick<LateRemovals, 'add'> | null;
   readonly engine: Engine;
   readonly queries: Queries;
   readonly removeServices: Control['remove'];
@@ -61,10 +58,9 @@ export async function removeWholeServices(options: Options): Promise<readonly st
         waitForRemoval({ engine, queries, containerId, taskId: id, signal }),
       ),
   );
-  // Otherwise, the next `up` would report that it replaces them.
-  const isForgotten = (): boolean =>
-    whole.every(({ tasks }) => tasks.every(({ id }) => queries.get('task', id) === null));
-  await waitUntil(isForgotten, queries.onCommit, { clock: options.clock, msMax: forgottenMsMax });
+  // A task without a container has no event of the engine.
+  if (!signal.aborted)
+    for (const task of whole.flatMap(({ tasks }) => tasks)) options.lateRemovals?.add(task);
   return names.filter((name) => removed.has(ids.get(name) ?? ''));
 }
 

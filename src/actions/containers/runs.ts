@@ -158,16 +158,14 @@ type Ended = {
  * fails now is retried later, and doesn't affect the exit code.
  */
 async function removed(context: ManagerContext, deployment: Deployment, ended: Ended): Promise<void> {
-  const { lateRemovals, engine } = context;
+  const { lateRemovals, engine, queries, links } = context;
   const container = engine.containers.get(ended.containerId);
   // NOTE: the client may only have detached.
   const hasExited = container !== null && !isUp(container);
-  if (lateRemovals !== null && hasExited && !usesHost(deployment)) {
-    // The client disconnects before.
-    const { signal } = new AbortController();
-    lateRemovals.add(waitForRemoval({ ...context, ...ended, signal }).catch(() => undefined));
-    return;
-  }
+  const task = queries.get('task', ended.taskId);
+  // In a cluster, the next call may go to another node.
+  if (links === null && task !== null && hasExited && !usesHost(deployment))
+    return lateRemovals?.add(task);
   await waitForRemoval({ ...context, ...ended }).catch((error: unknown) => {
     if (!isAppError(error)) throw error;
   });
@@ -206,7 +204,7 @@ function reportCreated({ engine }: ManagerContext, name: string, report: Report)
 }
 
 export async function rollBack(
-  { control }: ManagerContext,
+  { control, queries, lateRemovals }: ManagerContext,
   { project, run }: Deployment,
 ): Promise<void> {
   try {
@@ -218,6 +216,8 @@ export async function rollBack(
       removeOrphans: false,
       fileServices: null,
     });
+    for (const task of queries.tasks(project.name))
+      if (task.serviceName === run?.service) lateRemovals?.add(task);
   } catch (error) {
     // It was rejected before anything was stored.
     if (!isAppError(error, 'CLUSTER_SERVICE_NOT_FOUND')) throw error;

@@ -98,20 +98,11 @@ export type KnownContainer = Pick<ContainerInfo, 'id' | 'name' | 'state' | 'exit
 
 /** Finds a container on any node, first on this one. Errors: DAEMON_CONTAINER_NOT_FOUND. */
 export function findAnywhere(
-  {
-    engine,
-    queries,
-    nodeId,
-  }: { readonly engine: Engine; readonly queries: Queries; readonly nodeId: string },
+  { engine, queries }: { readonly engine: Engine; readonly queries: Queries },
   reference: string,
 ): KnownContainer {
   const task = isHere(engine, reference) ? null : taskNamed(queries, reference);
-  // The store learns of a removal a moment after the engine.
-  const isGone =
-    task?.desired === 'removed' &&
-    task.nodeId === nodeId &&
-    engine.containers.spec(task.containerId) === null;
-  if (task === null || task.nodeId === null || isGone)
+  if (task === null || task.nodeId === null)
     return { ...findContainer(engine, reference), nodeId: null };
   const { id, name, state, exitCode } = remoteSummaryOf(queries, task);
   return {

@@ -132,7 +132,7 @@ export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
       .map((line) => `nft: ${line}`)
       .sort(),
   ];
-  const leftovers = (): Promise<string[]> => settled(traces);
+  const leftovers = (): Promise<string[]> => settled(traces, join(dir, 'run', 'flotilla.sock'));
   const world: World = {
     dir,
     run,
