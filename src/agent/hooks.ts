@@ -65,8 +65,8 @@ export async function runPostStart(context: HookContext): Promise<void> {
     conclude(context, `post_start[${index}]`, await execute(context, hook));
 }
 
-/** Together, they may take as long as the service's grace period. The container stops even if they fail. */
-export async function runPreStop(given: Omit<HookContext, 'signal'>): Promise<void> {
+/** Together, the hooks may take as long as the service's grace period. Out: why they have failed, or null. */
+export async function runPreStop(given: Omit<HookContext, 'signal'>): Promise<string | null> {
   const { containers, clock, log, assigned } = given;
   const limitMs = durationMs(assigned.spec?.stop_grace_period) ?? 10_000;
   using late = timeout(clock, limitMs);
@@ -74,6 +74,7 @@ export async function runPreStop(given: Omit<HookContext, 'signal'>): Promise<vo
   try {
     for (const [index, hook] of (assigned.spec?.pre_stop ?? []).entries())
       conclude(context, `pre_stop[${index}]`, await execute(context, hook));
+    return null;
   } catch (error) {
     if (!isAppError(error) && !late.aborted) throw error;
     const message =
@@ -82,6 +83,10 @@ export async function runPreStop(given: Omit<HookContext, 'signal'>): Promise<vo
         : `pre_stop took longer than stop_grace_period (${limitMs / 1000} s)`;
     log.warn('agent.pre-stop-failed', { container: assigned.task.containerName, message });
     containers.addToLog(assigned.task.containerId, [message.split('\n')[0] ?? '']);
+    // A container that has exited by itself gets no hook.
+    if (isAppError(error, 'ENGINE_CONTAINER_NOT_RUNNING')) return null;
+    if (isAppError(error, 'AGENT_HOOK_FAILED')) return message;
+    return `${assigned.task.containerName}: ${late.aborted ? '' : 'pre_stop could not run: '}${message}`;
   }
 }
 

@@ -379,6 +379,9 @@ const tasksShape = object({
       wasUnhealthy: optional(flag),
       preStartsDone: optional(integer),
       isPostStartDue: optional(flag),
+      stopFailure: optional(
+        struct<NonNullable<TaskMemory['stopFailure']>>({ timeMs: number, message: text }),
+      ),
       healthyRunMs: optional(number),
       history: struct<TaskMemory['history']>({ attempts: integer, shortRuns: integer }),
     }),

@@ -1,6 +1,6 @@
 import { freshHistory, type RestartHistory } from '../cluster/restart.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
-import type { TaskDesired } from '../model/task-object.ts';
+import type { TaskDesired, TaskStatus } from '../model/task-object.ts';
 
 /** What the agent remembers about a task in addition to its container; stored on disk. */
 export type TaskMemory = {
@@ -21,6 +21,7 @@ export type TaskMemory = {
   readonly preStartsDone?: number;
   /** It is being started, and `post_start` has not finished. */
   readonly isPostStartDue?: boolean;
+  readonly stopFailure?: TaskStatus['stopFailure'];
   /** The input of the restart policy. */
   readonly history: RestartHistory;
 };

@@ -66,8 +66,11 @@ export class TaskHooks {
   }
 
   async aroundStop(stop: () => Promise<unknown>): Promise<void> {
-    if (this.#assigned().spec?.pre_stop !== undefined && !this.#isLeftToClient())
-      await (await import('./hooks.ts')).runPreStop(this.#context());
+    if (this.#assigned().spec?.pre_stop !== undefined && !this.#isLeftToClient()) {
+      const message = await (await import('./hooks.ts')).runPreStop(this.#context());
+      if (message !== null)
+        this.#remember({ stopFailure: { timeMs: this.#parts.clock.nowMs(), message } });
+    }
     await stop();
   }
 

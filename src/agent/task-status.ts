@@ -39,6 +39,7 @@ export function taskStatusOf(facts: TaskFacts): TaskStatus {
             hint: failure.hint ?? null,
           },
     ...(image === null ? {} : { image }),
+    ...(memory.stopFailure === undefined ? {} : { stopFailure: memory.stopFailure }),
     ...(facts.isWarmingUp ? { isWarmingUp: true } : {}),
     ...(facts.closedPort == null ? {} : { closedPort: facts.closedPort }),
   };

@@ -3,6 +3,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { unknownTasks } from '../cluster/decide/adopt.ts';
 import { decideHello, decideReport } from '../cluster/decide/report.ts';
+import { decideStopFailures } from '../cluster/decide/updates/stop-failures.ts';
 import type { View } from '../cluster/state/view.ts';
 import type { Receiver } from '../cluster/view/assignments.ts';
 import { forVersion02 } from '../cluster/view/version-02.ts';
@@ -15,6 +16,7 @@ import type { NodeProgress } from './confirmations.ts';
 import type { Outbox } from './outbox.ts';
 import type { Planner } from './planner.ts';
 import type { Publisher } from './publisher.ts';
+import { createRecords } from './records.ts';
 import type { ClusterStore } from './store/store.ts';
 
 const retryMs = 1_000;
@@ -234,7 +236,7 @@ export class AgentSession {
     readonly removedVolumes: ReadonlySet<string>;
     readonly news: NodeNews;
   }): Promise<void> {
-    const { planner, facts, log } = this.#options;
+    const { store, planner, facts, log } = this.#options;
     if (!this.#isIntroduced) {
       const held = this.#held;
       const { result: adopted } = await planner.submit((view) => ({
@@ -254,6 +256,17 @@ export class AgentSession {
     }
     if (statuses.size + removedVolumes.size + Object.keys(news).length === 0) return;
     const tasks = [...statuses].map(([taskId, status]) => ({ taskId, status }));
+    // First, because the report may end the task, and with it the command that has to warn.
+    if (tasks.some(({ status }) => status.stopFailure !== undefined))
+      await createRecords(store, planner)
+        .write((view) => ({
+          changes: decideStopFailures(view, { nodeId: facts.nodeId, tasks }),
+          result: null,
+        }))
+        .catch((error: unknown) => {
+          // Beside a manager of version 0.1, only the node's log has the failure.
+          if (!isAppError(error, 'MANAGER_FEATURE_LEVEL')) throw error;
+        });
     await planner.submit((view) => ({
       changes: decideReport(view, {
         nodeId: facts.nodeId,

@@ -6,7 +6,7 @@ import { createPacer } from '../base/pacer.ts';
 import { isDecided } from '../cluster/decide/converge.ts';
 import { servicesOfProject, type View } from '../cluster/state/view.ts';
 import type { ObjectError, TaskObject } from '../model/task-object.ts';
-import type { ChangeEvent, ProgressEvent } from '../model/progress.ts';
+import type { ChangeEvent } from '../model/progress.ts';
 import {
   type GoalVerdict,
   isToRun,
@@ -14,6 +14,7 @@ import {
   leftOnLostNodes,
   skippedIn,
 } from '../cluster/decide/goals.ts';
+import { stopFailuresIn } from '../model/services/stop-failure.ts';
 import { updatingOf } from '../model/services/updating.ts';
 import { Proof } from './proof.ts';
 import type { AskNodes } from './responses.ts';
@@ -48,7 +49,7 @@ export async function* followProgress(
     yield { kind: 'warning', code: 'CLUSTER_NODE_DOWN', message };
 }
 
-async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ProgressEvent, void, undefined> {
+async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ChangeEvent, void, undefined> {
   const { store } = parts;
   const reporter = new ProgressReporter(scope);
   const pace = createPacer(parts.clock);
@@ -83,6 +84,8 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ProgressE
     if (store.view().revision <= scope.fromRevision && isOver(store.view())) return;
     for await (const commit of commitsFrom(store, scope.fromRevision, end.signal)) {
       yield* await pace(() => [...reporter.linesOf(commit)]);
+      for (const { projectName: of, message } of stopFailuresIn(commit.events))
+        if (of === projectName) yield { kind: 'warning', code: 'AGENT_HOOK_FAILED', message };
       if (release === null) refuseIfOverruled(commit.view, scope, desired);
       if (await pace(() => isOver(commit.view))) return;
     }

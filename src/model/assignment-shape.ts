@@ -184,6 +184,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
     }),
   ),
   areVolumesEmpty: optional(flag),
+  stopFailure: optional(struct<NonNullable<TaskStatus['stopFailure']>>({ timeMs: time, message: text })),
 });
 
 const port: Shape<TaskPort> = struct<TaskPort>({

@@ -72,6 +72,8 @@ export type TaskStatus = {
   readonly closedPort?: ClosedPort;
   /** It has exited with 0, and has anonymous volumes, which are all empty. */
   readonly areVolumesEmpty?: boolean;
+  /** The last failure of a `pre_stop` hook. Only in reports: the manager stores it as a record. */
+  readonly stopFailure?: { readonly timeMs: number; readonly message: string };
 };
 
 /** `isOverdue`: for longer than `listenMsMax`. `isAdded`: the route is newer than the container's readiness. */

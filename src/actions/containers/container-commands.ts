@@ -269,5 +269,7 @@ async function reach(
           ...(await context.control.changeReplica({ containerId: id, action, ...options })),
           slot: task.slot,
         };
-  for await (const _ of follow(context, caller, projectName, goals[action], null, change));
+  for await (const event of follow(context, caller, projectName, goals[action], null, change))
+    if (event.kind === 'warning' && event.code === 'AGENT_HOOK_FAILED')
+      caller.warn(`${event.code}: ${event.message}`);
 }

@@ -11,9 +11,18 @@ import { type Action, action } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import { asManager, type Context, notManager } from '../context.ts';
 import { rejectedInfo, rejectedTask } from './rejected-containers.ts';
-import { findAnywhere, findContainer, sizesOf, isNodeDown, summarize, withSizes } from './summaries.ts';
+import {
+  findAnywhere,
+  findContainer,
+  sizesOf,
+  isHere,
+  isNodeDown,
+  summarize,
+  withSizes,
+} from './summaries.ts';
 import { inspect, withDetails } from './inspect-container.ts';
 import { removeWholeServices } from './remove-whole-services.ts';
+import { warningOfStops } from './stop-warnings.ts';
 import { waitForRemoval } from './wait-for-removal.ts';
 import { releaseContainer } from './release-container.ts';
 import type { ContainerInfo } from '../../model/container.ts';
@@ -37,14 +46,23 @@ export const containerActions: readonly Action[] = [
     return size === true ? { ...details, ...(await sizesOf(context.engine, found)) } : details;
   }),
   action(removeContainer, (context, { name, force = false, volumes = false, release = false }, caller) =>
-    remove(context, { reference: name, isForced: force, volumes, release }, caller),
+    warningOfStops(context, { ids: [findAnywhere(context, name).id], warn: caller.warn }, () =>
+      remove(context, { reference: name, isForced: force, volumes, release }, caller),
+    ),
   ),
-  action(removeNamedServices, async (context, { body }, { signal }) => {
+  action(removeNamedServices, async (context, { body }, { signal, warn }) => {
     const { manager } = context;
     const { names, force = false, volumes = false } = body;
     if (manager === null) return { removed: [] };
     const how = { names, isForced: force, volumes, signal, removeServices: manager.control.remove };
-    return { removed: await removeWholeServices({ ...context, ...how }) };
+    const ids = names.flatMap((one) =>
+      isHere(context.engine, one) ? findContainer(context.engine, one).id : [],
+    );
+    return {
+      removed: await warningOfStops(context, { ids, warn }, () =>
+        removeWholeServices({ ...context, ...how }),
+      ),
+    };
   }),
 ];
 

@@ -1,6 +1,7 @@
 import type { EventMessage } from '../../api/events.ts';
 import type { NetworkObject, StoredObject } from '../../model/objects.ts';
 import type { TaskObject, TaskState } from '../../model/task-object.ts';
+import { stopFailuresIn } from '../../model/services/stop-failure.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
 import { backupEvents } from './backup-events.ts';
@@ -47,6 +48,14 @@ export function eventsOfChange(change: StoreEvent, facts: EventFacts): EventMess
       after?.kind === 'task' ? after : null,
       facts,
     );
+  const [failure] = stopFailuresIn([change]);
+  if (failure !== undefined) {
+    const { timeMs, containerId: id, containerName: name, message } = failure;
+    const attributes = { name, message };
+    return [
+      { timeMs, type: 'container', action: 'pre_stop_failed', id, ...projectOf(failure), attributes },
+    ];
+  }
   if (before?.kind === 'record' && after?.kind === 'record')
     return backupEvents(before, after, facts.nowMs);
   const subject = subjectOf(object, facts);
@@ -201,7 +210,7 @@ function containerEvent(
 export function projectOf({
   projectName,
   serviceName,
-}: TaskObject): Pick<EventMessage, 'projectName' | 'serviceName'> {
+}: Pick<TaskObject, 'projectName' | 'serviceName'>): Pick<EventMessage, 'projectName' | 'serviceName'> {
   return isStandalone(projectName)
     ? { projectName: null, serviceName: null }
     : { projectName, serviceName };

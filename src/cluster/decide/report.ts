@@ -25,7 +25,7 @@ export function decideReport(view: View, report: AgentReport): Change[] {
   for (const { taskId, status: reported } of report.tasks) {
     const task = get(view, 'task', taskId);
     if (task === undefined || task.nodeId !== report.nodeId) continue;
-    const status = boundedStatus(reported);
+    const { stopFailure: _, ...status } = boundedStatus(reported);
     // After a restart, an agent no longer knows the image.
     const { image = task.status.image } = status;
     const next: TaskStatus = {

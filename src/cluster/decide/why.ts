@@ -9,6 +9,7 @@ import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { dataPlaces, dataWaits } from './locations/explain.ts';
 import { excludedFrom, networksOfService, spansNodes } from './spans.ts';
 import { lenderOf } from './updates/lent-routes.ts';
+import { lastStopFailure } from './updates/stop-failures.ts';
 import { failureOutlook, updateLines } from './updates/update-text.ts';
 import { updateOrderOf } from './update-config.ts';
 import { asVersionOf } from './versions.ts';
@@ -40,8 +41,10 @@ export function explainService(
     humanDuration(Math.max(0, nowMs - (ms ?? nowMs)) / 1000).toLowerCase();
   const image = tasks.find((one) => one.status.image !== undefined)?.status.image;
   const { order, reason } = updateOrderOf(project, service, image, false);
+  const failure = lastStopFailure(view, { projectName, serviceName });
   return [
     ...tasks.map((task) => `${task.containerName} ${situationOf({ project, service, task, since })}`),
+    ...(failure === undefined ? [] : [`a hook failed ${since(failure.timeMs)} ago: ${failure.message}`]),
     ...dataPlaces(view, service).map((place) => `it has data that other nodes don't: ${place}`),
     ...dataWaits(view, service),
     ...misplacedLines(view, tasks),

@@ -116,3 +116,26 @@ test.for(['pre_start', 'post_start'])(
     expect(await ok('ps', '-aq')).toBe('');
   },
 );
+
+test('each command warns of a failed pre_stop once, and the failure outlives the container', async () => {
+  const { run, cwd } = application(
+    `    container_name: game\n    pre_stop: [{command: [sh, -c, 'echo not saved; exit 3']}]`,
+  );
+  const failure = /hook exited with status 3 \(pre_stop\[0\] of \S*game\): not saved/g;
+  const commands = [
+    () => run('up', '-d', '--force-recreate'),
+    () => run('restart'),
+    () => run('stop'),
+    () => world.run(['stop', 'game']),
+    () => world.run(['rm', '-f', 'game']),
+    () => run('down'),
+  ];
+  for (const [index, command] of commands.entries()) {
+    expect((await run('up', '-d')).stderr).not.toMatch(failure);
+    if (index === 1) expect((await world.ok(['why', 'app'], { cwd })).stdout).toMatch(failure);
+    const { code, stderr } = await command();
+    expect([code, stderr.match(failure)?.length], `${index}: ${stderr}`).toEqual([0, 1]);
+  }
+  const events = await world.ok(['events', '--since', '10m', '--until', '0s']);
+  expect(events.stdout.match(failure)).toHaveLength(commands.length);
+}, 180_000);
