@@ -30,6 +30,8 @@ export type Request = {
   } | null;
   /** The protocol to upgrade the connection to. */
   readonly protocol: string | null;
+  /** The response is a stream of bytes. */
+  readonly isDownload?: boolean;
   readonly signal: AbortSignal | undefined;
 };
 
@@ -116,6 +118,7 @@ export function requestOf(
     target: targetOf(operation, fields),
     body: bodyOf(operation.body, fields['body']),
     protocol,
+    ...(operation.response.kind === 'bytes' ? { isDownload: true } : {}),
     signal,
   };
 }

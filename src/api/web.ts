@@ -125,3 +125,6 @@ export const sessionShape = object({
   acceptsTokens: flag,
   hasOidc: flag,
 });
+
+/** See wire/proxy-passage.ts. */
+export const passagePath = '/v1/passage';

@@ -18,6 +18,8 @@ export type HttpRequest = {
   } | null;
   /** The protocol to upgrade the connection to. */
   readonly protocol: string | null;
+  /** The response is a stream of bytes. */
+  readonly isDownload?: boolean;
   readonly signal: AbortSignal | undefined;
   /** The user's access token. */
   readonly authorization?: Secret | null;

@@ -1,5 +1,6 @@
 import type { Operation } from '../../src/api/operation.ts';
 import { allOperations } from '../../src/api/operations.ts';
+import { deployment } from '../cluster/world.ts';
 
 /** The operations for users that send or receive a stream, by method and path. */
 export const streamingOperations: ReadonlyMap<string, Operation> = new Map(
@@ -14,21 +15,22 @@ export const streamingOperations: ReadonlyMap<string, Operation> = new Map(
 /** What the call of an earlier row has returned. */
 export type Earlier = (row: string) => Buffer;
 type Input = Readonly<Record<string, unknown>>;
-export type Row = readonly [input: Input | ((earlier: Earlier) => Input), outcome: RegExp];
+export type Row = readonly [
+  input: Input | ((earlier: Earlier, rootDir: string) => Input),
+  outcome: RegExp,
+];
 
 const [project, service, name] = ['shop', 'app', 'shop-app-1'];
 const shout = ['sh', '-c', 'read word; echo "$word!"'];
 const serve = `echo ready; touch /new; nc -ll -p 80 -e head -n 1 & while read word; do echo "$word!"; exit; done`;
-const plain = { image: 'busybox', network_mode: 'none', stdin_open: true, stop_grace_period: '0s' };
+const plain = {
+  image: 'busybox',
+  entrypoint: null,
+  network_mode: 'none',
+  stdin_open: true,
+  stop_grace_period: '0s',
+};
 const spec = { ...plain, command: ['sh', '-c', serve] };
-const deploymentOf = (services: object): object => ({
-  project: { name: project, services },
-  workingDir: '/',
-  configFiles: [],
-  serviceHashes: Object.fromEntries(Object.keys(services).map((one) => [one, 'hash'])),
-  secretData: {},
-  configData: {},
-});
 const run = { isAutoRemoved: true, hasInputOnce: true };
 const attached = { isStarted: true, isAttached: true };
 const oneOff = { ...plain, command: shout, container_name: 'one-off' };
@@ -51,7 +53,7 @@ const repository = { RESTIC_REPOSITORY: '/none', RESTIC_PASSWORD: 'none' };
 export const streamingCalls: Readonly<Record<string, Row>> = {
   'POST /images/pull': [{ body: { images: [{ reference: 'busybox', policy: 'always' }] } }, /Pulled/],
   'POST /projects/{project}/up': [
-    { project, body: { deployment: deploymentOf({ app: spec }), goal: 'started' } },
+    { project, body: { deployment: deployment({ app: spec }), goal: 'started' } },
     done,
   ],
   'GET /containers/{name}/logs': [{ name, follow: true }, /ready/],
@@ -78,7 +80,7 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
     {
       project,
       body: {
-        deployment: { ...deploymentOf({ once: oneOff }), run: { ...run, service: 'once', of: service } },
+        deployment: { ...deployment({ once: oneOff }), run: { ...run, service: 'once', of: service } },
         ...attached,
       },
     },
@@ -86,7 +88,7 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
   ],
   'POST /containers/{name}/ports/{port}': [{ name, port: 80 }, /hello/],
   'GET /containers/{name}/changes': [{ name }, /\/new/],
-  [archive]: [{ name, path: '/etc/passwd' }, /root:/],
+  [archive]: [{ name, path: '/etc/passwd', as: 'passwd' }, /root:/],
   'POST /containers/{name}/archive': [
     (earlier) => ({ name, path: '/tmp', body: [earlier(archive)] }),
     /^\{/,
@@ -102,19 +104,21 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
     done,
   ],
   'POST /projects/{project}/services/{service}/rollback': [{ project, service }, done],
-  'POST /projects/{project}/services/{service}/rebalance': [{ project, service }, done],
+  'POST /projects/{project}/services/{service}/rebalance': [{ project, service }, /^$/],
   'POST /projects/{project}/rollback': [{ project, body: {} }, done],
   'POST /projects/{project}/scale': [{ project, body: { replicas: { app: 1 } } }, done],
-  'POST /projects/{project}/newer-images': [{ project, body: { services: [service] } }, /TODO/],
+  'POST /projects/{project}/newer-images': [{ project, body: { services: [service] } }, done],
   'POST /projects/{project}/source': [
-    {
+    (_, rootDir) => ({
       project: 'other',
       body: {
-        mode: 'check',
-        files: [{ path: 'compose.yaml', text: 'services: {a: {image: busybox}}' }],
+        mode: 'plan',
+        files: [
+          { path: `${rootDir}/projects/other/compose.yaml`, text: 'services: {a: {image: busybox}}' },
+        ],
       },
-    },
-    /TODO/,
+    }),
+    /^\{.*other/,
   ],
   'GET /projects/{project}/previous-logs': [{ project }, /ready/],
   'POST /projects/{project}/stop': [{ project, body: {} }, done],
@@ -127,8 +131,8 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
   'GET /images/{name...}/files': [{ name: 'small' }, /root:/],
   'GET /image-archive': [{ names: ['small'] }, /manifest\.json/],
   'POST /image-archive': [(earlier) => ({ body: [earlier('GET /image-archive')] }), /small/],
-  'POST /images/share': [{ body: { names: ['small'] } }, /TODO/],
-  'POST /cluster-images/prune': [{ body: { nodes: [] } }, /TODO/],
+  'POST /images/share': [{ body: { names: ['small'] } }, done],
+  'POST /cluster-images/prune': [{ body: { nodes: [] } }, done],
   'GET /volumes/{name}/content': [{ name: 'data', path: '/file' }, /stored/],
   'GET /changes': [{ isEndless: true }, /^\{/],
   'GET /events': [{ sinceMs: 0, isEndless: true }, /destroy/],
@@ -136,15 +140,24 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
   'GET /audit': [{}, /"action"/],
   'GET /ingress/logs': [{}, /^(\{|$)/],
   // The other operations need a second node, a repository or a scanner. The error of their action has to arrive.
-  'POST /images/{name...}/push': [{ name: 'localhost/missing', body: {} }, /TODO/],
-  'GET /scans/running': [{}, /TODO/],
-  'POST /scans/sbom': [{ body: { name: 'localhost:1/missing', format: 'spdx-json' } }, /TODO/],
-  'POST /projects/{project}/backup': [{ project: 'missing', body: {} }, /TODO/],
-  'POST /projects/{project}/restore': [{ project: 'missing', body: {} }, /TODO/],
-  'POST /volumes/{name}/backup': [{ name: 'missing', body: { repository } }, /TODO/],
-  'POST /volumes/{name}/restore': [{ name: 'missing', body: { repository, node: 'missing' } }, /TODO/],
-  'POST /volumes/{name}/move': [{ name: 'missing', body: { node: 'missing' } }, /TODO/],
-  'POST /volumes/{name}/promote': [{ name: 'missing' }, /TODO/],
-  'POST /nodes/{node}/move-data': [{ node: 'missing' }, /TODO/],
-  'GET /git/{project}/log': [{ project: 'missing' }, /TODO/],
+  'POST /images/{name...}/push': [{ name: 'localhost/missing', body: {} }, /^ENGINE_IMAGE_MISSING/],
+  'GET /scans/running': [{}, /^(ENGINE_PROGRAM_MISSING|$)/],
+  'POST /scans/sbom': [{ body: { name: 'localhost:1/missing', format: 'spdx-json' } }, /^ENGINE_/],
+  'POST /projects/{project}/backup': [{ project: 'missing', body: {} }, /^CLUSTER_PROJECT_NOT_FOUND/],
+  'POST /projects/{project}/restore': [{ project: 'missing', body: {} }, /^ENGINE_VOLUME_BACKUP/],
+  'POST /volumes/{name}/backup': [
+    { name: 'missing', body: { repository } },
+    /^CLUSTER_VOLUME_NOT_FOUND/,
+  ],
+  'POST /volumes/{name}/restore': [
+    { name: 'missing', body: { repository, node: 'missing' } },
+    /^CLUSTER_NODE_NOT_FOUND/,
+  ],
+  'POST /volumes/{name}/move': [
+    { name: 'missing', body: { node: 'missing' } },
+    /^CLUSTER_NODE_NOT_FOUND/,
+  ],
+  'POST /volumes/{name}/promote': [{ name: 'missing' }, /^CLUSTER_VOLUME_NOT_FOUND/],
+  'POST /nodes/{node}/move-data': [{ node: 'missing' }, /^CLUSTER_NODE_NOT_FOUND/],
+  'GET /git/{project}/log': [{ project: 'missing' }, /^DAEMON_GIT_NOT_FOUND/],
 };

@@ -15,7 +15,10 @@ test('a daemon without a passage gets the request directly', async () => {
     server.accept(far);
     return near;
   };
-  const send = transportThroughProxy({ dial, openEvent: null, unreachable: (cause) => cause });
+  const send = transportThroughProxy(
+    { dial, openEvent: null, unreachable: (cause) => cause },
+    '/passage',
+  );
   const body = { mediaType: 'application/json', content: Buffer.from('{}') };
   const response = await send({
     method: 'POST',

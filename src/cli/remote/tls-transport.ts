@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
+import { passagePath } from '../../api/web.ts';
 import { AppError } from '../../base/app-error.ts';
 import { readSavedIfThere } from '../../os/files.ts';
 import { codeOf, type HttpTransport } from '../../wire/http-client.ts';
@@ -53,7 +54,10 @@ export async function tlsTransport({
     });
   return {
     host,
-    send: transportThroughProxy({ dial, openEvent: 'secureConnect', unreachable, lost, host: url.host }),
+    send: transportThroughProxy(
+      { dial, openEvent: 'secureConnect', unreachable, lost, host: url.host },
+      passagePath,
+    ),
   };
 }
 

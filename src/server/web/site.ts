@@ -1,13 +1,13 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Dispatch } from '../../actions/dispatch.ts';
-import { apiPrefix, signIn } from '../../api/web.ts';
+import { apiPrefix, passagePath, signIn } from '../../api/web.ts';
 import { AppError } from '../../base/app-error.ts';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../docker/errors.ts';
 import { failureOf, statusOf } from '../../wire/http-reply.ts';
 import { authorizationOf, createApiServer } from '../../wire/http-server.ts';
-import { acceptPassage, passagePath } from '../../wire/proxy-passage.ts';
+import { acceptPassage } from '../../wire/proxy-passage.ts';
 import { nativeRoutes, type VisitorOf } from '../native-routes.ts';
 import { checkOrigin, securityHeaders } from './browser-rules.ts';
 import { sendPageFile } from './page-files.ts';
@@ -98,11 +98,10 @@ class Site {
     const visitor = this.#admit(request, key, socket);
     if (request.url === passagePath) {
       const api = await this.#apiFor(request);
-      return acceptPassage(socket, (inner, ...rest) => {
+      return acceptPassage(socket, api, (inner) => {
         // The request in a passage is from whoever has opened it.
         this.#visitors.set(inner, visitor);
         inner.headers.authorization = request.headers.authorization;
-        api.emit('upgrade', inner, ...rest);
       });
     }
     if (request.headers.upgrade?.toLowerCase() !== 'websocket')

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createClient } from '../../../src/api/client.ts';
-import { prepareExec, startExec } from '../../../src/api/sessions.ts';
+import { createExec, startExec } from '../../../src/api/sessions.ts';
 import { asUser } from '../../../src/cli/daemon-client.ts';
 import { sshTransport } from '../../../src/cli/remote/ssh-transport.ts';
 import { tlsTransport } from '../../../src/cli/remote/tls-transport.ts';
@@ -118,7 +118,7 @@ async function call(
     return Buffer.from(text);
   }
   if (operation === startExec)
-    input.exec = (await client.call(prepareExec, { ...input, body: prepared })).id;
+    input.exec = (await client.call(createExec, { ...input, body: prepared })).id;
   const { socket, head } = await client.connect(operation, input, signal);
   socket.write(encodeFrame(frameTypes.stdin, Buffer.from('hello\n')));
   text = String(head);
@@ -131,7 +131,8 @@ test.for(Object.keys(ways))('each streaming operation works through %s', { timeo
   const results = new Map<string, Buffer>();
   const wrong: string[] = [];
   for (const [row, [given, outcome]] of Object.entries(streamingCalls)) {
-    const input = typeof given === 'function' ? given((earlier) => results.get(earlier)) : given;
+    const input =
+      typeof given === 'function' ? given((earlier) => results.get(earlier), at('root')) : given;
     const result = await call(client, streamingOperations.get(row), input, outcome).catch((error) =>
       Buffer.from(`${error.code}: ${error.message}`),
     );
