@@ -28,6 +28,8 @@ export class NameLink {
   readonly #answerMs: number;
   readonly #waiting = new Map<number, PromiseWithResolvers<void>>();
   #whyClosed = 'the connection to the DNS server was closed';
+  /** NOTE: a socket is destroyed before it reports that, and the owner only tries again after `onClose`. */
+  #isClosed = false;
   #lastId = 0;
   /** What the server has; null: unknown, or nothing. */
   #sent: KnownNames | null = null;
@@ -64,6 +66,7 @@ export class NameLink {
     });
     socket.on('error', (error) => options.log.warn('net.names-connection', { error: String(error) }));
     socket.on('close', () => {
+      this.#isClosed = true;
       const closed = new Error(this.#whyClosed);
       for (const one of [hello, listening, ...this.#waiting.values()]) one.reject(closed);
       this.#waiting.clear();
@@ -100,7 +103,7 @@ export class NameLink {
     this.#lastId += 1;
     this.#waiting.set(this.#lastId, answer);
     sendMessage(this.#socket, { ...question, id: this.#lastId });
-    if (this.#socket.destroyed) answer.reject(new Error(this.#whyClosed));
+    if (this.#isClosed) answer.reject(new Error(this.#whyClosed));
     return this.#inTime(answer.promise, this.#answerMs);
   }
 
