@@ -3,7 +3,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { admit } from '../../lab/admit.ts';
 import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
-import { stopDaemon, writeFiles } from '../releases/release.ts';
+import { stopDaemon } from '../releases/release.ts';
+import { beginJoin, fillLog } from './joins.ts';
 
 // The tests build on each other.
 let lab: Lab;
@@ -25,23 +26,10 @@ async function roles(): Promise<string[]> {
   return members.map((one: { role: string }) => one.role).sort();
 }
 
-/** Writes more than the leader sends at once, and too little for a snapshot. */
-async function fillLog(): Promise<void> {
-  for (let round = 0; round < 8; round += 1) {
-    const lines = ['A', 'B'].map((key) => `${key}=${randomBytes(66_000).toString('base64')}\n`);
-    writeFiles(first, { 'filler.env': lines.join('') });
-    await first.ok(['env', 'set', 'filler', '--env-file', 'filler.env']);
-  }
-}
-
-/** The API returns without waiting a minute for the vote, as the command would. */
 async function joinWithClosedPort(): Promise<void> {
   second.shell(`nft 'add table inet closed; add chain inet closed in { type filter hook input priority 0; };
     add rule inet closed in iifname eth0 tcp dport 2377 drop'`);
-  const token = (await first.ok(['swarm', 'join-token', '-q', 'manager'])).trim();
-  await second.ok(['info']);
-  second.shell(`curl -fsS --unix-socket $FLOTILLA_RUN/flotilla.sock http://daemon/v1/swarm/join \
-    --json '${JSON.stringify({ token, managers: [first.address] })}'`);
+  await beginJoin(first, second);
   await expect.poll(nodes, patiently).toContain('node2 Ready Unreachable');
 }
 
@@ -61,7 +49,7 @@ async function removeSecond(): Promise<void> {
 
 test('a manager whose port is closed gets no vote, and the status names that port', async () => {
   await second.ok(['secret', 'create', 'own', '-'], { input: 'text' });
-  await fillLog();
+  await fillLog(first);
   await first.ok(['swarm', 'init']);
   await joinWithClosedPort();
   await first.ok(['env', 'set', 'shop', 'A=kept']);
@@ -100,7 +88,7 @@ test('the only voter keeps its state when it gives up the cluster after a failed
 });
 
 test('a worker is promoted in the next cluster, which has another address', async () => {
-  await fillLog();
+  await fillLog(first);
   const printed = await first.ok(['swarm', 'init', '--listen-addr', '0.0.0.0:2400']);
   await second.ok(/flotilla (swarm join .*:2400)/.exec(printed)?.[1]?.split(' ') ?? []);
   await first.ok(['node', 'promote', 'node2']);

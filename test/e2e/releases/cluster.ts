@@ -28,9 +28,13 @@ let before: string[];
 
 /** Version 0.1.0 has no routes, and its nodes have no WebSockets. */
 const isFirstVersion = (): boolean => version === '0.1.0';
+const hasStandby = (): boolean => !isFirstVersion() && version !== '0.2.0';
 const hostOf = (machine: Machine): string => `${machine.name}.shop.test`;
 const routes = (): string =>
   lab.machines.map((one) => `{host: ${hostOf(one)}, port: 80, tls: "off"}`).join(', ');
+
+const keeper =
+  '  keeper: { image: busybox, command: [sleep, "3600"], stop_signal: KILL, volumes: [kept:/kept] }';
 
 const file = (): string => `
 name: shop
@@ -49,12 +53,13 @@ services:
     stop_signal: KILL
     volumes: [data:/data]
     deploy: { placement: { constraints: [node.role==worker] } }
+${hasStandby() ? keeper : ''}
   built:
     build: ./built
     command: [sleep, "600"]
     stop_signal: KILL
     deploy: { mode: global }
-volumes: { data: {} }
+volumes: { data: {}${hasStandby() ? ', kept: { x-standby: { every: 10s, max_pause: 10s } }' : ''} }
 secrets: { key: { file: ./key } }
 `;
 
@@ -193,6 +198,18 @@ async function loadAllNodes(): Promise<typeof load> {
   return startLoad(client, urls, 'load.ts', 200);
 }
 
+/** Adds a file to the volume with the standby copy, and waits for a copy that has it. */
+async function keep(name: string): Promise<void> {
+  const patiently = { timeout: 90_000, interval: 500 };
+  const write = ['exec', 'shop-keeper-1', 'sh', '-c', `touch /kept/${name}`];
+  // The container is paused for a moment during each copy.
+  await expect.poll(() => on(node(1)).run(write), patiently).toMatchObject({ code: 0 });
+  const writtenMs = Date.now();
+  const copiedMs = async (): Promise<number> =>
+    Date.parse(JSON.parse(await on(node(1)).ok(['volume', 'inspect', 'shop_kept']))[0].Standby.CopiedAt);
+  await expect.poll(copiedMs, patiently).toBeGreaterThan(writtenMs);
+}
+
 /** Upgrades three managers and a worker one by one, under load. The tests build on each other. */
 export function testClusterUpgradeFrom(commit: Release, store: 'embedded' | 'etcd'): void {
   version = releases[commit];
@@ -224,6 +241,7 @@ export function testClusterUpgradeFrom(commit: Release, store: 'embedded' | 'etc
     before = await runs();
     expect(before).toHaveLength(5);
     await expectServing();
+    if (hasStandby()) await keep('released');
     load = await loadAllNodes();
   });
 
@@ -255,6 +273,16 @@ export function testClusterUpgradeFrom(commit: Release, store: 'embedded' | 'etc
     expect(results.flatMap((one) => one.failures)).toEqual([]);
     for (const { url, answers } of results) expect(answers, url).toEqual(['a secret']);
   });
+
+  if (hasStandby())
+    test('the standby copy of the release is kept up to date, and can be promoted', async () => {
+      await keep('upgraded');
+      await node(1).ok(['volume', 'promote', '--yes', 'shop_kept']);
+      await eventually(
+        () => node(1).run(['exec', 'shop-keeper-1', 'ls', '/kept']),
+        ({ stdout }) => stdout === 'released\nupgraded\n',
+      );
+    });
 
   test('the released command removes the application from the upgraded cluster', async () => {
     await lab.oldOn(node(2)).ok(['compose', '-p', 'shop', 'down', '-v']);
