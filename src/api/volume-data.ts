@@ -14,6 +14,7 @@ import {
   variants,
 } from '../base/shape.ts';
 import { suspectedLoss } from '../model/backups/records.ts';
+import { fileTimes } from '../model/data/data-loss.ts';
 import { connection, events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
 
@@ -159,6 +160,7 @@ export const volumeStepResult = object({
   ),
   sizeBytes: optional(number),
   fileCount: optional(number),
+  modified: optional(fileTimes),
   freeBytes: optional(number),
   isReplaced: optional(flag),
   losses: optional(listOf(suspectedLoss)),

@@ -12,9 +12,13 @@ export async function treeSizes(dirs: readonly string[]): Promise<ReadonlyMap<st
   return new Map(Array.from(await measureTrees(dirs), ([dir, one]) => [dir, one.sizeBytes]));
 }
 
-type TreeSize = { sizeBytes: number; fileCount: number };
+export type TreeSize = {
+  sizeBytes: number;
+  fileCount: number;
+  modified?: { oldestMs: number; newestMs: number };
+};
 
-/** Like `treeSizes`, with the number of files. */
+/** Like `treeSizes`, with the number of files, and the range of their times of modification. */
 export async function measureTrees(dirs: readonly string[]): Promise<ReadonlyMap<string, TreeSize>> {
   const sizes = new Map<string, TreeSize>();
   for (let at = 0; at < dirs.length; at += batchSize)
@@ -25,7 +29,7 @@ export async function measureTrees(dirs: readonly string[]): Promise<ReadonlyMap
 async function addSizes(dirs: readonly string[], sizes: Map<string, TreeSize>): Promise<void> {
   // NOTE: only a starting point can be called `.`, whatever names a container gives to its files.
   const start = ['(', '-name', '.', '-printf', String.raw`%H\0`, ')'];
-  const file = ['!', '-type', 'd', '-printf', String.raw`%s %b %n %i\0`];
+  const file = ['!', '-type', 'd', '-printf', String.raw`%s %b %n %i %T@\0`];
   const child = startChild(
     ['find', ...dirs.map((dir) => `${dir}/.`), '-xdev', ...start, '-o', ...file],
     { stdio: ['ignore', 'pipe', 'ignore'] },
@@ -43,11 +47,14 @@ async function addSizes(dirs: readonly string[], sizes: Map<string, TreeSize>): 
         sizes.set(record.slice(0, -'/.'.length), tree);
         continue;
       }
-      const [size = '', blocks = '', names = '', inode = ''] = record.split(' ');
+      const [size = '', blocks = '', names = '', inode = '', seconds = ''] = record.split(' ');
       if (names !== '1' && linked.has(inode)) continue;
       if (names !== '1') linked.add(inode);
       tree.sizeBytes += Math.min(Number(size), Number(blocks) * blockBytes);
       tree.fileCount += 1;
+      const ms = Math.floor(Number(seconds) * 1000);
+      const { oldestMs = ms, newestMs = ms } = tree.modified ?? {};
+      tree.modified = { oldestMs: Math.min(oldestMs, ms), newestMs: Math.max(newestMs, ms) };
     }
   }
   await child.ended;

@@ -86,7 +86,11 @@ export async function measureVolumes(
       { signal },
     );
     volumes.push(...(found.volumes ?? []));
-    sizes[name] = { sizeBytes: found.sizeBytes ?? 0, fileCount: found.fileCount };
+    sizes[name] = {
+      sizeBytes: found.sizeBytes ?? 0,
+      fileCount: found.fileCount,
+      modified: found.modified,
+    };
   }
   return { volumes, sizes };
 }

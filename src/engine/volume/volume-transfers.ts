@@ -14,7 +14,7 @@ import { originLabel } from '../../model/data/snapshots.ts';
 import { exchange } from '../../os/exchange.ts';
 import { type Pipe, requireProgram } from '../../os/programs/program-pipe.ts';
 import { type CopyPass, receiveTree, sendTree, syncTree } from '../../os/programs/rsync.ts';
-import { measureTrees } from '../../os/tree-size.ts';
+import { measureTrees, type TreeSize } from '../../os/tree-size.ts';
 import type { KeyedLock } from '../container/keyed-lock.ts';
 import { checkVolumeName, type StoredVolume, type VolumeFiles } from './volume-files.ts';
 
@@ -29,7 +29,7 @@ export type VolumeTransfers = {
   readonly survey: (
     names: readonly string[],
     hostname: string,
-  ) => Promise<{ readonly sizeBytes: number; readonly fileCount: number; readonly freeBytes: number }>;
+  ) => Promise<Readonly<TreeSize> & { readonly freeBytes: number }>;
   readonly send: (name: string, pipe: Pipe, signal: AbortSignal) => Promise<void>;
   readonly receive: (
     incoming: Incoming & { readonly pass: CopyPass },
@@ -83,6 +83,8 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
       await ensureDir(root, 0o711);
       const sizes = [...(await measureTrees(names.map(files.dataOf))).values()];
       return {
+        // The times of the files are only reported for a single volume.
+        ...(sizes.length === 1 ? sizes[0] : {}),
         sizeBytes: sizes.reduce((sum, one) => sum + one.sizeBytes, 0),
         fileCount: sizes.reduce((sum, one) => sum + one.fileCount, 0),
         freeBytes: await freeBytes(root),

@@ -69,7 +69,7 @@ function limitOf(view: View, volume: VolumeObject): readonly [string, string] | 
     return nodes.length < 2
       ? null
       : [
-          `it no longer has ${standbyKey}, so its standby copy is removed once its node has shown that it still has the data`,
+          `it no longer has ${standbyKey}, so its standby copy is removed after a check that the volume still has its data`,
           'to get a new copy, add the key again',
         ];
   if (nodes.length < 2)
