@@ -68,8 +68,10 @@ async function stopAll(clock: Clock, findMembers: () => Member[]): Promise<Membe
 function memberFinder({ pid: first, hasFirstEnded, pipes, initPid, candidates }: Tree): () => Member[] {
   let known = new Set(hasFirstEnded ? [] : [first]);
   const initSession = readStat(initPid)?.session;
+  // Under a runtime that starts no session, all commands would share that of the daemon.
+  const ownSession = readStat(process.pid)?.session;
   const isMember = ({ pid, parent, session }: Member): boolean =>
-    [pid, parent, session].some((id) => known.has(id));
+    [pid, parent, session].some((id) => id !== ownSession && known.has(id));
   return () => {
     const all = candidates().flatMap((pid) => {
       const stat = readStat(pid);
