@@ -238,6 +238,7 @@ export class SimMember {
           },
         },
       );
+      if (network.hasOldSenders) node.membership.withoutEarlyCommit = (message) => message;
       this.node = node;
       this.rotation =
         opened === null
@@ -258,7 +259,7 @@ export class SimMember {
       const introduced = new Map<string, string>();
       const receive = (envelope: Envelope): void => {
         const address = network.addresses.get(envelope.from) ?? '';
-        if (network.hasIntroductions && introduced.get(envelope.from) !== address)
+        if (!network.hasOldSenders && introduced.get(envelope.from) !== address)
           node.peerIntroduced(envelope.from, address);
         introduced.set(envelope.from, address);
         node.receive(envelope);

@@ -33,8 +33,8 @@ export class SimNetwork {
   readonly #lost: Map<string, (other: string) => void> = new Map();
   /** Where each member listens. */
   readonly addresses: Map<string, string> = new Map();
-  /** Whether members tell their address when they connect, which those of version 0.3.0 don't. */
-  hasIntroductions = true;
+  /** Members send as version 0.3.0 does: they don't tell their address, and tell a learner of every commit. */
+  hasOldSenders = false;
   /** Selects messages that never arrive. */
   isLost: ((envelope: Envelope) => boolean) | null = null;
   sentCount = 0;

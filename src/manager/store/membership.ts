@@ -1,6 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { membersOf } from '../../raft/conf-change.ts';
-import type { ConfChange, MemberId, MemberStatus } from '../../raft/types.ts';
+import type { ConfChange, MemberId, MemberStatus, Message } from '../../raft/types.ts';
 import type { CallResponse, MemberCall } from './member-messages.ts';
 import { refusedResponse } from './member-messages.ts';
 import type { MemberContext } from './member-types.ts';
@@ -143,6 +143,17 @@ export class Membership {
           ),
         );
     }
+  }
+
+  /**
+   * A learner is told of no commit before its admission, so that it never rests at an old state. One of version 0.3.0
+   * would take the leader's address from that state, and could not answer any more.
+   */
+  withoutEarlyCommit(message: Message): Message {
+    if (message.kind !== 'append' && message.kind !== 'heartbeat') return message;
+    const reached =
+      message.kind === 'append' ? message.prevIndex + message.entries.length : message.commit;
+    return reached < (this.#learnerSince.get(message.to) ?? 0) ? { ...message, commit: 0 } : message;
   }
 
   #noteLearners(): void {

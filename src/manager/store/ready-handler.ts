@@ -102,12 +102,17 @@ export class ReadyHandler {
   }
 
   #handle(ready: Ready): void {
+    const { membership } = this.#options;
     if (ready.persist !== null) this.#persist(ready.persist);
     if (ready.softState !== null) this.#changeRole(ready.softState);
     if (ready.messages.length > 0) this.#hasFrames = true;
     for (const message of ready.messages) {
       if (message.kind === 'snapshot') this.#options.transfers.offer(message);
-      else this.#context.send(message.to, { kind: 'raft', message });
+      else
+        this.#context.send(message.to, {
+          kind: 'raft',
+          message: membership.withoutEarlyCommit(message),
+        });
     }
     for (const entry of ready.committed) this.#applyQueue.push(entry);
     this.#options.reads.ready(ready.reads, ready.readsFailed);

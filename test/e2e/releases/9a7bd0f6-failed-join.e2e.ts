@@ -4,7 +4,7 @@ import { beginJoin, fillLog } from '../cluster/joins.ts';
 import { type ReleaseLab, upgrade, useRelease } from './release.ts';
 
 let lab: ReleaseLab;
-useRelease('9a7bd0f6', 3, (opened) => void (lab = opened));
+useRelease('9a7bd0f6', 4, (opened) => void (lab = opened));
 const patiently = { timeout: 60_000, interval: 500 };
 
 test(
@@ -15,15 +15,20 @@ test(
       lab.machines;
     const roles = async () =>
       (await server.ok(['store', 'members'])).match(/\b(voter|learner)\b/g)?.sort();
-    await server.ok(['compose', '-p', 'shop', '-f', '-', 'create'], {
+    await lab.oldOn(server).ok(['compose', '-p', 'shop', '-f', '-', 'create'], {
       input: 'services: {web: {image: busybox}}',
     });
     await fillLog(server);
+    // With a log of up to 100 entries, the release might give a vote to a manager that has none of them.
+    server.shell(`set -e; for n in $(seq 110); do curl -fsS --unix-socket $FLOTILLA_RUN/flotilla.sock \
+      http://daemon/v1/projects/shop/variables --json '{"variables": {"N": {"value": "'$n'"}}}'; done`);
     await server.ok(['swarm', 'init']);
     for (const machine of [waiting, left]) {
       await lab.oldOn(machine).ok(['info']);
       await beginJoin(server, machine);
+      await expect.poll(() => machine.log(100), patiently).toMatch(/store\.members/);
     }
+    await upgrade(server);
     for (const { name } of [waiting, left])
       await expect
         .poll(async () => (await server.run(['status'])).stdout, patiently)
@@ -37,3 +42,10 @@ test(
     await expect.poll(roles, patiently).toEqual(['voter', 'voter', 'voter']);
   },
 );
+
+test('a manager of the release joins a used server that is upgraded', async () => {
+  const [server, , , late = expect.unreachable()] = lab.machines;
+  await lab.oldOn(late).ok(['info']);
+  await admit(server, late, 'manager');
+  expect(await lab.oldOn(late).ok(['env', 'ls', 'shop'])).toContain('110');
+});

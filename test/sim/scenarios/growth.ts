@@ -99,7 +99,7 @@ export const growth: readonly Scenario[] = [
           const failed = logSizes.filter((size) => {
             const world = new SimWorld(['m1'], options, { trailingEntries: 0 }, false, size);
             // The invitation has to be enough, because the leader may have an older version.
-            world.network.hasIntroductions = false;
+            world.network.hasOldSenders = true;
             return !grows(world, play(world), { size, snapshot });
           });
           return failed.length === 0 ? null : `not after ${failed.join(', ')} writes`;
