@@ -89,7 +89,7 @@ export async function measureVolumes(
     sizes[name] = {
       sizeBytes: found.sizeBytes ?? 0,
       fileCount: found.fileCount,
-      modified: found.modified,
+      ...(found.modified && { modified: found.modified }),
     };
   }
   return { volumes, sizes };
