@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { appendFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Ran, runProcess } from '../run-process.ts';
 import { type Command, hasLines } from './tutorial.ts';
 
@@ -8,7 +9,6 @@ const examples = join(import.meta.dirname, '..', '..', 'examples');
 
 /** A reader is slower than a test, so commands that only look are repeated until they show the result. */
 const lookingCommand = /^curl (?!-X)|^flotilla (\w+ )?(ls|ps|logs|status)\b| redis-cli --raw get /;
-const lookingMs = 120_000;
 
 /** `dir` is the reader's home directory. */
 type Place = {
@@ -34,8 +34,8 @@ export class Shell {
   }
 
   async check(command: Command): Promise<string> {
-    const endMs = performance.now() + (lookingCommand.test(command.text) ? lookingMs : 0);
-    for (;;) {
+    const endMs = performance.now() + (lookingCommand.test(command.text) ? this.#commandMsMax : 0);
+    for (let pauseMs = 50; ; pauseMs = Math.min(pauseMs * 1.5, this.#commandMsMax / 200)) {
       const { code, stdout } = await this.#run(command.text);
       if (code === command.exitCode && hasLines(stdout, command.output)) return stdout;
       if (performance.now() > endMs)
@@ -43,6 +43,7 @@ export class Shell {
           `${this.#machine.name}$ ${command.text}\nexited with ${code} and printed:\n${stdout}\n` +
             `The page shows:\n${command.output.join('\n')}\n\n${this.#machine.log(15)}`,
         );
+      await sleep(pauseMs);
     }
   }
 

@@ -121,14 +121,16 @@ boot() {  # boot JOB [KERNEL WORDS]: starts the machine; its console goes to $wo
 
 # Shows the rest of the console until a line matches. Fails if the machine exits before, or the time is over.
 watch() {  # watch PATTERN
-  local lines end=$((SECONDS + limit))
+  local lines has_matched end=$((SECONDS + limit))
   while :; do
+    # Before the lines are counted, so that none before the match is left out.
+    has_matched=$(grep -cE "$1" "$work/console" || true)
     lines=$(wc -l <"$work/console")
     if [ "$lines" -gt "$shown" ]; then
       sed -n "$((shown + 1)),${lines}p" "$work/console" | tr -d '\r' | tee -a "$work/all"
       shown=$lines
     fi
-    if grep -qE "$1" "$work/console"; then return 0; fi
+    if [ "$has_matched" -gt 0 ]; then return 0; fi
     if ! kill -0 "$qemu" 2>/dev/null; then return 1; fi
     if [ $SECONDS -gt $end ]; then
       echo "vm: FAILED the machine did not finish within $limit s" | tee -a "$work/all"
