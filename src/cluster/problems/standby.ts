@@ -74,7 +74,7 @@ function onlyCopy({ view }: Facts, standby: Standby): Failure | null {
     kind: 'volume-emptied',
     title: 'Data may be lost',
     cause:
-      `nearly all data is gone from ${emptied.join(', ')}, so the standby copy on ${copy.node.hostname} ` +
+      `nearly all former data is gone from ${emptied.join(', ')}, so the standby copy on ${copy.node.hostname} ` +
       'stays as it is, and no new copies are made',
     fix: `${promotion}; if the data was deleted on purpose: \`flotilla volume accept-loss ${name}\``,
   };

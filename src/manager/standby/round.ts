@@ -135,7 +135,7 @@ async function protectCopy(
     await update(parts, volume.id, (now) => ({ ...now, emptied }));
     throw new AppError({
       code: 'CLUSTER_STANDBY_FAILED',
-      message: `nearly all data is gone from ${emptied.join(', ')}, so the last copy stays`,
+      message: `nearly all former data is gone from ${emptied.join(', ')}, so the last copy stays`,
       hint: 'flotilla status',
     });
   }

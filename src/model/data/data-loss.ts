@@ -13,6 +13,8 @@ export const dataSize = object({
 
 /** A program with fewer files may rewrite all of them in its ordinary work. */
 const startedOverFilesMin = 20;
+/** Files that were all written within this time may be generated, such as assets that each deployment copies. */
+const atOnceMsMax = 5_000;
 
 /**
  * At most a tenth of the bytes or of the files is left, however small the data was. Programs often create a few new
@@ -27,12 +29,12 @@ export function isEmptied(before: DataSize, now: DataSize): boolean {
   );
 }
 
-/** A database fills an emptied volume at once. The volume is then smaller, and has none of its former files. */
+/** A database fills an emptied volume at once, so the only sign of the loss is that no former file is left. */
 function hasStartedOver(before: DataSize, now: DataSize): boolean {
   if (before.modified === undefined || now.modified === undefined) return false;
+  const { oldestMs, newestMs } = before.modified;
+  const isWrittenAgain = newestMs - oldestMs < atOnceMsMax && now.sizeBytes >= before.sizeBytes;
   return (
-    (before.fileCount ?? 0) >= startedOverFilesMin &&
-    now.sizeBytes < before.sizeBytes &&
-    now.modified.oldestMs > before.modified.newestMs
+    (before.fileCount ?? 0) >= startedOverFilesMin && now.modified.oldestMs > newestMs && !isWrittenAgain
   );
 }
