@@ -14,6 +14,7 @@ import {
   decideStopping,
   haveStopped,
   heldTasks,
+  unfinishedRun,
 } from '../cluster/decide/locations/holds.ts';
 import { decideMove, planMove } from '../cluster/decide/locations/move.ts';
 import { unmetConstraint } from '../cluster/decide/schedule/filters.ts';
@@ -37,6 +38,8 @@ export type Holds = {
   readonly groupsNamed: (name: string) => readonly DataGroup[];
   readonly groupsOnNode: (nodeId: string) => readonly DataGroup[];
   readonly planMove: (group: DataGroup, to: NodeObject | null) => DataMove;
+  /** Waits a while for the one-off containers with this data. Returns one that still runs. */
+  readonly awaitRuns: (group: DataGroup, signal: AbortSignal) => Promise<TaskObject | undefined>;
   readonly take: (wanted: Omit<DataHold, 'id' | 'term'>) => Promise<Hold>;
   /** Lets services wait for these volumes again. `change` edits existing records in the same entry. */
   readonly loseAgain: (
@@ -89,6 +92,12 @@ export function createHolds(parts: Parts): Holds {
         changes: [...editing(change)(view, idGenerator).changes, ...decideLostAgain(view, volumeIds)],
         result: null,
       }));
+    },
+    awaitRuns: async (group, signal) => {
+      const isOver = (): boolean => signal.aborted || unfinishedRun(store.view(), group) === undefined;
+      await waitUntil(isOver, store.onCommit.bind(store), { clock: parts.clock, msMax: busyMsMax });
+      signal.throwIfAborted();
+      return unfinishedRun(store.view(), group);
     },
     take: async (wanted) => {
       const hold = { ...wanted, id: planner.idGenerator.id(), term: store.leadership().term };

@@ -15,6 +15,7 @@ import { requireReady } from './backup.ts';
 import { hasCommand } from './exclusive.ts';
 import { changeRecord, recordOf, waitsForNode } from './restore-record.ts';
 import { ask } from './steps.ts';
+import type { DataGroup } from '../../model/data/data-hold.ts';
 
 type Swap = Staged & {
   readonly inode: string;
@@ -146,26 +147,11 @@ export async function swapAll(
   swaps: readonly Swap[],
 ): Promise<void> {
   const { context, holds, signal } = command;
-  const serviceIds = context.queries.services(project).map((one) => one.id);
   const taken: Hold[] = [];
   try {
-    for (const [nodeId, own] of Map.groupBy(swaps, (one) => one.nodeId)) {
-      requireReady(command, nodeId, project);
-      const names = own.flatMap(({ place }) => (place.kind === 'volume' ? place.name : []));
-      // NOTE: the volume of a global service has one record for all nodes, and can only be held once.
-      const volumeIds = context.queries
-        .all('volume')
-        .flatMap((one) => (names.includes(one.name) && (one.nodeId ?? nodeId) === nodeId ? one.id : []));
-      taken.push(
-        await holds.take({
-          nodeId,
-          volumeIds,
-          slots: [],
-          serviceIds,
-          purpose: 'restored',
-          isStopping: false,
-        }),
-      );
+    for (const group of groupsToHold(command, project, swaps)) {
+      requireReady(command, group.nodeId, project);
+      taken.push(await holds.take({ ...group, purpose: 'restored', isStopping: false }));
     }
     for (const hold of taken) await hold.stop(signal);
     for (const { nodeId, ...swap } of swaps) {
@@ -188,6 +174,26 @@ export async function swapAll(
   } finally {
     for (const hold of taken) await hold.release();
   }
+}
+
+/** For each node with one of these places: its volumes among them, and all services of the application. */
+export function groupsToHold(
+  { context: { queries } }: Command,
+  project: string,
+  places: readonly Pick<Swap, 'nodeId' | 'place'>[],
+): DataGroup[] {
+  const serviceIds = queries.services(project).map((one) => one.id);
+  return Array.from(
+    Map.groupBy(places, (one) => one.nodeId),
+    ([nodeId, own]) => {
+      const names = own.flatMap(({ place }) => (place.kind === 'volume' ? place.name : []));
+      // NOTE: the volume of a global service has one record for all nodes, and can only be held once.
+      const volumeIds = queries
+        .all('volume')
+        .flatMap((one) => (names.includes(one.name) && (one.nodeId ?? nodeId) === nodeId ? one.id : []));
+      return { nodeId, volumeIds, slots: [], serviceIds };
+    },
+  );
 }
 
 async function finish(

@@ -1,7 +1,9 @@
+import { AppError } from '../../base/app-error.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { isEnding } from './restore-record.ts';
+import type { DataGroup } from '../../model/data/data-hold.ts';
 
 /* What has to hold before a restore changes an application. */
 
@@ -51,4 +53,20 @@ export function requireUndoable(
       `the backup lacks ${names.join(', ')}, whose anonymous volumes a restore could not bring back`,
       `save what you need from them, and then run: flotilla compose -p ${project} down ${names.join(' ')}`,
     );
+}
+
+/** A one-off container would block the restore and its undoing, after the services have stopped. */
+export async function awaitRuns(
+  { holds, signal }: Command,
+  groups: readonly DataGroup[],
+): Promise<void> {
+  for (const group of groups) {
+    const run = await holds.awaitRuns(group, signal);
+    if (run !== undefined)
+      throw new AppError({
+        code: 'CLUSTER_DATA_BUSY',
+        message: `the data can't be restored now: ${run.containerName} has not completed`,
+        hint: `try again later, or stop that container: flotilla stop ${run.containerName}`,
+      });
+  }
 }

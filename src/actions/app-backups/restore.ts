@@ -23,9 +23,9 @@ import { backupFailure } from '../volume-data/container-command.ts';
 import { fetchSnapshot } from '../volume-data/restic-steps.ts';
 import { containerOf, requireReady } from './backup.ts';
 import { chooseBackup } from './choose.ts';
-import { endAfterFailure, endRestore, swapAll } from './end-restore.ts';
+import { endAfterFailure, endRestore, groupsToHold, swapAll } from './end-restore.ts';
 import { cancelRestore, exclusively } from './exclusive.ts';
-import { awaitEarlier, awaitRelease, requireUndoable } from './preconditions.ts';
+import { awaitEarlier, awaitRelease, awaitRuns, requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
 import { changeRecord, giveUpRestore } from './restore-record.ts';
 import { ask, warn } from './steps.ts';
@@ -133,6 +133,7 @@ async function replace(restoring: Restoring): Promise<void> {
     options: { ...backup.deployment.options, noStart: true, removeOrphans: true },
     kept: null,
   };
+  await awaitRuns(restoring, groupsToHold(restoring, project, early));
   await awaitRelease(restoring, project);
   const isWaiting = ({ refs }: ServiceObject): boolean =>
     Object.values(refs.volumes).some((id) => awaitsRestore(queries.get('volume', id)));

@@ -1,5 +1,5 @@
 import { AppError } from '../../../base/app-error.ts';
-import { awaitsRestore, type DataHold } from '../../../model/data/data-hold.ts';
+import { awaitsRestore, type DataGroup, type DataHold } from '../../../model/data/data-hold.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { isJob } from '../../../model/services/service-kinds.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
@@ -30,14 +30,14 @@ function holdsOn(view: View, task: TaskObject): DataHold[] {
   return holds.filter((hold) => hold.isStopping && isAffected(view, hold, task));
 }
 
-function isAffected(view: View, { serviceIds, volumeIds }: DataHold, task: TaskObject): boolean {
+function isAffected(view: View, { serviceIds, volumeIds }: DataGroup, task: TaskObject): boolean {
   if (serviceIds.includes(task.serviceId)) return true;
   const service = get(view, 'service', task.serviceId);
   const mounted = service === undefined ? [] : volumeIdsOf(asVersionOf(service, task).refs, task);
   return mounted.some((id) => volumeIds.includes(id));
 }
 
-export function heldTasks(view: View, hold: DataHold): TaskObject[] {
+export function heldTasks(view: View, hold: DataGroup): TaskObject[] {
   return tasksOfNode(view, hold.nodeId).filter((task) => isAffected(view, hold, task));
 }
 
@@ -69,8 +69,7 @@ export function haveStopped(view: View, hold: DataHold): boolean {
 export function busyReason(view: View, hold: DataHold): string | null {
   for (const task of heldTasks(view, hold)) {
     const service = get(view, 'service', task.serviceId);
-    if (service === undefined || isLeaving(task) || task.desired !== 'running' || hasEnded(task))
-      continue;
+    if (service === undefined || !isAtWork(task)) continue;
     if (runsOnce(view, service)) return `${task.containerName} has not completed`;
     if (
       task.rollout !== undefined &&
@@ -81,6 +80,17 @@ export function busyReason(view: View, hold: DataHold): string | null {
       return `the update of ${task.containerName} has not finished`;
   }
   return null;
+}
+
+/** A container of `compose run` or of a job that a hold would wait for. Stopping its application doesn't end it. */
+export function unfinishedRun(view: View, group: DataGroup): TaskObject | undefined {
+  return heldTasks(view, group).find(
+    (task) => isAtWork(task) && get(view, 'service', task.serviceId)?.run?.of != null,
+  );
+}
+
+function isAtWork(task: TaskObject): boolean {
+  return !isLeaving(task) && task.desired === 'running' && !hasEnded(task);
 }
 
 function runsOnce(view: View, { spec, run, name, projectName }: ServiceObject): boolean {
