@@ -31,7 +31,11 @@ export function textOfEnvFile(flag: string, path: string, cwd: string): string {
     isPipeAllowed: true,
   });
   if (found.kind !== 'file') {
-    const why = { directory: 'is a directory', missing: 'does not exist', 'too-large': 'is too large' };
+    const why = {
+      directory: 'is a directory',
+      missing: 'does not exist',
+      'too-large': `is too large: the limit is ${limits.dataFileBytesMax / 1024} KiB`,
+    };
     throw usage(
       `${flag} ${path} ${found.kind === 'unreadable' ? `can't be read: ${found.message}` : why[found.kind]}`,
     );
