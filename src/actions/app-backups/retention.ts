@@ -39,5 +39,10 @@ export async function removeOld(
 }
 
 function sizedPart(part: Part): SizedPart {
-  return { ...part, name: partText(part).replace(/^./, (first) => first.toLowerCase()) };
+  const isPlainVolume = part.kind === 'volume' && part.owner === undefined && part.dump === undefined;
+  return {
+    ...part,
+    volume: isPlainVolume ? part.name : undefined,
+    name: partText(part).replace(/^./, (first) => first.toLowerCase()),
+  };
 }

@@ -1,5 +1,5 @@
 import { humanDuration } from '../../base/units.ts';
-import { lossRecords } from '../../model/backups/records.ts';
+import { lossRecords, type SuspectedLoss } from '../../model/backups/records.ts';
 import { isFinished, lastTried, pauseRecords, runRecords, stateText } from '../../model/git.ts';
 import {
   type BackupPlan,
@@ -116,14 +116,15 @@ function shrunkBackup({ view }: Facts, name: string, source: BackupPlan['source'
     title: 'Data may be lost',
     cause: `${loss.cause} since backup ${loss.backup}, which schedule ${name} therefore keeps`,
     fix:
-      `to get the data back, ${restoreAdvice(source, loss.backup)}, and then run \`flotilla backup run ${name}\`; ` +
+      `to get the data back, ${restoreAdvice(source, loss)}, and then run \`flotilla backup run ${name}\`; ` +
       `if it was deleted on purpose: \`flotilla backup accept-loss ${name}\``,
   };
 }
 
-function restoreAdvice(source: BackupPlan['source'], backup: string): string {
+function restoreAdvice(source: BackupPlan['source'], { backup, volume }: SuspectedLoss): string {
+  if (volume !== undefined) return `run \`flotilla volume restore --snapshot ${backup} ${volume}\``;
   if (source.kind === 'application')
-    return `run \`flotilla compose -p ${source.name} restore --snapshot ${backup}\``;
+    return `run \`flotilla compose -p ${source.name} restore --snapshot ${backup}\`, which sets back all its data`;
   if (source.kind !== 'volume') return 'restore the store from that backup (see docs/recovery.md)';
   const load = source.command === undefined ? '' : ' --load COMMAND';
   return `run \`flotilla volume restore --snapshot ${backup}${load} ${source.name}\``;

@@ -63,7 +63,12 @@ export const lastBackupRecords = collection(
 
 /** A backup, by its snapshot or file, that has much more data than the newest one of its schedule. */
 export type SuspectedLoss = ValueOf<typeof suspectedLoss>;
-export const suspectedLoss = object({ backup: text, cause: text });
+export const suspectedLoss = object({
+  backup: text,
+  cause: text,
+  /** The volume, if no other part has lost data, and its files can be restored alone. */
+  volume: optional(text),
+});
 
 /** By schedule: what its last run has found, newest first. `accepted`: the backups whose loss was intended. */
 export const lossRecords = collection(

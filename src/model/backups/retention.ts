@@ -10,6 +10,8 @@ export type SizedPart = {
   readonly name: string;
   /** The container that has this part for itself. */
   readonly owner?: { readonly serviceName: string; readonly slot: number } | undefined;
+  /** The name under which `volume restore` finds its files. */
+  readonly volume?: string | undefined;
   readonly origin?: string | undefined;
   readonly sizeBytes: number;
 };
@@ -43,8 +45,9 @@ export function decideRetention(
   if (newest === undefined) return { expired, kept, losses };
   const older = all.filter((one) => one !== newest).toReversed();
   for (const [index, { id, parts }] of older.entries()) {
-    const [cause] = parts.flatMap((one) => lossOf(one, newest) ?? []);
-    if (cause !== undefined && losses.length < lossesMax) losses.push({ backup: id, cause });
+    const [loss, ...more] = parts.flatMap((one) => lossOf(one, newest) ?? []);
+    if (loss !== undefined && losses.length < lossesMax)
+      losses.push({ backup: id, ...(more.length === 0 ? loss : { cause: loss.cause }) });
     if (index < keep - 1) continue;
     const [reason] = parts.flatMap((one) => reasonToKeep(one, parts, newest) ?? []);
     if (reason === undefined) expired.push(id);
@@ -65,12 +68,12 @@ function reasonToKeep(part: SizedPart, parts: readonly SizedPart[], newest: Size
 }
 
 /** A part that the newest backup lacks is no loss, because somebody has removed it from the application. */
-function lossOf(part: SizedPart, newest: SizedBackup): string | null {
+function lossOf(part: SizedPart, newest: SizedBackup): Omit<SuspectedLoss, 'backup'> | null {
   const now = samePartIn(newest, part) ?? part;
   const isLost = part.sizeBytes > smallPartBytes ? isHalved(part, now) : isEmptied(part, now);
-  return isLost
-    ? `${part.name} has shrunk from ${humanSize(part.sizeBytes)} to ${humanSize(now.sizeBytes)}`
-    : null;
+  if (!isLost) return null;
+  const cause = `${part.name} has shrunk from ${humanSize(part.sizeBytes)} to ${humanSize(now.sizeBytes)}`;
+  return part.volume === undefined ? { cause } : { cause, volume: part.volume };
 }
 
 function isHalved(before: DataSize, now: DataSize): boolean {

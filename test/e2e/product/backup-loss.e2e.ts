@@ -39,11 +39,23 @@ test('an emptied small volume keeps its backups, and is a problem until a fix is
   await ok(single[2]);
   await ok('backup run single');
   await untilProblems('whole');
+  await ok('exec wiki-app-1 touch /files/later');
   for (const restore of [single[0], whole[0]]) {
     await ok('exec wiki-app-1 rm -f /db/f');
     await ok(restore);
     expect(await ok('exec wiki-app-1 cat /db/f')).toBe('pages\n');
   }
+  expect(await ok('exec wiki-app-1 ls /files')).toBe('f\nlater\n');
   await ok(whole[1]);
   await untilProblems();
+}, 400_000);
+
+test('a forgotten shell of `compose run` refuses a restore before the application stops', async () => {
+  const state = () => ok('inspect wiki-app-1 -f', '{{.State.Status}} {{.State.StartedAt}}');
+  await ok('compose -p wiki run -d app sh');
+  const before = await state();
+  const { stderr } = await world.run(['compose', '-p', 'wiki', 'restore'], { timeoutMs: 200_000 });
+  expect(await state()).toBe(before);
+  await ok(/flotilla (stop \S+)/.exec(stderr)?.[1] ?? stderr);
+  await ok('compose -p wiki restore');
 }, 400_000);
