@@ -18,3 +18,11 @@ function isMachineRoot(): boolean {
     readFileSync('/proc/self/uid_map', 'utf8').includes('4294967295')
   );
 }
+
+export function isInstalled(program: string): boolean {
+  return spawnSync('sh', ['-c', 'command -v "$0"', program]).status === 0;
+}
+
+export function needsProgram(program: string) {
+  return skipUnless(isInstalled(program), `${program} is not installed`);
+}

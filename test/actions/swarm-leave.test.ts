@@ -30,7 +30,11 @@ test.for([
   // NOTE: only these fields are used.
   const parts = {
     membership: {},
-    manager: { store: { addresses: () => members.map((id) => ({ id, address: '' })) } },
+    manager: {
+      store: {
+        status: () => ({ memberId: 'm1', members: members.map((id) => ({ id, role: 'voter' })) }),
+      },
+    },
     facts: { hostname: 'one', nodeId: 'node1' },
     ...clusterWithRun(),
     daemon: { expectRemoval: () => void (isRemovalExpected = true) },

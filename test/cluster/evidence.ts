@@ -69,10 +69,10 @@ function port(fields: Partial<Port>): Evidence {
 
 type Healthcheck = NonNullable<Service['healthcheck']>;
 
-function health(fields: Healthcheck): Evidence {
+function health(fields: Healthcheck, both: Healthcheck = {}): Evidence {
   return web(
-    { healthcheck: { test: ['CMD', 'true'], ...fields } },
-    { healthcheck: { test: ['CMD', 'true'] } },
+    { healthcheck: { test: ['CMD', 'true'], ...both, ...fields } },
+    { healthcheck: { test: ['CMD', 'true'], ...both } },
   );
 }
 
@@ -283,7 +283,7 @@ export const serviceEvidence: Readonly<Record<string, Evidence>> = {
   'healthcheck.test': health({ test: ['CMD', 'false'] }),
   'healthcheck.timeout': health({ timeout: '7s' }),
   'healthcheck.start_period': health({ start_period: '7s' }),
-  'healthcheck.start_interval': health({ start_interval: '7s' }),
+  'healthcheck.start_interval': health({ start_interval: '7s' }, { start_period: '9s' }),
   hostname: web({ hostname: 'other' }),
   image: web({ image: 'other' }),
   init: web({ init: true }),

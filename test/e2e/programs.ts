@@ -1,6 +1,7 @@
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { isInstalled } from '../capabilities.ts';
 
 const scripts = join(import.meta.dirname, '..', '..', 'scripts');
 
@@ -17,8 +18,4 @@ export async function condaPrefix(...packages: string[]): Promise<string> {
 /** Installs Debian's packages (`restic=restic`: program or file, and package), unless they are there. */
 export async function needDebian(...pairs: string[]): Promise<void> {
   await promisify(execFile)(join(scripts, 'need.sh'), pairs);
-}
-
-function isInstalled(program: string): boolean {
-  return execFileSync('sh', ['-c', 'command -v "$0" || true', program], { encoding: 'utf8' }) !== '';
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { localVolumes } from '../../src/engine/volume/local-volumes.ts';
 import { realClock } from '../../src/os/real-clock.ts';
+import { needsMounts } from '../capabilities.ts';
 
 /** A node that has received the file `new` for the volume `db`. `files`: those that this volume has already. */
 async function setUp(files: readonly string[] | null) {
@@ -36,12 +37,16 @@ test.for([
   [null, { db: ['new'] }],
   [[], { db: ['new'] }],
   [['rows'], { db: ['new'], old: ['rows'] }],
-] as const)('received files replace those of a volume, which are kept: %j', async ([files, wanted]) => {
-  const { root, install, contents } = await setUp(files);
-  expect(await install()).toBe('old' in wanted);
-  expect(await contents()).toEqual(wanted);
-  expect(readFileSync(join(root, 'db/volume.json'), 'utf8')).toContain('"labels":{"a":"b"}');
-});
+] as const)(
+  'received files replace those of a volume, which are kept: %j',
+  needsMounts,
+  async ([files, wanted]) => {
+    const { root, install, contents } = await setUp(files);
+    expect(await install()).toBe('old' in wanted);
+    expect(await contents()).toEqual(wanted);
+    expect(readFileSync(join(root, 'db/volume.json'), 'utf8')).toContain('"labels":{"a":"b"}');
+  },
+);
 
 test('files that were received before the daemon started are never installed', async () => {
   const { volumes, install, contents } = await setUp(['rows']);

@@ -1,6 +1,7 @@
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import { listProcesses, parseProcessTable } from '../../src/os/process-table.ts';
+import { needsProgram } from '../capabilities.ts';
 
 const text = `UID          PID    PPID  C STIME TTY          TIME CMD
 root           7       1  0 09:10 ?        00:00:01 nginx: master process
@@ -15,7 +16,7 @@ test('only the given processes are listed, and the last column keeps its spaces'
   expect(parseProcessTable('CMD\nsh\n', new Set([42]))).toBeNull();
 });
 
-test('the options of ps choose the columns', async () => {
+test('the options of ps choose the columns', needsProgram('ps'), async () => {
   expect(await listProcesses([process.pid], ['-eo', 'pid,ppid'])).toEqual({
     titles: ['PID', 'PPID'],
     processes: [[String(process.pid), String(process.ppid)]],

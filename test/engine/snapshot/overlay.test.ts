@@ -48,7 +48,7 @@ describe('without mounting', () => {
     expect(readdirSync(join(dir, 'root', 'trash'))).toEqual([]);
   });
 
-  test('a truncated record is ignored', async () => {
+  test('a truncated record is ignored', needsMounts, async () => {
     const whole = await openSnapshots(join(dir, 'root'), noDisk);
     for (const id of ['empty', 'cut', 'whole', 'older'])
       await whole.prepare(id, [layer('a'), layer('b')]);
