@@ -26,3 +26,9 @@ export function isInstalled(program: string): boolean {
 export function needsProgram(program: string) {
   return skipUnless(isInstalled(program), `${program} is not installed`);
 }
+
+/** For tests that give files to root or to others. The root of an ordinary container may do that. */
+export const needsOwners = skipUnless(
+  process.getuid?.() === 0,
+  'this user may not change the owners of files',
+);

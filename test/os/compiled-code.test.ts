@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { compiledDir, runCompiled } from '../../src/os/compiled-code.ts';
-import { skipUnless } from '../capabilities.ts';
+import { needsOwners } from '../capabilities.ts';
 
 const results: string[] = [];
 let dir = '';
@@ -105,12 +105,8 @@ test("compiled code is stored beside the user's own program, otherwise in a cach
   expect(compiledDir(dir, { XDG_CACHE_HOME: '/cache' })).toBe('/cache/flotilla/compiled');
 });
 
-test(
-  'root writes neither below /usr nor in a home directory',
-  skipUnless(process.getuid?.() === 0, 'this user is not root'),
-  () => {
-    chownSync(dir, 12_345, 12_345);
-    for (const program of ['/usr/lib', dir])
-      expect(compiledDir(program, { HOME: '/home/a' })).toBe('/var/cache/flotilla/compiled');
-  },
-);
+test('root writes neither below /usr nor in a home directory', needsOwners, () => {
+  chownSync(dir, 12_345, 12_345);
+  for (const program of ['/usr/lib', dir])
+    expect(compiledDir(program, { HOME: '/home/a' })).toBe('/var/cache/flotilla/compiled');
+});

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { answerJob } from '../../../src/engine/build/file-work.ts';
 import { type MadeEntry, makeTar } from '../image/tar-maker.ts';
+import { needsOwners } from '../../capabilities.ts';
 
 // The digest of a COPY identifies its layer in the cache, which all users share: equal digests have to give equal files.
 let dir = '';
@@ -36,7 +37,7 @@ test('a hard link keeps its content if the archive replaces the file that it ref
   expect(contents).toEqual(['new', 'old', 'new']);
 });
 
-test('directories that are only created for a file in them count, too', async () => {
+test('directories that are only created for a file in them count, too', needsOwners, async () => {
   const digests: string[] = [];
   for (const mode of [0o755, 0o777]) {
     const entries = [

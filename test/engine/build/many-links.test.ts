@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { FileCopier } from '../../../src/engine/build/copy-files.ts';
 import type { Tree, TreeNode } from '../../../src/engine/build/tree.ts';
+import { needsOwners } from '../../capabilities.ts';
 
 // The store of a package manager has a hundred thousand files with several names.
-test('copying files with several names needs no descriptor for each', () => {
+test('copying files with several names needs no descriptor for each', needsOwners, () => {
   const root = mkdtempSync(join(tmpdir(), 'flotilla-links-'));
   const openFiles = (): number => readdirSync('/proc/self/fd').length;
   let most = 0;

@@ -25,7 +25,7 @@ import type { TarEntry } from '../../../src/engine/image/tar-reader.ts';
 import { readSkeleton } from '../../../src/engine/image/tar-skeleton.ts';
 import { setXattrAt } from '../../../src/os/fd-ops.ts';
 import { fc } from '../../property.ts';
-import { canMount, needsMounts } from '../../capabilities.ts';
+import { canMount, needsMounts, needsOwners } from '../../capabilities.ts';
 
 let dir = '';
 let upper = '';
@@ -108,7 +108,7 @@ const codeOf = (work: () => unknown): string => {
   }
 };
 
-describe('a directory is packed as a layer', () => {
+describe('a directory is packed as a layer', needsOwners, () => {
   test('in a fixed order, and the archive can be recreated byte for byte', () => {
     mkdirSync(join(upper, 'b'));
     write('b/two', 'x'.repeat(1500));
