@@ -1,7 +1,8 @@
 import { listClusterVolumes } from '../../api/app-backups.ts';
 import { createNetwork, listNetworks } from '../../api/networks.ts';
 import { createVolume } from '../../api/volumes.ts';
-import { loadProject } from '../../deploy/load-project.ts';
+import { loadProject, type ProjectSource } from '../../deploy/load-project.ts';
+import { hasOtherNodes } from '../../deploy/other-nodes.ts';
 import { selectedServices } from '../../graph/selection.ts';
 import type { Network, Project, Volume } from '../../model/project.ts';
 import { scopedName } from '../../model/services/names.ts';
@@ -12,19 +13,31 @@ import { printModes, progressPrinter } from '../print/modes.ts';
 import { printDone } from '../print/progress.ts';
 import { withStored } from '../stored-source.ts';
 import type { ComposeFlags } from './flags.ts';
-import { sourceOf } from './project-source.ts';
 import type { UpOptions } from './up-options.ts';
 
-/** `--all-resources`: creates the networks and volumes of the file that none of the deployed services uses. */
-export async function createUnused(
+type AllResources = { readonly source: ProjectSource; readonly createUnused: () => Promise<void> };
+
+/** `--all-resources`. The deployment has to use the returned source, because a pipe can only be read once. */
+export async function withAllResources(
   context: CliContext,
   flags: ComposeFlags,
-  { deployment: { services, noDeps }, mode }: UpOptions,
-): Promise<void> {
-  const client = await context.daemon();
-  const project = await wholeProject(context, flags, services).catch((error: unknown) =>
+  options: UpOptions & { readonly source: ProjectSource },
+): Promise<AllResources> {
+  await context.daemon();
+  const source = await withStored(context, options.source);
+  const project = await wholeProject(source, options.deployment.services).catch((error: unknown) =>
     refuse(context, error),
   );
+  return { source, createUnused: () => createUnused(context, flags, { ...options, project }) };
+}
+
+/** Creates the networks and volumes of the file that none of the deployed services uses. */
+async function createUnused(
+  context: CliContext,
+  flags: ComposeFlags,
+  { deployment: { services, noDeps }, mode, project }: UpOptions & { readonly project: Project },
+): Promise<void> {
+  const client = await context.daemon();
   const selected = selectedServices(project, { services, withDependencies: !noDeps });
   const used = dropUnused({ ...project, services: Object.fromEntries(selected) });
   const missing = <Definition extends Network | Volume>(
@@ -41,7 +54,9 @@ export async function createUnused(
       }))
       .filter(({ name }) => !existing.some((one) => one.name === name));
   const networks = missing(project.networks, used.networks, await client.call(listNetworks, {}));
-  const volumes = missing(project.volumes, used.volumes, await client.call(listClusterVolumes, {}));
+  // In a cluster, a volume on this node would tie its service to this node, so the service creates its own.
+  const mounted = (await hasOtherNodes(client)) ? dropUnused(project).volumes : used.volumes;
+  const volumes = missing(project.volumes, mounted, await client.call(listClusterVolumes, {}));
   if (mode === 'change') {
     const projectName = project.name;
     for (const { key, name, definition: network } of networks)
@@ -62,12 +77,7 @@ export async function createUnused(
 }
 
 /** The deployment itself prints the warnings about the files. */
-async function wholeProject(
-  context: CliContext,
-  flags: ComposeFlags,
-  services: readonly string[],
-): Promise<Project> {
-  const source = await withStored(context, sourceOf(context, flags));
+async function wholeProject(source: ProjectSource, services: readonly string[]): Promise<Project> {
   const loading = loadProject(source, { services, skipsEnvFiles: true, keepsUnused: true });
   let step = await loading.next();
   while (step.done !== true) step = await loading.next();

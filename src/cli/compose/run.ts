@@ -56,10 +56,14 @@ export async function run(
       ? {}
       : { runJob: (job) => runDependency(context, flags, { job, options }) }),
   };
-  if (flags.allResources === true)
-    await (await import('./all-resources.ts')).createUnused(context, flags, up);
+  const source = sourceOf(context, flags);
+  const all =
+    flags.allResources === true
+      ? await (await import('./all-resources.ts')).withAllResources(context, flags, { ...up, source })
+      : null;
+  await all?.createUnused();
   const { connection, containerName, locate } = await followDeploy(
-    runOneOff(sourceOf(context, flags), wanted, await context.daemon()),
+    runOneOff(all?.source ?? source, wanted, await context.daemon()),
     { context, modes, end, isBuildQuiet: !up.hasBuildProgress },
   );
   try {

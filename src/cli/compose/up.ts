@@ -35,8 +35,15 @@ export async function up(
     isStack: flags.stack !== undefined,
     deployment: { ...options.deployment, ...flags.stack },
   };
+  const source = { ...sourceOf(context, flags), needsFiles: options.attach?.isWatching === true };
+  const all =
+    flags.allResources === true
+      ? await (
+          await import('./all-resources.ts')
+        ).withAllResources(context, flags, { ...options, source })
+      : null;
   const events = deploy(
-    { ...sourceOf(context, flags), needsFiles: options.attach?.isWatching === true },
+    all?.source ?? source,
     { ...options, ...asStack, logins, signal: end.signal },
     client,
   );
@@ -72,8 +79,7 @@ export async function up(
   try {
     // A plan ends without a change.
     if ((await followDeploy(until('ready', events), following)) === null) return;
-    if (flags.allResources === true)
-      await (await import('./all-resources.ts')).createUnused(context, flags, options);
+    await all?.createUnused();
     if (attach === null) return await change();
     const { runAttached } = await import('./up-attached.ts');
     await runAttached({

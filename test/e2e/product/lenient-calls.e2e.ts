@@ -97,6 +97,12 @@ volumes: {data: {}, idle: {}}`);
   expect([await names('volume'), await names('network')]).toEqual([[], []]);
 });
 
+test('--all-resources works with a file from standard input', async () => {
+  const input = 'name: piped\nservices: {job: {image: busybox}}\nvolumes: {idle: {}}';
+  await world.ok(['compose', '-f', '-', '--all-resources', 'create'], { input });
+  expect((await world.ok(['volume', 'ls', '-q'])).stdout).toBe('piped_idle\n');
+});
+
 test('the error for missing networks of a single container names no application', async () => {
   const { stderr } = await inProject('').docker('create --network one --network two busybox');
   expect(stderr).toMatch(/network one not found.*network two not found/s);
