@@ -9,7 +9,7 @@ test.for([
   { name: 'a database has started over', files: 30, rewritten: 30, bytes: 90, isLost: true },
   { name: 'one old file is left', files: 30, rewritten: 29, bytes: 90, isLost: false },
   { name: 'a new database is larger', files: 30, rewritten: 30, bytes: 200, isLost: true },
-  { name: 'assets are copied again', files: 30, rewritten: 30, bytes: 100, apart: 0, isLost: false },
+  { name: 'assets are copied again', files: 30, rewritten: 30, bytes: 90, apart: 0, isLost: false },
   { name: 'a program rewrites its few files', files: 19, rewritten: 19, bytes: 90, isLost: false },
 ])(
   '$name: the volume counts as emptied: $isLost',

@@ -33,8 +33,8 @@ export function isEmptied(before: DataSize, now: DataSize): boolean {
 function hasStartedOver(before: DataSize, now: DataSize): boolean {
   if (before.modified === undefined || now.modified === undefined) return false;
   const { oldestMs, newestMs } = before.modified;
-  const isWrittenAgain = newestMs - oldestMs < atOnceMsMax && now.sizeBytes >= before.sizeBytes;
+  const isGenerated = newestMs - oldestMs < atOnceMsMax;
   return (
-    (before.fileCount ?? 0) >= startedOverFilesMin && now.modified.oldestMs > newestMs && !isWrittenAgain
+    (before.fileCount ?? 0) >= startedOverFilesMin && now.modified.oldestMs > newestMs && !isGenerated
   );
 }
