@@ -10,7 +10,10 @@ if ! unshare --net --mount --pid --fork --mount-proc true 2>/dev/null; then
   refuse 'root may not create namespaces here; use a virtual machine, or a container with --privileged'
 fi
 packaging/dependencies.sh 2>&1 && scripts/need.sh tini=tini slirp4netns=slirp4netns 2>&1 || exit 1
+export FLOTILLA_TEST_MIRROR=
+scripts/isolated.sh true 2>&1 || exit 1
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
-found=$(FLOTILLA_ROOT=$dir FLOTILLA_TEST_MIRROR= FORCE_COLOR= NO_COLOR=1 scripts/isolated.sh flotilla doctor 2>&1) ||
-  refuse "$(grep -m 1 '^✘' <<<"$found" || tail -1 <<<"$found")"
+found=$(FLOTILLA_ROOT=$dir FORCE_COLOR= NO_COLOR=1 scripts/isolated.sh flotilla doctor 2>&1)
+# If doctor itself is broken, the tests run and show that.
+if lack=$(grep -m 1 '^✘' <<<"$found"); then refuse "$lack"; fi
