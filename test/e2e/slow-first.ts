@@ -20,6 +20,7 @@ const slow = [
   'manual/',
   'kubernetes/',
   'docker/',
+  'product/backup-loss.',
 ];
 
 export class SlowFirst extends BaseSequencer {

@@ -25,5 +25,6 @@ tutorial() {
   check 'the server gets a network' make_internet
   check 'the package installs' install_package
   check 'doctor finds no problems' flotilla doctor
-  nsenter --net=/run/netns/internet node_modules/.bin/node test/vm/tutorial.ts || say 'FAILED the tutorial has broken off'
+  nsenter --net=/run/netns/internet node_modules/.bin/node test/vm/tutorial.ts ||
+    say 'FAILED the tutorial has broken off'
 }

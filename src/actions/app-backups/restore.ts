@@ -133,8 +133,8 @@ async function replace(restoring: Restoring): Promise<void> {
     options: { ...backup.deployment.options, noStart: true, removeOrphans: true },
     kept: null,
   };
-  await awaitRuns(restoring, groupsToHold(restoring, project, early));
   await awaitRelease(restoring, project);
+  await awaitRuns(restoring, groupsToHold(restoring, project, early));
   const isWaiting = ({ refs }: ServiceObject): boolean =>
     Object.values(refs.volumes).some((id) => awaitsRestore(queries.get('volume', id)));
   // What a deployment would reject is found while the application still runs.

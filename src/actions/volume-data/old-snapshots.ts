@@ -43,7 +43,8 @@ export async function forgetOld(
   for (const [reason, ids] of kept)
     repository.warn(
       `kept ${counted(ids.length, 'older snapshot')}, because ${reason} ` +
-        `(once that data is not needed: restic -r REPOSITORY forget --prune ${ids.map((id) => id.slice(0, 8)).join(' ')})`,
+        '(once that data is not needed: ' +
+        `restic -r REPOSITORY forget --prune ${ids.map((id) => id.slice(0, 8)).join(' ')})`,
     );
   await forget(repository, expired, { isPruned });
   return { expired, losses: losses.map((one) => ({ ...one, backup: one.backup.slice(0, 8) })) };

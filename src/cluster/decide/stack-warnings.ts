@@ -90,7 +90,7 @@ export function orphanWarning(view: View, orphans: readonly ServiceObject[]): Di
     code: 'CLUSTER_ORPHANS',
     message: `Found orphan containers ([${names.sort().join(' ')}]) for this project`,
     hint: orphans.every((one) => one.run !== undefined)
-      ? 'earlier runs have left them: add --remove-orphans to remove them, and --rm to leave no new one'
+      ? 'these containers are from earlier runs: remove them with --remove-orphans, and use --rm next time'
       : 'if you removed or renamed the service, run the command again with --remove-orphans',
     path: 'services',
   });

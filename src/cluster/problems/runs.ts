@@ -124,7 +124,10 @@ function shrunkBackup({ view }: Facts, name: string, source: BackupPlan['source'
 function restoreAdvice(source: BackupPlan['source'], { backup, volume }: SuspectedLoss): string {
   if (volume !== undefined) return `run \`flotilla volume restore --snapshot ${backup} ${volume}\``;
   if (source.kind === 'application')
-    return `run \`flotilla compose -p ${source.name} restore --snapshot ${backup}\`, which sets back all its data`;
+    return (
+      `run \`flotilla compose -p ${source.name} restore --snapshot ${backup}\`, ` +
+      "which replaces all of the application's data"
+    );
   if (source.kind !== 'volume') return 'restore the store from that backup (see docs/recovery.md)';
   const load = source.command === undefined ? '' : ' --load COMMAND';
   return `run \`flotilla volume restore --snapshot ${backup}${load} ${source.name}\``;

@@ -15,7 +15,8 @@ const up = (volume: string) =>
   manager.ok('compose -p app -f - up -d'.split(' '), {
     timeoutMs,
     input: `services:
-  db: {image: busybox, command: sleep 1d, stop_grace_period: 0s, network_mode: none, restart: always, volumes: [data:/d]}
+  db: {image: busybox, command: sleep 1d, stop_grace_period: 0s, network_mode: none,
+    restart: always, volumes: [data:/d]}
 volumes: {data: ${volume}}`,
   });
 const status = () =>

@@ -81,7 +81,8 @@ function overSsh(): HttpTransport {
   writeFileSync(at('known'), `* ${readFileSync(at('key.pub'), 'utf8')}`);
   writeFileSync(
     at('ssh.conf'),
-    `ProxyCommand /usr/sbin/sshd -i -f ${at('sshd.conf')}\nIdentityFile ${at('key')}\nUserKnownHostsFile ${at('known')}\n`,
+    `ProxyCommand /usr/sbin/sshd -i -f ${at('sshd.conf')}\n` +
+      `IdentityFile ${at('key')}\nUserKnownHostsFile ${at('known')}\n`,
   );
   writeFileSync(at('ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${at('ssh.conf')} "$@"`, { mode: 0o755 });
   return sshTransport(

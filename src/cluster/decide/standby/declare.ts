@@ -69,7 +69,8 @@ function limitOf(view: View, volume: VolumeObject): readonly [string, string] | 
     return nodes.length < 2
       ? null
       : [
-          `it no longer has ${standbyKey}, so its standby copy is removed after a check that the volume still has its data`,
+          `it no longer has ${standbyKey}, so its standby copy is removed ` +
+            'after a check that the volume still has its data',
           'to get a new copy, add the key again',
         ];
   if (nodes.length < 2)
