@@ -46,12 +46,13 @@ check-types: build
 	tsc -p tsconfig.src.json
 	tsc -p src/ui
 
-lint: build      ## Lint all files but those in .oxlintignore, and check the length of every function in src/
-	oxlint --format unix --type-aware --deny-warnings --report-unused-disable-directives --ignore-path .oxlintignore .
+lint: build      ## Lint all files but those in scripts/lint-exempt.txt, and check the length of every function in src/
+	oxlint --format unix --type-aware --deny-warnings --report-unused-disable-directives \
+	  $$(sed -n 's|^/|--ignore-pattern=/|p' scripts/lint-exempt.txt) .
 	oxlint --format unix -c .oxlintrc.length.json src
 
-lint-exempt:     ## Update .oxlintignore after files were moved or removed
-	list=$$(scripts/lint-exempt.sh) && echo "$$list" >.oxlintignore
+lint-exempt:     ## Update scripts/lint-exempt.txt after files were moved or removed
+	list=$$(scripts/lint-exempt.sh) && echo "$$list" >scripts/lint-exempt.txt
 
 unit: build         ## Run the tests that don't need root
 	vitest run

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Prints the files that the linter skips: those of the release a7724b7e that still exist, under their present names.
-# `make lint-exempt` writes them to .oxlintignore. Needs the history since that commit; a move counts once it is staged.
+# `make lint-exempt` writes them to scripts/lint-exempt.txt. Needs the history since that commit;
+# a move counts once it is staged.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 release=a7724b7e94d7815c4ac7f760e4c455f80a579f8c

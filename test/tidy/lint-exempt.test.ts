@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { root } from './rooms.ts';
 
 const entriesOf = (list: string): string[] => list.split('\n').filter((line) => /^[^#]/.test(line));
-const listed = entriesOf(readFileSync(join(root, '.oxlintignore'), 'utf8'));
+const listed = entriesOf(readFileSync(join(root, 'scripts/lint-exempt.txt'), 'utf8'));
 
 test('the linter skips single files, and no more than the release had', () => {
   expect(listed.filter((entry) => !/^\/[\w./-]+\.[cm]?[jt]sx?$/.test(entry))).toEqual([]);
