@@ -13,9 +13,10 @@ export const scenarios: readonly Scenario[] = [
   ...elections,
   ...writes,
   ...members,
-  ...growth,
   ...versions,
   ...snapshots,
   ...transfers,
   ...keys,
+  // These take longest, and `make mutations` stops at the first scenario that catches a mistake.
+  ...growth,
 ];
