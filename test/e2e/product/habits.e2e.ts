@@ -57,7 +57,7 @@ volumes: {out: {}, seeded: {}}`,
     expect(read('bound/given')).toBe('given\n');
     expect(await fails('compose cp given job:/fixed/')).toContain('read-only');
     expect(await fails('compose cp given job:/scratch/')).toContain('/scratch is in memory');
-    expect(await fails('compose cp given sealed:/')).toContain('read-only');
+    expect(await fails('--as-docker compose cp given sealed:/')).toContain('read-only');
     await words('compose cp given sealed:/out/again');
     await words('compose up');
     await words('compose cp job:/out/report report');
