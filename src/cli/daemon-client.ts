@@ -1,9 +1,15 @@
 import { createClient } from '../api/client.ts';
 import { ping } from '../api/ping.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
-import { rootDirOf, socketPathOf } from '../base/daemon-dirs.ts';
+import { rootDirOf, runDirOf, socketPathOf } from '../base/daemon-dirs.ts';
 import { Secret } from '../base/secret.ts';
-import { daemonScript, isServiceEnabled, startDaemon, startService } from '../os/daemon-start.ts';
+import {
+  daemonScript,
+  isDaemonStarting,
+  isServiceEnabled,
+  startDaemon,
+  startService,
+} from '../os/daemon-start.ts';
 import { isMac, whyLimaIsSilent } from '../os/desktop/lima.ts';
 import { realClock } from '../os/real-clock.ts';
 import { isFirstBesideSystem, type LocalDaemon, localDaemon } from '../os/rootless/own-daemon.ts';
@@ -11,6 +17,7 @@ import { pathExistsSync } from '../os/sync-files.ts';
 import { type HttpTransport, httpTransport } from '../wire/http-client.ts';
 import type { ApiClient } from './context.ts';
 import { remoteOf } from './remote/contexts.ts';
+import { startOrJoin } from './start-or-join.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -122,7 +129,16 @@ async function start(client: ApiClient, env: Env): Promise<void> {
     });
   }
   if (isServiceEnabled(env)) await startService();
-  else await startOrJoin(client, env);
+  else
+    await startOrJoin(
+      {
+        start: () =>
+          startDaemon({ script: daemonScript(process.argv[1] ?? ''), logDir: rootDirOf(env), env }),
+        isOtherStarting: () => isDaemonStarting(runDirOf(env)),
+        answers: () => answers(client),
+      },
+      realClock,
+    );
   if (await answers(client)) return;
   throw new AppError({
     code: 'CLI_DAEMON_NOT_STARTED',
@@ -130,28 +146,6 @@ async function start(client: ApiClient, env: Env): Promise<void> {
     hint: 'flotilla doctor',
   });
 }
-
-/**
- * Starts the daemon, or waits for the one that another command is starting. A killed daemon holds its locks
- * until it has exited. Errors: OS_DAEMON_START.
- */
-async function startOrJoin(client: ApiClient, env: Env): Promise<void> {
-  const untilMs = realClock.monotonicMs() + joinMsMax;
-  for (;;) {
-    const locked = await startDaemon({
-      script: daemonScript(process.argv[1] ?? ''),
-      logDir: rootDirOf(env),
-      env,
-    });
-    if (locked === null) return;
-    await realClock.sleep(joinPollMs);
-    if (await answers(client)) return;
-    if (realClock.monotonicMs() > untilMs) throw locked;
-  }
-}
-
-const joinMsMax = 5_000;
-const joinPollMs = 100;
 
 async function answers(client: ApiClient): Promise<boolean> {
   try {

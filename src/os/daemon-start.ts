@@ -3,6 +3,8 @@ import { closeSync, existsSync, fstatSync, mkdirSync, openSync, readFileSync } f
 import { resolve as resolvePath } from 'node:path';
 import { AppError } from '../base/app-error.ts';
 import type { Check } from './doctor-disk.ts';
+import { readText } from './node-facts.ts';
+import { processId } from './process-handle.ts';
 
 /** The daemon's exit code if another process uses its directories. */
 export const lockedExitCode = 4;
@@ -85,6 +87,12 @@ export function startDaemon(options: {
       resolve(null);
     });
   });
+}
+
+/** A daemon writes its process ID into the lock first, and into daemon.pid when it is ready. */
+export function isDaemonStarting(runDir: string): boolean {
+  const holder = Number(readText(`${runDir}/lock`));
+  return holder !== Number(readText(`${runDir}/daemon.pid`)) && processId(holder) !== null;
 }
 
 /** Runs `flotilla daemon --check-network` or `--check-config`. Errors: OS_DAEMON_START. */
