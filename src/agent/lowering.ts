@@ -8,6 +8,7 @@ import type { AssignedTask, NodeObjects } from '../model/assignment.ts';
 import type { ContainerSpec, InjectedFile } from '../model/container-spec.ts';
 import type { Service } from '../model/project.ts';
 import { networkKindOf } from '../model/services/service-kinds.ts';
+import { tasksNamed } from '../model/services/references.ts';
 import { buildHostsFile } from '../net/dns/hosts-file.ts';
 import { buildResolvConf, parseResolvConf } from '../net/dns/resolv-conf.ts';
 import { statFileSync } from '../os/sync-files.ts';
@@ -87,12 +88,11 @@ export function findNeighbour(
     // The gate has decided which one; during a replacement, both exist.
     return tasks.find((one) => assigned.task.joins.includes(one.task.containerId)) ?? tasks[0];
   }
-  const exact = assignment.tasks.find(
-    (one) => one.task.containerName === name || one.task.containerId === name,
+  const [named] = tasksNamed(
+    assignment.tasks.map((one) => one.task),
+    name,
   );
-  if (exact !== undefined) return exact;
-  const [only, ...others] = assignment.tasks.filter((one) => one.task.containerId.startsWith(name));
-  return others.length === 0 ? only : undefined;
+  return assignment.tasks.find((one) => one.task === named);
 }
 
 function nameFiles(

@@ -11,6 +11,7 @@ import type { ContainerSummary } from '../../api/containers.ts';
 import { ambiguousContainer, notFound } from '../not-found.ts';
 import { labelsOf } from './container-labels.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
+import { tasksNamed } from '../../model/services/references.ts';
 
 type SummarizeOptions = {
   readonly engine: Engine;
@@ -130,12 +131,7 @@ export function taskNamed(
   given: string,
   isCandidate: (task: TaskObject) => boolean = () => true,
 ): TaskObject | null {
-  const reference = withoutSlash(given);
-  const tasks = queries.tasks(null).filter(isCandidate);
-  const exact = tasks.find((one) => one.containerName === reference || one.containerId === reference);
-  if (exact !== undefined) return exact;
-  const [only, ...others] = tasks.filter((one) => one.containerId.startsWith(reference));
-  return only === undefined || others.length > 0 ? null : only;
+  return tasksNamed(queries.tasks(null).filter(isCandidate), withoutSlash(given))[0] ?? null;
 }
 
 /** `inspect` shows a name as `/NAME`, and tools pass it on like that. */

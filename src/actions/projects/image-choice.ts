@@ -8,6 +8,7 @@ import type { PinnedImage, ServiceObject } from '../../model/objects.ts';
 import { isSamePin } from '../../model/supply-chain/pinned-image.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { isPullDue, type PullPolicy, pullPolicyOf } from '../../model/services/pull-policy.ts';
+import { newestPin } from '../../model/services/references.ts';
 import { type ImageName, isNewer, type NamedImage } from '../images/node-tags.ts';
 import { startedServices } from './preflight.ts';
 import { type LookupParts, TagLookups } from './tag-lookups.ts';
@@ -139,7 +140,10 @@ export class ImageChoice {
     const open = this.#choices.filter((one) => !one.isKept);
     await eachName(open, async (name, choices) => {
       const found = await this.#onNodes(this.#isCluster ? nodeIds : [this.#parts.nodeId], name);
-      const shared = newestPin(this.#deployed, name);
+      // On one machine, all services with this name of an image would share the newest one.
+      const shared = newestPin(
+        this.#deployed.flatMap((one) => (hasName(one, name) ? (one.image ?? []) : [])),
+      );
       for (const choice of choices) Object.assign(choice, this.#best(choice, found, shared));
     });
   }
@@ -298,12 +302,6 @@ type Found = NamedImage & { readonly nodeId: string };
 
 function hasName({ spec }: ServiceObject, { reference, platform }: ImageName): boolean {
   return spec.image === reference && spec.platform === platform;
-}
-
-/** Of all these services with this name of an image, as they would share it on one machine. */
-function newestPin(services: readonly ServiceObject[], name: ImageName): PinnedImage | null {
-  const pins = services.flatMap((one) => (hasName(one, name) ? (one.image ?? []) : []));
-  return pins.sort((a, b) => (b.chosenMs ?? 0) - (a.chosenMs ?? 0))[0] ?? null;
 }
 
 /** The names of the deployed services whose containers the deployment keeps. */

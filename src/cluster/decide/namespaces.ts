@@ -2,6 +2,7 @@ import { isContainerId, volumesSourcesOf } from '../../model/services/borrowed.t
 import type { Service } from '../../model/project.ts';
 import { networkKindOf } from '../../model/services/service-kinds.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { tasksNamed } from '../../model/services/references.ts';
 import { allOf, servicesOfProject, taskOfContainer, tasksOfService, type View } from '../state/view.ts';
 import { isLeaving } from './facts.ts';
 
@@ -34,18 +35,13 @@ export function ownersOf(
   const [kind, name = ''] = choice.split(':');
   const tasks =
     kind === 'container'
-      ? containersNamed(allOf(view, 'task'), name)
+      ? tasksNamed(allOf(view, 'task'), name)
       : kind === 'service'
         ? servicesOfProject(view, projectName).flatMap((one) =>
             one.name === name ? tasksOfService(view, one.id) : [],
           )
         : [];
   return tasks.filter((one) => !isLeaving(one));
-}
-
-function containersNamed(tasks: readonly TaskObject[], reference: string): TaskObject[] {
-  const named = tasks.filter((one) => one.containerName === reference);
-  return named.length > 0 ? named : tasks.filter((one) => one.containerId.startsWith(reference));
 }
 
 /** For `container:`: whether no container has that ID any more, or another one has taken that name since the start. */

@@ -2,6 +2,7 @@ import { familiarPullName } from '../../../base/image-reference.ts';
 import type { PinnedImage, ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import { requestKey } from '../../../model/standalone.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
+import { newestPin } from '../../../model/services/references.ts';
 import { composeHashOf } from '../../lower/compose-hash.ts';
 import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isCurrent, isLeaving } from '../facts.ts';
@@ -24,9 +25,7 @@ export function runningImage(view: View, service: ServiceObject): PinnedImage | 
     .filter((task) => !isLeaving(task) && isCurrent(task, service) && isCopy(service, task))
     .flatMap((task) => versionOf(service, task) ?? [])
     .flatMap(({ spec, image }) => (nameOf(spec) === nameOf(service.spec) ? (image ?? []) : []));
-  const [newest = null] = [...ofCopies, ...(service.image ? [service.image] : [])].sort(
-    (a, b) => (b.chosenMs ?? 0) - (a.chosenMs ?? 0),
-  );
+  const newest = newestPin([...ofCopies, ...(service.image ? [service.image] : [])]);
   return newest?.id === service.image?.id ? (service.image ?? null) : newest;
 }
 
