@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mountControllers, strayControllers } from '../../src/os/cgroup.ts';
-import { Machine } from './machine.ts';
+import { flotilla, Machine } from './machine.ts';
 import { addressOf, Switch } from './switch.ts';
 
 /** Simulated machines with their own network, on this host: node1, node2 … */
@@ -12,12 +12,16 @@ export type Lab = {
   readonly isolate: (...names: readonly string[]) => void;
   /** The percentage of packets from `from` to `to` that are lost; 100 interrupts this direction. */
   readonly lose: (from: string, to: string, percent: number) => void;
+  /** Drops the UDP packets above this size between a machine and the others, and tells no sender. */
+  readonly loseLarge: (name: string, aboveBytes: number) => void;
   /** Delays all packets from and to this machine, until `heal`. */
   readonly delay: (name: string, delayMs: number) => Promise<void>;
   /** Moves a machine behind a router that translates its address (NAT). Each router has a number. */
   readonly moveBehind: (name: string, router: number) => Promise<void>;
   /** Lets the machines reach a port on this host's loopback. Returns its address for them, as host:port. */
   readonly relay: (port: number) => string;
+  /** A network namespace outside the machines, which reaches each of them also when they are isolated. */
+  readonly outsideNetPath: string;
   /** Removes all network faults. */
   readonly heal: () => void;
   /** Stops all machines and removes their files. */
@@ -32,6 +36,8 @@ export async function openLab(options: {
   readonly diskMb?: number;
   readonly fileSystem?: 'ext4' | 'xfs';
   readonly clockLibrary?: string;
+  /** The command of the machines, such as that of a release. By default, it is the one of this checkout. */
+  readonly program?: string;
 }): Promise<Lab> {
   // The machines would mount them for themselves only, and their groups could not be removed from here.
   mountControllers(strayControllers());
@@ -60,6 +66,7 @@ export async function openLab(options: {
           diskMb: options.diskMb ?? null,
           fileSystem: options.fileSystem ?? 'ext4',
           clockLibrary: options.clockLibrary ?? null,
+          program: options.program ?? flotilla,
         }),
       );
     }
@@ -82,12 +89,20 @@ export async function openLab(options: {
       lan.setFaults([...lan.faults, ...cuts]);
     },
     lose: (from, to, lostPercent) => lan.setFaults([...lan.faults, { from, to, lostPercent }]),
+    loseLarge: (name, aboveBytes) => {
+      const holes = names.flatMap((other) => [
+        { from: name, to: other, lostPercent: 100, aboveBytes },
+        { from: other, to: name, lostPercent: 100, aboveBytes },
+      ]);
+      lan.setFaults([...lan.faults, ...holes]);
+    },
     delay: (name, delayMs) => lan.delay(name, delayMs),
     moveBehind: async (name, router) => {
       await lan.addRouter(router);
       machines.find((one) => one.name === name)?.replug((pid) => lan.plugBehind(router, name, pid));
     },
     relay: (port) => lan.relay(port),
+    outsideNetPath: lan.netPath,
     heal: () => {
       lan.setFaults([]);
       lan.endDelays();

@@ -32,6 +32,7 @@ export class Machine {
   #plug: (pid: number) => void;
   readonly #env: Readonly<Record<string, string>>;
   readonly #diskMb: number | null;
+  readonly #program: string;
   #space: Space | null = null;
   #boots = 0;
 
@@ -47,6 +48,8 @@ export class Machine {
     readonly fileSystem: 'ext4' | 'xfs';
     /** The library that `setClock` needs; null: the machine has this host's time. */
     readonly clockLibrary: string | null;
+    /** The path of its command `flotilla`. */
+    readonly program: string;
   }) {
     const { name, address, dir } = options;
     this.name = name;
@@ -54,8 +57,9 @@ export class Machine {
     this.dir = dir;
     this.#plug = options.plug;
     this.#diskMb = options.diskMb;
+    this.#program = options.program;
     this.#env = {
-      PATH: `${join(home, 'bin')}:${process.env['PATH'] ?? '/usr/sbin:/usr/bin:/sbin:/bin'}`,
+      PATH: `${dirname(options.program)}:${process.env['PATH'] ?? '/usr/sbin:/usr/bin:/sbin:/bin'}`,
       FLOTILLA_ROOT: join(dir, 'root'),
       FLOTILLA_RUN: join(dir, 'run'),
       FLOTILLA_CONFIG: join(dir, 'config.json'),
@@ -101,6 +105,10 @@ export class Machine {
     writeFileSync(join(this.dir, 'shell'), this.#shellScript(), { mode: 0o755 });
   }
 
+  get isOn(): boolean {
+    return this.#space !== null;
+  }
+
   /** Adds settings, which apply from the next start of its daemon. */
   configure(settings: object): void {
     const file = join(this.dir, 'config.json');
@@ -125,7 +133,7 @@ export class Machine {
 
   /** Runs `flotilla …` on it. */
   run(args: readonly string[], options: RunOptions = {}): Promise<Ran> {
-    return runProcess(() => this.start([flotilla, ...args], options), options);
+    return runProcess(() => this.start([this.#program, ...args], options), options);
   }
 
   /** Like `run`. Errors: if the exit code is not 0, with the output and the end of the daemon's log. */

@@ -5,7 +5,13 @@ import { slowDown } from './slow-link.ts';
 import { type Space, startSpace } from './space.ts';
 
 /** The faults of the connection between two machines. */
-type Fault = { readonly from: string; readonly to: string; readonly lostPercent: number };
+type Fault = {
+  readonly from: string;
+  readonly to: string;
+  readonly lostPercent: number;
+  /** It only affects UDP packets above this size. */
+  readonly aboveBytes?: number;
+};
 
 /**
  * The network of a lab's machines: a bridge in a separate namespace. Each machine has a port with its name,
@@ -123,15 +129,21 @@ export class Switch {
   /** Replaces all faults. */
   setFaults(faults: readonly Fault[]): void {
     this.#faults = faults;
-    const rules = this.#faults.map(({ from, to, lostPercent }) => {
+    const rules = this.#faults.map(({ from, to, lostPercent, aboveBytes }) => {
+      const large = aboveBytes === undefined ? '' : `meta l4proto udp meta length > ${aboveBytes} `;
       const some = lostPercent < 100 ? `numgen random mod 100 < ${lostPercent} ` : '';
-      return `iifname "${from}" oifname "${to}" ${some}drop;`;
+      return `iifname "${from}" oifname "${to}" ${large}${some}drop;`;
     });
     const chain = `chain forward { type filter hook forward priority 0; ${rules.join(' ')} };`;
     this.#run(
       'nft',
       `add table bridge faults; delete table bridge faults; table bridge faults { ${chain} }`,
     );
+  }
+
+  /** The network of the bridge itself. No fault lies between it and a machine, except for delays. */
+  get netPath(): string {
+    return this.#space.netPath;
   }
 
   get faults(): readonly Fault[] {
