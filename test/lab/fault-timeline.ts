@@ -1,0 +1,68 @@
+// What `make lab-faults` records about one fault, or a pair. All times are those of this host's clock.
+
+export type Span = { readonly fromMs: number; readonly toMs: number };
+
+/** A request of the visitor, with the time at which it was sent. */
+export type Visit = {
+  readonly atMs: number;
+  readonly node: string;
+  readonly kind: 'small' | 'large' | 'write';
+  readonly error: string | null;
+  /** The row that the shop has confirmed. */
+  readonly row?: string;
+};
+
+/** The fields of a problem in `flotilla status --format json` that every release since 0.3.0 has. */
+export type Problem = {
+  readonly id: string;
+  readonly subject: { readonly name: string };
+  readonly serviceName?: string;
+  readonly cause: string;
+  readonly fix: string;
+};
+
+/** A run of `flotilla status`. `problems` is null if it has printed no list. */
+export type StatusSample = Span & {
+  readonly node: string;
+  readonly problems: readonly Problem[] | null;
+};
+
+/** A notice in a message to the webhook, with the time of its arrival. */
+export type Notice = {
+  readonly atMs: number;
+  readonly event: string;
+  readonly id: string;
+  readonly subject: string;
+  readonly text: string;
+};
+
+/** `error` is null if the command has succeeded. */
+export type CommandRun = Span & { readonly command: string; readonly error: string | null };
+
+export type Observations = {
+  readonly visits: readonly Visit[];
+  readonly samples: readonly StatusSample[];
+  /** Also the notices and heartbeats from before the fault. */
+  readonly notices: readonly Notice[];
+  readonly heartbeatsMs: readonly number[];
+};
+
+export type Timeline = Observations & {
+  /** The fault lasts from `beganMs` to `endedMs`, and the observations end at `closedMs`. */
+  readonly beganMs: number;
+  readonly endedMs: number;
+  readonly closedMs: number;
+  readonly isHarmless: boolean;
+  readonly isPair: boolean;
+  /** The services and nodes of which `status` has to name one. */
+  readonly culprits: readonly string[];
+  /** From the beginning of a node's shutdown or power cut, until its daemon answers again. */
+  readonly downtimes: readonly (Span & { readonly node: string })[];
+  /** The problems that an earlier fault has left. */
+  readonly oldProblemIds: readonly string[];
+  readonly fix: (CommandRun & { readonly problemId: string }) | null;
+  /** `up --wait`, after the fault. */
+  readonly up: CommandRun | null;
+  /** The confirmed rows that the database lacks afterwards. */
+  readonly lostRows: readonly string[];
+};
