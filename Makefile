@@ -135,8 +135,8 @@ lab-standby: build  ## Cut the power of either node at each step of a standby co
 	scripts/lab.sh standby "$(ONLY)"
 
 .PHONY: lab-faults
-lab-faults: build  ## Run an application on five simulated machines, with a fault every minute: [MINUTES=30] [SEED=1] (root)
-	scripts/lab.sh faults $(or $(MINUTES),30) $(or $(SEED),1)
+lab-faults: build  ## Cause faults on three simulated machines, and judge status and alarms by what a visitor sees: [MINUTES=30] [FAULTS=n] [SEED=1] [ONLY=name,…] [RELEASE=commit] (root)
+	scripts/lab.sh faults --minutes="$(MINUTES)" --faults="$(FAULTS)" --seed="$(SEED)" --only="$(ONLY)" --release="$(RELEASE)"
 
 .PHONY: lab-restarts
 lab-restarts: build  ## Restart five daemons in turn, under load and with busy cores: [ROUNDS=10] [BURNERS=one for each core] (root)

@@ -1,12 +1,13 @@
 #!/bin/bash
-# lab.sh main NODES | lab.sh demo STORE | lab.sh faults|soak MINUTES SEED | lab.sh limits|standby [NAME,…] |
+# lab.sh main NODES | lab.sh demo STORE | lab.sh soak MINUTES SEED | lab.sh limits|standby [NAME,…] |
+# lab.sh faults [--minutes=N] [--faults=N] [--seed=N] [--only=NAME,…] [--release=COMMIT] |
 # lab.sh restarts ROUNDS [BURNERS] | lab.sh week|routes|kubernetes: simulates the machines of a cluster on this one,
-# with the examples' base images available. Needs root.
+# with the examples' base images available. FLOTILLA_TEST_MIRROR names a registry that has them already. Needs root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/node_modules/.bin:$PATH
 scripts/need.sh docker-registry=docker-registry tini=tini unshare=util-linux rsync=rsync restic=restic >&2
-node examples/images/build.ts >&2
+[ -n "${FLOTILLA_TEST_MIRROR:-}" ] || node examples/images/build.ts >&2
 more=()
 if [ "$1" = restarts ]; then scripts/need.sh curl=curl >&2; fi
 if [ "$1" = kubernetes ]; then
@@ -27,4 +28,4 @@ if [ "$1" = faults ] || [ "$1" = soak ]; then
     vde_switch=vde-switch wirefilter=vde-wirefilter >&2
   more=("$(dpkg -L libfaketime | grep 'libfaketimeMT\.so')")
 fi
-exec node "test/lab/$1.ts" "$(examples/images/registry.sh url)" "${@:2}" "${more[@]}"
+exec node "test/lab/$1.ts" "${FLOTILLA_TEST_MIRROR:-$(examples/images/registry.sh url)}" "${@:2}" "${more[@]}"

@@ -39,7 +39,7 @@ const compose = {
   },
 };
 
-/** Three managers and two workers, with the application. */
+/** Three managers, with the application. Further machines become workers. */
 export async function startCluster(lab: Lab): Promise<void> {
   const [first, ...others] = lab.machines;
   await first?.ok(['swarm', 'init']);

@@ -4,6 +4,8 @@ import type { Lab } from './lab.ts';
 import type { Machine } from './machine.ts';
 
 export type Fault = {
+  /** Its name in `make lab-faults ONLY=…`. */
+  readonly id: string;
   readonly name: (machine: Machine, seconds: number) => string;
   /** How long it may last. */
   readonly seconds: readonly number[];
@@ -15,6 +17,7 @@ export type Fault = {
 
 export const faults: readonly Fault[] = [
   {
+    id: 'daemon-killed',
     name: ({ name }) => `the daemon of ${name} is killed`,
     seconds: [0],
     kind: 'restart',
@@ -22,6 +25,7 @@ export const faults: readonly Fault[] = [
     end: (_, machine) => machine.ok(['info']),
   },
   {
+    id: 'daemon-hangs',
     name: ({ name }, seconds) => `the daemon of ${name} hangs for ${seconds} s`,
     seconds: [1.5, 20],
     kind: 'disturbance',
@@ -29,6 +33,7 @@ export const faults: readonly Fault[] = [
     end: (_, machine) => machine.signalDaemon('SIGCONT'),
   },
   {
+    id: 'short-power-cut',
     name: ({ name }, seconds) => `${name} is off for ${seconds} s`,
     seconds: [1, 20],
     kind: 'restart',
@@ -39,6 +44,7 @@ export const faults: readonly Fault[] = [
     },
   },
   {
+    id: 'all-off',
     name: (_, seconds) => `all nodes are off for ${seconds} s`,
     seconds: [1],
     kind: 'restart-all',
@@ -51,6 +57,7 @@ export const faults: readonly Fault[] = [
     },
   },
   {
+    id: 'partition',
     name: ({ name }, seconds) => `${name} and another node are separated for ${seconds} s`,
     seconds: [5, 20, 60],
     kind: 'disturbance',
@@ -58,6 +65,7 @@ export const faults: readonly Fault[] = [
     end: (lab) => lab.heal(),
   },
   {
+    id: 'deaf',
     name: ({ name }, seconds) => `${name} can send, but not receive, for ${seconds} s`,
     seconds: [5, 20],
     kind: 'disturbance',
@@ -67,6 +75,7 @@ export const faults: readonly Fault[] = [
     end: (lab) => lab.heal(),
   },
   {
+    id: 'packet-loss',
     name: ({ name }, seconds) => `a third of the packets of ${name} is lost for ${seconds} s`,
     seconds: [20],
     kind: 'disturbance',
@@ -76,6 +85,7 @@ export const faults: readonly Fault[] = [
     end: (lab) => lab.heal(),
   },
   {
+    id: 'slow-network',
     name: ({ name }, seconds) => `the packets of ${name} take 200 ms for ${seconds} s`,
     seconds: [20],
     kind: 'disturbance',
@@ -83,6 +93,7 @@ export const faults: readonly Fault[] = [
     end: (lab) => lab.heal(),
   },
   {
+    id: 'disk-full',
     name: ({ name }, seconds) => `the disk of ${name} is full for ${seconds} s`,
     seconds: [20],
     kind: 'restart',
@@ -91,6 +102,7 @@ export const faults: readonly Fault[] = [
     end: (_, machine) => void machine.shell(`rm ${machine.dir}/root/filler`),
   },
   {
+    id: 'clock-ahead',
     name: ({ name }, seconds) => `the clock of ${name} is an hour ahead for ${seconds} s`,
     seconds: [20],
     kind: 'clock',
@@ -98,6 +110,7 @@ export const faults: readonly Fault[] = [
     end: (_, machine) => machine.setClock(0),
   },
   {
+    id: 'clock-behind',
     name: ({ name }, seconds) => `the clock of ${name} is two days behind for ${seconds} s`,
     seconds: [20],
     kind: 'clock',

@@ -1,23 +1,52 @@
-import { eventually } from '../e2e/product/world.ts';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { eventually, home } from '../e2e/product/world.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 import { recovered, startCluster } from './fault-app.ts';
-import { faults, inject, pick } from './fault-list.ts';
+import { succeed } from './fault-catalog.ts';
+import { EpisodeRun, type Site } from './fault-episode.ts';
+import { type Episode, episodeText, parseEpisode, randomEpisode } from './fault-plan.ts';
+import { countedVisits, judge } from './fault-rules.ts';
+import { Shop } from './fault-shop.ts';
+import { sampleStatus, startWatch } from './fault-watch.ts';
 import { type Lab, openLab } from './lab.ts';
 import type { Machine } from './machine.ts';
+import { makeUsedServer, usedApplications } from './used-server.ts';
 
-// `make lab-faults`: an application on three managers and two workers, and a fault every minute. After each one,
-// exactly the containers that were asked for must be running, and the page must answer on every node. At the end,
-// nothing may be left.
-// In: a registry on this host's loopback, minutes, a seed, and the path of libfaketime.
-const [mirror = '', minutes = '30', seed = '1', clockLibrary = ''] = process.argv.slice(2);
-const random = seededRandom(Number(seed));
+// `make lab-faults`: faults on a used cluster of three managers, while a visitor uses a shop through every node. Each
+// is judged by the rules of fault-rules.ts. After each one, exactly the containers that were asked for must be running,
+// and no confirmed row may be missing. At the end, nothing may be left.
+// In: a registry on this host's loopback, the path of libfaketime, and these options. An empty one has its default.
+const option = { type: 'string', default: '' } as const;
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { minutes: option, faults: option, seed: option, only: option, release: option },
+});
+const [mirror = '', clockLibrary = ''] = positionals;
+const isCounted = values.only !== '' || values.faults !== '';
+const minutes = numberOf('minutes', isCounted ? Infinity : 30);
+const timelinesDir = join(home, '.cache', 'lab-faults');
+
+function numberOf(name: 'minutes' | 'faults' | 'seed', fallback: number): number {
+  if (values[name] === '') return fallback;
+  if (/^\d+$/.test(values[name])) return Number(values[name]);
+  throw new Error(`${name.toUpperCase()} must be a whole number, not ${values[name]}`);
+}
+
+function plan(): readonly Episode[] {
+  if (values.only !== '') return values.only.split(',').map(parseEpisode);
+  const random = seededRandom(numberOf('seed', 1));
+  // No episode is shorter than ten seconds.
+  return Array.from({ length: numberOf('faults', minutes * 6) }, () => randomEpisode(random));
+}
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-const pause = (seconds: number): Promise<void> =>
-  new Promise((resolve) => setTimeout(resolve, seconds * 1000));
+const secondsSince = (beganMs: number): string => `${Math.round((Date.now() - beganMs) / 1000)} s`;
 
 /** Memory and descriptors of the daemons: neither may grow with the number of faults. */
 function daemonsText({ machines }: Lab): string {
@@ -40,46 +69,107 @@ function leftOn(machine: Machine): readonly string[] {
   return found.flatMap((text) => text.split('\n')).filter((line) => line !== '');
 }
 
-async function run(lab: Lab): Promise<readonly string[]> {
-  const failures: string[] = [];
+async function setUp(lab: Lab, first: Machine): Promise<Site> {
+  await makeUsedServer(first, { rounds: 4 });
   await startCluster(lab);
+  const shop = new Shop(join(first.dir, '..', 'shop'));
+  await succeed(shop.up(first, {}, '--wait'));
   await recovered(lab);
-  print(`before: ${daemonsText(lab)}`);
-  const end = performance.now() + Number(minutes) * 60_000;
-  while (performance.now() < end) {
-    const began = performance.now();
-    const name = await inject(pick(random, faults), {
-      lab,
-      machine: pick(random, lab.machines),
-      random,
-    });
-    try {
-      const took = await recovered(lab);
-      print(`${new Date().toISOString().slice(11, 19)}  ${name}: recovered after ${took.toFixed(1)} s`);
-    } catch (error) {
-      failures.push(`${name}: ${String(error)}`);
-      print(`FAILED ${failures.at(-1)}`);
-      for (const one of lab.machines) print(`--- ${one.name}\n${one.log(25)}`);
-    }
-    await pause(Math.max(0, 60 - (performance.now() - began) / 1000));
-  }
-  print(`after: ${daemonsText(lab)}`);
-  await lab.machines[1]?.ok(['compose', '-p', 'app', 'down', '-t', '0'], { timeoutMs: 120_000 });
-  for (const machine of lab.machines) {
+  const watch = await startWatch(lab, first);
+  // A fault can only be judged if all was well before it.
+  await eventually(
+    () => ({ beats: watch.heartbeatsMs.length, last: watch.visits.slice(-18) }),
+    ({ beats, last }) => beats > 0 && last.filter(({ error }) => error === null).length === 18,
+    90_000,
+  );
+  await eventually(
+    () => sampleStatus(first),
+    ({ problems }) => problems?.length === 0,
+    90_000,
+  );
+  return { lab, shop, watch };
+}
+
+/** Prints the verdicts, and returns whether the episode has passed. */
+async function play(site: Site, episode: Episode): Promise<boolean> {
+  const [run, name] = [new EpisodeRun(site, episode), episodeText(episode)];
+  const timeline = await run.play();
+  const verdicts = Object.entries(judge(timeline));
+  const cells = verdicts.map(([rule, { result, note }]) => {
+    const word = { kept: 'ok', broken: 'BROKEN', unused: '-' }[result];
+    return `${rule} ${word}${result === 'kept' && note !== undefined ? ` (${note})` : ''}`;
+  });
+  const failures = [
+    ...verdicts.flatMap(([rule, { result, note }]) => (result === 'broken' ? `${rule}: ${note}` : [])),
+    ...run.failures,
+  ];
+  const visits = countedVisits(timeline);
+  const failed = visits.filter(({ error }) => error !== null);
+  print(
+    `${failures.length === 0 ? 'passed' : 'FAILED'}  ${name}  ${cells.join(', ')}; ` +
+      `${failed.length} of ${visits.length} requests failed; ${secondsSince(timeline.beganMs)}`,
+  );
+  if (failures.length === 0) return true;
+  const file = join(timelinesDir, `${timeline.beganMs}.json`);
+  const logs = Object.fromEntries(site.lab.machines.map((one) => [one.name, one.log(200).split('\n')]));
+  mkdirSync(timelinesDir, { recursive: true });
+  writeFileSync(file, JSON.stringify({ name, timeline, logs }, null, 1));
+  const replay = `make lab-faults ONLY=${name}${values.release === '' ? '' : ` RELEASE=${values.release}`}`;
+  for (const line of [...failures, `timeline and logs: ${file}`, `replay: ${replay}`])
+    print(`    ${line}`);
+  return false;
+}
+
+/** Removes all applications, and returns whether nothing is left. */
+async function tearDown({ machines }: Lab, first: Machine): Promise<boolean> {
+  const failures: string[] = [];
+  for (const project of ['app', 'shop', ...usedApplications])
+    await first
+      .ok(['compose', '-p', project, 'down', '-t', '0'], { timeoutMs: 120_000 })
+      .catch((error: unknown) => failures.push(String(error)));
+  for (const machine of machines) {
     const left = await eventually(
       () => leftOn(machine),
       (lines) => lines.length === 0,
     ).catch(() => leftOn(machine));
     if (left.length > 0) failures.push(`left on ${machine.name}: ${left.join(', ')}`);
   }
-  return failures;
+  print(
+    [`${failures.length === 0 ? 'passed' : 'FAILED'}  down leaves nothing`, ...failures].join('\n    '),
+  );
+  return failures.length === 0;
 }
 
-const lab = await openLab({ nodes: 5, mirror, diskMb: 512, clockLibrary });
+async function run(lab: Lab, episodes: readonly Episode[]): Promise<readonly boolean[]> {
+  const [first, beganMs] = [lab.machines[0] as Machine, Date.now()];
+  const site = await setUp(lab, first);
+  print(`set up in ${secondsSince(beganMs)}: ${daemonsText(lab)}`);
+  const results: boolean[] = [];
+  const endMs = Date.now() + minutes * 60_000;
+  for (const episode of episodes) if (Date.now() < endMs) results.push(await play(site, episode));
+  site.watch.close();
+  print(`after: ${daemonsText(lab)}`);
+  return [...results, await tearDown(lab, first)];
+}
+
+function buildRelease(commit: string): string {
+  return execFileSync(join(home, 'scripts/build-release.sh'), [commit], { encoding: 'utf8' }).trim();
+}
+
+const episodes = plan();
+const lab = await openLab({
+  nodes: 3,
+  mirror,
+  diskMb: 512,
+  // libfaketime slows every process down.
+  ...(episodes.flat().some(({ fault }) => fault.id.startsWith('clock-')) && { clockLibrary }),
+  ...(values.release !== '' && { program: buildRelease(values.release) }),
+});
 try {
-  const failures = await run(lab);
-  print(failures.length === 0 ? 'no failures' : `${failures.length} failed:\n${failures.join('\n')}`);
-  process.exitCode = failures.length === 0 ? 0 : 1;
+  const results = await run(lab, episodes);
+  const failed = results.filter((hasPassed) => !hasPassed).length;
+  print(`${results.length - failed} passed, ${failed} failed`);
+  process.exitCode = failed === 0 ? 0 : 1;
 } finally {
   await lab.close();
 }

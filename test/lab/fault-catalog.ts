@@ -1,0 +1,186 @@
+import { join } from 'node:path';
+import { eventually } from '../e2e/product/world.ts';
+import type { Ran } from '../run-process.ts';
+import { type Fault, faults } from './fault-list.ts';
+import { setFlaw, type Shop, shop, type ShopVersion } from './fault-shop.ts';
+import type { Lab } from './lab.ts';
+import type { Machine } from './machine.ts';
+
+/** Where a fault happens: to `machine`, or between it and `other`. `third` is the remaining node. */
+export type Target = {
+  readonly lab: Lab;
+  readonly shop: Shop;
+  readonly machine: Machine;
+  readonly other: Machine;
+  readonly third: Machine;
+};
+
+/** The faults of a pair begin in this order, so that each finds the nodes running. */
+export const layers = ['application', 'disk', 'network', 'node', 'harmless'] as const;
+
+/** A fault or a harmless event of `make lab-faults`. */
+export type JudgedFault = {
+  readonly id: string;
+  readonly layer: (typeof layers)[number];
+  /** How long it may last. `untilJudged`: as long as the rules need. */
+  readonly seconds: readonly number[] | 'untilJudged';
+  /** The services and nodes of which `status` has to name one. */
+  readonly culprits: (target: Target) => readonly string[];
+  readonly switchesOff?: (target: Target) => readonly Machine[];
+  readonly begin: (target: Target) => unknown;
+  readonly end: (target: Target) => unknown;
+};
+
+const ofApplication = {
+  layer: 'application',
+  seconds: 'untilJudged',
+  culprits: () => [shop.web],
+} as const;
+const ofNode = { culprits: ({ machine }: Target) => [machine.name] };
+const ofDisk = { ...ofNode, layer: 'disk', seconds: 'untilJudged' } as const;
+const ofNetwork = { ...ofNode, layer: 'network', end: ({ lab }: Target) => lab.heal() } as const;
+const ofPower = {
+  ...ofNode,
+  layer: 'node',
+  switchesOff: ({ machine }: Target) => [machine],
+  end: ({ machine }: Target) => boot(machine),
+} as const;
+const harmless = { ...ofApplication, layer: 'harmless', seconds: [0], end: () => undefined } as const;
+
+/** How the faults of fault-list.ts differ from a short fault of one node that stays on. */
+const details: Readonly<Record<string, Partial<JudgedFault>>> = {
+  'short-power-cut': { switchesOff: ofPower.switchesOff },
+  'all-off': {
+    switchesOff: ({ lab }) => lab.machines,
+    culprits: ({ lab }) => lab.machines.map(({ name }) => name),
+  },
+  partition: { layer: 'network', culprits: ({ third }) => [third.name] },
+  deaf: { layer: 'network' },
+  'packet-loss': { layer: 'network' },
+  'slow-network': { layer: 'network' },
+  'disk-full': ofDisk,
+};
+
+function judged({ id, seconds, begin, end }: Fault): JudgedFault {
+  return {
+    ...ofNode,
+    id,
+    layer: 'node',
+    seconds,
+    begin: ({ lab, machine, other }) => begin(lab, machine, other),
+    end: ({ lab, machine }) => end(lab, machine),
+    ...details[id],
+  };
+}
+
+function flaw(id: 'hangs' | 'errors'): JudgedFault {
+  return {
+    ...ofApplication,
+    id: `app-${id}`,
+    begin: ({ lab }) => setFlaw(lab.machines, id, true),
+    end: ({ lab }) => setFlaw(lab.machines, id, false),
+  };
+}
+
+/** The product may refuse a bad version, but it has to accept the correction. */
+function badVersion(id: string, bad: Partial<ShopVersion>, good: Partial<ShopVersion>): JudgedFault {
+  return {
+    ...ofApplication,
+    id,
+    begin: (target) => target.shop.up(target.machine, bad),
+    end: (target) => succeed(target.shop.up(target.machine, good)),
+  };
+}
+
+export const catalog: readonly JudgedFault[] = [
+  flaw('hangs'),
+  flaw('errors'),
+  badVersion('app-leaks', { isLeaking: true }, { isLeaking: false }),
+  badVersion('wrong-port', { port: 81 }, { port: 80 }),
+  {
+    ...ofDisk,
+    id: 'no-inodes',
+    begin: ({ machine }) =>
+      machine.shell(
+        `mkdir ${machine.dir}/root/files && cd ${machine.dir}/root/files && ` +
+          '{ seq $(stat -f -c %d .) | xargs touch 2>/dev/null || true; }',
+      ),
+    end: ({ machine }) => machine.shell(`rm -r ${machine.dir}/root/files`),
+  },
+  { ...ofNetwork, id: 'blip', seconds: [5], begin: ({ lab, machine }) => lab.isolate(machine.name) },
+  {
+    ...ofNetwork,
+    id: 'broken-path',
+    seconds: 'untilJudged',
+    culprits: ({ machine, other }) => [machine.name, other.name],
+    begin: ({ lab, machine, other }) => {
+      lab.lose(machine.name, other.name, 100);
+      lab.lose(other.name, machine.name, 100);
+    },
+  },
+  {
+    ...ofNetwork,
+    id: 'mtu-hole',
+    seconds: 'untilJudged',
+    begin: ({ lab, machine }) => lab.loseLarge(machine.name, 1400),
+  },
+  { ...ofPower, id: 'reboot', seconds: [20], begin: ({ machine }) => shutDown(machine) },
+  { ...ofPower, id: 'power-cut', seconds: 'untilJudged', begin: ({ machine }) => machine.powerOff() },
+  ...faults.map(judged),
+  {
+    ...harmless,
+    id: 'deployment',
+    begin: (target) =>
+      succeed(target.shop.up(target.machine, { number: target.shop.version.number + 1 }, '--wait')),
+  },
+  {
+    ...harmless,
+    id: 'backup',
+    begin: (target) =>
+      target.machine.ok(['compose', 'backup', '--init'], {
+        cwd: target.shop.dir,
+        env: { RESTIC_REPOSITORY: join(target.shop.dir, '..', 'backups'), RESTIC_PASSWORD: 'horse' },
+        timeoutMs: 180_000,
+      }),
+  },
+  {
+    ...ofPower,
+    id: 'planned-reboot',
+    layer: 'harmless',
+    seconds: [40],
+    begin: async ({ machine, other }) => {
+      await other.ok(['node', 'update', '--availability', 'drain', machine.name]);
+      await eventually(
+        () => machine.shell('pgrep -x httpd || true'),
+        (pids) => pids === '',
+        120_000,
+      );
+      await shutDown(machine);
+    },
+    end: async ({ machine, other }) => {
+      await boot(machine);
+      await other.ok(['node', 'update', '--availability', 'active', machine.name]);
+    },
+  },
+];
+
+export async function succeed(running: Promise<Ran>): Promise<void> {
+  const { code, stderr } = await running;
+  if (code !== 0) throw new Error(`the command ended with ${code}: ${stderr}`);
+}
+
+/** SIGUSR2 takes the daemon along the path of a shutdown. systemd would wait for 90 s. */
+async function shutDown(machine: Machine): Promise<void> {
+  const pid = machine.shell(`cat ${machine.dir}/run/daemon.pid`).trim();
+  machine.signalDaemon('SIGUSR2');
+  await eventually(
+    () => machine.shell(`cat /proc/${pid}/cmdline 2>/dev/null || true`),
+    (command) => command === '',
+    90_000,
+  ).finally(() => machine.powerOff());
+}
+
+export async function boot(machine: Machine): Promise<void> {
+  if (!machine.isOn) await machine.powerOn();
+  await machine.ok(['info']);
+}
