@@ -77,8 +77,20 @@ rule('status', {}, [
   ['the service is named after 35 s', { samples: listed(errors, 35, 110) }, 'broken'],
   ['status stays green', { samples: green }, 'broken'],
   ['status turns green too early', { samples: listed(errors, 20, 80) }, 'broken'],
+  ['green in the last seconds of the fault', { samples: listed(errors, 20, 95) }, 'broken'],
+  [
+    'green in the last seconds of the recovery',
+    { samples: listed(errors, 20, 95), endedMs: 60_000 },
+    'kept',
+  ],
+  ['green long before the recovery', { samples: listed(errors, 20, 80), endedMs: 60_000 }, 'broken'],
   ['status gives no answer', { samples: samples(() => null) }, 'broken'],
   ['status names something else', { samples: listed(clock, 0, 110) }, 'broken'],
+  [
+    'the problem of a route has the service',
+    { samples: listed({ ...clock, projectName: 'shop', serviceName: 'web' }, 0, 110) },
+    'kept',
+  ],
   ['a longer name is another name', { culprits: ['shop'] }, 'broken'],
   [
     'the cause names the node',

@@ -85,8 +85,9 @@ function hasCulprit({ culprits }: Timeline, text: string): boolean {
   return text.split(/\W+/).some((word) => culprits.includes(word));
 }
 
-export function namesCulprit(timeline: Timeline, { subject, serviceName, cause }: Problem): boolean {
-  return hasCulprit(timeline, `${subject.name} ${serviceName ?? ''} ${cause}`);
+export function namesCulprit(timeline: Timeline, problem: Problem): boolean {
+  const { subject, projectName, serviceName, cause } = problem;
+  return hasCulprit(timeline, `${subject.name} ${projectName}_${serviceName} ${cause}`);
 }
 
 function sampleText({ problems }: StatusSample): string {
@@ -97,9 +98,10 @@ function sampleText({ problems }: StatusSample): string {
 function judgeStatus(timeline: Timeline, outage: Span): Verdict {
   const isRight = ({ problems }: StatusSample): boolean =>
     problems?.some((one) => namesCulprit(timeline, one)) === true;
-  // A run that has ended after the outage may have seen the recovery.
+  // Once the fault has ended, status may see the recovery a little sooner than the visitor.
+  const untilMs = Math.min(outage.toMs, Math.max(timeline.endedMs, outage.toMs - limits.sliceMs));
   const due = timeline.samples.filter(
-    ({ fromMs, toMs }) => fromMs >= outage.fromMs + limits.statusMs && toMs <= outage.toMs,
+    ({ fromMs, toMs }) => fromMs >= outage.fromMs + limits.statusMs && toMs <= untilMs,
   );
   if (due.length === 0) return unused;
   const wrong = due.findLast((one) => !isRight(one));

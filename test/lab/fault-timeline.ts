@@ -16,6 +16,7 @@ export type Visit = {
 export type Problem = {
   readonly id: string;
   readonly subject: { readonly name: string };
+  readonly projectName?: string | null;
   readonly serviceName?: string;
   readonly cause: string;
   readonly fix: string;
