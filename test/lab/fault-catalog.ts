@@ -37,7 +37,6 @@ const ofApplication = {
   culprits: () => [shop.web],
 } as const;
 const ofNode = { culprits: ({ machine }: Target) => [machine.name] };
-const ofDisk = { ...ofNode, layer: 'disk', seconds: 'untilJudged' } as const;
 const ofNetwork = { ...ofNode, layer: 'network', end: ({ lab }: Target) => lab.heal() } as const;
 const ofPower = {
   ...ofNode,
@@ -55,10 +54,10 @@ const details: Readonly<Record<string, Partial<JudgedFault>>> = {
     culprits: ({ lab }) => lab.machines.map(({ name }) => name),
   },
   partition: { layer: 'network', culprits: ({ third }) => [third.name] },
+  'short-disk-full': { layer: 'disk' },
   deaf: { layer: 'network' },
   'packet-loss': { layer: 'network' },
   'slow-network': { layer: 'network' },
-  'disk-full': ofDisk,
 };
 
 function judged({ id, seconds, begin, end }: Fault): JudgedFault {
@@ -92,21 +91,38 @@ function badVersion(id: string, bad: Partial<ShopVersion>, good: Partial<ShopVer
   };
 }
 
+/** A program that runs `fill` every second, so that it also takes whatever becomes free on the daemon's disk. */
+function runaway(id: string, fill: string): JudgedFault {
+  const loop = `round=0; while [ -e running ]; do round=$((round + 1)); ${fill}; sleep 1; done`;
+  const dirOf = ({ dir }: Machine): string => join(dir, 'root', 'runaway');
+  return {
+    ...ofNode,
+    id,
+    layer: 'disk',
+    seconds: 'untilJudged',
+    begin: async ({ machine }) => {
+      const dir = dirOf(machine);
+      machine.shell(
+        `mkdir ${dir} && cd ${dir} && touch running && { flock . sh -c '${loop}' >/dev/null 2>&1 & }`,
+      );
+      await eventually(
+        () => machine.shell(`stat -f -c '%a %d' ${dir}`),
+        (free) => /\b0\b/.test(free),
+        120_000,
+      );
+    },
+    end: ({ machine }) => machine.shell(`cd ${dirOf(machine)} && rm running && flock . rm -r "$PWD"`),
+  };
+}
+
 export const catalog: readonly JudgedFault[] = [
   flaw('hangs'),
   flaw('errors'),
   badVersion('app-leaks', { isLeaking: true }, { isLeaking: false }),
   badVersion('wrong-port', { port: 81 }, { port: 80 }),
-  {
-    ...ofDisk,
-    id: 'no-inodes',
-    begin: ({ machine }) =>
-      machine.shell(
-        `mkdir ${machine.dir}/root/files && cd ${machine.dir}/root/files && ` +
-          '{ seq $(stat -f -c %d .) | xargs touch 2>/dev/null || true; }',
-      ),
-    end: ({ machine }) => machine.shell(`rm -r ${machine.dir}/root/files`),
-  },
+  // A large write fails while there is still room for small ones.
+  runaway('disk-full', 'for size in 1M 4k; do dd if=/dev/zero bs=$size >>filler; done'),
+  runaway('no-inodes', 'seq -f "$round-%.0f" $(stat -f -c %d .) | xargs -r touch'),
   { ...ofNetwork, id: 'blip', seconds: [5], begin: ({ lab, machine }) => lab.isolate(machine.name) },
   {
     ...ofNetwork,

@@ -99,10 +99,10 @@ export class EpisodeRun {
       if (commands.length === 0 || !rules.namesCulprit(now, problem)) continue;
       const machine = this.#site.lab.machines.find(({ name }) => name === node) ?? this.#operatorNode();
       const command = commands.join(' && ');
-      // The operator confirms whatever the command asks.
+      // The operator has a terminal, and confirms what the command asks.
       const options = { cwd: this.#site.shop.dir, input: 'y\n', timeoutMs: 180_000 };
       const run = await timeCommand(command, () =>
-        runProcess(() => machine.start(['sh', '-c', command], options), options),
+        runProcess(() => machine.start(['script', '-qec', command, '/dev/null'], options), options),
       );
       this.#record({ fix: { ...run, problemId: problem.id } });
       await this.#until((one) => rules.hasFixHelped(one, Date.now()), limits.fixMs);
@@ -227,8 +227,8 @@ function isUndecided(now: Timeline): boolean {
 
 async function timeCommand(command: string, run: () => Promise<Ran>): Promise<CommandRun> {
   const fromMs = Date.now();
-  const { code, stderr } = await run();
-  const error =
-    code === 0 ? null : `exit code ${code}: ${stderr.trim().split('\n').slice(-3).join(' ')}`;
+  const { code, stdout, stderr } = await run();
+  const lastLines = (stderr || stdout).trim().split(/\r?\n/).slice(-3).join(' ');
+  const error = code === 0 ? null : `exit code ${code}: ${lastLines}`;
   return { fromMs, toMs: Date.now(), command, error };
 }

@@ -93,7 +93,7 @@ export const faults: readonly Fault[] = [
     end: (lab) => lab.heal(),
   },
   {
-    id: 'disk-full',
+    id: 'short-disk-full',
     name: ({ name }, seconds) => `the disk of ${name} is full for ${seconds} s`,
     seconds: [20],
     kind: 'restart',

@@ -19,7 +19,7 @@ function nodesOf({ id }: JudgedFault): readonly string[] {
   return id === 'planned-reboot' ? nodes.slice(1) : nodes;
 }
 
-/** Every third episode is a pair: a fault of the application or of a disk, and one of a later layer. */
+/** Every third episode is a pair: a lasting fault of the application or of a disk, and one of a later layer. */
 export function randomEpisode(random: Random): Episode {
   const plan = (fault: JudgedFault): PlannedFault => ({
     fault,
@@ -29,7 +29,9 @@ export function randomEpisode(random: Random): Episode {
   if (random.float() >= 1 / 3) return [plan(pick(random, catalog))];
   const first = pick(
     random,
-    catalog.filter(({ layer }) => layer === 'application' || layer === 'disk'),
+    catalog.filter(
+      ({ layer, seconds }) => ['application', 'disk'].includes(layer) && seconds === 'untilJudged',
+    ),
   );
   const later = catalog.filter((one) => one.layer !== 'harmless' && rankOf(one) > rankOf(first));
   return [plan(first), plan(pick(random, later))];

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { Ran } from '../run-process.ts';
 import type { Machine } from './machine.ts';
 
-// The application that visitor.ts uses: three web servers behind a route, and a database on the first node. Its health
-// check loads a static page, so it passes while the application hangs or answers with errors.
+// The application that visitor.ts uses: a web server on each node, behind a route, and a database on the first node.
+// Its health check loads a static page, so it passes while the application hangs or answers with errors.
 
 export const shop = { host: 'shop.test', largeBytes: 100_000, web: 'shop_web', db: 'shop_db' } as const;
 
@@ -33,8 +33,11 @@ echo "$QUERY_STRING" >/data/journal$$ && cat /data/journal$$ >>/data/rows && syn
 rm -f /data/journal$$
 reply "\${result:-500 Error}" "$QUERY_STRING"`;
 
-/** The first run lasts long enough for the update to succeed. */
-const leak = `[ -e /has-run ] || sleep 20; touch /has-run; sleep 1; exec awk 'BEGIN { for (s = "x";;) s = s s }'`;
+const serve = 'httpd -f -h /shop';
+
+/** The first run lasts long enough for the update to succeed. Later runs start slowly, and are killed soon. */
+const leak = `if [ -e /has-run ]; then sleep 15; life=1; else life=20; fi; touch /has-run
+${serve} & sleep $life; exec awk 'BEGIN { for (s = "x";;) s = s s }'`;
 
 function serviceOf(script: string, rest: string): object {
   const command = `mkdir -p /shop/cgi-bin; echo ok >/shop/index.html
@@ -56,11 +59,11 @@ ${rest}`;
 }
 
 function composeOf({ number, port, isLeaking }: ShopVersion): string {
-  const serve = 'httpd -f -h /shop';
   const web = {
-    ...serviceOf(page, `echo version ${number}; ${isLeaking ? `${serve} & ${leak}` : `exec ${serve}`}`),
+    ...serviceOf(page, `echo version ${number}; ${isLeaking ? leak : `exec ${serve}`}`),
     mem_limit: '64m',
-    deploy: { replicas: 3 },
+    // Replicas would stay where earlier faults have left them, and a replay would meet another cluster.
+    deploy: { mode: 'global' },
     'x-ingress': [{ host: shop.host, port, tls: 'off' }],
   };
   const db = {
@@ -103,5 +106,5 @@ export class Shop {
 export function setFlaw(machines: readonly Machine[], flaw: 'hangs' | 'errors', isSet: boolean): void {
   const change = `${isSet ? 'touch' : 'rm -f'} /proc/$pid/root/dev/shm/${flaw}`;
   for (const machine of machines.filter((one) => one.isOn))
-    machine.shell(`for pid in $(pgrep -f '^httpd -f -h /shop'); do ${change} || true; done`);
+    machine.shell(`for pid in $(pgrep -f '^${serve}'); do ${change} || true; done`);
 }
