@@ -44,6 +44,10 @@ export class EpisodeRun {
   }
 
   async play(): Promise<Timeline> {
+    await this.#until(
+      (now) => !now.isHarmless || !rules.hasOpenAlarm(now, now.closedMs),
+      limits.recoveryMs,
+    );
     const { problems } = await sampleStatus(this.#operatorNode());
     this.#record({ beganMs: Date.now(), oldProblemIds: problems?.map(({ id }) => id) ?? [] });
     const sampling = this.#keepSampling();

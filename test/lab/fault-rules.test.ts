@@ -170,7 +170,8 @@ rule('recovery', {}, [
 
 rule('quiet', { isHarmless: true, notices: [] }, [
   ['nothing arrives', {}, 'kept'],
-  ['an earlier problem ends', { notices: [notice(-90), notice(10, 'resolved')] }, 'kept'],
+  ['an earlier alarm has ended', { notices: [notice(-90), notice(-10, 'resolved')] }, 'kept'],
+  ['an open alarm could hide a new one', { notices: [notice(-90), notice(10, 'resolved')] }, 'unused'],
   ['an alarm arrives', { notices: [notice(120)] }, 'broken'],
   ['the heartbeat stops', { heartbeatsMs: [-20_000, 40_000] }, 'broken'],
   ['a fault may cause an alarm', { isHarmless: false, notices: [notice(50)] }, 'unused'],

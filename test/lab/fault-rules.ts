@@ -189,7 +189,16 @@ function judgeQuiet(timeline: Timeline): Verdict {
   const alarm = notices.find(({ event, atMs }) => event === 'problem' && atMs >= beganMs);
   if (alarm !== undefined) return broken(`an alarm arrives: ${alarm.text}`);
   const hasSilence = silencesOf(timeline).some(({ fromMs }) => fromMs + limits.heartbeatGapMs > beganMs);
-  return hasSilence ? broken('the heartbeat stops') : kept();
+  if (hasSilence) return broken('the heartbeat stops');
+  return hasOpenAlarm(timeline, beganMs) ? unused : kept();
+}
+
+/** Whether the end of an alarm has not been reported by `atMs`. The same problem would then cause no new message. */
+export function hasOpenAlarm({ notices }: Timeline, atMs: number): boolean {
+  const lastEvents = new Map(
+    notices.filter((one) => one.atMs < atMs).map(({ id, event }) => [id, event]),
+  );
+  return [...lastEvents.values()].includes('problem');
 }
 
 /**
