@@ -24,6 +24,10 @@ export type AppErrorFields = {
    */
   readonly reasons?: readonly Diagnostic[] | undefined;
   readonly cause?: unknown;
+  /** Another attempt may succeed, although the code does not say so: see failure.ts. */
+  readonly isTemporary?: boolean | undefined;
+  /** The pause that a server has asked for. It is not sent to clients. */
+  readonly retryAfterMs?: number | undefined;
 };
 
 type ErrorJson = {
@@ -32,6 +36,7 @@ type ErrorJson = {
   hint?: string;
   at?: Place;
   reasons?: readonly Diagnostic[];
+  isTemporary?: true;
 };
 
 /** An expected failure. Callers match on `code`, never on class or text. */
@@ -40,6 +45,8 @@ export class AppError extends Error {
   readonly hint: string | undefined;
   readonly at: Place | undefined;
   readonly reasons: readonly Diagnostic[];
+  readonly isTemporary: boolean;
+  readonly retryAfterMs: number;
 
   constructor(fields: AppErrorFields) {
     super(fields.message, fields.cause === undefined ? undefined : { cause: fields.cause });
@@ -48,6 +55,8 @@ export class AppError extends Error {
     this.hint = fields.hint;
     this.at = fields.at;
     this.reasons = fields.reasons ?? [];
+    this.isTemporary = fields.isTemporary ?? false;
+    this.retryAfterMs = fields.retryAfterMs ?? 0;
   }
 
   /** The error as it is sent to clients; the cause is not included. */
@@ -58,6 +67,7 @@ export class AppError extends Error {
       ...(this.hint === undefined ? {} : { hint: this.hint }),
       ...(this.at === undefined ? {} : { at: this.at }),
       ...(this.reasons.length === 0 ? {} : { reasons: this.reasons }),
+      ...(this.isTemporary ? { isTemporary: true } : {}),
     };
   }
 }

@@ -2,7 +2,7 @@ import { AppError, type Place } from './app-error.ts';
 import { isRecord } from './record.ts';
 import type { Diagnostic } from './diagnostic.ts';
 import type { ErrorCode } from './error-codes.ts';
-import { anything, listOf, named, object, optional, type Shape, text } from './shape.ts';
+import { anything, flag, listOf, named, object, optional, type Shape, text } from './shape.ts';
 
 /** The response of every failed call, and the last value of a failed stream. */
 export const errorEnvelope: Shape<unknown> = named(
@@ -15,6 +15,7 @@ export const errorEnvelope: Shape<unknown> = named(
       hint: optional(text),
       at: optional(anything),
       reasons: optional(listOf(anything)),
+      isTemporary: optional(flag),
     }),
   }),
 );
@@ -31,13 +32,14 @@ export function errorFromEnvelope(value: unknown): AppError {
       code: 'WIRE_BAD_JSON',
       message: 'the daemon reported an error without a message',
     });
-  const { code, message, hint, at, reasons } = error;
+  const { code, message, hint, at, reasons, isTemporary } = error;
   return new AppError({
     code: isCode(code) ? code : 'BASE_INTERNAL',
     message: typeof message === 'string' ? message : 'unknown failure',
     hint: typeof hint === 'string' ? hint : undefined,
     at: placeFrom(at),
     reasons: Array.isArray(reasons) ? reasons.flatMap(reasonFrom) : undefined,
+    isTemporary: isTemporary === true,
   });
 }
 

@@ -47,8 +47,6 @@ const refusedAccess =
 
 /** A failed download. `subject`: the URL, or the submodule. */
 export class FetchError extends AppError {
-  /** The server or the network has failed, so another attempt may succeed. */
-  readonly isTemporary: boolean;
   readonly isDenied: boolean;
 
   constructor(subject: string, stderr: string) {
@@ -60,9 +58,9 @@ export class FetchError extends AppError {
       hint: isDenied
         ? 'a private repository needs --token-file, or an ssh URL and its deploy key'
         : undefined,
+      isTemporary: !isDenied && temporaryErrors.some((one) => one.test(said)),
     });
     this.isDenied = isDenied;
-    this.isTemporary = !isDenied && temporaryErrors.some((one) => one.test(said));
   }
 }
 

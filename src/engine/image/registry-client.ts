@@ -1,6 +1,7 @@
 import type { ImageReference } from '../../base/image-reference.ts';
 import { familiarText, referenceText } from '../../base/image-reference.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { retryAfterMs } from '../../base/failure.ts';
 import type { Clock } from '../../base/clock.ts';
 import { limits } from '../../base/limits.ts';
 import type { Log } from '../../base/log.ts';
@@ -259,12 +260,4 @@ function worst(failures: readonly AppError[], reference: ImageReference): AppErr
     hint: first.hint ?? 'check the name and the tag',
     cause: first,
   });
-}
-
-/** Parses a number of seconds or a date. */
-function retryAfterMs(value: string | undefined, nowMs: number): number {
-  if (value === undefined) return 0;
-  const seconds = Number(value);
-  const ms = Number.isFinite(seconds) ? seconds * 1000 : Date.parse(value) - nowMs;
-  return Number.isFinite(ms) && ms > 0 ? ms : 0;
 }

@@ -4,6 +4,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 import { getCACertificates } from 'node:tls';
 import { AppError } from '../../base/app-error.ts';
+import { isTemporaryStatus } from '../../base/failure.ts';
 import { isRecord, listIn, parseJson, textIn } from '../../base/record.ts';
 import { errorName } from '../../os/libc.ts';
 import { noProxies, type Proxy, proxyFor, type ProxySettings } from '../../os/outbound/proxy-rules.ts';
@@ -335,7 +336,7 @@ export function isSuccess({ status }: RegistryResponse): boolean {
 
 /** Whether the same request may succeed later. */
 export function isBusy({ status }: RegistryResponse): boolean {
-  return status === 429 || (status >= 500 && status !== 501);
+  return isTemporaryStatus(status);
 }
 
 /** The URL whose request failed with a system error: after a redirect or a challenge, it is on another host. */
