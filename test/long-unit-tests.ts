@@ -38,6 +38,7 @@ export const longUnitTests: readonly string[] = [
   'test/operators/stack-data.test.ts',
   'test/operators/stacks.test.ts',
   'test/operators/week.test.ts',
+  'test/os/outgoing-connections.test.ts',
   'test/raft/mutations.test.ts',
   'test/raft/schedule.test.ts',
   'test/sim/sim.test.ts',

@@ -1,5 +1,7 @@
+import { setUpOutgoingConnections } from '../os/outbound/set-up.ts';
 import { run } from './run.ts';
 
+setUpOutgoingConnections();
 void run(process.argv.slice(2)).then((exitCode) => {
   // The output has been written by now, and idle connections don't need to be closed.
   process.exit(exitCode);

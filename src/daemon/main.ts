@@ -4,6 +4,7 @@ import { limits } from '../base/limits.ts';
 import { jsonLog } from '../base/log.ts';
 import { leaveCallersCgroup } from '../os/cgroup-move.ts';
 import { daemonUsage, lockedExitCode } from '../os/daemon-start.ts';
+import { setUpOutgoingConnections } from '../os/outbound/set-up.ts';
 import { openOwnLog } from '../os/own-log.ts';
 import { isMachineShuttingDown } from '../os/shutting-down.ts';
 import { setOomScoreAdj } from '../os/oom-score.ts';
@@ -168,6 +169,7 @@ function readArguments(args: readonly string[]): {
   return { readyFd: fd === null ? null : Number(fd), logFile };
 }
 
+setUpOutgoingConnections();
 main(process.argv.slice(2)).catch((error: unknown) => {
   const text =
     error instanceof AppError

@@ -1,7 +1,6 @@
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
-import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 import { getCACertificates } from 'node:tls';
 import { AppError } from '../../base/app-error.ts';
 import { isTemporaryStatus } from '../../base/failure.ts';
@@ -43,8 +42,6 @@ export type StreamedBody = {
 /** A connection is closed after this time without data. */
 const silenceMs = 30_000;
 const redirectsMax = 10;
-/** Node gives up on an address after this time if the name has another one. Its 250 ms are too few for a far host. */
-const addressAttemptMs = 3_500;
 const reasonBytesMax = 64 * 1024;
 const failedUrls = new WeakMap<object, URL>();
 
@@ -67,8 +64,6 @@ export function openRegistryHttp(
   proxies: ProxySettings = noProxies,
   certificatesDir: string = dockerCertificatesDir,
 ): RegistryHttp {
-  // NOTE: not an option of the agents, because those don't apply to the connection to a proxy.
-  setDefaultAutoSelectFamilyAttemptTimeout(addressAttemptMs);
   const direct = openAgents(null);
   // Connections through a proxy are reused, like direct ones.
   const throughProxy = new Map<string, Agents>();

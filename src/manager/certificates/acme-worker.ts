@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.ts';
 import { Secret } from '../../base/secret.ts';
 import type { AcmeSettings, OrderProblem } from '../../model/ingress/certificate.ts';
 import { serveParent } from '../../os/node-child.ts';
+import { setUpOutgoingConnections } from '../../os/outbound/set-up.ts';
 import { realClock } from '../../os/real-clock.ts';
 import { type AcmeSession, OrderFailure } from './acme-session.ts';
 import { openAcme } from './acme.ts';
@@ -27,6 +28,8 @@ export type AcmeResponse = { readonly id: number } & (
   | { readonly result: string }
   | { readonly problem: OrderProblem }
 );
+
+setUpOutgoingConnections();
 
 let session: Omit<AcmeSession, 'close'> | null = null;
 

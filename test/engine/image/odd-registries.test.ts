@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
-import { getDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Secret } from '../../../src/base/secret.ts';
@@ -157,9 +156,4 @@ test("a registry's TLS settings cover its token service and storage, and no othe
   expect(await statusFor('trusted.test', true)).toBe('no error');
   expect(await statusFor('insecure.test', false)).toBe('no error');
   expect(await statusFor('other.test', true)).toBe('DEPTH_ZERO_SELF_SIGNED_CERT');
-});
-
-test('each address of a registry has time for a lost SYN', () => {
-  openRegistryHttp().close();
-  expect(getDefaultAutoSelectFamilyAttemptTimeout()).toBeGreaterThan(2000);
 });
