@@ -1,4 +1,9 @@
-import type { Notice, Outbox, Receiver } from '../../model/problems/notifications.ts';
+import {
+  failureIdOf,
+  type Notice,
+  type Outbox,
+  type Receiver,
+} from '../../model/problems/notifications.ts';
 import { type ClusterProblem, subjectText } from '../../model/problems/problem.ts';
 import type { View } from '../state/view.ts';
 import { routedServices } from '../view/ingress.ts';
@@ -36,7 +41,7 @@ export function decideOutbox(
   if (receiver.type === 'heartbeat' || outbox.messages.length >= messagesMax) return outbox;
   const { nowMs } = round;
   const wanted = round.problems.filter(
-    (one) => isWanted(round.view, receiver, one) && subjectText(one) !== `receiver ${name}`,
+    (one) => isWanted(round.view, receiver, one) && one.id !== failureIdOf(name),
   );
   const told = new Map(
     outbox.told
@@ -75,7 +80,9 @@ function isWanted(view: View, { projects, severity }: Receiver, problem: Cluster
     projects.includes(problem.projectName ?? '') ||
     (problem.kind === 'proxy-failed' &&
       routedServices(view).some((one) => projects.includes(one.projectName)));
-  return isOwn && (severity === 'warning' || problem.severity === 'critical');
+  // A receiver that fails may be losing critical alarms.
+  const isUrgent = problem.severity === 'critical' || problem.kind === 'delivery-failed';
+  return isOwn && (severity === 'warning' || isUrgent);
 }
 
 /** New problems, and those that have become critical. What follows from another one is only named with that. */

@@ -76,3 +76,8 @@ export const emptyOutbox: Outbox = { told: [], messages: [] };
 
 /** By the name of the receiver. */
 export const outboxRecords = collection('outboxes', outboxShape);
+
+/** The ID of the problem of a receiver that fails. */
+export function failureIdOf(name: string): string {
+  return `receiver/${name}/delivery-failed`;
+}
