@@ -51,6 +51,7 @@ const receiverRequest = object({
   withReleases: optional(flag),
   from: optional(text),
   to: optional(listOf(text)),
+  certificate: optional(text),
 });
 
 export const putReceiver = operation({
@@ -60,7 +61,8 @@ export const putReceiver = operation({
   runsOn: 'leader',
   summary:
     'Add a receiver of notifications, or replace one. Without `type`, that follows from the URL. `from` and `to` are ' +
-    'for e-mail. `secret` signs the requests of a webhook',
+    'for e-mail, and so is `certificate`: that of the mail server or of its authority, as PEM. ' +
+    '`secret` signs the requests of a webhook',
   parameters: { name: text },
   body: message(receiverRequest),
   response: message(object({ type: text, secret: optional(text) })),

@@ -1,6 +1,6 @@
 import { allActions } from '../actions/all-actions.ts';
 import { createDispatch } from '../actions/dispatch.ts';
-import { notifyWhenNeeded } from '../actions/notifications/when-needed.ts';
+import { dutiesOf } from '../actions/duties.ts';
 import { Agent } from '../agent/agent.ts';
 import { provideImage } from '../api/membership.ts';
 import type { AppError } from '../base/app-error.ts';
@@ -174,7 +174,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const stopKeys = followKeys(options, { member, manager, queries });
   const stopCertificates = keepHostCertificates(parts, config.acme);
   const stopMetrics = await serveMetrics(dispatch.context, config, git);
-  const stopNotifying = notifyWhenNeeded(dispatch.context);
+  const stopDuties = manager?.runDuties(dutiesOf(dispatch.context));
   const stopCleaning = cleanImages(dispatch.context, config);
   manager?.schedules.endRestoresWith(async (signal) =>
     (await import('../actions/app-backups/end-restore.ts')).endAbandonedRestores(
@@ -202,7 +202,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       stopKeys();
       stopCertificates();
       stopMetrics();
-      stopNotifying();
+      stopDuties?.();
       stopCleaning();
       await git.close();
       await web.close();

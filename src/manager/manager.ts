@@ -18,6 +18,7 @@ import { createQueries, type Queries } from './queries.ts';
 import { createRecords, type Records } from './records.ts';
 import { releaseHolds } from './release-holds.ts';
 import { createResources, type Resources } from './resources.ts';
+import { type Duty, runDuties } from './runner.ts';
 import { createDryRun, type DryRun } from './dry-run.ts';
 import { createSchedules, type Schedules } from './schedules/schedules.ts';
 import type { ClusterStore } from './store/store.ts';
@@ -29,6 +30,8 @@ export type Manager = {
   readonly resources: Resources;
   readonly records: Records;
   readonly schedules: Schedules;
+  /** Performs further duties whenever this manager is the leader. Out: ends that. */
+  readonly runDuties: (duties: readonly Duty[]) => () => void;
   /** Loaded by its first use. */
   readonly holds: () => Promise<Holds>;
   /** For `--dry-run` and `--plan`. */
@@ -99,6 +102,7 @@ export function createManager(options: ManagerOptions): Manager {
     resources: createResources(planner, store.view),
     records,
     schedules,
+    runDuties: (duties) => runDuties(options, duties),
     holds: async () => (await import('./holds.ts')).createHolds({ store, planner, clock }),
     dryRun: (images, signal) => createDryRun({ store, clock, images, signal }),
     connectAgent: (end) => dispatch.connect(end),

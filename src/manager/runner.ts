@@ -83,14 +83,6 @@ export function runDuties(parts: RunnerParts, duties: readonly Duty[]): () => vo
   });
 }
 
-/** For `isNeeded`: whether there is a record of one of these collections. */
-export function hasRecordOf(...collections: readonly { readonly name: string }[]): Duty['isNeeded'] {
-  return (objects) =>
-    objects.some(
-      (one) => one.kind === 'record' && collections.some(({ name }) => name === one.collection),
-    );
-}
-
 async function perform(parts: RunnerParts, duty: Duty, signal: AbortSignal): Promise<void> {
   let runners: readonly Runner[] = [];
   const wake = (): void => runners.forEach((one) => one.wake());

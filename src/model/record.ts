@@ -18,5 +18,15 @@ export function collection<Value>(name: string, shape: Shape<Value>): Collection
   return { name, shape };
 }
 
+/** Whether one of the objects is a record of one of the collections. */
+export function hasRecordOf(
+  objects: readonly { readonly kind: string; readonly collection?: string }[],
+  ...collections: readonly Collection<unknown>[]
+): boolean {
+  return objects.some(
+    (one) => one.kind === 'record' && collections.some(({ name }) => name === one.collection),
+  );
+}
+
 /** The feature level of the store that records need. */
 export const recordsLevel = 2;

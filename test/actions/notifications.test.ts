@@ -5,8 +5,10 @@ import { verifyWebhook } from '../../src/actions/git/webhooks.ts';
 import { deliver } from '../../src/actions/notifications/deliver.ts';
 import { readReceiver } from '../../src/actions/notifications/read-receiver.ts';
 import { postOf } from '../../src/actions/notifications/requests.ts';
+import { isFinal } from '../../src/base/failure.ts';
 import { noProxies } from '../../src/os/outbound/proxy-rules.ts';
 import { realClock } from '../../src/os/real-clock.ts';
+import { ManualClock } from '../fakes/manual-clock.ts';
 import { fc } from '../property.ts';
 
 const notice = {
@@ -29,22 +31,28 @@ const hostile = messageOf({
 async function delivered(
   type: string,
   message: object | null,
-  { status = 200, path = '/in/TOKEN', login = '' } = {},
+  { status = 200, path = '/in/TOKEN', login = '', respond } = {},
 ) {
-  const requests = [];
+  const [requests, clock] = [[], new ManualClock()];
   const server = createServer((request, response) => {
     const { method, url, headers } = request;
     void request.toArray().then((chunks) => {
       requests.push({ method, url, headers, body: Buffer.concat(chunks) });
-      response.writeHead(status, { location: '/elsewhere' }).end();
+      if (respond === undefined) response.writeHead(status, { location: '/elsewhere' }).end();
+      else respond(response, clock);
     });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
+  onTestFinished(() => server.close().closeAllConnections());
   const url = `http://${login}127.0.0.1:${server.address().port}${path}`;
   const receiver = { ...readReceiver('ops', { url, type }), secret: 'whsec_c2VjcmV0' };
-  const parts = { clock: realClock, proxies: noProxies, facts: { hostname: 'n1' } };
-  const error = await deliver(parts, { receiver, message }, new AbortController().signal).catch(
+  const parts = {
+    clock: { ...realClock, after: clock.after },
+    proxies: noProxies,
+    facts: { hostname: 'n1' },
+  };
+  const error = await deliver(parts, { receiver, message }, new AbortController().signal).then(
+    () => undefined,
     (thrown) => thrown,
   );
   const [first] = requests;
@@ -123,6 +131,43 @@ describe('a message', () => {
   });
 });
 
+describe('a refusal', () => {
+  const refused = async (respond, path?: string) =>
+    (await delivered('slack', messageOf(notice), { respond, path })).error;
+
+  test.for([
+    [410, 'channel_is_archived', 'status 410: channel_is_archived', true],
+    [404, '{"message": "Unknown Webhook", "code": 10015}', 'status 404: Unknown Webhook', true],
+    [429, '{"code":42901,"error":"limit reached"}', 'status 429: limit reached', false],
+    [502, '<html><body>Bad Gateway', 'status 502', false],
+    [400, 'no\r\n\x1b[2Jway', 'status 400: no [2Jway', true],
+    [404, 'Cannot POST /in/0123456789ab: 0123456789ab', 'status 404: Cannot POST ***: ***', true],
+  ])('%d with %j has its reason', async ([status, body, reason, isExpectedFinal]) => {
+    const error = await refused((response) => response.writeHead(status).end(body), '/in/0123456789ab');
+    expect([error.message.split('the message: ')[1], isFinal(error)]).toEqual([reason, isExpectedFinal]);
+  });
+
+  test('passes on Retry-After', async () => {
+    const error = await refused((response) => response.writeHead(429, { 'retry-after': '120' }).end());
+    expect(error.retryAfterMs).toBe(120_000);
+  });
+
+  test('is temporary if the server hangs up, or never answers', async () => {
+    const errors = [
+      await refused((response) => response.destroy()),
+      await refused((_, clock) => clock.advance(20_000)),
+    ];
+    expect(errors.map(isFinal)).toEqual([false, false]);
+    expect(errors[1].message).toContain('no answer within 20 seconds');
+  });
+
+  test('is decided by the status, even if the body never ends', async () => {
+    const endless = (status: number) => (response) => response.writeHead(status).write('x'.repeat(5000));
+    expect(await refused(endless(200))).toBeUndefined();
+    expect((await refused(endless(403))).message).toMatch(/status 403: x{200,300}$/);
+  });
+});
+
 test('a heartbeat is a GET', async () => {
   expect(await delivered('heartbeat', null)).toMatchObject({
     method: 'GET',
@@ -145,6 +190,10 @@ test.for([
   [{ url: 'hooks.example.com/SECRET' }, /not valid/],
   [{ url: 'file:///SECRET' }, /not valid/],
   [{ url: 'https://a:SECRET%@b.test/' }, /login/],
+  [{ url: 'smtp://a:SECRET#1@b.test:587' }, /login/],
+  [{ url: 'smtp://a:12/SECRET@b.test' }, /login/],
+  [{ url: 'https://a:SECRET?@b.test/' }, /login/],
+  [{ url: 'smtp://b.test', from: 'a@b.test', to: ['a@b.test'], certificate: 'SECRET' }, /certificate/],
   [{ url: 'https://ntfy.sh/' }, /topic/],
   [{ url: 'https://a.test/SECRET', type: 'email' }, /does not fit/],
   [{ url: 'https://a.test/SECRET', to: ['a@b.test'] }, /only apply to e-mail/],

@@ -7,8 +7,8 @@ import { text } from '../../src/base/shape.ts';
 import { recordsOf } from '../../src/cluster/state/records.ts';
 import { Planner } from '../../src/manager/planner.ts';
 import { createRecords } from '../../src/manager/records.ts';
-import { hasRecordOf, runDuties } from '../../src/manager/runner.ts';
-import { collection } from '../../src/model/record.ts';
+import { runDuties } from '../../src/manager/runner.ts';
+import { collection, hasRecordOf } from '../../src/model/record.ts';
 import { ManualClock } from '../fakes/manual-clock.ts';
 import { memoryStore } from '../fakes/memory-store.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
@@ -40,7 +40,9 @@ function leader({ run, ...controller }, work = {}) {
     ...controller,
   };
   const load = async () => ((state.loads += 1), [full]);
-  onTestFinished(runDuties({ store, clock, log: silentLog }, [{ isNeeded: hasRecordOf(chores), load }]));
+  onTestFinished(
+    runDuties({ store, clock, log: silentLog }, [{ isNeeded: (all) => hasRecordOf(all, chores), load }]),
+  );
   const pass = async (seconds: number) => {
     await clock.advance(0);
     for (let left = seconds; left > 0; left -= 1) await clock.advance(1000);

@@ -5,8 +5,7 @@ import { asManager } from '../../src/actions/context.ts';
 import { createDispatch } from '../../src/actions/dispatch.ts';
 import { survey } from '../../src/actions/problems/survey.ts';
 import { AppError } from '../../src/base/app-error.ts';
-import { leadNotifications } from '../../src/manager/problems/notifier.ts';
-import { whileLeading } from '../../src/manager/while-leading.ts';
+import { notifier } from '../../src/manager/problems/notifier.ts';
 
 // Virtual time would race on while these actions load their code.
 vi.mock('../../src/actions/notifications/actions.ts', async () => {
@@ -16,7 +15,7 @@ vi.mock('../../src/actions/notifications/actions.ts', async () => {
   return {
     notificationActions: [
       managerAction(api.listReceivers, async (context) => list(context)),
-      managerAction(api.putReceiver, (context, { name, body }) => put(context, name, body)),
+      managerAction(api.putReceiver, (context, input, { warn }) => put(context, input, warn)),
       managerAction(api.removeReceiver, (context, { name }) => remove(context, name)),
     ],
   };
@@ -34,26 +33,37 @@ vi.setConfig({ testTimeout: 240_000 });
 
 const deploy = 'stack deploy --detach=true -c compose.yaml app';
 
-/** A cluster whose leader sends notifications. Receivers are told apart by the hosts of their URLs. */
+/**
+ * A cluster whose leader sends notifications. Receivers are told apart by the hosts of their URLs.
+ * `refusing` has the reason of a temporary failure, or a function that gives the fields of an error for a message.
+ */
 async function watched(...roles: ('manager' | 'worker')[]) {
   const parts = await scene(...roles);
   const { cluster, machines, run } = parts;
-  const [got, refusing] = [[], new Map<string, string>()];
+  const [got, tried, refusing] = [[], [], new Map()];
   for (const machine of machines) {
     const daemon = cluster.daemons.get(machine.process);
     if (daemon.manager === null) continue;
     const context = asManager(createDispatch(daemon.parts, allActions).context);
     const problems = async () => (await survey(context)).problems;
-    const deliver = async ({ url }, message) => {
+    const deliver = async ({ url }, { message, to }) => {
       const { hostname } = new URL(url);
-      if (refusing.has(hostname))
-        throw new AppError({ code: 'DAEMON_NOTIFY_FAILED', message: refusing.get(hostname) });
-      got.push({ hostname, message });
+      const refusalOf = (name: string) => {
+        const given = refusing.get(name);
+        return typeof given === 'string' ? { message: given, isTemporary: true } : given?.(message);
+      };
+      tried.push({ hostname, timeMs: context.clock.nowMs() });
+      if (refusalOf(hostname))
+        throw new AppError({ code: 'DAEMON_NOTIFY_FAILED', ...refusalOf(hostname) });
+      for (const name of [hostname, ...to]) if (!refusalOf(name)) got.push({ hostname: name, message });
+      return to.filter(refusalOf).map((address) => ({
+        address,
+        message: refusalOf(address).message,
+        isFinal: !refusalOf(address).isTemporary,
+      }));
     };
-    whileLeading(
-      context.store,
-      (signal) => void leadNotifications({ ...context, problems, deliver }, signal),
-    );
+    const load = async (term) => notifier({ ...context, problems, deliver }, term);
+    daemon.manager.runDuties([{ isNeeded: () => true, load }]);
   }
   await run('notify add ops https://ops/SECRET');
   const messages = (hostname = 'ops') =>
@@ -62,7 +72,7 @@ async function watched(...roles: ('manager' | 'worker')[]) {
     messages(hostname).map(({ notices }) =>
       notices.map((one) => `${one.event} ${one.kind ?? one.text}`).join(),
     );
-  return { ...parts, refusing, messages, lines };
+  return { ...parts, tried, refusing, messages, lines };
 }
 
 test('a crash loop arrives within a minute, its end follows, and status and why agree', async () => {
@@ -186,4 +196,98 @@ test('the leader calls a heartbeat every minute', async () => {
   await run('notify add beat https://beat/ --type heartbeat');
   await world.pass(150_000);
   expect(messages('beat')).toEqual([null, null, null]);
+});
+
+/** `crash` deploys an application that keeps exiting, and waits until its alarm is due. */
+async function crashing() {
+  const parts = await watched();
+  parts.release(1, 'web', 'crashes');
+  parts.write({ web: { image: 'web:latest' } });
+  const crash = async (name: string) => {
+    await parts.attempt(`stack deploy --detach=true -c compose.yaml ${name}`);
+    await parts.world.pass(60_000);
+  };
+  const subjects = (name?: string) =>
+    parts.messages(name).flatMap(({ notices }) => notices.map((one) => `${one.event} ${one.subject}`));
+  return { ...parts, crash, subjects };
+}
+
+test.for([true, false])(
+  'a message that is refused holds up no other; temporary: %s',
+  async (isTemporary) => {
+    const { world, run, attempt, refusing, tried, crash, subjects } = await crashing();
+    refusing.set(
+      'ops',
+      ({ notices }) => notices[0].projectName === 'one' && { message: 'no', isTemporary },
+    );
+    await crash('one');
+    await crash('two');
+    expect(subjects()).toEqual(['problem service two_web']);
+    expect(tried.length > 2).toBe(isTemporary);
+    expect(await attempt('status')).toContain('receiver ops');
+    refusing.clear();
+    await run('notify add ops https://ops/OTHER');
+    await world.pass(20_000);
+    expect(subjects()).toEqual(['problem service two_web', 'problem service one_web']);
+    expect(await attempt('status')).not.toContain('receiver ops');
+  },
+);
+
+test('each address that works gets each message once, and a rejected one is a problem of its own', async () => {
+  const { world, run, attempt, refusing, crash, subjects } = await crashing();
+  const add =
+    'notify add ops smtp://mail --from a@b.test --severity critical --to good@b.test --to full@b.test';
+  await run(`${add} --to gone@b.test`);
+  refusing.set('gone@b.test', () => ({ message: '550 no such user' })).set('full@b.test', '452 full');
+  await crash('one');
+  await crash('two');
+  const all = [
+    'problem service one_web',
+    'problem receiver ops',
+    'problem receiver ops',
+    'problem service two_web',
+  ];
+  expect([subjects('good@b.test'), subjects('full@b.test')]).toEqual([all, []]);
+  expect(await attempt('status')).toContain('rejects gone@b.test');
+  expect(await run('notify ls')).toContain('550 no such user');
+  refusing.delete('full@b.test');
+  await run(add);
+  await world.pass(10_000);
+  expect([subjects('good@b.test'), subjects('full@b.test')]).toEqual([all, all]);
+  expect(await attempt('status')).not.toContain('receiver ops');
+});
+
+test('Retry-After holds back all messages of its receiver', async () => {
+  const { world, refusing, tried, crash, subjects } = await crashing();
+  refusing.set('ops', () => ({ message: 'status 429', isTemporary: true, retryAfterMs: 120_000 }));
+  await crash('one');
+  refusing.clear();
+  await crash('two');
+  await world.pass(60_000);
+  expect(tried[1].timeMs - tried[0].timeMs).toBeGreaterThanOrEqual(120_000);
+  expect(subjects()).toEqual(['problem service one_web', 'problem service two_web']);
+});
+
+test('the heartbeat stops while an alarm reaches nobody, and any other receiver learns of a dead one', async () => {
+  const { world, run, refusing, crash, subjects, messages } = await crashing();
+  await run('notify add beat https://beat/ --type heartbeat');
+  refusing.set('ops', () => ({ message: 'status 410: channel_is_archived' }));
+  await crash('one');
+  const beats = messages('beat').length;
+  await world.pass(130_000);
+  expect(messages('beat')).toHaveLength(beats);
+  expect(await run('notify ls')).toMatch(/stopped, because alarms reach nobody[^]*channel_is_archived/);
+  await run('notify add pager https://pager/ --severity critical');
+  await world.pass(130_000);
+  expect(subjects('pager')).toEqual(['problem service one_web', 'problem receiver ops']);
+  expect(messages('beat').length).toBeGreaterThan(beats + 1);
+});
+
+test('an unknown application and a port that needs smtps:// get a warning', async () => {
+  const { run, crash } = await crashing();
+  await crash('shop');
+  const printed = await run(
+    'notify add mail smtp://mail:465 --from a@b.test --to a@b.test --app shop --app shpo',
+  );
+  expect(printed).toMatch(/no such application: shpo .*needs smtps:/);
 });

@@ -6,7 +6,9 @@ const load = (): Promise<typeof import('./receivers.ts')> => import('./receivers
 /** The receivers of notifications. Their code is loaded by the first call. */
 export const notificationActions: readonly Action[] = [
   managerAction(listReceivers, async (context) => (await load()).list(context)),
-  managerAction(putReceiver, async (context, { name, body }) => (await load()).put(context, name, body)),
+  managerAction(putReceiver, async (context, { name, body }, { warn }) =>
+    (await load()).put(context, { name, body }, warn),
+  ),
   managerAction(removeReceiver, async (context, { name }) => (await load()).remove(context, name)),
   managerAction(testReceiver, async (context, { name }, { signal }) =>
     (await load()).test(context, name, signal),

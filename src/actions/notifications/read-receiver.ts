@@ -1,12 +1,24 @@
+import { X509Certificate } from 'node:crypto';
 import type { ReceiverRequest } from '../../api/notifications.ts';
 import { AppError } from '../../base/app-error.ts';
+import { pemContentsOf } from '../../base/pem.ts';
 import type { Receiver, ReceiverType } from '../../model/problems/notifications.ts';
 
 const listLengthMax = 100;
+const certificateLengthMax = 32_768;
+const loginHint =
+  'in a user name or password, write % as %25, @ as %40, / as %2F, # as %23 and ? as %3F';
 
 /** A receiver as it is stored, without its secret. No error quotes the URL. Errors: DAEMON_NOTIFY_REFUSED. */
 export function readReceiver(name: string, request: ReceiverRequest): Receiver {
-  const { projects = [], severity = 'warning', withReleases = false, from, to = [] } = request;
+  const {
+    projects = [],
+    severity = 'warning',
+    withReleases = false,
+    from,
+    to = [],
+    certificate,
+  } = request;
   if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}$/.test(name))
     throw refusal(
       `${JSON.stringify(name)} is not a valid name`,
@@ -35,23 +47,39 @@ export function readReceiver(name: string, request: ReceiverRequest): Receiver {
       'give --app once for each',
     );
   const receiver = { type, url: url.href, projects, severity, withReleases };
-  if (type === 'email') return { ...receiver, mail: readMail(url, { from, to }) };
-  if (from !== undefined || to.length > 0)
+  if (type === 'email')
+    return { ...receiver, mail: { ...readMail(url, { from, to }), ...readCertificate(certificate) } };
+  if (from !== undefined || to.length > 0 || certificate !== undefined)
     throw refusal(
-      '--from and --to only apply to e-mail',
+      '--from, --to and --certificate only apply to e-mail',
       'use a URL such as smtp://mail.example.com:587',
     );
   return receiver;
 }
 
 function readUrl(text: string): URL {
-  const url = /^[!-~]{1,2000}$/.test(text) ? URL.parse(text) : null;
-  if (url === null || !/^(?:http|smtp)s?:$/.test(url.protocol) || url.hostname === '')
+  if (!/^(?:http|smtp)s?:/i.test(text))
     throw refusal('the URL is not valid', 'it has to begin with https://, http://, smtp:// or smtps://');
+  if (!/^[!-~]{1,2000}$/.test(text))
+    throw refusal(
+      'the URL is not valid',
+      'use up to 2,000 ASCII characters; write a space as %20, and é as %C3%A9',
+    );
+  const url = URL.parse(text);
+  // These characters end the host, so the rest of a login that has one becomes a path, a query or a fragment.
+  const isLoginCut =
+    /^\w+:\/\/[^/?#]*[/?#].*@/.test(text) && (url === null || url.protocol.startsWith('smtp'));
+  if (isLoginCut && !/^\w+:\/\/[^?]*\?\w+=/.test(text))
+    throw refusal('the login in the URL is not valid', loginHint);
+  if (url === null || url.hostname === '')
+    throw refusal(
+      'the URL is not valid',
+      'check its host and its port, as in smtp://mail.example.com:587',
+    );
   try {
     loginOf(url);
   } catch {
-    throw refusal('the login in the URL is not valid', 'write % as %25, @ as %40 and / as %2F');
+    throw refusal('the login in the URL is not valid', loginHint);
   }
   return url;
 }
@@ -90,7 +118,23 @@ function readMail(
   const wrong = [from, ...to].find((one) => !isAddress(one));
   if (wrong !== undefined)
     throw refusal(`${JSON.stringify(wrong)} is not an e-mail address`, 'write each as name@example.com');
-  return { from, to };
+  return { from, to: [...new Set(to)] };
+}
+
+/** A key in the same file is not stored. */
+function readCertificate(text: string | undefined): { readonly certificate?: string } {
+  if (text === undefined) return {};
+  try {
+    const { certificates } = pemContentsOf(text.length > certificateLengthMax ? '' : text);
+    const certificate = certificates.map((one) => new X509Certificate(one).toString()).join('');
+    if (certificate !== '') return { certificate };
+  } catch {
+    // It is refused like a file without a certificate.
+  }
+  throw refusal(
+    'the certificate is not valid',
+    'give a PEM file of up to 32 kB, with -----BEGIN CERTIFICATE-----',
+  );
 }
 
 function isAddress(text: string): boolean {

@@ -1,22 +1,29 @@
 import type { ListedReceiver, ReceiverRequest } from '../../api/notifications.ts';
 import { AppError } from '../../base/app-error.ts';
+import { outboxesOf } from '../../manager/problems/notifier.ts';
+import type { RecordTable } from '../../manager/records.ts';
 import {
   type Notice,
   outboxRecords,
   type Receiver,
   receiverRecords,
 } from '../../model/problems/notifications.ts';
+import { afterRepair, isAlarmUnheard, tidied } from '../../model/problems/outbox.ts';
 import type { ManagerContext } from '../context.ts';
+import { sourceRecords } from '../git/records.ts';
 import { newWebhookSecret } from '../git/webhooks.ts';
 import { deliver } from './deliver.ts';
 import { readReceiver } from './read-receiver.ts';
 
 const receiversMax = 50;
 
-export function list({ queries }: ManagerContext): ListedReceiver[] {
+export function list({ queries, store }: ManagerContext): ListedReceiver[] {
+  const isUnheard = isAlarmUnheard(outboxesOf(store.view()));
   return queries.records(receiverRecords).map(({ key: name, value }) => {
     const { type, url, mail, projects, severity, withReleases } = value;
     const outbox = queries.record(outboxRecords, name)?.value;
+    const failures = [outbox?.failure, ...(outbox?.rejected ?? [])].flatMap((one) => one?.message ?? []);
+    if (type === 'heartbeat' && isUnheard) failures.push('stopped, because alarms reach nobody');
     return {
       name,
       type,
@@ -25,21 +32,21 @@ export function list({ queries }: ManagerContext): ListedReceiver[] {
       severity,
       withReleases,
       waiting: outbox?.messages.length ?? 0,
-      failure: outbox?.failure?.message ?? null,
+      failure: failures.join('; ') || null,
     };
   });
 }
 
 /** A receiver that is replaced keeps its secret and its waiting messages. Errors: DAEMON_NOTIFY_REFUSED, BASE_LIMIT. */
-export function put(
+export async function put(
   { records, queries }: ManagerContext,
-  name: string,
-  request: ReceiverRequest,
+  { name, body }: { readonly name: string; readonly body: ReceiverRequest },
+  warn: (warning: string) => void,
 ): Promise<{ readonly type: string; readonly secret?: string }> {
-  const receiver = readReceiver(name, request);
+  const receiver = readReceiver(name, body);
   const { type } = receiver;
   const newSecret = newWebhookSecret();
-  return records.edit((table) => {
+  const added = await records.edit((table) => {
     const known = table.get(receiverRecords, name);
     if (known === null && queries.records(receiverRecords).length >= receiversMax)
       throw new AppError({
@@ -48,10 +55,34 @@ export function put(
         hint: 'remove one: flotilla notify rm NAME',
       });
     if ((known?.type === 'heartbeat') !== (type === 'heartbeat')) table.remove(outboxRecords, name);
+    else repair(table, name, receiver);
     const signing = type === 'webhook' ? { secret: known?.secret ?? newSecret } : {};
     table.put(receiverRecords, name, { ...receiver, ...signing });
     return { type, ...signing };
   });
+  const warnings = warningsAbout(queries, receiver);
+  if (warnings.length > 0) warn(warnings.join('; '));
+  return added;
+}
+
+function warningsAbout(queries: ManagerContext['queries'], { projects, url }: Receiver): string[] {
+  const unknown = projects.filter(
+    (one) => queries.get('project', one) === null && queries.record(sourceRecords, one) === null,
+  );
+  const { protocol, port } = new URL(url);
+  return [
+    ...(unknown.length > 0
+      ? [`no such application: ${unknown.join(', ')} (flotilla status lists all applications)`]
+      : []),
+    ...(protocol === 'smtp:' && port === '465'
+      ? ['port 465 usually needs smtps:// instead of smtp://']
+      : []),
+  ];
+}
+
+function repair(table: RecordTable, name: string, receiver: Receiver): void {
+  const outbox = table.get(outboxRecords, name);
+  if (outbox !== null) table.put(outboxRecords, name, tidied(afterRepair(outbox, receiver)));
 }
 
 /** Errors: DAEMON_NOTIFY_NOT_FOUND. */
@@ -64,7 +95,7 @@ export function remove({ records }: ManagerContext, name: string): Promise<null>
   });
 }
 
-/** Errors: DAEMON_NOTIFY_NOT_FOUND, DAEMON_NOTIFY_FAILED. */
+/** A test that is accepted ends the problems of the receiver. Errors: DAEMON_NOTIFY_NOT_FOUND, DAEMON_NOTIFY_FAILED. */
 export async function test(context: ManagerContext, name: string, signal: AbortSignal): Promise<null> {
   const receiver = found(context.queries.record(receiverRecords, name)?.value, name);
   const timeMs = context.clock.nowMs();
@@ -77,7 +108,24 @@ export async function test(context: ManagerContext, name: string, signal: AbortS
   };
   const id = `test-${Buffer.from(context.random.bytes(12)).toString('hex')}`;
   const message = receiver.type === 'heartbeat' ? null : { id, timeMs, notices: [notice], omitted: 0 };
-  await deliver(context, { receiver, message }, signal);
+  const refused = await deliver(context, { receiver, message }, signal);
+  if (refused.length > 0)
+    throw new AppError({
+      code: 'DAEMON_NOTIFY_FAILED',
+      message: refused.map((one) => one.message).join('; '),
+      hint: refused.some((one) => one.isFinal)
+        ? 'add the receiver again with the right addresses, and with a login if the server needs one'
+        : 'try again later',
+    });
+  const { failure, rejected } = context.queries.record(outboxRecords, name)?.value ?? {};
+  if (failure !== undefined || rejected !== undefined)
+    await context.records.edit((table) => {
+      const now = table.get(receiverRecords, name);
+      if (now?.url !== receiver.url) return;
+      // With a new version of the receiver, its waiting messages are tried at once.
+      table.put(receiverRecords, name, now);
+      repair(table, name, now);
+    });
   return null;
 }
 

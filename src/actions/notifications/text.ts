@@ -42,6 +42,6 @@ function paragraphOf(notice: Notice): string {
 }
 
 /** No name can begin a line of its own, or change the direction of the text. */
-function oneLine(text: string): string {
+export function oneLine(text: string): string {
   return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, ' ');
 }

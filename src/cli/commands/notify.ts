@@ -19,7 +19,8 @@ const add = defineCommand('notify add', runAdd, (command) =>
     .option('--severity <severity>', 'critical leaves out warnings (default: warning)')
     .option('--releases', 'Also send a message for each release')
     .option('--to <address>', 'Where e-mail goes; can be repeated', collectText)
-    .option('--from <address>', 'The sender of e-mail (default: the user in the URL)'),
+    .option('--from <address>', 'The sender of e-mail (default: the user in the URL)')
+    .option('--certificate <file>', 'Trust this certificate of the mail server, or of its authority'),
 );
 
 const ls = defineCommand('notify ls', runLs, (command) =>
@@ -50,6 +51,7 @@ async function runAdd(
   { args: [name = '', url = ''], options }: Parsed,
   context: CliContext,
 ): Promise<void> {
+  const file = text(options['certificate']);
   const body = {
     type: wordOf('--type', options['type'], receiverTypes),
     severity: wordOf('--severity', options['severity'], ['warning', 'critical']),
@@ -57,6 +59,10 @@ async function runAdd(
     withReleases: options['releases'] === true,
     to: textList(options['to']),
     from: text(options['from']) ?? undefined,
+    certificate:
+      file === null
+        ? undefined
+        : await readTextInput(file, context, { what: 'a certificate', maxBytes: 32_768 }),
     url:
       url === '-' ? (await readTextInput('-', context, { what: 'a URL', maxBytes: 4096 })).trim() : url,
   };

@@ -3,16 +3,37 @@ import { recordsOf } from '../state/records.ts';
 import type { Facts, Finding } from './finding.ts';
 
 export function* failingReceivers({ view }: Facts): Iterable<Finding> {
-  for (const { key: name, value } of recordsOf(view, outboxRecords))
-    if (value.failure !== undefined)
+  for (const { key: name, value } of recordsOf(view, outboxRecords)) {
+    const { failure, rejected = [] } = value;
+    const about = {
+      kind: 'delivery-failed',
+      severity: 'warning',
+      subject: { type: 'receiver', name },
+    } as const;
+    const fix =
+      `check it with \`flotilla notify test ${name}\`, ` +
+      `or replace it with \`flotilla notify add ${name} URL\``;
+    if (failure !== undefined)
       yield {
-        kind: 'delivery-failed',
-        severity: 'warning',
+        ...about,
         title: 'Not delivered',
-        subject: { type: 'receiver', name },
-        sinceMs: value.failure.sinceMs,
-        cause: `messages to ${name} can't be delivered, and are tried again`,
-        detail: value.failure.message,
-        fix: `check it with \`flotilla notify test ${name}\`, or replace it with \`flotilla notify add ${name} URL\``,
+        sinceMs: failure.sinceMs,
+        cause:
+          failure.isFinal === true
+            ? `${name} has refused a message for good`
+            : `messages to ${name} can't be delivered, and are tried again`,
+        detail: failure.message,
+        fix,
       };
+    for (const { address, sinceMs, message } of rejected)
+      yield {
+        ...about,
+        key: `address/${address}`,
+        title: 'Address rejected',
+        sinceMs,
+        cause: `the mail server of ${name} rejects ${address}, which therefore gets no messages`,
+        detail: message,
+        fix: `add ${name} again without that address, or repair the mailbox and run \`flotilla notify test ${name}\``,
+      };
+  }
 }

@@ -1,5 +1,6 @@
-import { isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError, messageOf } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
+import { askedPauseMs, isFinal, retryAfterMsMax } from '../../base/failure.ts';
 import type { Log } from '../../base/log.ts';
 import { stableText } from '../../cluster/decide/stable-text.ts';
 import { decideOutbox } from '../../cluster/notifications/decide.ts';
@@ -8,15 +9,23 @@ import { changesCollection, putRecord, recordOf, recordsOf } from '../../cluster
 import type { View } from '../../cluster/state/view.ts';
 import {
   emptyOutbox,
-  type Notification,
   type Outbox,
   outboxRecords,
   type Receiver,
   receiverRecords,
 } from '../../model/problems/notifications.ts';
+import {
+  afterDelivery,
+  type Delivery,
+  isAlarmUnheard,
+  openDeliveries,
+  type Outcome,
+  type RefusedAddress,
+  tidied,
+} from '../../model/problems/outbox.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import type { Records } from '../records.ts';
-import { repeat } from '../schedules/repeat.ts';
+import type { Controller, Due, Term } from '../runner.ts';
 import type { ClusterStore } from '../store/store.ts';
 
 export type NotifierParts = {
@@ -25,118 +34,137 @@ export type NotifierParts = {
   readonly clock: Clock;
   readonly log: Log;
   readonly problems: () => Promise<readonly ClusterProblem[]>;
-  /** `message` is null for a heartbeat. Errors: DAEMON_NOTIFY_FAILED. */
+  /** Errors: DAEMON_NOTIFY_FAILED. */
   readonly deliver: (
     receiver: Receiver,
-    message: Notification | null,
+    delivery: Delivery,
     signal: AbortSignal,
-  ) => Promise<void>;
+  ) => Promise<readonly RefusedAddress[]>;
+};
+
+/** `version`: that of the receiver. */
+type DueDelivery = Due & {
+  readonly name: string;
+  readonly receiver: Receiver;
+  readonly version: number;
+  readonly delivery: Delivery;
 };
 
 const roundMs = 5_000;
 const heartbeatMs = 60_000;
-const retryMsMax = 5 * 60_000;
+const messagePauses = { firstMs: 5_000, longestMs: 5 * 60_000 };
+const heartbeatPauses = { firstMs: 5_000, longestMs: heartbeatMs };
+/** After so many failed rounds, no alarm can be stored, and so none reaches anybody. */
+const failedRoundsMax = 3;
 
-/** What the leader does for the receivers, until `signal` is aborted. It only writes to the store if there is news. */
-export async function leadNotifications(parts: NotifierParts, signal: AbortSignal): Promise<void> {
-  const { store, clock } = parts;
+/** What the leader does for the receivers during one term. It only writes to the store if there is news. */
+export function notifier(parts: NotifierParts, { wake }: Term): Controller[] {
+  const { store, clock, log } = parts;
   const startMs = clock.monotonicMs();
   let sightings: Sightings = new Map();
-  const queueNews = async (): Promise<number | null> => {
-    const receivers = recordsOf(store.view(), receiverRecords).filter(
-      (one) => one.value.type !== 'heartbeat',
-    );
-    if (receivers.length === 0) return null;
-    const problems = await parts.problems();
-    const [nowMs, watchedMs] = [clock.nowMs(), clock.monotonicMs() - startMs];
-    sightings = sightingsAfter(sightings, problems, watchedMs);
-    for (const { key: name } of receivers)
-      await update(parts, name, (outbox, { view, receiver, id }) =>
-        decideOutbox({ view, problems, nowMs, watchedMs, sightings }, { name, receiver, outbox, id }),
-      );
-    return roundMs;
-  };
-  await Promise.all([
-    repeat(
-      parts,
-      {
-        name: 'notifications',
-        concerns: ({ events }) => changesCollection(events, receiverRecords),
-        step: queueNews,
-      },
-      signal,
-    ),
-    repeat(
-      parts,
-      {
-        name: 'deliveries',
-        concerns: ({ events }) =>
-          [receiverRecords, outboxRecords].some((one) => changesCollection(events, one)),
-        step: deliveries(parts, signal),
-      },
-      signal,
-    ),
-  ]);
-}
-
-/** `version`: that of the receiver, because one that was replaced is tried at once. */
-type Attempt = { readonly version: number; readonly failures: number; readonly nextMs: number };
-
-/** Out: a step that starts the deliveries that are due. A slow receiver does not hold up the others. */
-function deliveries(parts: NotifierParts, signal: AbortSignal): () => Promise<number | null> {
-  const { store, clock, log } = parts;
-  const attempts = new Map<string, Attempt>();
-  return async () => {
-    const receivers = recordsOf(store.view(), receiverRecords);
-    for (const [name, { version }] of attempts)
-      if (!receivers.some((one) => one.key === name && one.version === version)) attempts.delete(name);
-    for (const { key: name, value: receiver, version } of receivers) {
-      const { failures = 0, nextMs = -Infinity } = attempts.get(name) ?? {};
-      const isHeartbeat = receiver.type === 'heartbeat';
-      const [message = null] = isHeartbeat ? [] : outboxOf(store.view(), name).messages;
-      if (clock.monotonicMs() < nextMs || (message === null && !isHeartbeat)) continue;
-      attempts.set(name, { version, failures, nextMs: Infinity });
-      const end = (isDelivered: boolean): void => {
-        const retryMs = Math.min(roundMs * 2 ** failures, isHeartbeat ? heartbeatMs : retryMsMax);
-        const pauseMs = isDelivered ? (isHeartbeat ? heartbeatMs : 0) : retryMs;
-        attempts.set(name, {
-          version,
-          failures: isDelivered ? 0 : failures + 1,
-          nextMs: clock.monotonicMs() + pauseMs,
+  let failedRounds = 0;
+  const news: Controller = {
+    name: 'notifications',
+    concerns: ({ events }) => changesCollection(events, receiverRecords),
+    due: (view) =>
+      outboxesOf(view).size === 0 ? [] : [{ key: 'round', basis: [...outboxesOf(view).keys()].join() }],
+    run: async () => {
+      const problems = await parts.problems();
+      const [nowMs, watchedMs] = [clock.nowMs(), clock.monotonicMs() - startMs];
+      sightings = sightingsAfter(sightings, problems, watchedMs);
+      for (const name of outboxesOf(store.view()).keys())
+        await update(parts, name, (outbox, { view, receiver, id }) => {
+          const { revisions: _, ...rest } = outbox;
+          const round = { view, problems, nowMs, watchedMs, sightings };
+          return { ...rest, ...decideOutbox(round, { name, receiver, outbox, id }) };
         });
-      };
-      deliver(parts, { name, receiver, message }, signal).then(end, (error: unknown) => {
-        if (!signal.aborted) log.warn('manager.step-failed', { of: 'deliveries', error: String(error) });
-        end(false);
-      });
-    }
-    const isBusy = [...attempts.values()].some((one) => one.nextMs === Infinity);
-    return receivers.length === 0 ? null : isBusy ? 1_000 : roundMs;
+      if (failedRounds > 0) wake();
+      failedRounds = 0;
+      return roundMs;
+    },
+    noteFailure: (_, { error, count }) => {
+      log.warn('manager.step-failed', { of: news.name, error: messageOf(error) });
+      failedRounds = count;
+    },
+  };
+  return [news, deliveries(parts, () => failedRounds >= failedRoundsMax)];
+}
+
+/** A receiver gets one request at a time, and each message has its own pauses. */
+function deliveries(parts: NotifierParts, isNewsLost: () => boolean): Controller<DueDelivery> {
+  const { store, clock } = parts;
+  /** By key: outcomes that the store has not taken yet. A leader that fails before that sends the message twice. */
+  const unstored = new Map<string, Outcome>();
+  return {
+    name: 'deliveries',
+    concerns: ({ events }) =>
+      [receiverRecords, outboxRecords].some((one) => changesCollection(events, one)),
+    due: (view) => dueDeliveries(view, { nowMs: clock.nowMs(), isNewsLost: isNewsLost() }),
+    hasRoom: ({ name }, running) => !running.some((one) => one.name === name),
+    run: async ({ key, name, receiver, version, delivery }, signal) => {
+      const outcome = unstored.get(key) ?? (await attempt(parts, { receiver, delivery }, signal));
+      if (outcome.kind === 'answered' && delivery.message !== null) unstored.set(key, outcome);
+      const isReplaced = recordOf(store.view(), receiverRecords, name)?.version !== version;
+      const refusals = outcome.kind === 'failed' ? [outcome] : outcome.refused;
+      const nowMs = clock.nowMs();
+      if (!isReplaced || outcome.kind === 'answered')
+        await update(parts, name, (outbox, now) =>
+          afterDelivery(outbox, { receiver: now.receiver, delivery, outcome, nowMs }),
+        );
+      unstored.delete(key);
+      const temporary = refusals.find((one) => !one.isFinal);
+      if (temporary !== undefined)
+        throw new AppError({ code: 'DAEMON_NOTIFY_FAILED', message: temporary.message });
+      return delivery.message === null ? heartbeatMs : 0;
+    },
   };
 }
 
-/** Out: whether the message was delivered. A leader that fails before it has noted that sends the message twice. */
-async function deliver(
-  parts: NotifierParts,
-  { name, receiver, message }: { name: string; receiver: Receiver; message: Notification | null },
+function dueDeliveries(
+  view: View,
+  { nowMs, isNewsLost }: { readonly nowMs: number; readonly isNewsLost: boolean },
+): DueDelivery[] {
+  const outboxes = outboxesOf(view);
+  const isSilent = (isNewsLost && outboxes.size > 0) || isAlarmUnheard(outboxes);
+  return recordsOf(view, receiverRecords).flatMap(({ key: name, value: receiver, version }) => {
+    const outbox = outboxOf(view, name);
+    const { notBeforeMs = 0, messages } = outbox;
+    const isHeartbeat = receiver.type === 'heartbeat';
+    const beats = isSilent ? [] : [{ message: null, to: [] }];
+    return (isHeartbeat ? beats : openDeliveries(receiver, outbox)).map((delivery) => ({
+      key: `${name} ${delivery.message?.id ?? 'heartbeat'}`,
+      // NOTE: a time that is further ahead comes from a wrong clock.
+      atMs: notBeforeMs > nowMs + retryAfterMsMax ? 0 : notBeforeMs,
+      // When a message comes or goes, the others are tried again, so that they keep their order if they can.
+      basis: `${version} ${messages.map((one) => one.id).join()}`,
+      pauses: isHeartbeat ? heartbeatPauses : messagePauses,
+      name,
+      receiver,
+      version,
+      delivery,
+    }));
+  });
+}
+
+async function attempt(
+  { deliver, clock }: NotifierParts,
+  { receiver, delivery }: Pick<DueDelivery, 'receiver' | 'delivery'>,
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<Outcome> {
   try {
-    await parts.deliver(receiver, message, signal);
+    return { kind: 'answered', refused: await deliver(receiver, delivery, signal) };
   } catch (error) {
     if (signal.aborted || !isAppError(error, 'DAEMON_NOTIFY_FAILED')) throw error;
-    const nowMs = parts.clock.nowMs();
-    await update(parts, name, (outbox) => ({
-      ...outbox,
-      failure: { sinceMs: outbox.failure?.sinceMs ?? nowMs, message: error.message },
-    }));
-    return false;
+    const pauseMs = askedPauseMs(error);
+    const notBeforeMs = pauseMs > 0 ? clock.nowMs() + pauseMs : undefined;
+    return { kind: 'failed', message: error.message, isFinal: isFinal(error), notBeforeMs };
   }
-  await update(parts, name, (outbox) => {
-    const { failure: _, ...rest } = outbox;
-    return { ...rest, messages: outbox.messages.filter((one) => one.id !== message?.id) };
-  });
-  return true;
+}
+
+/** Of all receivers but heartbeats, by name. */
+export function outboxesOf(view: View): Map<string, Outbox> {
+  const receivers = recordsOf(view, receiverRecords).filter((one) => one.value.type !== 'heartbeat');
+  return new Map(receivers.map(({ key }) => [key, outboxOf(view, key)]));
 }
 
 function outboxOf(view: View, name: string): Outbox {
@@ -153,7 +181,7 @@ async function update(
     const receiver = recordOf(view, receiverRecords, name)?.value;
     if (receiver === undefined) return [];
     const before = outboxOf(view, name);
-    const after = change(before, { view, receiver, id });
+    const after = tidied(change(before, { view, receiver, id }));
     return stableText(after) === stableText(before) ? [] : [putRecord(outboxRecords, name, after)];
   };
   if (decide(store.view(), '').length > 0)

@@ -27,7 +27,8 @@ const receiverShape = object({
   /** The least that it is told about. */
   severity: severityShape,
   withReleases: flag,
-  mail: optional(object({ from: text, to: listOf(text) })),
+  /** `certificate`: that of the mail server or of its authority, as PEM. */
+  mail: optional(object({ from: text, to: listOf(text), certificate: optional(text) })),
   /** Signs the requests of a webhook. */
   secret: optional(text),
 });
@@ -69,7 +70,15 @@ const outboxShape = object({
   revisions: optional(mapOf(integer)),
   /** Oldest first. A message is removed after its delivery, so a new leader continues with the rest. */
   messages: listOf(notificationShape),
-  failure: optional(object({ sinceMs: number, message: text })),
+  failure: optional(object({ sinceMs: number, message: text, isFinal: optional(flag) })),
+  /** The time that the receiver has asked for with Retry-After. */
+  notBeforeMs: optional(number),
+  /** By the ID of a mail that some addresses have got: those for which it no longer waits. */
+  reached: optional(mapOf(listOf(text))),
+  /** The addresses that the mail server has refused the last time, while it has accepted others. */
+  rejected: optional(listOf(object({ address: text, sinceMs: number, message: text }))),
+  /** The IDs of the open problems whose message was set aside. */
+  missed: optional(listOf(text)),
 });
 
 export const emptyOutbox: Outbox = { told: [], messages: [] };

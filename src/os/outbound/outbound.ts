@@ -6,6 +6,9 @@ import type { Secret } from '../../base/secret.ts';
 import { trustSystemAuthorities } from '../registry-certificates.ts';
 import { proxyFor, type ProxySettings } from './proxy-rules.ts';
 
+/** Reads as much of a body as the caller needs. */
+type ReadBody = (response: IncomingMessage) => Promise<Buffer<ArrayBuffer>>;
+
 /** Connects through the proxy, if there is one. Without `ca`, it trusts the certificate authorities of this machine. */
 export function httpsAgent(proxy: Secret | null, roots: { readonly ca?: string } = {}): HttpsAgent {
   if (roots.ca === undefined) trustSystemAuthorities();
@@ -20,7 +23,7 @@ function agentOptionsOf(proxy: Secret | null): { proxyEnv?: Record<string, strin
 export async function fetchOutside(
   proxies: ProxySettings,
   url: string,
-  init: RequestInit = {},
+  { read = buffer, ...init }: RequestInit & { readonly read?: ReadBody } = {},
 ): Promise<Response> {
   const given = new Request(url, init);
   const proxy = proxyFor(new URL(url), proxies);
@@ -37,7 +40,7 @@ export async function fetchOutside(
   const [response] = (await once(request.on('error', () => undefined).end(body), 'response')) as [
     IncomingMessage,
   ];
-  const content = await buffer(response);
+  const content = await read(response);
   const headers = Object.entries(response.headersDistinct).flatMap(([name, values = []]) =>
     values.map((value): [string, string] => [name, value]),
   );

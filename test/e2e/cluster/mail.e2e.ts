@@ -83,7 +83,7 @@ test('a wrong password and a rejected address are failures', async () => {
   await expect(send('wrong', ['a@shop.test'])).rejects.toThrow(
     /has not accepted the message: Invalid login: 535/,
   );
-  await expect(send('p%40ss', ['a@shop.test', 'nobody@shop.test'])).rejects.toThrow(
-    'rejected nobody@shop.test',
-  );
+  expect(await send('p%40ss', ['a@shop.test', 'nobody@shop.test'])).toMatchObject([
+    { isFinal: true, message: expect.stringContaining('rejected nobody@shop.test: 550 no such user') },
+  ]);
 });
