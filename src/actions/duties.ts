@@ -1,14 +1,28 @@
 import type { Duty } from '../manager/runner.ts';
 import { receiverRecords } from '../model/problems/notifications.ts';
 import { hasRecordOf } from '../model/record.ts';
+import { backupRecords } from '../model/schedules/schedules.ts';
 import { asManager, type Context } from './context.ts';
+import type { Dispatch } from './dispatch.ts';
 
-/** The leader's work that needs actions. Only call it on a manager. */
-export function dutiesOf(context: Context): Duty[] {
-  return [
-    {
+/** The leader's work that needs actions. */
+export function dutiesOf(
+  dispatch: Dispatch & { readonly context: Context },
+): Readonly<Record<string, Duty>> {
+  const context = asManager(dispatch.context);
+  const { schedules } = context;
+  return {
+    notifications: {
       isNeeded: (objects) => hasRecordOf(objects, receiverRecords),
-      load: async (term) => (await import('./notifications/lead.ts')).lead(asManager(context), term),
+      load: async (term) => (await import('./notifications/lead.ts')).lead(context, term),
     },
-  ];
+    backups: {
+      isNeeded: (objects) => hasRecordOf(objects, backupRecords),
+      load: async () =>
+        (await schedules.backups()).controllers(async (name, plan, signal) => {
+          const { performBackup } = await import('./schedules/perform-backup.ts');
+          return performBackup({ ...context, dispatch }, { name, plan }, signal);
+        }),
+    },
+  };
 }

@@ -12,6 +12,7 @@ export const retryAfterMsMax: number = 60 * 60_000;
 
 const temporaryCodes: readonly ErrorCode[] = [
   'CLUSTER_DATA_BUSY',
+  'CLUSTER_HOLD_LOST',
   'DAEMON_NODE_UNREACHABLE',
   'DAEMON_TIMEOUT',
   'MANAGER_ETCD_UNREACHABLE',

@@ -174,7 +174,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const stopKeys = followKeys(options, { member, manager, queries });
   const stopCertificates = keepHostCertificates(parts, config.acme);
   const stopMetrics = await serveMetrics(dispatch.context, config, git);
-  const stopDuties = manager?.runDuties(dutiesOf(dispatch.context));
+  const stopDuties = manager?.runDuties(Object.values(dutiesOf(dispatch)));
   const stopCleaning = cleanImages(dispatch.context, config);
   manager?.schedules.endRestoresWith(async (signal) =>
     (await import('../actions/app-backups/end-restore.ts')).endAbandonedRestores(
@@ -183,10 +183,6 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     ),
   );
   manager?.schedules.reachStandbysWith(standbyNodes(dispatch.context));
-  manager?.schedules.performBackupsWith(async (name, plan, signal) => {
-    const { performBackup } = await import('../actions/schedules/perform-backup.ts');
-    return performBackup({ ...parts, dispatch }, { name, plan }, signal);
-  });
   await localListener.open(
     config.socketPath,
     nativeRoutes(dispatch, { via: 'socket', nodeId, isLimited }),

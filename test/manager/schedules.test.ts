@@ -5,6 +5,7 @@ import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { Planner } from '../../src/manager/planner.ts';
 import { createRecords } from '../../src/manager/records.ts';
+import { runDuties } from '../../src/manager/runner.ts';
 import { createSchedules } from '../../src/manager/schedules/schedules.ts';
 import { runText } from '../../src/model/schedules/schedules.ts';
 import { deployment, service, World } from '../cluster/world.ts';
@@ -178,13 +179,15 @@ describe('scheduled backups', () => {
   async function scheduled(...names: string[]) {
     const { store, schedules } = leader();
     const calls = [];
-    schedules.performBackupsWith((name, _, signal) => {
-      const call = { name, signal, ...Promise.withResolvers<string>() };
+    const perform = (name, _, signal) => {
+      const call = { name, signal, timeMs: clock.nowMs(), ...Promise.withResolvers<string>() };
       signal.addEventListener('abort', () => call.reject(signal.reason));
       calls.push(call);
       return call.promise;
-    });
+    };
     const backups = await schedules.backups();
+    const load = async () => backups.controllers(perform);
+    closers.push(runDuties({ store, clock, log: silentLog }, [{ isNeeded: () => true, load }]));
     for (const name of names) await backups.put(name, plan);
     await pass(25);
     return { store, backups, calls, results: () => backups.list().map((one) => one.runs.map(runText)) };
@@ -200,13 +203,76 @@ describe('scheduled backups', () => {
     expect(results()).toEqual([['failed: the disk is full'], ['succeeded: saved']]);
   });
 
-  test('one that an election interrupts has failed, and is not repeated for its time', async () => {
+  test('one that an election interrupts has failed, and is repeated after a pause', async () => {
     const { store, calls, results } = await scheduled('a');
     elect(store);
     await pass(5);
     expect([calls.length, calls[0].signal.aborted]).toEqual([1, true]);
     expect(results()).toEqual([[expect.stringMatching(/^failed: it was interrupted/)]]);
+    await pass(30);
+    expect(results()[0][0]).toBe('running');
   });
+
+  /** The schedule `a` with its first run in progress, and the next one on the next day. */
+  async function nightly(fields = {}) {
+    const parts = await scheduled();
+    await parts.backups.put('a', { ...plan, cron: '20 0 * * *', ...fields });
+    await pass(180);
+    const fail = async (fields = {}) => {
+      parts.calls
+        .at(-1)
+        .reject(new AppError({ code: 'DAEMON_NODE_UNREACHABLE', message: 'no', ...fields }));
+      await clock.advance(0);
+    };
+    return { ...parts, fail, waitMs: () => parts.backups.list()[0].nextMs - clock.nowMs() };
+  }
+
+  test('a temporary failure is repeated with growing pauses, also by the next leader, but not all day', async () => {
+    const { store, calls, fail, waitMs } = await nightly();
+    const minutes: number[] = [];
+    for (await fail(); waitMs() < 7_200_000; await fail()) {
+      minutes.push(waitMs() / 60_000);
+      elect(store);
+      await clock.advance(waitMs() - 1000);
+      expect(calls).toHaveLength(minutes.length);
+      await pass(2);
+      expect(calls).toHaveLength(minutes.length + 1);
+    }
+    expect(minutes).toEqual([0.5, 1, 2, 4, 8, 16, 32, 60, 60]);
+  });
+
+  test('a final failure is not repeated, nor is a run that was started by hand', async () => {
+    const { backups, calls, fail, results } = await nightly();
+    await fail({ code: 'ENGINE_VOLUME_BACKUP' });
+    await backups.run('a');
+    await pass(1);
+    await fail();
+    await pass(300);
+    expect([calls.length, results()]).toEqual([2, [['failed: no', 'failed: no']]]);
+  });
+
+  test('a success by hand ends the retries', async () => {
+    const { backups, calls, fail } = await nightly();
+    await fail();
+    await backups.run('a');
+    await pass(60);
+    calls[1].resolve('saved');
+    await pass(300);
+    expect(calls).toHaveLength(2);
+  });
+
+  test.for([false, true])(
+    'a retry that no manager ran in time is made up for, unless skipsMissed: %s',
+    async (skipsMissed) => {
+      const { store, calls, fail } = await nightly({ skipsMissed });
+      await fail();
+      store.setLeader(false);
+      await clock.advance(3_600_000);
+      store.setLeader(true);
+      await pass(5);
+      expect(calls).toHaveLength(skipsMissed ? 1 : 2);
+    },
+  );
 
   test('the removal of a schedule cancels its backup', async () => {
     const { backups, calls } = await scheduled('a');

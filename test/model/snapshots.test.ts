@@ -97,3 +97,18 @@ test("restic's reason is shown without its stack trace, and not as JSON", () => 
     'already locked',
   );
 });
+
+test.for([
+  [
+    'Fatal: unable to open config file: Head "http://a/config": dial tcp 10.0.0.1:80: connect: connection refused',
+    true,
+  ],
+  ['unable to create lock in backend: repository is already locked exclusively by PID 7', true],
+  ['no progress for 90 seconds', true],
+  ['Fatal: unable to open config file: unexpected HTTP response (503): 503 Service Unavailable', true],
+  ['Fatal: wrong password or no key found', false],
+  ['Fatal: repository does not exist: unable to open config file', false],
+  ['the repository keeps failing: Stat(<config/>) returned error: Access Denied', false],
+])('whether "%s" is temporary', ([text, expected]) => {
+  expect(resticFailure({ variables: {} }, text).isTemporary).toBe(expected);
+});

@@ -3,8 +3,8 @@ import { endAbandonedRestores } from '../../src/actions/app-backups/end-restore.
 import { withIsolatedNetworks } from '../../src/net/isolated-networks.ts';
 import type { NodeParts } from '../../src/actions/context.ts';
 import { createDispatch } from '../../src/actions/dispatch.ts';
+import { dutiesOf } from '../../src/actions/duties.ts';
 import { createVitals } from '../../src/actions/problems/vitals.ts';
-import { performBackup } from '../../src/actions/schedules/perform-backup.ts';
 import { standbyNodes } from '../../src/actions/standby/actions.ts';
 import { Agent } from '../../src/agent/agent.ts';
 import { AppError } from '../../src/base/app-error.ts';
@@ -19,6 +19,7 @@ import { LateRemovals } from '../../src/actions/containers/late-removals.ts';
 import { EventLog } from '../../src/actions/events/event-log.ts';
 import { createManager, type Manager } from '../../src/manager/manager.ts';
 import { queriesOf } from '../../src/manager/queries.ts';
+import type { Duty } from '../../src/manager/runner.ts';
 import type { ManagerStore } from '../../src/manager/store/manager-store.ts';
 import type { ClusterStore } from '../../src/manager/store/store.ts';
 import { sendOver } from '../../src/membership/send.ts';
@@ -140,11 +141,11 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
   serveSourceProcesses(cluster, machine, dispatch);
   void git.start();
   manager?.schedules.reachStandbysWith(standbyNodes(dispatch.context));
-  manager?.schedules.performBackupsWith((schedule, plan, signal) =>
-    hostPaths.run(machine.binds, () =>
-      performBackup({ ...parts, dispatch }, { name: schedule, plan }, signal),
-    ),
-  );
+  if (manager !== null) {
+    // No message may leave the simulation.
+    const { notifications: _, ...duties } = dutiesOf(dispatch);
+    manager.runDuties(Object.values(duties).map((one) => onMachine(one, machine)));
+  }
   manager?.schedules.endRestoresWith((signal) =>
     hostPaths.run(machine.binds, () => endAbandonedRestores(dispatch.context, signal)),
   );
@@ -155,6 +156,16 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     parts,
     mute: () => void Object.assign(session, { send: () => undefined }),
   };
+}
+
+/** Lets a duty see the files of its machine. */
+function onMachine(duty: Duty, { binds }: Machine): Duty {
+  const load: Duty['load'] = async (term) =>
+    (await duty.load(term)).map((one) => ({
+      ...one,
+      run: (work, signal) => hostPaths.run(binds, () => one.run(work, signal)),
+    }));
+  return { ...duty, load };
 }
 
 /** A part with only what the simulated commands use: they need no builder, certificates, or files of the store. */

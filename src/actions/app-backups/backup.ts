@@ -57,6 +57,7 @@ export function backUpApplication(command: Command, wanted: Wanted): Promise<voi
       throw backupFailure(
         `${project} was deployed during the backup, so its data may not fit its revision`,
         'run the command again',
+        { isTemporary: true },
       );
     const variables = Object.fromEntries(
       variableSets.map((set) => [set, variablesOf(context.queries, { project, set })]),
@@ -292,5 +293,6 @@ export function containerOf(
   throw backupFailure(
     `the dump of service ${service} needs exactly one running container`,
     `flotilla compose -p ${project} ps ${service}`,
+    { isTemporary: task === undefined },
   );
 }

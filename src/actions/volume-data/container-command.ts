@@ -31,6 +31,7 @@ export function containerFor(
     `the command needs one running container with volume ${name}; there are: ` +
       (running.map((one) => one.name).join(', ') || 'none'),
     running.length === 0 ? 'start its service first' : 'choose one with --container',
+    { isTemporary: user === undefined },
   );
 }
 
@@ -157,7 +158,14 @@ function checkEnd(
 ): void {
   const reason = session.failure()?.message ?? messages.trim();
   if (code !== 0)
-    throw backupFailure(`the command in ${container.name} has ended with ${code}: ${reason}`);
+    throw backupFailure(
+      `the command in ${container.name} has ended with ${code}: ${reason}`,
+      undefined,
+      {
+        // A database may be restarting. With 126 and 127, the shell says that it can't run the command.
+        isTemporary: code !== 126 && code !== 127,
+      },
+    );
   if (reason !== '') warn(`the command in ${container.name} has printed: ${reason}`);
 }
 
@@ -170,6 +178,6 @@ async function endOfFile(path: string): Promise<string> {
   return text;
 }
 
-export function backupFailure(message: string, hint?: string): AppError {
-  return new AppError({ code: 'ENGINE_VOLUME_BACKUP', message, hint });
+export function backupFailure(message: string, hint?: string, { isTemporary = false } = {}): AppError {
+  return new AppError({ code: 'ENGINE_VOLUME_BACKUP', message, hint, isTemporary });
 }

@@ -1,5 +1,6 @@
-import { AppError, isAppError } from '../../base/app-error.ts';
-import { decideDue, keptRuns } from '../../cluster/schedules/timetable.ts';
+import { AppError, messageOf } from '../../base/app-error.ts';
+import { nextBackupMs, withDueRun, withEndedRun } from '../../cluster/schedules/backup-runs.ts';
+import { keptRuns, type Now } from '../../cluster/schedules/timetable.ts';
 import {
   changesCollection,
   putRecord,
@@ -18,11 +19,14 @@ import {
   type Run,
 } from '../../model/schedules/schedules.ts';
 import { nextTime } from './next-time.ts';
-import { repeat } from './repeat.ts';
-import type { PerformBackup, ScheduleParts } from './parts.ts';
+import type { Controller, Due } from '../runner.ts';
+import type { ScheduleParts } from './parts.ts';
+
+/** Makes one backup, and removes old ones. Out: what it has made. */
+type PerformBackup = (name: string, plan: BackupPlan, signal: AbortSignal) => Promise<string>;
 
 export type Backups = {
-  readonly lead: (signal: AbortSignal) => Promise<void>;
+  readonly controllers: (perform: PerformBackup) => Controller[];
   readonly list: () => (BackupRecord & { readonly name: string; readonly nextMs: number | null })[];
   /** Creates a schedule, or replaces its plan and resumes it. In: a plan that has been checked. Errors: BASE_LIMIT. */
   readonly put: (name: string, plan: BackupPlan) => Promise<void>;
@@ -41,36 +45,29 @@ export const backupSchedulesMax = 200;
 const backupMsMax = 12 * 60 * 60_000;
 const messageLengthMax = 1_000;
 
-export function createBackups(parts: ScheduleParts, performer: Promise<PerformBackup>): Backups {
+export function createBackups(parts: ScheduleParts): Backups {
   const { store, records, clock } = parts;
-  const list: Backups['list'] = () =>
-    recordsOf(store.view(), backupRecords).map(({ key, value }) => ({
-      ...value,
-      name: key,
-      nextMs: value.pausedMs === undefined ? nextTime(value.plan, value.markMs) : null,
-    }));
-  const queueDue = async (): Promise<number | null> => {
-    for (const one of list())
-      if (due(one, clock.nowMs()).markMs !== one.markMs)
-        await update(parts, one.name, (now) => due(now, clock.nowMs()));
-    const times = list().map((one) => one.nextMs ?? Infinity);
-    return times.length === 0 ? null : Math.min(...times) - clock.nowMs();
+  const now = (): Now => ({ nowMs: clock.nowMs(), nextTime });
+  const timetable: Controller = {
+    name: 'backup schedules',
+    concerns: ({ events }) => changesCollection(events, backupRecords),
+    due: (view) =>
+      recordsOf(view, backupRecords).map(({ key, value }) => ({
+        key,
+        atMs: withDueRun(value, now()) === value ? (nextBackupMs(value, now()) ?? Infinity) : 0,
+      })),
+    run: async ({ key }) => {
+      await update(parts, key, (record) => withDueRun(record, now()));
+    },
   };
   return {
-    lead: async (signal) => {
-      const concerns: Parameters<typeof repeat>[1]['concerns'] = ({ events }) =>
-        changesCollection(events, backupRecords);
-      const perform = await performer;
-      await Promise.all([
-        repeat(parts, { name: 'backup schedules', concerns, step: queueDue }, signal),
-        repeat(
-          parts,
-          { name: 'backups', concerns, step: () => performNext(parts, perform, signal) },
-          signal,
-        ),
-      ]);
-    },
-    list,
+    controllers: (perform) => [timetable, performer(parts, perform)],
+    list: () =>
+      recordsOf(store.view(), backupRecords).map(({ key, value }) => ({
+        ...value,
+        name: key,
+        nextMs: nextBackupMs(value, now()),
+      })),
     put: (name, plan) =>
       records.write((view) => {
         const known = recordOf(view, backupRecords, name)?.value;
@@ -87,6 +84,7 @@ export function createBackups(parts: ScheduleParts, performer: Promise<PerformBa
           plan,
           markMs: isSameTime ? known.markMs : clock.nowMs(),
           runs: known?.runs ?? [],
+          ...(isSameTime && known.retry !== undefined && { retry: known.retry }),
         };
         return { changes: [putRecord(backupRecords, name, record)], result: undefined };
       }),
@@ -113,7 +111,7 @@ export function createBackups(parts: ScheduleParts, performer: Promise<PerformBa
       }),
     resume: (name) =>
       records.write((view) => {
-        const { pausedMs, ...record } = find(view, name);
+        const { pausedMs, retry: _, ...record } = find(view, name);
         const resumed = putRecord(backupRecords, name, { ...record, markMs: clock.nowMs() });
         return { changes: pausedMs === undefined ? [] : [resumed], result: undefined };
       }),
@@ -156,17 +154,6 @@ function find(view: View, name: string): BackupRecord {
   });
 }
 
-/** The record with the run that is due, if there is one. */
-function due(record: BackupRecord, nowMs: number): BackupRecord {
-  if (record.pausedMs !== undefined) return record;
-  const { plan } = record;
-  const schedule = { ...plan, missed_fires: plan.skipsMissed === true ? 'skip' : 'one' };
-  const { timetable, dueMs } = decideDue(schedule, record, { nowMs, nextTime });
-  const added: Run[] =
-    dueMs === null ? [] : [{ id: `due-${dueMs}`, trigger: 'schedule', timeMs: dueMs, state: 'waiting' }];
-  return { plan, markMs: timetable.markMs, runs: keptRuns([...added, ...timetable.runs]) };
-}
-
 /** false: the schedule has been removed. */
 function update(
   { records }: ScheduleParts,
@@ -182,60 +169,61 @@ function update(
   });
 }
 
-/** One backup at a time: restic can't remove old snapshots from a repository while another backup writes to it. */
-async function performNext(
-  parts: ScheduleParts,
-  perform: PerformBackup,
-  leading: AbortSignal,
-): Promise<null> {
-  const { store, clock, log } = parts;
-  const [next] = recordsOf(store.view(), backupRecords)
+type DueRun = Due & { readonly name: string; readonly plan: BackupPlan; readonly run: Run };
+
+/** Each attempt is a run of its own, so the history shows it, and the next leader knows when to make another. */
+function performer(parts: ScheduleParts, perform: PerformBackup): Controller<DueRun> {
+  const { clock, log } = parts;
+  const end = async (
+    { name, run }: DueRun,
+    result: Pick<Run, 'state' | 'message'>,
+    isTemporary: boolean,
+  ): Promise<void> => {
+    const ended = { ...run, ...result, endedMs: clock.nowMs() };
+    await update(parts, name, (now) => withEndedRun(now, ended, { isTemporary }));
+  };
+  return {
+    name: 'backups',
+    deadlineMs: backupMsMax,
+    concerns: ({ events }) => changesCollection(events, backupRecords),
+    due: openRuns,
+    // Restic can't remove old snapshots from a repository while another backup writes to it.
+    hasRoom: (_, running) => running.length === 0,
+    run: async (due, signal) => {
+      const { name, plan, run } = due;
+      if (run.state === 'running')
+        throw new AppError({
+          code: 'ENGINE_VOLUME_BACKUP',
+          message: 'it was interrupted: the leader has changed, or its daemon has restarted',
+          // The daemon may have been down for hours.
+          isTemporary: plan.skipsMissed !== true,
+        });
+      const started: Run = { ...run, state: 'running', startedMs: clock.nowMs() };
+      const start = (now: BackupRecord): BackupRecord => ({
+        ...now,
+        runs: now.runs.map((one) => (one.id === run.id ? started : one)),
+      });
+      if (await update(parts, name, start))
+        await end(due, { state: 'succeeded', message: await perform(name, plan, signal) }, false);
+    },
+    noteFailure: (due, { error, isFinal }) => {
+      const message = messageOf(error);
+      log.warn('manager.backup-failed', { schedule: due.name, error: message });
+      return end(due, { state: 'failed', message: message.slice(0, messageLengthMax) }, !isFinal);
+    },
+  };
+}
+
+function openRuns(view: View): DueRun[] {
+  return recordsOf(view, backupRecords)
     .flatMap(({ key: name, value: { plan, runs } }) =>
-      runs.filter(isOpen).map((run) => ({ name, plan, run })),
+      runs
+        .filter(isOpen)
+        .map((run) => ({ key: `${name} ${run.id}`, isCancellable: true, name, plan, run })),
     )
     .sort(
       (a, b) =>
         Number(b.run.state === 'running') - Number(a.run.state === 'running') ||
         a.run.timeMs - b.run.timeMs,
     );
-  if (next === undefined) return null;
-  const { name, plan, run } = next;
-  const note = (fields: Partial<Run>): Promise<boolean> =>
-    update(parts, name, (now) => ({
-      ...now,
-      runs: now.runs.map((one) => (one.id === run.id ? { ...one, ...fields } : one)),
-    }));
-  const fail = async (message: string): Promise<void> => {
-    log.warn('manager.backup-failed', { schedule: name, error: message });
-    await note({ state: 'failed', endedMs: clock.nowMs(), message: message.slice(0, messageLengthMax) });
-  };
-  if (run.state === 'running')
-    await fail('it was interrupted: the leader has changed, or its daemon has restarted');
-  else if (await note({ state: 'running', startedMs: clock.nowMs() }))
-    await whileWanted(parts, { name, leading }, (signal) => perform(name, plan, signal)).then(
-      (message) => note({ state: 'succeeded', endedMs: clock.nowMs(), message }),
-      (error: unknown) =>
-        leading.aborted ? undefined : fail(isAppError(error) ? error.message : String(error)),
-    );
-  return null;
-}
-
-async function whileWanted<T>(
-  { store, clock }: ScheduleParts,
-  { name, leading }: { readonly name: string; readonly leading: AbortSignal },
-  work: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const end = new AbortController();
-  const abort = (message: string): void =>
-    end.abort(new AppError({ code: 'ENGINE_VOLUME_BACKUP', message }));
-  const cancel = clock.after(backupMsMax, () => abort('it took more than 12 hours'), true);
-  const unsubscribe = store.onCommit(({ view }) => {
-    if (recordOf(view, backupRecords, name) === null) abort('its schedule was removed');
-  });
-  try {
-    return await work(AbortSignal.any([leading, end.signal]));
-  } finally {
-    cancel();
-    unsubscribe();
-  }
 }

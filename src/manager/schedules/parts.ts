@@ -1,7 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import type { SampleRequest, Samples } from '../../model/samples.ts';
-import type { BackupPlan } from '../../model/schedules/schedules.ts';
 import type { Records } from '../records.ts';
 import type { ClusterStore } from '../store/store.ts';
 
@@ -12,8 +11,5 @@ export type ScheduleParts = {
   readonly clock: Clock;
   readonly log: Log;
 };
-
-/** Makes one backup, and removes old ones. Out: what it has made. */
-export type PerformBackup = (name: string, plan: BackupPlan, signal: AbortSignal) => Promise<string>;
 
 export type EndRestores = (signal: AbortSignal) => Promise<void>;

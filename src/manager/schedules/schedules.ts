@@ -1,7 +1,7 @@
 import { recordsOfCollection } from '../../cluster/state/view.ts';
 import { autoscaleKey } from '../../model/services/autoscale.ts';
 import type { ServiceObject, StoredObject } from '../../model/objects.ts';
-import { backupRecords, jobRecords } from '../../model/schedules/schedules.ts';
+import { jobRecords } from '../../model/schedules/schedules.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
 import { hasTriggers, isJobRun } from '../../model/services/service-kinds.ts';
 import { standbyLabel } from '../../model/standby/policy.ts';
@@ -12,7 +12,7 @@ import { whileLeading } from '../while-leading.ts';
 import type { Autoscaler } from './autoscaler.ts';
 import type { Backups } from './backups.ts';
 import type { Jobs } from './jobs.ts';
-import type { EndRestores, PerformBackup, ScheduleParts } from './parts.ts';
+import type { EndRestores, ScheduleParts } from './parts.ts';
 
 /** What the leader does as time passes. The code of each part is loaded once the store has work for it. */
 export type Schedules = {
@@ -21,9 +21,7 @@ export type Schedules = {
   readonly standbys: () => Promise<Standbys>;
   /** The lines of `why` for an autoscaled service or a job; none for others. */
   readonly explain: (service: ServiceObject) => Promise<readonly string[]>;
-  /** Backups wait until the daemon can make them. */
-  readonly performBackupsWith: (perform: PerformBackup) => void;
-  /** So do restores that have lost their command: `end` undoes or finishes them. */
+  /** For restores that have lost their command: `end` undoes or finishes them. */
   readonly endRestoresWith: (end: EndRestores) => void;
   /** So do standby copies. */
   readonly reachStandbysWith: (nodes: StandbyNodes) => void;
@@ -34,14 +32,11 @@ type Leading = { readonly lead: (signal: AbortSignal) => Promise<void> };
 
 export function createSchedules(parts: ScheduleParts): Schedules {
   const { store, log } = parts;
-  const performer = Promise.withResolvers<PerformBackup>();
   const autoscaler = once(async (): Promise<Autoscaler> =>
     (await import('./autoscaler.ts')).createAutoscaler(parts),
   );
   const jobs = once(async () => (await import('./jobs.ts')).createJobs(parts));
-  const backups = once(async () =>
-    (await import('./backups.ts')).createBackups(parts, performer.promise),
-  );
+  const backups = once(async () => (await import('./backups.ts')).createBackups(parts));
   const nodes = Promise.withResolvers<StandbyNodes>();
   const standbys = once(async () =>
     (await import('../standby/standbys.ts')).createStandbys(parts, nodes.promise),
@@ -55,12 +50,7 @@ export function createSchedules(parts: ScheduleParts): Schedules {
     if (object.kind === 'record' && object.collection === restoreRecords.name) return restores;
     if (object.kind === 'volume') return standbyLabel in object.labels ? standbys : null;
     if (object.kind === 'record' && object.collection === standbyRecords.name) return standbys;
-    if (object.kind === 'record')
-      return object.collection === jobRecords.name
-        ? jobs
-        : object.collection === backupRecords.name
-          ? backups
-          : null;
+    if (object.kind === 'record') return object.collection === jobRecords.name ? jobs : null;
     if (object.kind !== 'service') return null;
     if (hasTriggers(object.spec) || isJobRun(object)) return jobs;
     return object.spec[autoscaleKey] === undefined ? null : autoscaler;
@@ -78,7 +68,7 @@ export function createSchedules(parts: ScheduleParts): Schedules {
     const view = store.view();
     for (const service of view.tables.service.values()) notice(service);
     for (const volume of view.tables.volume.values()) notice(volume);
-    for (const { name } of [standbyRecords, jobRecords, backupRecords, restoreRecords])
+    for (const { name } of [standbyRecords, jobRecords, restoreRecords])
       recordsOfCollection(view, name).forEach(notice);
     const unsubscribe = store.onCommit(({ events }) => events.forEach(({ object }) => notice(object)));
     signal.addEventListener('abort', unsubscribe);
@@ -92,7 +82,6 @@ export function createSchedules(parts: ScheduleParts): Schedules {
       if (hasTriggers(service.spec)) return (await jobs()).explain(service);
       return service.spec[autoscaleKey] === undefined ? [] : (await autoscaler()).explain(service);
     },
-    performBackupsWith: performer.resolve,
     endRestoresWith: ender.resolve,
     reachStandbysWith: nodes.resolve,
     close,

@@ -104,6 +104,8 @@ const backupRecord = object({
   plan: backupPlan,
   /** When its store was restored from a backup. It starts no runs until it is resumed. */
   pausedMs: optional(number),
+  /** The temporary failures since the last time of the schedule. `atMs`: the next attempt, until that has begun. */
+  retry: optional(object({ failures: integer, atMs: optional(number) })),
   ...timetable,
 });
 

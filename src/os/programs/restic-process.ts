@@ -134,8 +134,19 @@ export function resticFailure(repository: Repository, text: string): AppError {
     code: 'ENGINE_VOLUME_BACKUP',
     message: withoutSecrets(repository, text),
     hint: hints.find(([pattern]) => pattern.test(text))?.[1],
+    isTemporary: temporary.test(text) && !refused.test(text),
   });
 }
+
+/** The network, a busy server, a lock or a full disk. */
+const temporary = new RegExp(
+  'already locked|dial tcp|no progress|keeps failing|connection (?:refused|reset|closed|lost)|broken pipe|' +
+    'timeout|timed out|unexpected EOF|no route to host|network is unreachable|could not resolve|no space left|' +
+    'too many requests|internal server error|bad gateway|service unavailable|\\((?:429|50[0234])\\)',
+  'i',
+);
+/** Restic also repeats requests that a server refuses for good. */
+const refused = /wrong password|x509:|unauthorized|forbidden|denied|signature|access key/i;
 
 const hints: readonly (readonly [RegExp, string])[] = [
   [/x509:/, "set RESTIC_CACERT to the file with the certificate of the repository's authority"],
