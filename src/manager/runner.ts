@@ -15,8 +15,10 @@ export type Due = {
   readonly atMs?: number;
   /** What the work depends on. When that changes, the pause of the key ends, and its failures are forgotten. */
   readonly basis?: string;
-  /** Its signal is aborted when the key is no longer due with this basis. */
+  /** Its signal is aborted when the key is no longer due. */
   readonly isCancellable?: boolean;
+  /** The pause before its first run with this basis. */
+  readonly delayMs?: number;
   readonly pauses?: Pauses;
 };
 
@@ -137,14 +139,14 @@ class Runner {
   #startDue(): number {
     const { store, clock } = this.#parts;
     const all = new Map(this.#controller.due(store.view()).map((one) => [one.key, one]));
-    const isStale = (key: string, { basis }: Pick<Due | Pause, 'basis'>): boolean =>
-      !all.has(key) || all.get(key)?.basis !== basis;
-    for (const [key, pause] of this.#pauses) if (isStale(key, pause)) this.#pauses.delete(key);
+    for (const [key, { basis }] of this.#pauses)
+      if (!all.has(key) || all.get(key)?.basis !== basis) this.#pauses.delete(key);
     for (const [key, { work, end }] of this.#running)
-      if (work.isCancellable === true && isStale(key, work)) end.abort();
+      if (work.isCancellable === true && !all.has(key)) end.abort();
     let waitMs = Infinity;
     for (const [key, work] of all) {
       if (this.#running.has(key)) continue;
+      if (work.delayMs !== undefined && !this.#pauses.has(key)) this.#pause(work, work.delayMs, 0);
       const leftMs = Math.max(
         (work.atMs ?? -Infinity) - clock.nowMs(),
         (this.#pauses.get(key)?.untilMs ?? -Infinity) - clock.monotonicMs(),
@@ -161,7 +163,7 @@ class Runner {
   }
 
   async #start(work: Due): Promise<void> {
-    const { key, basis, pauses = defaultPauses } = work;
+    const { key, pauses = defaultPauses } = work;
     const end = new AbortController();
     this.#running.set(key, { work, end });
     let failures = (this.#pauses.get(key)?.failures ?? 0) + 1;
@@ -176,9 +178,13 @@ class Runner {
         await this.#report(work, { error, isFinal: isFinal(error), count: failures });
       }
     }
-    this.#pauses.set(key, { basis, failures, untilMs: this.#parts.clock.monotonicMs() + pauseMs });
+    this.#pause(work, pauseMs, failures);
     this.#running.delete(key);
     this.wake();
+  }
+
+  #pause({ key, basis }: Due, ms: number, failures: number): void {
+    this.#pauses.set(key, { basis, failures, untilMs: this.#parts.clock.monotonicMs() + ms });
   }
 
   async #attempt(work: Due, signal: AbortSignal): Promise<number | void> {

@@ -77,6 +77,13 @@ test('work begins at its time, and again after the pause that it returns', async
   expect(state.starts).toEqual(['a 40', 'a 60', 'a 80']);
 });
 
+test('a delay only comes before the first run', async () => {
+  const { state, pass, put } = leader({ run: async () => 2_000 }, { delayMs: 5_000 });
+  await put('a');
+  await pass(8);
+  expect(state.starts).toEqual(['a 5', 'a 7']);
+});
+
 test('pauses grow up to their limit, and begin again with a new basis', async () => {
   const pauses = { firstMs: 1_000, longestMs: 4_000 };
   const { state, pass, put } = leader({ run: () => Promise.reject(new Error('no')) }, { pauses });
