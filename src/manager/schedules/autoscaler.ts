@@ -6,11 +6,12 @@ import { get, type View } from '../../cluster/state/view.ts';
 import { type Autoscale, autoscaleOf } from '../../model/services/autoscale.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { Samples } from '../../model/samples.ts';
-import { repeat } from './repeat.ts';
+import type { Controller } from '../runner.ts';
 import type { ScheduleParts } from './parts.ts';
 
 export type Autoscaler = {
-  readonly lead: (signal: AbortSignal) => Promise<void>;
+  /** For one term. */
+  readonly controller: () => Controller;
   readonly explain: (service: ServiceObject) => string[];
 };
 
@@ -27,11 +28,11 @@ export function createAutoscaler(parts: ScheduleParts): Autoscaler {
   const { store, clock } = parts;
   let moments: readonly Moment[] = [];
   let verdicts: ReadonlyMap<string, Verdict> = new Map();
-  const step = async (): Promise<number | null> => {
+  const run = async (): Promise<number> => {
     const wanted = scaledServices(store.view());
     if (wanted.length === 0) {
       [moments, verdicts] = [[], new Map()];
-      return null;
+      return 0;
     }
     const samples = await parts.samples({ usageOf: wanted.map((one) => one.service.id) });
     const view = store.view();
@@ -46,11 +47,15 @@ export function createAutoscaler(parts: ScheduleParts): Autoscaler {
     return sampleEveryMs;
   };
   return {
-    lead: (signal) => {
+    controller: () => {
       [moments, verdicts] = [[], new Map()];
-      const concerns: Parameters<typeof repeat>[1]['concerns'] = ({ events }) =>
-        moments.length === 0 && events.some(({ object }) => object.kind === 'service');
-      return repeat(parts, { name: 'autoscaler', concerns, step }, signal);
+      return {
+        name: 'autoscaler',
+        concerns: ({ events }) =>
+          moments.length === 0 && events.some(({ object }) => object.kind === 'service'),
+        due: (view) => (moments.length > 0 || scaledServices(view).length > 0 ? [{ key: 'round' }] : []),
+        run,
+      };
     },
     explain: (service) =>
       linesOf(

@@ -17,9 +17,9 @@ import type { ServiceObject } from '../../model/objects.ts';
 import { type Run, runText } from '../../model/schedules/schedules.ts';
 import { timeLimitMsOf } from '../../model/schedules/time-limit.ts';
 import { hasTriggers, isJobRun } from '../../model/services/service-kinds.ts';
+import { type Controller, timerMsMax } from '../runner.ts';
 import type { Commit } from '../store/store.ts';
 import { nextTime } from './next-time.ts';
-import { repeat } from './repeat.ts';
 import type { ScheduleParts } from './parts.ts';
 
 export type JobSummary = JobName & {
@@ -31,7 +31,7 @@ export type JobSummary = JobName & {
 };
 
 export type Jobs = {
-  readonly lead: (signal: AbortSignal) => Promise<void>;
+  readonly controller: Controller;
   /** Of one application, or of all. */
   readonly list: (projectName: string | null) => JobSummary[];
   /** Errors: those of `decideManualRun`. */
@@ -63,7 +63,8 @@ export function createJobs(parts: ScheduleParts): Jobs {
       runs: state.record.runs,
     };
   };
-  const step = async (): Promise<number | null> => {
+  let commits = 0;
+  const run = async (): Promise<number> => {
     const pace = createPacer(clock);
     const recorded = [...ended.keys()];
     const names = jobNames(store.view(), ended);
@@ -76,11 +77,20 @@ export function createJobs(parts: ScheduleParts): Jobs {
       nextMs = Math.min(nextMs, nextRunMs(state, now()) ?? Infinity, state.deadlineMs);
     }
     for (const id of recorded) ended.delete(id);
-    return names.length === 0 ? null : nextMs - clock.nowMs();
+    return names.length === 0 ? Infinity : Math.min(nextMs - clock.nowMs(), timerMsMax);
   };
   return {
-    lead: (signal) =>
-      repeat(parts, { name: 'jobs', concerns: (commit) => notice(commit, ended), step }, signal),
+    controller: {
+      name: 'jobs',
+      concerns: (commit) => {
+        const isConcerned = notice(commit, ended);
+        if (isConcerned) commits += 1;
+        return isConcerned;
+      },
+      // NOTE: finding the jobs that are due takes too long for one turn of the event loop, so a round does that.
+      due: () => [{ key: 'round', basis: String(commits) }],
+      run,
+    },
     list: (projectName) =>
       jobNames(store.view(), ended)
         .filter((one) => projectName === null || one.projectName === projectName)

@@ -6,6 +6,8 @@ import { restoreRecords } from '../../model/backups/records.ts';
 import { hasTriggers, isJobRun } from '../../model/services/service-kinds.ts';
 import { standbyLabel } from '../../model/standby/policy.ts';
 import { standbyRecords } from '../../model/standby/standby.ts';
+import { hasRecordOf } from '../../model/record.ts';
+import { runDuties } from '../runner.ts';
 import type { StandbyNodes } from '../standby/parts.ts';
 import type { Standbys } from '../standby/standbys.ts';
 import { whileLeading } from '../while-leading.ts';
@@ -50,11 +52,21 @@ export function createSchedules(parts: ScheduleParts): Schedules {
     if (object.kind === 'record' && object.collection === restoreRecords.name) return restores;
     if (object.kind === 'volume') return standbyLabel in object.labels ? standbys : null;
     if (object.kind === 'record' && object.collection === standbyRecords.name) return standbys;
-    if (object.kind === 'record') return object.collection === jobRecords.name ? jobs : null;
-    if (object.kind !== 'service') return null;
-    if (hasTriggers(object.spec) || isJobRun(object)) return jobs;
-    return object.spec[autoscaleKey] === undefined ? null : autoscaler;
+    return null;
   };
+  const stop = runDuties(parts, [
+    {
+      isNeeded: (objects) =>
+        objects.some((one) => one.kind === 'service' && one.spec[autoscaleKey] !== undefined),
+      load: async () => [(await autoscaler()).controller()],
+    },
+    {
+      isNeeded: (objects) =>
+        hasRecordOf(objects, jobRecords) ||
+        objects.some((one) => one.kind === 'service' && (hasTriggers(one.spec) || isJobRun(one))),
+      load: async () => [(await jobs()).controller],
+    },
+  ]);
   const close = whileLeading(store, (signal) => {
     const started = new Set<unknown>();
     const notice = (object: StoredObject): void => {
@@ -66,9 +78,8 @@ export function createSchedules(parts: ScheduleParts): Schedules {
         .catch((error: unknown) => log.warn('manager.schedules-failed', { error: String(error) }));
     };
     const view = store.view();
-    for (const service of view.tables.service.values()) notice(service);
     for (const volume of view.tables.volume.values()) notice(volume);
-    for (const { name } of [standbyRecords, jobRecords, restoreRecords])
+    for (const { name } of [standbyRecords, restoreRecords])
       recordsOfCollection(view, name).forEach(notice);
     const unsubscribe = store.onCommit(({ events }) => events.forEach(({ object }) => notice(object)));
     signal.addEventListener('abort', unsubscribe);
@@ -84,7 +95,10 @@ export function createSchedules(parts: ScheduleParts): Schedules {
     },
     endRestoresWith: ender.resolve,
     reachStandbysWith: nodes.resolve,
-    close,
+    close: () => {
+      stop();
+      close();
+    },
   };
 }
 
