@@ -1,4 +1,5 @@
 import type { Duty } from '../manager/runner.ts';
+import { restoreRecords } from '../model/backups/records.ts';
 import { receiverRecords } from '../model/problems/notifications.ts';
 import { hasRecordOf } from '../model/record.ts';
 import { backupRecords } from '../model/schedules/schedules.ts';
@@ -23,6 +24,10 @@ export function dutiesOf(
           const { performBackup } = await import('./schedules/perform-backup.ts');
           return performBackup({ ...context, dispatch }, { name, plan }, signal);
         }),
+    },
+    restores: {
+      isNeeded: (objects) => hasRecordOf(objects, restoreRecords),
+      load: async () => [(await import('./app-backups/end-restore.ts')).abandonedRestores(context)],
     },
   };
 }

@@ -176,12 +176,6 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const stopMetrics = await serveMetrics(dispatch.context, config, git);
   const stopDuties = manager?.runDuties(Object.values(dutiesOf(dispatch)));
   const stopCleaning = cleanImages(dispatch.context, config);
-  manager?.schedules.endRestoresWith(async (signal) =>
-    (await import('../actions/app-backups/end-restore.ts')).endAbandonedRestores(
-      dispatch.context,
-      signal,
-    ),
-  );
   manager?.schedules.reachStandbysWith(standbyNodes(dispatch.context));
   await localListener.open(
     config.socketPath,

@@ -1,5 +1,7 @@
 import { allActions } from '../../src/actions/all-actions.ts';
-import { endAbandonedRestores } from '../../src/actions/app-backups/end-restore.ts';
+// Virtual time would pass while the duties load these two.
+import '../../src/actions/app-backups/end-restore.ts';
+import '../../src/actions/schedules/perform-backup.ts';
 import { withIsolatedNetworks } from '../../src/net/isolated-networks.ts';
 import type { NodeParts } from '../../src/actions/context.ts';
 import { createDispatch } from '../../src/actions/dispatch.ts';
@@ -146,9 +148,6 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     const { notifications: _, ...duties } = dutiesOf(dispatch);
     manager.runDuties(Object.values(duties).map((one) => onMachine(one, machine)));
   }
-  manager?.schedules.endRestoresWith((signal) =>
-    hostPaths.run(machine.binds, () => endAbandonedRestores(dispatch.context, signal)),
-  );
   return {
     manager,
     agent,

@@ -28,6 +28,7 @@ const standIns: readonly (readonly [RegExp, string])[] = [
 /** Loading these on demand would take real time, in which virtual time would pass. */
 const loadedOnDemand = [
   'actions/access/enforce',
+  'actions/app-backups/end-restore',
   'actions/app-backups/on-node',
   'actions/app-backups/restore',
   'actions/confine/deployments',
@@ -48,7 +49,6 @@ const loadedOnDemand = [
   'deploy/revisions/redeploy',
   'manager/holds',
   'manager/schedules/backups',
-  'manager/schedules/restores',
   'manager/standby/standbys',
 ];
 

@@ -1,13 +1,15 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
+import { changesCollection } from '../../cluster/state/records.ts';
 import type { ControlResponse } from '../../manager/control.ts';
 import type { Hold } from '../../manager/holds.ts';
+import type { Controller } from '../../manager/runner.ts';
 import {
   asideOf,
   type RestoreRecord,
   restoreRecords,
   type Staged,
 } from '../../model/backups/records.ts';
-import { asManager, type Context } from '../context.ts';
+import type { ManagerContext } from '../context.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { type Command, never, reportCopy, unattended } from '../volume-data/command.ts';
 import { noteRestored } from '../volume-data/pause.ts';
@@ -23,9 +25,19 @@ type Swap = Staged & {
   readonly isForDump?: boolean;
 };
 
+const lookEveryMs = 2_000;
+
 /** Ends the restores whose commands have ended without doing so, as after a power cut or a change of leader. */
-export async function endAbandonedRestores(given: Context, signal: AbortSignal): Promise<void> {
-  const context = asManager(given);
+export function abandonedRestores(context: ManagerContext): Controller {
+  return {
+    name: 'restores',
+    concerns: ({ events }) => changesCollection(events, restoreRecords),
+    due: () => (context.queries.records(restoreRecords).length > 0 ? [{ key: 'round' }] : []),
+    run: (_, signal) => endAbandoned(context, signal).then(() => lookEveryMs),
+  };
+}
+
+async function endAbandoned(context: ManagerContext, signal: AbortSignal): Promise<void> {
   const command = await unattended(context, signal);
   for (const { key: project, value: record } of context.queries.records(restoreRecords))
     if (!hasCommand(context, project))

@@ -11,5 +11,3 @@ export type ScheduleParts = {
   readonly clock: Clock;
   readonly log: Log;
 };
-
-export type EndRestores = (signal: AbortSignal) => Promise<void>;

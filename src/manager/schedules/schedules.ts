@@ -2,7 +2,6 @@ import { recordsOfCollection } from '../../cluster/state/view.ts';
 import { autoscaleKey } from '../../model/services/autoscale.ts';
 import type { ServiceObject, StoredObject } from '../../model/objects.ts';
 import { jobRecords } from '../../model/schedules/schedules.ts';
-import { restoreRecords } from '../../model/backups/records.ts';
 import { hasTriggers, isJobRun } from '../../model/services/service-kinds.ts';
 import { standbyLabel } from '../../model/standby/policy.ts';
 import { standbyRecords } from '../../model/standby/standby.ts';
@@ -14,7 +13,7 @@ import { whileLeading } from '../while-leading.ts';
 import type { Autoscaler } from './autoscaler.ts';
 import type { Backups } from './backups.ts';
 import type { Jobs } from './jobs.ts';
-import type { EndRestores, ScheduleParts } from './parts.ts';
+import type { ScheduleParts } from './parts.ts';
 
 /** What the leader does as time passes. The code of each part is loaded once the store has work for it. */
 export type Schedules = {
@@ -23,9 +22,7 @@ export type Schedules = {
   readonly standbys: () => Promise<Standbys>;
   /** The lines of `why` for an autoscaled service or a job; none for others. */
   readonly explain: (service: ServiceObject) => Promise<readonly string[]>;
-  /** For restores that have lost their command: `end` undoes or finishes them. */
-  readonly endRestoresWith: (end: EndRestores) => void;
-  /** So do standby copies. */
+  /** Standby copies wait until the daemon can make them. */
   readonly reachStandbysWith: (nodes: StandbyNodes) => void;
   readonly close: () => void;
 };
@@ -43,13 +40,7 @@ export function createSchedules(parts: ScheduleParts): Schedules {
   const standbys = once(async () =>
     (await import('../standby/standbys.ts')).createStandbys(parts, nodes.promise),
   );
-  const ender = Promise.withResolvers<EndRestores>();
-  const restores = async (): Promise<Leading> => ({
-    lead: async (signal) =>
-      (await import('./restores.ts')).watchRestores(parts, await ender.promise, signal),
-  });
   const partOf = (object: StoredObject): (() => Promise<Leading>) | null => {
-    if (object.kind === 'record' && object.collection === restoreRecords.name) return restores;
     if (object.kind === 'volume') return standbyLabel in object.labels ? standbys : null;
     if (object.kind === 'record' && object.collection === standbyRecords.name) return standbys;
     return null;
@@ -79,8 +70,7 @@ export function createSchedules(parts: ScheduleParts): Schedules {
     };
     const view = store.view();
     for (const volume of view.tables.volume.values()) notice(volume);
-    for (const { name } of [standbyRecords, restoreRecords])
-      recordsOfCollection(view, name).forEach(notice);
+    for (const { name } of [standbyRecords]) recordsOfCollection(view, name).forEach(notice);
     const unsubscribe = store.onCommit(({ events }) => events.forEach(({ object }) => notice(object)));
     signal.addEventListener('abort', unsubscribe);
   });
@@ -93,7 +83,6 @@ export function createSchedules(parts: ScheduleParts): Schedules {
       if (hasTriggers(service.spec)) return (await jobs()).explain(service);
       return service.spec[autoscaleKey] === undefined ? [] : (await autoscaler()).explain(service);
     },
-    endRestoresWith: ender.resolve,
     reachStandbysWith: nodes.resolve,
     close: () => {
       stop();
