@@ -3,8 +3,11 @@ import { restoreRecords } from '../model/backups/records.ts';
 import { receiverRecords } from '../model/problems/notifications.ts';
 import { hasRecordOf } from '../model/record.ts';
 import { backupRecords } from '../model/schedules/schedules.ts';
+import { standbyLabel } from '../model/standby/policy.ts';
+import { standbyRecords } from '../model/standby/standby.ts';
 import { asManager, type Context } from './context.ts';
 import type { Dispatch } from './dispatch.ts';
+import { standbyNodes } from './standby/actions.ts';
 
 /** The leader's work that needs actions. */
 export function dutiesOf(
@@ -28,6 +31,12 @@ export function dutiesOf(
     restores: {
       isNeeded: (objects) => hasRecordOf(objects, restoreRecords),
       load: async () => [(await import('./app-backups/end-restore.ts')).abandonedRestores(context)],
+    },
+    standbys: {
+      isNeeded: (objects) =>
+        hasRecordOf(objects, standbyRecords) ||
+        objects.some((one) => one.kind === 'volume' && standbyLabel in one.labels),
+      load: async () => [(await schedules.standbys()).controller(standbyNodes(context))],
     },
   };
 }

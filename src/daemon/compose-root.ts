@@ -27,7 +27,6 @@ import { sessionOf } from '../membership/own-session.ts';
 import { keepCertificate, renewalBy } from '../membership/renewal.ts';
 import { stepOut } from '../membership/step-out.ts';
 import type { DaemonConfig } from './config.ts';
-import { standbyNodes } from '../actions/standby/actions.ts';
 import { cleanImages } from './clean-images.ts';
 import { engineOptions, keepRunFilesInMemory } from './engine-options.ts';
 import { keepHostCertificates } from './host-certificates.ts';
@@ -176,7 +175,6 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const stopMetrics = await serveMetrics(dispatch.context, config, git);
   const stopDuties = manager?.runDuties(Object.values(dutiesOf(dispatch)));
   const stopCleaning = cleanImages(dispatch.context, config);
-  manager?.schedules.reachStandbysWith(standbyNodes(dispatch.context));
   await localListener.open(
     config.socketPath,
     nativeRoutes(dispatch, { via: 'socket', nodeId, isLimited }),

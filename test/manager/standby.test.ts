@@ -17,6 +17,7 @@ import { allOf, get } from '../../src/cluster/state/view.ts';
 import { Planner } from '../../src/manager/planner.ts';
 import { createQueries } from '../../src/manager/queries.ts';
 import { createRecords } from '../../src/manager/records.ts';
+import { runDuties } from '../../src/manager/runner.ts';
 import { createSchedules } from '../../src/manager/schedules/schedules.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
@@ -89,7 +90,7 @@ async function setUp(standby: object = {}, { db = {}, versions = ['0.3.0', '0.3.
     failing: '',
     snapshot: Promise.resolve(),
   };
-  schedules.reachStandbysWith({
+  const steps = {
     copy: async ({ generation, fromNodeId, toNodeId, names, beforeSending }) => {
       const volumes = names.map((name) => ({ name, labels: {}, createdMs: nodes.createdMs }));
       await nodes.snapshot;
@@ -113,7 +114,9 @@ async function setUp(standby: object = {}, { db = {}, versions = ['0.3.0', '0.3.
     },
     keep: async (_id, { nodeId }) => void nodes.calls.push(`keep ${nodeId}`),
     promote: (name) => promote(name, true),
-  });
+  };
+  const duty = { isNeeded: () => true, load: async () => [standbys.controller(steps)] };
+  closers.push(runDuties({ store, clock, log: silentLog }, [duty]));
   const decide = async (decision) => {
     await planner.submit((view, ids) => ({ changes: decision(view, ids), result: null }));
     await pass(2);

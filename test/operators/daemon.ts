@@ -7,7 +7,6 @@ import type { NodeParts } from '../../src/actions/context.ts';
 import { createDispatch } from '../../src/actions/dispatch.ts';
 import { dutiesOf } from '../../src/actions/duties.ts';
 import { createVitals } from '../../src/actions/problems/vitals.ts';
-import { standbyNodes } from '../../src/actions/standby/actions.ts';
 import { Agent } from '../../src/agent/agent.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { type Log, silentLog } from '../../src/base/log.ts';
@@ -142,7 +141,6 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
   const git: Git = gitOnDemand(config, dispatch.context, dispatch);
   serveSourceProcesses(cluster, machine, dispatch);
   void git.start();
-  manager?.schedules.reachStandbysWith(standbyNodes(dispatch.context));
   if (manager !== null) {
     // No message may leave the simulation.
     const { notifications: _, ...duties } = dutiesOf(dispatch);

@@ -13,19 +13,19 @@ import {
 } from '../../cluster/decide/standby/promote.ts';
 import { decideOutdated, obsoleteRecords } from '../../cluster/decide/standby/rounds.ts';
 import { changesCollection } from '../../cluster/state/records.ts';
-import { get } from '../../cluster/state/view.ts';
+import { get, type View } from '../../cluster/state/view.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
 import type { LeftVolume } from '../../model/data/data-hold.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import type { Controller, Due } from '../runner.ts';
 import type { ScheduleParts } from '../schedules/parts.ts';
-import { repeat } from '../schedules/repeat.ts';
 import type { StandbyNodes } from './parts.ts';
 import { makeCopy, noteFailure, releaseCopy, removeCopies, type RoundParts } from './round.ts';
 
 /** The leader's part in standby copies. */
 export type Standbys = {
   /** Makes copies when they are due, removes obsolete ones, and fails over. */
-  readonly lead: (signal: AbortSignal) => Promise<void>;
+  readonly controller: (nodes: StandbyNodes) => Controller;
   /** Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_PROMOTION_REFUSED. */
   readonly plan: (name: string) => Promotion;
   /**
@@ -52,15 +52,21 @@ export type Store = (done: {
   readonly isAuto: boolean;
 }) => Promise<{ readonly revision: number; readonly tasks: readonly TaskObject[] }>;
 
-type Job = { readonly end: AbortController; readonly ended: Promise<void>; readonly nodeId: string };
-type Due = { readonly id: string; readonly dueMs: number; readonly nodeId: string; readonly run: Run };
+type Job = { readonly end: AbortController; readonly ended: Promise<unknown> };
+/** `nodeId`: for a round, the node with the volumes; otherwise ''. */
+type DueJob = {
+  readonly id: string;
+  readonly dueMs: number;
+  readonly nodeId: string;
+  readonly run: Run;
+};
 type Run = (parts: RoundParts) => Promise<void>;
 
 const roundsAtOnceMax = 4;
 const retryMs = 10_000;
 const checkMs = 1_000;
 
-export function createStandbys(parts: ScheduleParts, performer: Promise<StandbyNodes>): Standbys {
+export function createStandbys(parts: ScheduleParts): Standbys {
   const { store } = parts;
   const jobs = new Map<string, Job>();
   const reserved = new Map<string, string>();
@@ -81,13 +87,7 @@ export function createStandbys(parts: ScheduleParts, performer: Promise<StandbyN
     }
   };
   return {
-    lead: async (signal) => {
-      const step = stepper({ ...parts, nodes: await performer, signal }, { jobs, reserved });
-      const concerns: Parameters<typeof repeat>[1]['concerns'] = ({ events }) =>
-        events.some(({ object }) => object.kind === 'volume' || object.kind === 'node') ||
-        changesCollection(events, restoreRecords);
-      await repeat(parts, { name: 'standby copies', concerns, step }, signal);
-    },
+    controller: (nodes) => controllerOf({ ...parts, nodes }, { jobs, reserved }),
     plan: (name) => planPromotion(store.view(), name),
     promoting: async (name, install) =>
       withoutRounds([planPromotion(store.view(), name).volume.id], 'promoted', () => {
@@ -113,50 +113,64 @@ export function createStandbys(parts: ScheduleParts, performer: Promise<StandbyN
   };
 }
 
-/** Out: a function that starts what is due, and returns the milliseconds until its next call. */
-function stepper(
-  parts: RoundParts,
+function controllerOf(
+  parts: Omit<RoundParts, 'signal'>,
   {
     jobs,
     reserved,
   }: { readonly jobs: Map<string, Job>; readonly reserved: ReadonlyMap<string, string> },
-): () => Promise<number | null> {
-  const { store, clock, log } = parts;
+): Controller<Due & { readonly job?: DueJob }> {
+  const { clock, log } = parts;
   const sinceMs = clock.monotonicMs();
-  /** By the key of a job: when it may run again, on the monotonic clock. */
-  const notBeforeMs = new Map<string, number>();
-  const start = ({ id, nodeId, run }: Due): void => {
-    const end = new AbortController();
-    const ended = run({ ...parts, signal: AbortSignal.any([parts.signal, end.signal]) })
-      .catch((error: unknown) => {
-        if (end.signal.aborted || parts.signal.aborted) return;
-        log.warn('manager.standby-failed', { of: id, error: String(error) });
-        notBeforeMs.set(id, clock.monotonicMs() + retryMsOf(parts, id, error));
-      })
-      .finally(() => jobs.delete(id));
-    jobs.set(id, { end, ended, nodeId });
-  };
-  return () => {
-    const all = dueJobs(parts, clock.nowMs() - (clock.monotonicMs() - sinceMs));
-    // A round ends when its volumes have moved or gone, or their node is down.
-    for (const [id, job] of jobs)
-      if (job.nodeId !== '' && !all.some((one) => one.id === id && one.nodeId === job.nodeId))
-        job.end.abort();
-    for (const [id, timeMs] of notBeforeMs) if (timeMs <= clock.monotonicMs()) notBeforeMs.delete(id);
-    for (const one of all.sort((a, b) => a.dueMs - b.dueMs)) {
-      if (one.dueMs > clock.nowMs() || [jobs, reserved, notBeforeMs].some((ids) => ids.has(one.id)))
-        continue;
-      if (one.nodeId === '' || jobs.size < roundsAtOnceMax) start(one);
-    }
-    const isIdle = all.length + jobs.size === 0 && standbysOf(store.view()).length === 0;
-    return Promise.resolve(
-      isIdle || (all.length === 0 && store.view().tables.node.size < 2) ? null : checkMs,
-    );
+  return {
+    name: 'standby copies',
+    concerns: ({ events }) =>
+      events.some(({ object }) => object.kind === 'volume' || object.kind === 'node') ||
+      changesCollection(events, restoreRecords),
+    due: (view) => {
+      const all = dueJobs(view, {
+        nowMs: clock.nowMs(),
+        leadsSinceMs: clock.nowMs() - (clock.monotonicMs() - sinceMs),
+      });
+      if (all.length === 0 && (view.tables.node.size < 2 || standbysOf(view).length === 0)) return [];
+      // A round ends when its volumes have moved or gone, or their node is down.
+      const work = all
+        .sort((a, b) => a.dueMs - b.dueMs)
+        .map((job) => ({
+          key: `${job.id} ${job.nodeId}`,
+          atMs: job.dueMs,
+          isCancellable: job.nodeId !== '',
+          job,
+        }));
+      // What is due also depends on tasks and on reservations, so it is checked regularly.
+      return [...work, { key: 'check' }];
+    },
+    hasRoom: ({ job }) =>
+      job === undefined ||
+      (!jobs.has(job.id) && !reserved.has(job.id) && (job.nodeId === '' || jobs.size < roundsAtOnceMax)),
+    run: async ({ job }, given) => {
+      if (job === undefined) return checkMs;
+      const end = new AbortController();
+      const signal = AbortSignal.any([given, end.signal]);
+      const ended = job
+        .run({ ...parts, signal })
+        .then(
+          () => checkMs,
+          (error: unknown) => {
+            if (signal.aborted) return checkMs;
+            log.warn('manager.standby-failed', { of: job.id, error: String(error) });
+            return retryMsOf(parts, job.id, error);
+          },
+        )
+        .finally(() => jobs.delete(job.id));
+      jobs.set(job.id, { end, ended });
+      return ended;
+    },
   };
 }
 
 /** An attempt that has paused the containers is not repeated more often than the user has asked for. */
-function retryMsOf({ store }: RoundParts, id: string, error: unknown): number {
+function retryMsOf({ store }: ScheduleParts, id: string, error: unknown): number {
   const everyMs =
     standbysOf(store.view()).find((one) => one.volume.id === id)?.policy.everyMs ?? retryMs;
   const hasPaused =
@@ -164,16 +178,17 @@ function retryMsOf({ store }: RoundParts, id: string, error: unknown): number {
   return hasPaused ? everyMs : Math.min(everyMs, retryMs);
 }
 
-/** `nodeId`: for a round, the node with the volumes; otherwise ''. */
-function dueJobs({ store, clock }: RoundParts, leadsSinceMs: number): Due[] {
-  const view = store.view();
-  const removals = obsoleteRecords(view).map((id): Due => ({
+function dueJobs(
+  view: View,
+  { nowMs, leadsSinceMs }: { nowMs: number; leadsSinceMs: number },
+): DueJob[] {
+  const removals = obsoleteRecords(view).map((id): DueJob => ({
     id,
     dueMs: 0,
     nodeId: '',
     run: (parts) => removeCopies(parts, id),
   }));
-  const jobOf = (standby: Standby): Due[] => {
+  const jobOf = (standby: Standby): DueJob[] => {
     const { volume, group, policy } = standby;
     const auto = autoFailover(view, standby, leadsSinceMs);
     if (auto !== null && 'dueMs' in auto)
@@ -200,7 +215,7 @@ function dueJobs({ store, clock }: RoundParts, leadsSinceMs: number): Due[] {
           ];
     const copy = copyOf(view, standby);
     // NOTE: a copy from the future means that a clock was wrong.
-    const isCurrent = copy?.fromNodeId === group.nodeId && copy.timeMs <= clock.nowMs();
+    const isCurrent = copy?.fromNodeId === group.nodeId && copy.timeMs <= nowMs;
     const dueMs = isCurrent && copy.isBeforeRestore !== true ? copy.timeMs + policy.everyMs : 0;
     return [{ id: volume.id, dueMs, nodeId: group.nodeId, run: (parts) => makeCopy(parts, standby) }];
   };
