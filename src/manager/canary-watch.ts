@@ -11,12 +11,12 @@ import { isReady } from '../cluster/decide/update.ts';
 import { ratesBetween, type TaskRates } from '../cluster/samples.ts';
 import { allOf, get, tasksOfService } from '../cluster/state/view.ts';
 import { canaryOf } from '../model/services/canary.ts';
-import type { ServiceObject } from '../model/objects.ts';
+import type { ServiceObject, StoredObject } from '../model/objects.ts';
 import { noSamples, type SampleRequest, type Samples } from '../model/samples.ts';
 import type { TaskObject } from '../model/task-object.ts';
 import type { Planner } from './planner.ts';
+import type { Controller, Duty } from './runner.ts';
 import type { ClusterStore } from './store/store.ts';
-import { whileLeading } from './while-leading.ts';
 
 const periodMs = 1_000;
 
@@ -30,36 +30,27 @@ type WatchParts = {
 
 /**
  * Counts the requests of services with a canary on trial, and stores the verdicts. The counts are only in the leader's
- * memory, so the next leader observes for the whole duration again. Returns how to end it.
+ * memory, so the next leader observes for the whole duration again.
  */
-export function watchCanaries(parts: WatchParts): () => void {
-  const { store, log } = parts;
-  return whileLeading(store, (signal) => {
-    let isWatching = false;
-    const start = (): void => {
-      if (isWatching) return;
-      isWatching = true;
-      watch(parts, signal, () => (isWatching = false)).catch((error: unknown) => {
-        isWatching = false;
-        log.error('manager.canary-not-watched', { error: String(error) });
-      });
-    };
-    const unsubscribe = store.onCommit(({ events }) => {
-      if (events.some(({ object }) => object.kind === 'service' && isOnTrial(object))) start();
-    });
-    signal.addEventListener('abort', unsubscribe);
-    start();
-  });
+export function canaryDuty(parts: WatchParts): Duty {
+  return {
+    isNeeded: (objects) => objects.some(hasTrial),
+    load: () => Promise.resolve([watcher(parts)]),
+  };
 }
 
-async function watch(parts: WatchParts, signal: AbortSignal, onEnd: () => void): Promise<void> {
+function hasTrial(object: StoredObject): boolean {
+  return object.kind === 'service' && isOnTrial(object);
+}
+
+function watcher(parts: WatchParts): Controller {
   const { store, clock } = parts;
   const onTrial = (): ServiceObject[] => allOf(store.view(), 'service').filter(isOnTrial);
   let observations = new Map<string, Observation>();
   let last = { samples: noSamples, atMs: 0 };
-  while (!signal.aborted && onTrial().length > 0) {
+  const run: Controller['run'] = async (_, signal) => {
     const now = { samples: await parts.samples({ usageOf: [] }), atMs: clock.monotonicMs() };
-    if (signal.aborted) break;
+    signal.throwIfAborted();
     const isComparable = [...now.samples.nodes.keys()].some((id) => last.samples.nodes.has(id));
     const interval = {
       rates: ratesBetween(last.samples, now.samples),
@@ -79,9 +70,16 @@ async function watch(parts: WatchParts, signal: AbortSignal, onEnd: () => void):
       observations.set(key, seen);
       await conclude(parts, service, seen);
     }
-    await new Promise<void>((resolve) => clock.after(periodMs, resolve, true));
-  }
-  onEnd();
+    // Otherwise one more round would be due, to forget them.
+    if (onTrial().length === 0) observations.clear();
+    return periodMs;
+  };
+  return {
+    name: 'canaries',
+    concerns: ({ events }) => events.some(({ object }) => hasTrial(object)),
+    due: () => (observations.size > 0 || onTrial().length > 0 ? [{ key: 'round' }] : []),
+    run,
+  };
 }
 
 function trialKey({ id, update }: ServiceObject): string {

@@ -9,7 +9,7 @@ import type { TaskImage } from '../model/task-object.ts';
 import type { ManagerEnd } from '../wire/session.ts';
 import { Admission } from './admission.ts';
 import { watchAwaitedNodes } from './awaited-nodes.ts';
-import { watchCanaries } from './canary-watch.ts';
+import { canaryDuty } from './canary-watch.ts';
 import { createControl, type Control } from './control.ts';
 import { Dispatch } from './dispatch.ts';
 import type { Holds } from './holds.ts';
@@ -64,7 +64,9 @@ export function createManager(options: ManagerOptions): Manager {
   const planner = new Planner(options);
   const dispatch = new Dispatch({ store, planner, clock, log });
   const stopWaiting = watchAwaitedNodes({ store, planner, clock, log });
-  const stopCanaries = watchCanaries({ store, planner, clock, log, samples: dispatch.samples });
+  const stopCanaries = runDuties(options, [
+    canaryDuty({ store, planner, clock, log, samples: dispatch.samples }),
+  ]);
   let ownTerm: number | null = null;
   /** The commands that held data have ended with the leader that ran them, or are from a backup. */
   const endHolds = (): void => {

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../src/base/log.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
-import { watchCanaries } from '../../src/manager/canary-watch.ts';
+import { canaryDuty } from '../../src/manager/canary-watch.ts';
 import { canaryProgress } from '../../src/manager/canary-progress.ts';
+import { runDuties } from '../../src/manager/runner.ts';
 import type { Samples } from '../../src/model/samples.ts';
 import type { StoreEvent } from '../../src/model/transaction.ts';
 import { deployment, service, World } from '../cluster/world.ts';
@@ -41,7 +42,8 @@ function leader(errors: number) {
     onCommit: (listener: never) => (commits.add(listener), () => commits.delete(listener)),
   };
   const planner = { submit: async (decide: Function) => world.decide((view) => decide(view).changes) };
-  watchCanaries({ store: store as never, planner: planner as never, clock, log: silentLog, samples });
+  const parts = { store: store as never, planner: planner as never, clock, log: silentLog, samples };
+  runDuties(parts, [canaryDuty(parts)]);
   const up = async (image: string) => {
     const keys = {
       'x-ingress': [{ host: 'a.test', port: 80, tls: 'off' }],
