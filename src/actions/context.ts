@@ -82,6 +82,7 @@ export type ManagerParts = Pick<
   readonly store: ManagerStore;
   readonly samples: Manager['samples'];
   readonly schedules: Manager['schedules'];
+  readonly runDuties: Manager['runDuties'];
   readonly whenAppliedElsewhere: Manager['whenAppliedElsewhere'];
   /** Both are null outside of a cluster. */
   readonly sessions: AgentSessions | null;

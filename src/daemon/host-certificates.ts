@@ -2,7 +2,7 @@ import type { NodeParts } from '../actions/context.ts';
 import { findProgram } from '../os/machine.ts';
 import { proxyFor } from '../os/outbound/proxy-rules.ts';
 import type { IssuerParts } from '../manager/certificates/issuer.ts';
-import { whenCertificatesAreNeeded } from '../manager/certificates/when-needed.ts';
+import { certificateDuty } from '../manager/certificates/duty.ts';
 import { acmeAccounts, type AcmeSettings, onlyKey } from '../model/ingress/certificate.ts';
 
 const servedMsMax = 10_000;
@@ -11,7 +11,7 @@ const servedMsMax = 10_000;
 export function keepHostCertificates(parts: NodeParts, settings: AcmeSettings): () => void {
   const { manager, nodeId, clock, random, log } = parts;
   if (manager === null) return () => undefined;
-  const { store, records } = manager;
+  const { records } = manager;
   const proxy = proxyFor(new URL(settings.directory), parts.proxies)?.url ?? null;
   const openAcme: IssuerParts['openAcme'] = async (accountKey, signal) => {
     const { startAcme } = await import('../manager/certificates/acme-process.ts');
@@ -36,21 +36,7 @@ export function keepHostCertificates(parts: NodeParts, settings: AcmeSettings): 
     const thumbprint = parts.queries.record(acmeAccounts, onlyKey)?.value.thumbprint ?? '';
     return probeHost(host, { thumbprint, clock, hasProxy: proxy !== null });
   };
-  return whenCertificatesAreNeeded(store, (signal) => {
-    const issuerParts = {
-      store,
-      records,
-      settings,
-      openAcme,
-      whenServed,
-      probe,
-      lego,
-      clock,
-      random,
-      log,
-    };
-    import('../manager/certificates/issuer.ts')
-      .then(({ Issuer }) => new Issuer(issuerParts, signal).run())
-      .catch((error: unknown) => log.error('certificate.not-kept', { error: String(error) }));
-  });
+  return manager.runDuties([
+    certificateDuty({ records, settings, openAcme, whenServed, probe, lego, clock, random, log }),
+  ]);
 }

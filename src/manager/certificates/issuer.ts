@@ -9,17 +9,17 @@ import {
   planCertificates,
 } from '../../cluster/certificates/plan.ts';
 import { changesCollection, putRecord, recordOf } from '../../cluster/state/records.ts';
+import type { View } from '../../cluster/state/view.ts';
 import { acmeAccounts, acmeHosts, type AcmeSettings, onlyKey } from '../../model/ingress/certificate.ts';
 import { createKeyPair } from '../../trust/certificate.ts';
 import type { Records } from '../records.ts';
-import type { ClusterStore } from '../store/store.ts';
+import type { Controller, Due } from '../runner.ts';
 import { type AcmeSession, thumbprintOf } from './acme-session.ts';
 import { issueInternal } from './internal.ts';
 import { orderCertificate, type OrderParts, probeAgain } from './order.ts';
 import { publishedUis } from '../../model/ingress/published-ui.ts';
 
 export type IssuerParts = Pick<OrderParts, 'records' | 'whenServed' | 'probe' | 'lego'> & {
-  readonly store: Pick<ClusterStore, 'onCommit'>;
   readonly settings: AcmeSettings;
   readonly openAcme: (accountKey: Secret, signal: AbortSignal) => Promise<AcmeSession>;
   readonly clock: Clock;
@@ -30,103 +30,103 @@ export type IssuerParts = Pick<OrderParts, 'records' | 'whenServed' | 'probe' | 
 const ordersAtOnce = 4;
 /** Signing them takes about 50 ms, in which the manager sends no heartbeats. */
 const internalAtOnce = 25;
-/** Timers stand still while a laptop sleeps, and don't follow the wall clock. */
-const waitMsMax = 60_000;
+const planEveryMs = 60_000;
 const probeEveryMs = 30_000;
 const probesAtOnce = 20;
-const storeRetryMs = 5_000;
+
+/** `host`: of an order. */
+type Step = Due & {
+  readonly host?: string;
+  readonly run: (signal: AbortSignal) => Promise<number | void>;
+};
 
 /** Gets and renews the certificates of all routes, during one term of a leader. All of its state is in the store. */
-export class Issuer {
-  readonly #parts: IssuerParts;
-  readonly #signal: AbortSignal;
-  /** By `challengeName`. */
-  readonly #ordering = new Set<string>();
-  /** Shared by orders that overlap. */
-  #session: Promise<AcmeSession> | null = null;
-  #changed = new AbortController();
-  #isProbing = false;
+export function issuer(parts: IssuerParts, term: AbortSignal): Controller<Step> {
+  const order = orderer(parts, term);
+  return {
+    name: 'certificates',
+    concerns: ({ events }) =>
+      [acmeHosts, publishedUis].some((one) => changesCollection(events, one)) ||
+      events.some((one) => one.object.kind === 'service'),
+    due: (view) => dueSteps(view, { ...parts, order }),
+    hasRoom: ({ host }, running) => {
+      const names = running.flatMap((one) => (one.host === undefined ? [] : challengeName(one.host)));
+      return host === undefined || (names.length < ordersAtOnce && !names.includes(challengeName(host)));
+    },
+    run: (step, signal) => step.run(signal),
+  };
+}
 
-  constructor(parts: IssuerParts, signal: AbortSignal) {
-    this.#parts = parts;
-    this.#signal = signal;
-  }
+/** The account, the retries that users have asked for, and internal certificates come before any order. */
+function dueSteps(
+  view: View,
+  parts: IssuerParts & { readonly order: (host: string) => Promise<void> },
+): Step[] {
+  const { records, settings, clock, order } = parts;
+  const write = (decide: typeof decideRetries): Promise<void> =>
+    records.write((now) => ({ changes: decide(now), result: undefined }));
+  const first = (run: Step['run']): Step[] => [{ key: 'first', basis: String(view.revision), run }];
+  const hasAccount = recordOf(view, acmeAccounts, onlyKey)?.value.directory === settings.directory;
+  if (acmeNeeds(view).size > 0 && !hasAccount)
+    return first(() => accountKey(records, settings).then(() => undefined));
+  if (decideRetries(view).length > 0) return first(() => write(decideRetries));
+  const { internal, orders, unreached, wakeMs } = planCertificates(
+    view,
+    settings.directory,
+    clock.nowMs(),
+  );
+  if (internal.length > 0) return first(() => issueInternal(internal.slice(0, internalAtOnce), parts));
+  const unused = (now: View): ReturnType<typeof decideUnused> => decideUnused(now, clock.nowMs());
+  return [
+    ...orders.map((host) => ({ key: `order ${host}`, host, run: () => order(host) })),
+    ...(unreached.length === 0
+      ? []
+      : [
+          {
+            key: 'probes',
+            delayMs: probeEveryMs,
+            run: (signal: AbortSignal) => probeAll([...unreached], { ...parts, signal }),
+          },
+        ]),
+    ...(unused(view).length === 0 ? [] : [{ key: 'unused', run: () => write(unused) }]),
+    // Only makes the runner ask again: for the next order, and because certificates become unused as time passes.
+    {
+      key: 'next plan',
+      atMs: Math.min(wakeMs, clock.nowMs() + planEveryMs),
+      run: () => Promise.resolve(),
+    },
+  ];
+}
 
-  /** Resolves when the signal is aborted. */
-  async run(): Promise<void> {
-    const { store, clock, log } = this.#parts;
-    const wake = (): void => this.#changed.abort();
-    this.#signal.addEventListener('abort', wake);
-    const unsubscribe = store.onCommit(({ events }) => {
-      const hasRecords = [acmeHosts, publishedUis].some((one) => changesCollection(events, one));
-      if (hasRecords || events.some((one) => one.object.kind === 'service')) wake();
-    });
-    while (!this.#signal.aborted) {
-      this.#changed = new AbortController();
-      const waitMs = await this.#step().catch((error: unknown) => {
-        if (!this.#signal.aborted) log.warn('certificate.not-stored', { error: String(error) });
-        return storeRetryMs;
-      });
-      await clock.sleep(waitMs, this.#changed.signal).catch(() => undefined);
-    }
-    unsubscribe();
-  }
+async function probeAll(
+  hosts: string[],
+  parts: IssuerParts & { readonly signal: AbortSignal },
+): Promise<number> {
+  const probing = { ...parts, directory: parts.settings.directory };
+  while (hosts.length > 0)
+    await Promise.all(hosts.splice(0, probesAtOnce).map((host) => probeAgain(host, probing)));
+  return probeEveryMs;
+}
 
-  /** Out: how long to wait for the next one. */
-  async #step(): Promise<number> {
-    const { records, settings, clock } = this.#parts;
-    if (acmeNeeds(records.read()).size > 0) await accountKey(records, settings);
-    if (decideRetries(records.read()).length > 0)
-      await records.write((view) => ({ changes: decideRetries(view), result: null }));
-    const plan = planCertificates(records.read(), settings.directory, clock.nowMs());
-    if (plan.internal.length > 0) {
-      await issueInternal(plan.internal.slice(0, internalAtOnce), this.#parts);
-      return 0;
-    }
-    for (const host of plan.orders)
-      if (this.#ordering.size < ordersAtOnce && !this.#ordering.has(challengeName(host)))
-        void this.#order(host);
-    if (plan.unreached.length > 0 && !this.#isProbing) void this.#probeLater();
-    if (decideUnused(records.read(), clock.nowMs()).length > 0)
-      await records.write((view) => ({ changes: decideUnused(view, clock.nowMs()), result: null }));
-    return Math.max(0, Math.min(plan.wakeMs - clock.nowMs(), waitMsMax));
-  }
-
-  async #probeLater(): Promise<void> {
-    const { records, settings, clock, log } = this.#parts;
-    const parts = { ...this.#parts, directory: settings.directory, signal: this.#signal };
-    this.#isProbing = true;
+/** Out: orders the certificate of a host. Orders that overlap share a session. */
+function orderer(parts: IssuerParts, signal: AbortSignal): (host: string) => Promise<void> {
+  const { records, settings, openAcme } = parts;
+  let shared: Promise<AcmeSession> | null = null;
+  let count = 0;
+  const open = async (): Promise<AcmeSession> => openAcme(await accountKey(records, settings), signal);
+  const session = (): Promise<AcmeSession> => (shared ??= open());
+  return async (host) => {
+    count += 1;
     try {
-      await clock.sleep(probeEveryMs, this.#signal);
-      const hosts = [...planCertificates(records.read(), settings.directory, clock.nowMs()).unreached];
-      while (hosts.length > 0)
-        await Promise.all(hosts.splice(0, probesAtOnce).map((host) => probeAgain(host, parts)));
-    } catch (error) {
-      if (!this.#signal.aborted) log.warn('certificate.not-stored', { error: String(error) });
+      await orderCertificate(host, { ...parts, directory: settings.directory, session, signal });
+    } finally {
+      count -= 1;
+      if (count === 0) {
+        shared?.then((one) => one.close()).catch(() => undefined);
+        shared = null;
+      }
     }
-    this.#isProbing = false;
-    this.#changed.abort();
-  }
-
-  async #order(host: string): Promise<void> {
-    const { records, settings, openAcme, clock, log } = this.#parts;
-    const signal = this.#signal;
-    const open = async (): Promise<AcmeSession> => openAcme(await accountKey(records, settings), signal);
-    const session = (): Promise<AcmeSession> => (this.#session ??= open());
-    this.#ordering.add(challengeName(host));
-    try {
-      await orderCertificate(host, { ...this.#parts, directory: settings.directory, session, signal });
-    } catch (error) {
-      if (!signal.aborted) log.warn('certificate.not-stored', { host, error: String(error) });
-      await clock.sleep(storeRetryMs, signal).catch(() => undefined);
-    }
-    this.#ordering.delete(challengeName(host));
-    if (this.#ordering.size === 0) {
-      this.#session?.then((one) => one.close()).catch(() => undefined);
-      this.#session = null;
-    }
-    this.#changed.abort();
-  }
+  };
 }
 
 /** `example.com` and `*.example.com` are proved by the same DNS record, so their orders must not overlap. */

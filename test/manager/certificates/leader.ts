@@ -5,11 +5,11 @@ import type { Clock } from '../../../src/base/clock.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import type { AcmeSession } from '../../../src/manager/certificates/acme-session.ts';
 import { OrderFailure } from '../../../src/manager/certificates/acme-session.ts';
-import { Issuer } from '../../../src/manager/certificates/issuer.ts';
+import { certificateDuty } from '../../../src/manager/certificates/duty.ts';
+import { issuer } from '../../../src/manager/certificates/issuer.ts';
 import type { Lego } from '../../../src/manager/certificates/lego.ts';
 import type { Miss } from '../../../src/manager/certificates/probe.ts';
 import { certificateStatuses } from '../../../src/manager/certificates/status.ts';
-import { whenCertificatesAreNeeded } from '../../../src/manager/certificates/when-needed.ts';
 import { createManager } from '../../../src/manager/manager.ts';
 import type { OrderProblem } from '../../../src/model/ingress/certificate.ts';
 import { createKeyPair, extension, nameOf, commonName, signed } from '../../../src/trust/certificate.ts';
@@ -87,7 +87,12 @@ export function leader(directory = 'https://ca.test/directory') {
       if (ms === 0) resolve();
       else manual.after(ms, resolve);
     });
-  const clock: Clock = { nowMs: manual.nowMs, monotonicMs: () => 0, after: manual.after, sleep };
+  const clock: Clock = {
+    nowMs: manual.nowMs,
+    monotonicMs: manual.monotonicMs,
+    after: manual.after,
+    sleep,
+  };
   const store = memoryStore({ nowMs: clock.nowMs });
   const shared = { store, clock, random: seededRandom(1), log: silentLog };
   const manager = createManager({ ...shared, addressPools: [] });
@@ -102,9 +107,9 @@ export function leader(directory = 'https://ca.test/directory') {
     probe: async () => ca.miss,
     lego: async () => (ca.hasLego ? ca.lego : null),
   };
-  onTestFinished(
-    whenCertificatesAreNeeded(store, (signal) => void new Issuer(issuerParts, signal).run()),
-  );
+  // Loading on demand would take real time.
+  const load = async ({ signal }) => [issuer(issuerParts, signal)];
+  onTestFinished(manager.runDuties([{ ...certificateDuty(issuerParts), load }]));
   /** Nothing here waits for anything but the event loop and the clock. */
   const advance = async (ms = 0): Promise<void> => {
     await manual.advance(ms);
