@@ -10,6 +10,7 @@ import { webhookPath } from '../api/git.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import { assert } from '../base/assert.ts';
 import { previewRecords } from '../model/git-previews.ts';
+import { hasRecordOf } from '../model/record.ts';
 import { removeTree } from '../os/files.ts';
 import type { Webhooks } from '../server/webhook-listener.ts';
 import type { DaemonConfig } from './config.ts';
@@ -31,6 +32,7 @@ export function gitOnDemand(config: DaemonConfig, parts: Context, dispatch: Disp
   let webhooks: Promise<Webhooks> | null = null;
   let server: Promise<Server> | null = null;
   let unsubscribe = (): void => undefined;
+  let stopRunning = (): void => undefined;
   const openRunner = (): Promise<GitRunner> => {
     assert(manager !== null, 'only managers have repositories');
     return (runner ??= import('../actions/git/runner.ts').then(
@@ -67,8 +69,6 @@ export function gitOnDemand(config: DaemonConfig, parts: Context, dispatch: Disp
   };
   const follow = async (): Promise<void> => {
     const sources = queries.records(sourceRecords);
-    const hasWork = sources.length > 0 || queries.records(previewRecords).length > 0;
-    if (hasWork || runner !== null) void openRunner().then((one) => one.wake());
     if (address === null || !sources.some((one) => one.value.settings.hasWebhook === true))
       return stopListening();
     await listen(address).catch((error: unknown) => {
@@ -99,19 +99,21 @@ export function gitOnDemand(config: DaemonConfig, parts: Context, dispatch: Disp
       if (manager === null) return;
       // What a daemon that was killed has left.
       await Promise.all([removeTree(`${config.rootDir}/jails`), removeTree(`${config.runDir}/git`)]);
-      const names = [sourceRecords.name, runRecords.name, previewRecords.name];
+      stopRunning = manager.runDuties([
+        {
+          isNeeded: (objects) => hasRecordOf(objects, sourceRecords, previewRecords),
+          load: async (term) => (await openRunner()).controllers(term),
+        },
+      ]);
       unsubscribe = queries.onCommit((events) => {
-        if (events.some(({ object }) => object.kind === 'record' && names.includes(object.collection)))
-          void follow();
-        // The release of a run may have begun.
-        else if (events.some(({ object }) => object.kind === 'project'))
-          void runner?.then((one) => one.wake());
+        const objects = events.map((one) => one.object);
+        if (hasRecordOf(objects, sourceRecords, runRecords, previewRecords)) void follow();
       });
       await follow();
     },
     close: async () => {
       unsubscribe();
-      (await runner)?.close();
+      stopRunning();
       await stopListening();
     },
   };

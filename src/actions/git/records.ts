@@ -1,3 +1,4 @@
+import { sha256Hex } from '../../base/sha256.ts';
 import { type GitSettings, gitSettings } from '../../api/git.ts';
 import { AppError } from '../../base/app-error.ts';
 import { listOf, object, optional, text } from '../../base/shape.ts';
@@ -52,6 +53,11 @@ export function gitSourceIn(table: Pick<RecordTable, 'get'>, project: string): S
 
 export function gitSourceOf(queries: Pick<Queries, 'record'>, project: string): StoredSource | null {
   return gitSourceIn({ get: (of, key) => queries.record(of, key)?.value ?? null }, project);
+}
+
+/** Changes with each setting of a repository, and shows none of its secrets. */
+export function keyOfSource(project: string, source: StoredSource): string {
+  return `${project} ${sha256Hex(JSON.stringify(source))}`;
 }
 
 /** Those of one repository, the oldest first. */

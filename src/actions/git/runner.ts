@@ -1,6 +1,7 @@
 import { messageOf } from '../../base/app-error.ts';
-import { timeout } from '../../base/clock.ts';
-import { whileLeading } from '../../manager/while-leading.ts';
+import { changesCollection } from '../../cluster/state/records.ts';
+import type { Controller, Due, Term } from '../../manager/runner.ts';
+import type { Commit } from '../../manager/store/store.ts';
 import {
   type GitRun,
   isFinished,
@@ -11,7 +12,7 @@ import {
 } from '../../model/git.ts';
 import { parentOfPreview, previewRecords } from '../../model/git-previews.ts';
 import { PreviewWatcher } from './previews/preview-watcher.ts';
-import { requestRun, gitSourceOf, sourceRecords, type StoredSource } from './records.ts';
+import { requestRun, gitSourceOf, keyOfSource, sourceRecords, type StoredSource } from './records.ts';
 import { Remote } from './remote.ts';
 import { CommitRun, type GitParts, noteServer } from './run-commit.ts';
 import type { RunLog } from './run-log.ts';
@@ -20,11 +21,12 @@ const runsAtOnceMax = 4;
 /** So that production never waits for previews alone. */
 const previewRunsAtOnceMax = 2;
 const pollMsMax = 60_000;
-const retryMs = 2000;
+/** The pause between failed polls grows to this, or to the interval of the repository. */
+const failedPollMs = 15_000;
 /** How often a repository without polling is looked at, while its last run could not reach it. */
 const unreachablePollMs = 30_000;
 
-type Poller = { readonly source: StoredSource; readonly end: AbortController };
+type Repository = Due & { readonly project: string; readonly source: StoredSource };
 
 /**
  * On the leader, polls the repositories and works off the runs in the store, one at a time for each project. A run
@@ -34,52 +36,57 @@ type Poller = { readonly source: StoredSource; readonly end: AbortController };
 export class GitRunner {
   readonly #parts: GitParts;
   readonly #running = new Set<CommitRun>();
-  readonly #pollers = new Map<string, Poller>();
+  /** By the key of a poll. */
   readonly #problems = new Map<string, { readonly message: string; readonly isLasting: boolean }>();
-  readonly #stop: () => void;
-  #term: AbortSignal = AbortSignal.abort();
+  #wake: Term['wake'] = () => undefined;
   #previews: PreviewWatcher | null = null;
 
   constructor(parts: GitParts) {
     this.#parts = parts;
-    this.#stop = whileLeading(parts.manager.store, (signal) => {
-      this.#term = signal;
-      this.#pollers.clear();
-      signal.addEventListener('abort', () => this.#problems.clear());
-      this.#previews = new PreviewWatcher(parts, signal, (project) =>
-        [...this.#running].filter((one) => one.project === project),
-      );
-      this.wake();
-    });
   }
 
-  /** Call it after each change of the records, and of an application. */
-  wake(): void {
-    if (this.#term.aborted) return;
-    const { queries } = this.#parts;
-    this.#previews?.wake();
-    const sources = new Map(
-      [...queries.records(sourceRecords), ...queries.records(previewRecords)].flatMap(({ key }) => {
-        const source = gitSourceOf(queries, key);
-        return source === null ? [] : [[key, source]];
-      }),
+  /** For one term. */
+  controllers(term: Term): Controller[] {
+    this.#wake = term.wake;
+    this.#previews = new PreviewWatcher(this.#parts, term, (project) =>
+      [...this.#running].filter((one) => one.project === project),
     );
-    for (const project of new Set([...this.#pollers.keys(), ...sources.keys()]))
-      this.#keepPolling(project, sources.get(project));
-    for (const one of this.#running.values()) one.reconsider();
-    const open = [...sources].flatMap(([project, source]) => {
-      const runs = this.#runsOf(project).filter(
-        (one) => !isFinished(one) && !this.#find(project, one.number),
-      );
-      return runs.toReversed().map((run) => ({ project, source, run }));
-    });
-    for (const one of open.sort((a, b) => a.run.createdMs - b.run.createdMs)) {
-      if (
-        (this.#hasRoomFor(one.project) && !repeatsOpenRun(one.run, this.#runsOf(one.project))) ||
-        one.run.releaseId !== undefined
-      )
-        void this.#work(new CommitRun(this.#parts, one, this.#term));
-    }
+    term.signal.addEventListener('abort', () => this.#problems.clear());
+    const runs: Controller<Repository & { readonly run: GitRun }> = {
+      name: 'git runs',
+      concerns: (commit) => {
+        // The release of a run may have begun.
+        const isConcerned =
+          changesGit(commit) || commit.events.some(({ object }) => object.kind === 'project');
+        if (isConcerned) queueMicrotask(() => this.#reconsider());
+        return isConcerned;
+      },
+      due: () => this.#openRuns(),
+      hasRoom: ({ project, run }) =>
+        this.#find(project, run.number) === undefined &&
+        (run.releaseId !== undefined ||
+          (this.#hasRoomFor(project) && !repeatsOpenRun(run, this.#runsOf(project)))),
+      run: (subject, signal) => this.#work(new CommitRun(this.#parts, subject, signal)),
+    };
+    const polls: Controller<Repository> = {
+      name: 'git polls',
+      deadlineMs: pollMsMax,
+      concerns: changesGit,
+      due: () =>
+        this.#repositories().map((one) => {
+          const delayMs = intervalMsOf(one.source);
+          const pauses = { firstMs: delayMs, longestMs: Math.max(delayMs, failedPollMs) };
+          return { ...one, delayMs, pauses, isCancellable: true };
+        }),
+      run: async (one, signal) => {
+        await this.#poll(one, signal);
+        this.#problems.delete(one.key);
+        return intervalMsOf(one.source);
+      },
+      noteFailure: ({ key }, { error, count }) =>
+        void this.#problems.set(key, { message: messageOf(error), isLasting: count > 1 }),
+    };
+    return [runs, polls, ...this.#previews.controllers(changesGit)];
   }
 
   logOf(project: string, number: number): RunLog | undefined {
@@ -87,20 +94,52 @@ export class GitRunner {
   }
 
   problemOf(project: string): string | undefined {
-    return this.#problems.get(project)?.message ?? this.#previews?.problemOf(project);
+    const source = gitSourceOf(this.#parts.queries, project);
+    if (source === null) return undefined;
+    const key = keyOfSource(project, source);
+    return this.#problems.get(key)?.message ?? this.#previews?.problemOf(key);
   }
 
   lastingProblems(): ReadonlyMap<string, string> {
-    const lasting = [...this.#problems].filter(([, one]) => one.isLasting);
-    return new Map(lasting.map(([project, { message }]) => [project, message]));
+    return new Map(
+      this.#repositories().flatMap(({ key, project }) => {
+        const problem = this.#problems.get(key);
+        return problem?.isLasting === true ? [[project, problem.message]] : [];
+      }),
+    );
   }
 
   lookAtBranches(project: string): void {
     this.#previews?.look(project);
   }
 
-  close(): void {
-    this.#stop();
+  #repositories(): Repository[] {
+    const { queries } = this.#parts;
+    return [...queries.records(sourceRecords), ...queries.records(previewRecords)].flatMap(
+      ({ key: project }) => {
+        const source = gitSourceOf(queries, project);
+        return source === null ? [] : { key: keyOfSource(project, source), project, source };
+      },
+    );
+  }
+
+  /** The oldest first. */
+  #openRuns(): (Repository & { readonly run: GitRun })[] {
+    return this.#repositories()
+      .flatMap(({ project, source }) =>
+        this.#runsOf(project)
+          .filter((run) => !isFinished(run))
+          .toReversed()
+          .map((run) => ({ key: `${project} ${run.number}`, project, source, run })),
+      )
+      .sort((a, b) => a.run.createdMs - b.run.createdMs);
+  }
+
+  #reconsider(): void {
+    for (const one of this.#running) one.reconsider();
+    const keys = this.#repositories().map((one) => one.key);
+    for (const key of this.#problems.keys()) if (!keys.includes(key)) this.#problems.delete(key);
+    this.#previews?.forgetAllBut(keys);
   }
 
   #hasRoomFor(project: string): boolean {
@@ -114,71 +153,49 @@ export class GitRunner {
     return [...this.#running].find((one) => one.project === project && one.number === number);
   }
 
+  /** Errors: those of the store. */
   async #work(run: CommitRun): Promise<void> {
-    const { project } = run;
     this.#running.add(run);
+    // A run that is taken over may have been cancelled already.
+    queueMicrotask(() => this.#reconsider());
     try {
       await run.perform();
-    } catch (error) {
-      // Its state could not be stored.
-      this.#parts.log.warn('git.run-interrupted', { project, error: messageOf(error) });
-      await this.#parts.clock.sleep(retryMs, this.#term).catch(() => undefined);
+    } finally {
+      this.#running.delete(run);
+      // A run of an earlier term has also taken room.
+      this.#wake();
     }
-    this.#running.delete(run);
-    this.wake();
   }
 
-  #keepPolling(project: string, source: StoredSource | undefined): void {
-    const known = this.#pollers.get(project);
-    if (JSON.stringify(known?.source) === JSON.stringify(source)) return;
-    known?.end.abort();
-    this.#pollers.delete(project);
-    this.#problems.delete(project);
-    if (source === undefined) return;
-    const end = new AbortController();
-    this.#pollers.set(project, { source, end });
-    void this.#poll(project, source, AbortSignal.any([end.signal, this.#term]));
-  }
-
-  async #poll(project: string, source: StoredSource, signal: AbortSignal): Promise<void> {
-    const { clock, manager } = this.#parts;
-    while (!signal.aborted) {
-      try {
-        const { pollMs = 0 } = source.settings;
-        await clock.sleep(pollMs === 0 ? unreachablePollMs : Math.max(pollMs, 1000), signal);
-        const isWanted = pollMs > 0 || this.#runsOf(project)[0]?.ending === 'unreachable';
-        if (!isWanted || this.#parts.queries.record(pauseRecords, project) !== null) {
-          this.#problems.delete(project);
-          continue;
-        }
-        const limited = AbortSignal.any([signal, timeout(clock, pollMsMax)]);
-        const { result: commit, knownHosts } = await Remote.use(
-          this.#parts,
-          { source, signal: limited },
-          (one) => one.tip(),
-        );
-        this.#problems.delete(project);
-        const isNew = requestAfterPoll(this.#runsOf(project), commit) !== null;
-        if (!isNew && knownHosts === (source.knownHosts ?? '')) continue;
-        await manager.records.edit((table) => {
-          const request = requestAfterPoll(table.get(runRecords, project) ?? [], commit);
-          const isPaused = table.get(pauseRecords, project) !== null;
-          if (noteServer(table, { project, source, knownHosts }) && request !== null && !isPaused)
-            requestRun(table, project, { ...request, createdMs: clock.nowMs() });
-        });
-      } catch (error) {
-        if (!signal.aborted)
-          this.#problems.set(project, {
-            message: messageOf(error),
-            isLasting: this.#problems.has(project),
-          });
-      }
-    }
+  async #poll({ project, source }: Repository, signal: AbortSignal): Promise<void> {
+    const { clock, manager, queries } = this.#parts;
+    const isWanted =
+      (source.settings.pollMs ?? 0) > 0 || this.#runsOf(project)[0]?.ending === 'unreachable';
+    if (!isWanted || queries.record(pauseRecords, project) !== null) return;
+    const { result: commit, knownHosts } = await Remote.use(this.#parts, { source, signal }, (one) =>
+      one.tip(),
+    );
+    const isNew = requestAfterPoll(this.#runsOf(project), commit) !== null;
+    if (!isNew && knownHosts === (source.knownHosts ?? '')) return;
+    await manager.records.edit((table) => {
+      const request = requestAfterPoll(table.get(runRecords, project) ?? [], commit);
+      const isPaused = table.get(pauseRecords, project) !== null;
+      if (noteServer(table, { project, source, knownHosts }) && request !== null && !isPaused)
+        requestRun(table, project, { ...request, createdMs: clock.nowMs() });
+    });
   }
 
   #runsOf(project: string): readonly GitRun[] {
     return this.#parts.queries.record(runRecords, project)?.value ?? [];
   }
+}
+
+function changesGit({ events }: Commit): boolean {
+  return [sourceRecords, runRecords, previewRecords].some((one) => changesCollection(events, one));
+}
+
+function intervalMsOf({ settings: { pollMs = 0 } }: StoredSource): number {
+  return pollMs === 0 ? unreachablePollMs : Math.max(pollMs, 1000);
 }
 
 /** A late webhook for the commit that is rolling out waits for that result, instead of taking over. */

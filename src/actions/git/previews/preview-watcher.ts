@@ -1,11 +1,11 @@
 import { downProject } from '../../../api/projects.ts';
 import { isAppError, messageOf } from '../../../base/app-error.ts';
-import { timeout } from '../../../base/clock.ts';
+import type { Controller, Due, Term } from '../../../manager/runner.ts';
 import { parentInName } from '../../../model/confine/names.ts';
 import { previewRecords } from '../../../model/git-previews.ts';
 import { removeVariables } from '../../revisions/variables.ts';
 import { removeOldImages } from '../old-images.ts';
-import { forgetRuns, previewsOf, sourceRecords, type StoredSource } from '../records.ts';
+import { forgetRuns, keyOfSource, previewsOf, sourceRecords, type StoredSource } from '../records.ts';
 import { Remote } from '../remote.ts';
 import { type CommitRun, type GitParts, noteServer } from '../run-commit.ts';
 import { followBranches } from './follow-branches.ts';
@@ -17,13 +17,7 @@ const deletedBranchesMs = 60_000;
 /** Webhooks that arrive within this time are served together. */
 const pauseMs = 500;
 
-type Watch = {
-  readonly source: StoredSource;
-  readonly end: AbortController;
-  /** Ends the wait for the next look at the branches. */
-  due: AbortController;
-  problem?: string | undefined;
-};
+type Look = Due & { readonly project: string; readonly source: StoredSource };
 
 /**
  * On the leader, adds and removes previews as their branches come and go. Their runs are left to the runner. Each term
@@ -33,80 +27,90 @@ export class PreviewWatcher {
   readonly #parts: GitParts;
   readonly #term: AbortSignal;
   readonly #runsOf: (project: string) => readonly CommitRun[];
-  readonly #watches = new Map<string, Watch>();
-  readonly #removing = new Set<string>();
+  readonly #wake: Term['wake'];
+  /** By project: how often a look was asked for. */
+  readonly #requests = new Map<string, number>();
+  /** By the key of a source. */
+  readonly #problems = new Map<string, string | undefined>();
 
-  constructor(parts: GitParts, term: AbortSignal, runsOf: (project: string) => readonly CommitRun[]) {
+  constructor(parts: GitParts, term: Term, runsOf: (project: string) => readonly CommitRun[]) {
     this.#parts = parts;
-    this.#term = term;
+    this.#term = term.signal;
+    this.#wake = term.wake;
     this.#runsOf = runsOf;
   }
 
-  /** Call it after each change of the records. */
-  wake(): void {
-    const { queries } = this.#parts;
-    const sources = new Map(
-      queries
-        .records(sourceRecords)
-        .flatMap(({ key, value }) => ((value.settings.previews ?? []).length > 0 ? [[key, value]] : [])),
-    );
-    for (const project of new Set([...this.#watches.keys(), ...sources.keys()]))
-      this.#keepWatching(project, sources.get(project));
-    for (const { key: name, value } of queries.records(previewRecords)) {
-      const isGone = value.isRemoving || !sources.has(parentInName(name) ?? '');
-      if (isGone && !this.#removing.has(name)) void this.#remove(name);
-    }
+  controllers(concerns: Controller['concerns']): Controller[] {
+    const { queries, clock } = this.#parts;
+    const looks: Controller<Look> = {
+      name: 'preview branches',
+      deadlineMs: listMsMax,
+      concerns,
+      due: () => this.#looks(),
+      run: async ({ key, project, source }, signal) => {
+        this.#problems.set(key, await this.#follow(project, source, signal));
+        await clock.sleep(pauseMs, signal);
+        const hasPreviews = previewsOf(queries, project).length > 0;
+        return source.settings.pollMs || (hasPreviews ? deletedBranchesMs : 86_400_000);
+      },
+      noteFailure: ({ key }, { error }) =>
+        void this.#problems.set(key, `the previews can't be updated: ${messageOf(error)}`),
+    };
+    const removals: Controller = {
+      name: 'preview removals',
+      concerns,
+      due: () => {
+        const parents = this.#looks().map((one) => one.project);
+        return queries
+          .records(previewRecords)
+          .filter(({ key, value }) => value.isRemoving || !parents.includes(parentInName(key) ?? ''))
+          .map(({ key }) => ({ key, pauses: { firstMs: retryMs, longestMs: 4 * retryMs } }));
+      },
+      run: ({ key }) => this.#remove(key),
+    };
+    return [looks, removals];
   }
 
   /** Looks at the branches of a repository soon. */
   look(project: string): void {
-    this.#watches.get(project)?.due.abort();
+    this.#requests.set(project, (this.#requests.get(project) ?? 0) + 1);
+    this.#wake();
   }
 
-  problemOf(project: string): string | undefined {
-    return this.#watches.get(project)?.problem;
+  problemOf(key: string): string | undefined {
+    return this.#problems.get(key);
   }
 
-  #keepWatching(project: string, source: StoredSource | undefined): void {
-    const known = this.#watches.get(project);
-    if (known?.source === source || JSON.stringify(known?.source) === JSON.stringify(source)) return;
-    known?.end.abort();
-    this.#watches.delete(project);
-    if (source === undefined) return;
-    const watch = { source, end: new AbortController(), due: new AbortController() };
-    this.#watches.set(project, watch);
-    void this.#watch(project, watch);
+  forgetAllBut(keys: readonly string[]): void {
+    for (const key of this.#problems.keys()) if (!keys.includes(key)) this.#problems.delete(key);
   }
 
-  async #watch(project: string, watch: Watch): Promise<void> {
-    const { clock } = this.#parts;
-    const signal = AbortSignal.any([watch.end.signal, this.#term]);
-    while (!signal.aborted) {
-      watch.due = new AbortController();
-      let waitMs = retryMs;
-      try {
-        watch.problem = await this.#follow(project, watch.source, signal);
-        const hasPreviews = previewsOf(this.#parts.queries, project).length > 0;
-        waitMs = watch.source.settings.pollMs || (hasPreviews ? deletedBranchesMs : 86_400_000);
-      } catch (error) {
-        watch.problem = `the previews can't be updated: ${messageOf(error)}`;
-        waitMs = Math.min(retryMs, watch.source.settings.pollMs || retryMs);
-      }
-      await clock.sleep(waitMs, AbortSignal.any([signal, watch.due.signal])).catch(() => undefined);
-      await clock.sleep(pauseMs, signal).catch(() => undefined);
-    }
+  #looks(): Look[] {
+    return this.#parts.queries
+      .records(sourceRecords)
+      .filter(({ value }) => (value.settings.previews ?? []).length > 0)
+      .map(({ key: project, value: source }) => ({
+        key: keyOfSource(project, source),
+        basis: String(this.#requests.get(project) ?? 0),
+        isCancellable: true,
+        pauses: { firstMs: Math.min(retryMs, source.settings.pollMs || retryMs), longestMs: retryMs },
+        project,
+        source,
+      }));
   }
 
   /** Returns a warning if some branches get no preview. Errors: DAEMON_GIT_FAILED, and those of the store. */
-  async #follow(project: string, source: StoredSource, ended: AbortSignal): Promise<string | undefined> {
-    const { clock, manager } = this.#parts;
-    using late = timeout(clock, listMsMax);
-    const signal = AbortSignal.any([ended, late]);
+  async #follow(
+    project: string,
+    source: StoredSource,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const { manager } = this.#parts;
     const { result, knownHosts } = await Remote.use(this.#parts, { source, signal }, (one) =>
       one.branches(),
     );
     const waiting = await manager.records.edit((table) =>
-      !ended.aborted && noteServer(table, { project, source, knownHosts })
+      !signal.aborted && noteServer(table, { project, source, knownHosts })
         ? followBranches(table, this.#parts, { ...result, project, source })
         : [],
     );
@@ -118,24 +122,8 @@ export class PreviewWatcher {
     );
   }
 
-  async #remove(name: string): Promise<void> {
-    const { clock, log } = this.#parts;
-    this.#removing.add(name);
-    while (!this.#term.aborted)
-      try {
-        await this.#removeOnce(name);
-        break;
-      } catch (error) {
-        log.warn('git.preview-not-removed', { project: name, error: messageOf(error) });
-        await clock.sleep(retryMs, this.#term).catch(() => undefined);
-      }
-    this.#removing.delete(name);
-    // Another branch may wait for the room, or the same one may be back.
-    this.look(parentInName(name) ?? '');
-  }
-
   /** The record goes last, so the next leader continues a removal that was interrupted. */
-  async #removeOnce(name: string): Promise<void> {
+  async #remove(name: string): Promise<void> {
     const { clock, manager, audit } = this.#parts;
     await manager.records.edit((table) => {
       const preview = table.get(previewRecords, name);
@@ -156,6 +144,8 @@ export class PreviewWatcher {
     });
     const user = `git:${parentInName(name)}`;
     audit.note({ user, from: '', action: 'git preview rm', project: name, outcome: 'done' });
+    // Another branch may wait for the room, or the same one may be back.
+    this.look(parentInName(name) ?? '');
   }
 
   async #down(project: string): Promise<void> {
