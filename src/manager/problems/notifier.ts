@@ -66,8 +66,12 @@ export function notifier(parts: NotifierParts, { wake }: Term): Controller[] {
   const news: Controller = {
     name: 'notifications',
     concerns: ({ events }) => changesCollection(events, receiverRecords),
-    due: (view) =>
-      outboxesOf(view).size === 0 ? [] : [{ key: 'round', basis: [...outboxesOf(view).keys()].join() }],
+    due: (view) => {
+      const basis = recordsOf(view, receiverRecords)
+        .map((one) => one.version)
+        .join();
+      return outboxesOf(view).size === 0 ? [] : [{ key: 'round', basis }];
+    },
     run: async () => {
       const problems = await parts.problems();
       const [nowMs, watchedMs] = [clock.nowMs(), clock.monotonicMs() - startMs];
