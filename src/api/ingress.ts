@@ -13,6 +13,7 @@ import {
   type ValueOf,
 } from '../base/shape.ts';
 import { certificateStatus } from './certificates.ts';
+import { routeHistoryShape } from '../model/problems/route-history.ts';
 import { events, message, operation } from './operation.ts';
 
 export type RouteSummary = ValueOf<typeof routeSummary>;
@@ -136,6 +137,8 @@ const nodeProxyReport = object({
   problems: listOf(object({ ...problemFields, port: nullable(integer) })),
   isBehind: optional(flag),
   firewall: listOf(object({ code: text, message: text, commands: listOf(text) })),
+  /** Only without `awaited`. Version 0.3 has none. */
+  history: optional(listOf(routeHistoryShape)),
 });
 
 export const inspectProxyOnNode = operation({

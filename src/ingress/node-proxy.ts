@@ -1,6 +1,7 @@
 import { availableParallelism, networkInterfaces } from 'node:os';
 import { AppError, isAppError } from '../base/app-error.ts';
 import type { IngressSettings, IngressState } from '../model/ingress/ingress.ts';
+import type { RouteHistory } from '../model/problems/route-history.ts';
 import { innerAddressOf } from '../os/rootless/inner-address.ts';
 import { AccessLog } from './access-log.ts';
 import { buildConfig, type ProxyConfig, type ProxyHost } from './haproxy-config.ts';
@@ -9,6 +10,7 @@ import { ask } from './master-socket.ts';
 import { ProxyFiles } from './proxy-files.ts';
 import type { Proxy, ProxyOptions, ProxyStatus } from './proxy.ts';
 import { hostPortsFor, listenAddresses, portError, workerUser } from './requirements.ts';
+import { RouteWatch } from './route-watch.ts';
 import { parseServers, serverCommands } from './servers.ts';
 import { aroundServerCommands, showWaiting } from './waiting.ts';
 import { UiSocket } from './ui-socket.ts';
@@ -26,6 +28,7 @@ export class NodeProxy implements Proxy {
   readonly #files: ProxyFiles;
   readonly #accessLog: AccessLog;
   readonly #uiSocket: UiSocket;
+  readonly #watch: RouteWatch;
   #host: ProxyHost | null = null;
   #state: IngressState = { services: [], tls: null };
   /** The configuration that HAProxy is known to match; null: it has to be compared again. */
@@ -47,6 +50,7 @@ export class NodeProxy implements Proxy {
     this.#files = new ProxyFiles(options);
     this.#uiSocket = new UiSocket(options.dir, options.acceptUi ?? ((socket) => socket.destroy()));
     this.#accessLog = new AccessLog({ ...options, socketPath: this.#haproxy.socketPath });
+    this.#watch = new RouteWatch(options.clock, (line) => this.command(line));
   }
 
   apply(state: IngressState): Promise<void> {
@@ -68,6 +72,10 @@ export class NodeProxy implements Proxy {
     return (await this.#haproxy.isRunning()) ? ask(this.#haproxy.socketPath, line) : '';
   }
 
+  history(): Promise<readonly RouteHistory[]> {
+    return Promise.resolve(this.#watch.history());
+  }
+
   accessLog(following: AbortSignal | null): AsyncIterable<readonly string[]> {
     return this.#accessLog.lines(following);
   }
@@ -76,6 +84,7 @@ export class NodeProxy implements Proxy {
     this.#isClosed = true;
     this.#cancelCheck();
     await this.#queue;
+    this.#watch.stop();
     this.#uiSocket.close();
   }
 
@@ -115,6 +124,7 @@ export class NodeProxy implements Proxy {
   }
 
   async #end(): Promise<void> {
+    this.#watch.stop();
     this.#uiSocket.close();
     await this.#haproxy.kill();
     await this.#forward([]);
@@ -123,6 +133,7 @@ export class NodeProxy implements Proxy {
   }
 
   async #match({ services, tls }: IngressState): Promise<void> {
+    if (!this.#isClosed) this.#watch.start();
     await this.#files.create();
     if (services.some(({ routes }) => routes[0]?.isUi === true)) await this.#uiSocket.open();
     else this.#uiSocket.close();

@@ -3,6 +3,7 @@ import type { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { IngressSettings, IngressState } from '../model/ingress/ingress.ts';
+import type { RouteHistory } from '../model/problems/route-history.ts';
 import type { HostPorts } from '../os/rootless/host-ports.ts';
 
 /** The HTTP proxy of one node. */
@@ -18,6 +19,8 @@ export type Proxy = {
   readonly status: () => Promise<ProxyStatus>;
   /** Sends one line to HAProxy's master socket; '' if it is not running. Errors: INGRESS_PROXY_FAILED. */
   readonly command: (line: string) => Promise<string>;
+  /** How the requests of the last minutes have fared. */
+  readonly history: () => Promise<readonly RouteHistory[]>;
   /** The lines of the access log: all past ones together; with a signal, new ones until it is aborted. */
   readonly accessLog: (following: AbortSignal | null) => AsyncIterable<readonly string[]>;
   /** Ends it, and removes its files. */

@@ -7,41 +7,72 @@ export type ProxyTraffic = Pick<NodeSample, 'epoch' | 'traffic'> & {
   readonly busy: ReadonlySet<string>;
 };
 
-type Row = TaskTraffic & { readonly isEnabled: boolean };
+/** The counters of one container of a route, in one worker. */
+export type ServerRow = {
+  readonly worker: string;
+  readonly routeId: string;
+  readonly taskId: string;
+  /** It gets new requests. */
+  readonly isEnabled: boolean;
+  readonly inFlight: number;
+  /** Requests, with those that were then tried again, here or on another container. */
+  readonly attempts: number;
+  readonly retries: number;
+  /** Counted when their headers arrive. */
+  readonly responses: number;
+  readonly upgrades: number;
+  readonly serverErrors: number;
+  /** The proxy's own 502, 503 and 504 are only counted as failed responses and connections. */
+  readonly proxyErrors: number;
+  /** By their clients. */
+  readonly cancelled: number;
+};
 
 /**
  * What the proxy sends to each container. Totals are those of the current worker; requests in flight include those of
  * former ones, and open WebSockets. Errors: INGRESS_PROXY_FAILED.
  */
 export async function readTraffic(command: Proxy['command']): Promise<ProxyTraffic> {
+  const { epoch, rows } = await readServers(command);
+  const traffic = Array.from(
+    Map.groupBy(rows, (one) => one.taskId),
+    ([taskId, some]): TaskTraffic => {
+      const current = some.filter((one) => one.worker === epoch);
+      return {
+        taskId,
+        requests: current.reduce((sum, one) => sum + one.attempts, 0),
+        errors: current.reduce((sum, one) => sum + one.serverErrors + one.proxyErrors, 0),
+        inFlight: some.reduce((sum, one) => sum + one.inFlight, 0),
+      };
+    },
+  );
+  const busy = new Set(rows.filter((one) => one.isEnabled || one.inFlight > 0).map((one) => one.taskId));
+  return { epoch, traffic, busy };
+}
+
+/** The servers of all workers. `epoch` is the current worker. Errors: INGRESS_PROXY_FAILED. */
+export async function readServers(
+  command: Proxy['command'],
+): Promise<{ readonly epoch: string; readonly rows: readonly ServerRow[] }> {
   const processes = await command('show proc');
-  if (processes === '') return { epoch: '', traffic: [], busy: new Set() };
-  const [current, ...former] = Array.from(
+  if (processes === '') return { epoch: '', rows: [] };
+  const [epoch = '', ...former] = Array.from(
     processes.matchAll(/^(\d+) +worker /gm),
     ([, pid = '']) => pid,
   );
   const statsOf = (pid: string): Promise<string> => command(`@!${pid} show stat -1 4 -1`);
-  const rows = parseRows(current === undefined ? processes : await statsOf(current));
+  const rows = parseRows(epoch === '' ? processes : await statsOf(epoch), epoch);
   for (const pid of former) {
     const stats = await statsOf(pid);
     // It has finished its last request in the meantime.
     if (stats.startsWith("Can't find the target")) continue;
-    rows.push(...parseRows(stats).map((one) => ({ ...one, requests: 0, errors: 0, isEnabled: false })));
+    rows.push(...parseRows(stats, pid).map((one) => ({ ...one, isEnabled: false })));
   }
-  const traffic = Array.from(
-    Map.groupBy(rows, (one) => one.taskId),
-    ([taskId, some]) => {
-      const sum = (key: 'requests' | 'errors' | 'inFlight'): number =>
-        some.reduce((total, one) => total + one[key], 0);
-      return { taskId, requests: sum('requests'), errors: sum('errors'), inFlight: sum('inFlight') };
-    },
-  );
-  const busy = new Set(rows.filter((one) => one.isEnabled || one.inFlight > 0).map((one) => one.taskId));
-  return { epoch: current ?? '', traffic, busy };
+  return { epoch, rows };
 }
 
 /** NOTE: an answer that was cut short by a reload must not look like a proxy without requests. */
-function parseRows(csv: string): Row[] {
+function parseRows(csv: string, worker: string): ServerRow[] {
   if (!csv.startsWith('# pxname,') || !csv.endsWith('\n\n'))
     throw new AppError({
       code: 'INGRESS_PROXY_FAILED',
@@ -52,14 +83,21 @@ function parseRows(csv: string): Row[] {
     .filter(([backend = '']) => backend.startsWith('r_'))
     .map((values) => {
       const field = (name: string): string => values[columns.indexOf(name)] ?? '';
-      const count = (name: string): number => Number(field(name));
+      const count = (...names: string[]): number =>
+        names.reduce((sum, name) => sum + Number(field(name)), 0);
       return {
+        worker,
+        routeId: field('# pxname').slice('r_'.length),
         taskId: field('svname'),
-        requests: count('stot'),
-        // The proxy's own 502, 503 and 504 are only counted as failed responses and connections.
-        errors: count('hrsp_5xx') + count('eresp') + count('econ'),
-        inFlight: count('scur') + count('qcur'),
         isEnabled: !field('status').startsWith('MAINT'),
+        inFlight: count('scur', 'qcur'),
+        attempts: count('stot'),
+        retries: count('wretr', 'wredis'),
+        responses: count('hrsp_1xx', 'hrsp_2xx', 'hrsp_3xx', 'hrsp_4xx', 'hrsp_5xx', 'hrsp_other'),
+        upgrades: count('hrsp_1xx'),
+        serverErrors: count('hrsp_5xx'),
+        proxyErrors: count('eresp', 'econ'),
+        cancelled: count('cli_abrt'),
       };
     });
 }

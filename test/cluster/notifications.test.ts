@@ -72,6 +72,13 @@ test('a problem that outlasts its cause is reported by itself', () => {
   expect(brief(sent(80, problemsAt))).toEqual(['30 problem disk', '65 problem route']);
 });
 
+test('failing requests are reported sooner, also if their cause is found late', () => {
+  const route = problem({ id: 'route', kind: 'route-failing' });
+  expect(brief(sent(60, () => [route]))).toEqual(['20 problem route']);
+  const problemsAt = (second) => (second < 15 ? [route] : [problem(), { ...route, causedBy: 'disk' }]);
+  expect(brief(sent(60, problemsAt))).toEqual(['20 problem disk']);
+});
+
 test("a node's problems don't count as resolved because it is down", () => {
   const problemsAt = (second: number) => [
     problem(second <= 60 ? {} : { id: 'down', kind: 'node-down' }),

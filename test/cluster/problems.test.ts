@@ -7,6 +7,7 @@ import { decideOutbox } from '../../src/cluster/notifications/decide.ts';
 import { sightingsAfter } from '../../src/cluster/notifications/sightings.ts';
 import { emptyOutbox } from '../../src/model/problems/notifications.ts';
 import { findProblems } from '../../src/cluster/problems/problems.ts';
+import { allRouted } from '../../src/cluster/view/ingress.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { nextTime } from '../../src/manager/schedules/next-time.ts';
@@ -38,6 +39,7 @@ const problemsOf = (world: World, facts = {}, before = []) =>
       proxyErrors: [],
       pollErrors: new Map(),
       reports: new Map(),
+      histories: new Map(),
       certificates: new Map(),
       ...facts,
     },
@@ -67,6 +69,14 @@ const reported = (fields: object) => ({
     ],
   ]),
 });
+
+/** Two proxies whose requests have all failed for 20 seconds. */
+function failing(world: World, fields = {}) {
+  const routeId = allRouted(world.view)[0].routes[0].id;
+  const counts = [5, 5, 5, 5];
+  const history = { routeId, requests: counts, errors: counts, failingTaskIds: [], ...fields };
+  return { histories: new Map([[routeId, [history, history]]]) };
+}
 
 describe('containers', () => {
   test.for([
@@ -132,10 +142,32 @@ describe('a route', () => {
     expect(kinds(world, { nowMs: world.nowMs + ms })).toEqual(expected);
   });
 
+  test('whose requests fail names its service, and the container that fails them', () => {
+    const world = deployed({ ...route, scale: 2 });
+    const failingTaskIds = [world.task('shop-web-2').id];
+    expect(problemsOf(world, failing(world, { failingTaskIds }))).toMatchObject([
+      {
+        kind: 'route-failing',
+        severity: 'critical',
+        serviceName: 'web',
+        sinceMs: world.nowMs - 20_000,
+        cause: expect.stringMatching(
+          /^40 of the last 40 requests to shop_web .* went to shop-web-2 on \S+$/,
+        ),
+      },
+    ]);
+  });
+
+  test('with visitors only waits 20 seconds for a port', () => {
+    const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: false } });
+    const after = (ms) => kinds(world, { ...failing(world, { errors: [] }), nowMs: world.nowMs + ms });
+    expect([after(10_000), after(21_000)]).toEqual([[], ['critical route-dead']]);
+  });
+
   test('is no problem during maintenance', () => {
     const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: true } });
     world.decide(() => [putRecord(maintenances, 'shop', { allow: [] })]);
-    expect(kinds(world)).toEqual([]);
+    expect(kinds(world, failing(world))).toEqual([]);
   });
 
   test('follows from the failure of its service', () => {

@@ -27,7 +27,16 @@ export async function inspectOwnProxy(
     awaited === null || !isRunning
       ? []
       : await net.checkTraffic({ networkIds: [], ports: new Set(), hostPorts, needsAnswers: false });
-  return { address, httpPort, httpsPort, problems, firewall, ...(isBehind ? { isBehind } : {}) };
+  const history = awaited === null ? { history: await proxy.history() } : {};
+  return {
+    address,
+    httpPort,
+    httpsPort,
+    problems,
+    firewall,
+    ...history,
+    ...(isBehind ? { isBehind } : {}),
+  };
 }
 
 /** The same on the leader and on a node once that knows an application's routes, and which of them have a container. */

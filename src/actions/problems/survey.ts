@@ -39,6 +39,10 @@ export async function survey(context: ManagerContext): Promise<Survey> {
       : new Map<string, string>(),
     nowMs: clock.nowMs(),
     reports: answers.reports,
+    histories: Map.groupBy(
+      answers.proxies.flatMap((one) => one.report?.history ?? []),
+      (one) => one.routeId,
+    ),
     // A proxy that has not answered in time may well be running.
     proxyErrors: problemsOf(answers.proxies.filter((one) => one.report !== null || one.isOutdated)),
   };

@@ -23,6 +23,8 @@ type Told = Outbox['told'][number];
 
 /** A problem is reported once it has lasted this long, which a restart or a normal update does not. */
 const holdMs = 30_000;
+/** `route-failing` only appears when requests have been failing for a while. */
+const visitorsHoldMs = 20_000;
 /** What is due within this time goes out in the same message. */
 const togetherMs = 10_000;
 /** A problem that returns within this time after its end is flapping. */
@@ -102,8 +104,12 @@ function begunProblems(
   const effects = Map.groupBy(wanted, (one) => one.causedBy);
   const effectsOf = (id: string): ClusterProblem[] =>
     (effects.get(id) ?? []).flatMap((one) => [one, ...effectsOf(one.id)]);
+  const leftMsOf = ({ id, kind }: ClusterProblem): number =>
+    (kind === 'route-failing' ? visitorsHoldMs : holdMs) -
+    (watchedMs - (sightings.get(id)?.firstMs ?? watchedMs));
   let room = toldMax - told.size;
-  return dueTogether(news, ({ id }) => holdMs - (watchedMs - (sightings.get(id)?.firstMs ?? watchedMs)))
+  // A cause that is found late must not delay the news of its effects.
+  return dueTogether(news, (one) => Math.min(...[one, ...effectsOf(one.id)].map(leftMsOf)))
     .filter(({ id }) => told.has(id) || room-- > 0)
     .map((one) => noticeOf(one, effectsOf(one.id)));
 }

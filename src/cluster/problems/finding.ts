@@ -2,6 +2,7 @@ import type { CertificateStatus } from '../../model/ingress/certificate.ts';
 import type { ProblemKind } from '../../model/problems/kinds.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
+import type { RouteHistory } from '../../model/problems/route-history.ts';
 import type { Now } from '../schedules/timetable.ts';
 import type { View } from '../state/view.ts';
 
@@ -10,6 +11,8 @@ export type Facts = Now & {
   readonly view: View;
   /** By node ID. Nodes that are down, slow or of version 0.2 have none. */
   readonly reports: ReadonlyMap<string, ReceivedReport>;
+  /** By route ID: one from each proxy that had requests for it. */
+  readonly histories: ReadonlyMap<string, readonly RouteHistory[]>;
   /** Why proxies don't serve the routes. `node` is a host name. */
   readonly proxyErrors: readonly {
     readonly node: string;

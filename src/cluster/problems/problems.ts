@@ -14,7 +14,7 @@ import {
 } from './nodes.ts';
 import { failingReceivers } from './receivers.ts';
 import { emptyServices, lostNetworks } from './removed-containers.ts';
-import { badCertificates, deadRoutes, failedProxies } from './routes.ts';
+import { badCertificates, deadRoutes, failedProxies, failingRoutes } from './routes.ts';
 import { waitingRestores } from './restores.ts';
 import {
   failedGitRuns,
@@ -42,6 +42,8 @@ const finders: readonly Finder[] = [
   lostNetworks,
   failedUpdates,
   failedReleases,
+  // Of two problems with the same ID, the later one counts.
+  failingRoutes,
   deadRoutes,
   failedProxies,
   badCertificates,

@@ -1,17 +1,21 @@
 import { humanDuration } from '../../base/units.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import type { AssignedRoute } from '../../model/ingress/ingress.ts';
 import { renewCommand } from '../../model/ingress/certificate-text.ts';
 import { certificateNeeds } from '../certificates/needs.ts';
 import { isLeaving } from '../decide/facts.ts';
 import { holdOn } from '../decide/locations/holds.ts';
-import { tasksOfService, type View } from '../state/view.ts';
+import { get, tasksOfService, type View } from '../state/view.ts';
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
-import { failureOfService, whyHint } from './services.ts';
+import { mergedSlots, type RequestFailure, requestFailureOf } from './request-failures.ts';
+import { aboutService, failureOfService, whyHint } from './services.ts';
 
 /** Pulling an image and passing the first health check may take this long. */
 const startMsMax = 5 * 60_000;
+/** Visitors wait for a container that is starting, but not for long. */
+const visitedStartMsMax = 20_000;
 
 export function* deadRoutes(facts: Facts): Iterable<Finding> {
   const { view, nowMs } = facts;
@@ -21,11 +25,15 @@ export function* deadRoutes(facts: Facts): Iterable<Finding> {
     if (dead.length === 0 || maintenance !== undefined || !isMeantToServe(view, service)) continue;
     const tasks = tasksOfService(view, service.id).filter((one) => !isLeaving(one));
     const failure = failureOfService(facts, service);
-    if (failure === null && tasks.some((one) => isStarting(one) && nowMs - one.updatedMs < startMsMax))
+    const areVisitorsWaiting = dead.some(
+      ({ id, servers }) => facts.histories.has(id) && !servers.some((one) => one.state === 'running'),
+    );
+    const graceMs = areVisitorsWaiting ? visitedStartMsMax : startMsMax;
+    if (failure === null && tasks.some((one) => isStarting(one) && nowMs - one.updatedMs < graceMs))
       continue;
     const closed = tasks.find((one) => one.status.closedPort !== undefined);
-    for (const { host, path, port } of dead) {
-      const name = `${host}${path === '/' ? '' : path}`;
+    for (const route of dead) {
+      const [name, { port }] = [nameOf(route), route];
       const isPortWrong = failure === null && closed !== undefined;
       yield {
         kind: 'route-dead',
@@ -43,6 +51,57 @@ export function* deadRoutes(facts: Facts): Iterable<Finding> {
       };
     }
   }
+}
+
+const symptomTexts: Readonly<Record<RequestFailure['symptom'], Pick<Finding, 'title' | 'cause'>>> = {
+  errors: { title: 'Server errors', cause: 'have failed, mostly with a status of 500 or above' },
+  unanswered: { title: 'No response', cause: 'have failed, mostly without any response' },
+  unfinished: { title: 'Responses hang', cause: 'are still waiting for the end of their response' },
+};
+
+/** What the proxies of all nodes have seen of a route. */
+export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Finding> {
+  for (const service of routedServices(view)) {
+    const { routes, maintenance } = routedServiceOf(view, service);
+    for (const route of routes) {
+      const seen = histories.get(route.id);
+      const failure = seen === undefined ? null : requestFailureOf(mergedSlots(seen));
+      if (failure === null || maintenance !== undefined || !isMeantToServe(view, service)) continue;
+      const { symptom, failed, requests, ageMs } = failure;
+      const { title, cause } = symptomTexts[symptom];
+      const { name } = aboutService(view, service).subject;
+      const culprits = culpritsText(view, route, new Set(seen?.flatMap((one) => one.failingTaskIds)));
+      yield {
+        kind: 'route-failing',
+        key: 'route-dead',
+        // The proxy can't tell a response that hangs from a stream.
+        severity: symptom === 'unfinished' ? 'warning' : 'critical',
+        title,
+        subject: { type: 'route', name: nameOf(route) },
+        projectName: service.projectName,
+        serviceName: service.name,
+        sinceMs: nowMs - ageMs,
+        cause: `${failed} of the last ${requests} requests to ${name} ${cause}${culprits}`,
+        fix: `correct what \`flotilla service logs --tail 50 ${name}\` shows`,
+      };
+    }
+  }
+}
+
+/** Nothing if all containers of the route fail alike. */
+function culpritsText(view: View, { servers }: AssignedRoute, taskIds: ReadonlySet<string>): string {
+  const failing = servers.filter((one) => taskIds.has(one.taskId));
+  if (failing.length === 0 || failing.length === servers.length) return '';
+  const names = failing
+    .slice(0, 3)
+    .map(
+      (one) => `${one.containerName} on ${get(view, 'node', one.nodeId)?.hostname ?? 'a removed node'}`,
+    );
+  return `; they went to ${names.join(', ')}${failing.length > names.length ? ' and others' : ''}`;
+}
+
+function nameOf({ host, path }: AssignedRoute): string {
+  return `${host}${path === '/' ? '' : path}`;
 }
 
 /** Not if it was stopped or scaled to 0, or while a backup or a move holds its data. */

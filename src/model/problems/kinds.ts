@@ -19,6 +19,7 @@ export const problemKinds = [
   'update-paused',
   'update-rolled-back',
   'route-dead',
+  'route-failing',
   'certificate',
   'job-failed',
   'job-hung',

@@ -112,6 +112,38 @@ const failedUpdates: Scene = {
   },
 };
 
+/** One route answers with status 500, and the other one never answers. */
+const failingRequests: Scene = {
+  kinds: ['route-failing'],
+  cause: async ({ manager, up }) => {
+    const serving = (host: string, page: string) => {
+      const write = `printf '#!/bin/sh\\n${page}' >cgi-bin/page`;
+      const script = `mkdir cgi-bin; ${write}; chmod +x cgi-bin/page; exec httpd -f`;
+      const route = `x-ingress: [{host: ${host}, port: 80, tls: "off"}]`;
+      return serviceOn(here, `command: [sh, -c, ${JSON.stringify(script)}], ${route}`);
+    };
+    const errors = serving('errors.test', 'echo Status: 500; echo');
+    const input = `services: {errors: ${errors}, hangs: ${serving('hangs.test', 'sleep 999')}}`;
+    expect(await up('night', input)).toMatchObject({ code: 0 });
+    const visit = `setInterval(() => {
+        for (const host of ['errors.test', 'hangs.test'])
+          require('node:http').get({ host: '127.0.0.1', path: '/cgi-bin/page', headers: { host } },
+            (response) => response.resume()).on('error', () => {});
+      }, 2000);
+      process.stdin.resume().on('end', () => process.exit())`;
+    const visitor = manager.start([process.execPath, '-e', visit]);
+    return async () => visitor.stdin.end();
+  },
+  during: async ({ status, ok }) => {
+    const own = (await status()).problems.filter((one) => one.projectName === 'night');
+    expect(own.map((one) => `${one.serviceName}: ${one.title}`)).toEqual([
+      'errors: Server errors',
+      'hangs: No response',
+    ]);
+    await ok(/`flotilla (.*)`/.exec(own[0].fix)[1]);
+  },
+};
+
 const unplaceable: Scene = {
   kinds: ['not-started'],
   cause: async ({ ok }) => {
@@ -252,6 +284,8 @@ export const quickScenes: Readonly<Record<string, readonly Scene[]>> = {
     silentServers,
     vanishedRepository,
     sickMachine,
+    // Remedies run from last to first, and this one takes a while to show.
+    failingRequests,
   ],
   'a lost node': [lostNode],
   'a lost quorum': [lostMajority],

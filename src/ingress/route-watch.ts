@@ -1,0 +1,126 @@
+import { isAppError } from '../base/app-error.ts';
+import type { Clock } from '../base/clock.ts';
+import {
+  type RouteHistory,
+  type Slot,
+  slotMs,
+  slotsMax,
+  sumOfSlots,
+} from '../model/problems/route-history.ts';
+import type { Proxy } from './proxy.ts';
+import { readServers, type ServerRow } from './traffic.ts';
+
+type Counted = Slot & Pick<ServerRow, 'routeId' | 'taskId'>;
+type RouteSlot = Slot & { readonly failingTaskIds: readonly string[] };
+
+const blamedSlots = 6;
+/** One slow request does not make a container a failing one. */
+const failuresMin = 2;
+
+/**
+ * Keeps the last minutes of HAProxy's counters for each route. It reads those of servers, because HAProxy only counts
+ * a request for its backend when the request has ended, which takes ten minutes if it hangs. So the proxy's own pages,
+ * such as the one for maintenance, are not counted.
+ */
+export class RouteWatch {
+  readonly #clock: Clock;
+  readonly #command: Proxy['command'];
+  /** null before the first reading: an adopted proxy may have been counting for weeks. */
+  #rows: readonly ServerRow[] | null = null;
+  /** Newest first, by the ID of the route. */
+  #slots: readonly ReadonlyMap<string, RouteSlot>[] = [];
+  #cancel: (() => void) | null = null;
+
+  constructor(clock: Clock, command: Proxy['command']) {
+    this.#clock = clock;
+    this.#command = command;
+  }
+
+  /** Does nothing if it is watching already. */
+  start(): void {
+    if (this.#cancel === null) this.#readAfter(0);
+  }
+
+  stop(): void {
+    this.#cancel?.();
+    this.#cancel = null;
+    this.#rows = null;
+    this.#slots = [];
+  }
+
+  /** Only the routes that had requests. */
+  history(): RouteHistory[] {
+    const routeIds = new Set(this.#slots.flatMap((one) => [...one.keys()]));
+    return Array.from(routeIds, (routeId) => {
+      const slots = this.#slots.map((one) => one.get(routeId));
+      const listOf = (key: keyof Slot): number[] => slots.map((one) => one?.[key] ?? 0);
+      const lists = (['errors', 'unanswered', 'unfinished'] as const)
+        .map((key) => [key, listOf(key)] as const)
+        .filter(([, list]) => list.some((count) => count !== 0));
+      const blamed = slots.slice(0, blamedSlots).flatMap((one) => one?.failingTaskIds ?? []);
+      const failingTaskIds = [...Map.groupBy(blamed, (id) => id)].flatMap(([id, times]) =>
+        times.length < failuresMin ? [] : id,
+      );
+      return { routeId, requests: listOf('requests'), ...Object.fromEntries(lists), failingTaskIds };
+    });
+  }
+
+  #readAfter(ms: number): void {
+    const read = async (): Promise<void> => {
+      const { rows } = await readServers(this.#command).catch((error: unknown) => {
+        if (!isAppError(error, 'INGRESS_PROXY_FAILED')) throw error;
+        return { rows: null };
+      });
+      if (this.#cancel !== cancel) return;
+      const counted = rows === null || this.#rows === null ? [] : countedBetween(this.#rows, rows);
+      this.#rows = rows ?? this.#rows;
+      this.#slots = [byRoute(counted), ...this.#slots].slice(0, slotsMax);
+      this.#readAfter(slotMs);
+    };
+    const cancel = this.#clock.after(ms, () => void read(), true);
+    this.#cancel = cancel;
+  }
+}
+
+function byRoute(counted: readonly Counted[]): Map<string, RouteSlot> {
+  const changed = counted.filter(
+    (one) => one.requests !== 0 || one.errors !== 0 || one.unanswered !== 0 || one.unfinished !== 0,
+  );
+  return new Map(
+    Array.from(
+      Map.groupBy(changed, (one) => one.routeId),
+      ([routeId, some]) => {
+        const failing = some.filter((one) => one.errors > 0 || one.unanswered > 0);
+        return [routeId, { ...sumOfSlots(some), failingTaskIds: failing.map((one) => one.taskId) }];
+      },
+    ),
+  );
+}
+
+/** What each server has counted between two readings. */
+function countedBetween(before: readonly ServerRow[], after: readonly ServerRow[]): Counted[] {
+  const keyOf = ({ worker, routeId, taskId }: ServerRow): string => `${worker} ${routeId} ${taskId}`;
+  const earlier = new Map(before.map((one) => [keyOf(one), one]));
+  const present = new Set(after.map(keyOf));
+  const gone = before
+    .filter((one) => !present.has(keyOf(one)))
+    .map((one) => ({ ...one, inFlight: 0, isEnabled: false }));
+  return [...after, ...gone].map((row) => countedSince(earlier.get(keyOf(row)), row));
+}
+
+function countedSince(before: ServerRow | undefined, row: ServerRow): Counted {
+  // A server that was deleted and added again counts from 0.
+  const from = before !== undefined && before.attempts <= row.attempts ? before : undefined;
+  const grown = (key: Exclude<keyof ServerRow, 'worker' | 'routeId' | 'taskId' | 'isEnabled'>): number =>
+    row[key] - (from?.[key] ?? 0);
+  const { routeId, taskId } = row;
+  const requests = Math.max(0, grown('attempts') - grown('retries'));
+  const unfinished = grown('inFlight') - grown('upgrades');
+  const counted = { routeId, taskId, requests, errors: grown('serverErrors'), unfinished };
+  // Clients that poll move from a leaving container to its replacement, and wait there instead.
+  if (!row.isEnabled) return { ...counted, unanswered: Math.min(0, grown('inFlight')) };
+  const unanswered = grown('attempts') - grown('retries') - grown('responses');
+  // Browsers cancel requests all the time. That only says something about a container that answers none.
+  const cancelled = grown('responses') > 0 ? Math.min(grown('cancelled'), Math.max(0, unanswered)) : 0;
+  return { ...counted, unanswered: unanswered - cancelled };
+}

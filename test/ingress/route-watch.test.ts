@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import { RouteWatch } from '../../src/ingress/route-watch.ts';
+import { ManualClock } from '../fakes/manual-clock.ts';
+
+const columns = ['stot', 'scur', 'wretr', 'wredis', 'hrsp_1xx', 'hrsp_2xx', 'hrsp_5xx', 'cli_abrt'];
+
+/** In: the counters of one server at each reading; null: it is gone; a text: what HAProxy answers instead. */
+async function historyAfter(...readings) {
+  const clock = new ManualClock();
+  let now;
+  const watch = new RouteWatch(clock, async (line) => {
+    if (line === 'show proc') return '1 master 0\n# workers\n7   worker   0\n';
+    if (typeof now === 'string') return now;
+    const row = now && `r_a,t,${now.status ?? 'UP'},${columns.map((one) => now[one] ?? 0).join()}\n`;
+    return `# pxname,svname,status,${columns.join()}\n${row ?? ''}\n`;
+  });
+  watch.start();
+  for (const [index, reading] of readings.entries()) {
+    now = reading;
+    await clock.advance(index === 0 ? 1 : 5_000);
+  }
+  return watch.history()[0];
+}
+
+// The counters are those that HAProxy 2.6 shows for such requests.
+test.for([
+  ['a good request', {}, { stot: 1, hrsp_2xx: 1 }, [1, 0, 0, 0]],
+  ['a server error', {}, { stot: 1, hrsp_5xx: 1 }, [1, 1, 0, 0]],
+  ['a request that hangs', {}, { stot: 1, scur: 1 }, [1, 0, 1, 1]],
+  ['a late response', { stot: 1, scur: 1 }, { stot: 1, hrsp_2xx: 1 }, [0, 0, -1, -1]],
+  ['a response that hangs', {}, { stot: 1, scur: 1, hrsp_2xx: 1 }, [1, 0, 0, 1]],
+  ['a WebSocket', {}, { stot: 1, scur: 1, hrsp_1xx: 1 }, [1, 0, 0, 0]],
+  ['a refused connection', {}, { stot: 4, wretr: 3 }, [1, 0, 1, 0]],
+  ['a request that another container took', {}, { stot: 1, wredis: 1 }, [0, 0, 0, 0]],
+  ['a cancelled request among good ones', {}, { stot: 2, hrsp_2xx: 1, cli_abrt: 1 }, [2, 0, 0, 0]],
+  ['only cancelled requests', {}, { stot: 2, cli_abrt: 2 }, [2, 0, 2, 0]],
+  ['a container that leaves', { stot: 3, scur: 3 }, { stot: 3, status: 'MAINT' }, [0, 0, -3, -3]],
+  ['a container that is gone', { stot: 3, scur: 3 }, null, [0, 0, -3, -3]],
+  ['a server that was added again', { stot: 9, hrsp_2xx: 9 }, { stot: 1, hrsp_2xx: 1 }, [1, 0, 0, 0]],
+])('%s', async ([, before, after, expected]) => {
+  const history = await historyAfter(before, after);
+  const keys = ['requests', 'errors', 'unanswered', 'unfinished'];
+  expect(keys.map((key) => history?.[key]?.[0] ?? 0)).toEqual(expected);
+});
+
+test('what a proxy has counted before it was adopted is no news', async () => {
+  expect(await historyAfter({ stot: 9, hrsp_5xx: 9 }, { stot: 9, hrsp_5xx: 9 })).toBeUndefined();
+});
+
+test('a reading that fails loses nothing, and a container that keeps failing is named', async () => {
+  const errors = (count) => ({ stot: count, hrsp_5xx: count });
+  expect(await historyAfter({}, errors(1), '# pxname,cut', errors(3))).toEqual({
+    routeId: 'a',
+    requests: [2, 0, 1, 0],
+    errors: [2, 0, 1, 0],
+    failingTaskIds: ['t'],
+  });
+});
+
+test('requests are forgotten after five minutes', async () => {
+  const served = Array.from({ length: 61 }, () => ({ stot: 1, hrsp_2xx: 1 }));
+  expect(await historyAfter({}, ...served)).toBeUndefined();
+});
