@@ -300,7 +300,11 @@ export class TaskDriver {
 
   #considerRestart(): void {
     const container = this.#container();
-    if (container !== null) this.#restartByPolicy(container);
+    if (container === null || !this.#restartByPolicy(container)) return;
+    const { oomKilled, finishedMs } = container;
+    const exitCode = exitCodeOf(container, this.#memory());
+    if (exitCode !== 0 && finishedMs !== null)
+      this.#remember({ lastFailure: { exitCode, oomKilled, finishedMs } });
   }
 
   /** true: the container will be started again after the policy's delay. false: the policy has given up. */

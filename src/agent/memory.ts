@@ -17,6 +17,7 @@ import {
 } from '../base/shape.ts';
 import type { Authority, NodeObjects } from '../model/assignment.ts';
 import {
+  failedRunShape,
   authorityShape,
   nodeObjectsFields,
   savedSectionShape,
@@ -382,6 +383,7 @@ const tasksShape = object({
       stopFailure: optional(
         struct<NonNullable<TaskMemory['stopFailure']>>({ timeMs: number, message: text }),
       ),
+      lastFailure: optional(failedRunShape),
       healthyRunMs: optional(number),
       history: struct<TaskMemory['history']>({ attempts: integer, shortRuns: integer }),
     }),

@@ -22,6 +22,7 @@ export type TaskMemory = {
   /** It is being started, and `post_start` has not finished. */
   readonly isPostStartDue?: boolean;
   readonly stopFailure?: TaskStatus['stopFailure'];
+  readonly lastFailure?: TaskStatus['lastFailure'];
   /** The input of the restart policy. */
   readonly history: RestartHistory;
 };

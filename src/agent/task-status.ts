@@ -40,6 +40,8 @@ export function taskStatusOf(facts: TaskFacts): TaskStatus {
           },
     ...(image === null ? {} : { image }),
     ...(memory.stopFailure === undefined ? {} : { stopFailure: memory.stopFailure }),
+    ...(memory.lastFailure === undefined ? {} : { lastFailure: memory.lastFailure }),
+    ...(container?.oomKilledMs === undefined ? {} : { oomKilledMs: container.oomKilledMs }),
     ...(facts.isWarmingUp ? { isWarmingUp: true } : {}),
     ...(facts.closedPort == null ? {} : { closedPort: facts.closedPort }),
   };

@@ -43,6 +43,7 @@ import type {
   VolumeObject,
 } from './objects.ts';
 import {
+  type FailedRun,
   type FormerTask,
   type ImageOrigin,
   type ObjectError,
@@ -149,6 +150,12 @@ export const taskDesiredShape: Shape<TaskDesired> = oneOf(
   'removed',
 );
 
+export const failedRunShape: Shape<FailedRun> = struct<FailedRun>({
+  exitCode: nullable(integer),
+  oomKilled: flag,
+  finishedMs: time,
+});
+
 export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
   state: oneOf(...taskStates),
   desired: nullable(taskDesiredShape),
@@ -157,6 +164,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
   startedMs: nullable(time),
   finishedMs: nullable(time),
   oomKilled: flag,
+  oomKilledMs: optional(time),
   restarts: integer,
   restartCountDone: integer,
   error: nullable(error),
@@ -185,6 +193,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
   ),
   areVolumesEmpty: optional(flag),
   stopFailure: optional(struct<NonNullable<TaskStatus['stopFailure']>>({ timeMs: time, message: text })),
+  lastFailure: optional(failedRunShape),
 });
 
 const port: Shape<TaskPort> = struct<TaskPort>({

@@ -21,6 +21,8 @@ export type ContainerInfo = {
   readonly finishedMs: number | null;
   readonly exitCode: number | null;
   readonly oomKilled: boolean;
+  /** When the kernel last killed one of its processes for memory, while it kept running. */
+  readonly oomKilledMs?: number;
   readonly health: HealthState;
   /** The results of up to five last probes, the newest last. */
   readonly healthLog: readonly {
@@ -109,6 +111,8 @@ export type ContainerEvent =
       readonly exitCode: number;
       readonly oomKilled: boolean;
     }
+  /** The kernel has killed one of its processes for memory, and it keeps running. */
+  | { readonly kind: 'oom'; readonly containerId: string; readonly timeMs: number }
   | {
       readonly kind: 'health';
       readonly containerId: string;

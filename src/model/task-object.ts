@@ -56,6 +56,8 @@ export type TaskStatus = {
   readonly startedMs: number | null;
   readonly finishedMs: number | null;
   readonly oomKilled: boolean;
+  /** When the kernel last killed a process of this run for memory, while the container kept running. */
+  readonly oomKilledMs?: number;
   /** The number of restarts by the restart policy. */
   readonly restarts: number;
   /** The last `ServiceObject.restartCount` that the container was restarted for. */
@@ -74,7 +76,14 @@ export type TaskStatus = {
   readonly areVolumesEmpty?: boolean;
   /** The last failure of a `pre_stop` hook. Only in reports: the manager stores it as a record. */
   readonly stopFailure?: { readonly timeMs: number; readonly message: string };
+  /**
+   * The last run that has failed and was restarted. Only in reports, because a later report may replace the one with
+   * the state `restarting` before the manager has read that.
+   */
+  readonly lastFailure?: FailedRun;
 };
+
+export type FailedRun = Pick<TaskStatus, 'exitCode' | 'oomKilled'> & { readonly finishedMs: number };
 
 /** `isOverdue`: for longer than `listenMsMax`. `isAdded`: the route is newer than the container's readiness. */
 export type ClosedPort = {

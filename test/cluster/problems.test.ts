@@ -105,6 +105,21 @@ describe('containers', () => {
     expect(kinds(world, { nowMs: 135_000 })).toEqual([]);
   });
 
+  test.for([
+    ['a process', { oomKilledMs: 1_000 }, {}],
+    ['the container', {}, { failuresMs: [1_000], lastFailure: { exitCode: 137, oomKilled: true } }],
+  ])('a kill of %s for memory is a problem for a while, although it runs', ([, status, fields]) => {
+    const world = withTask(deployed({ mem_limit: '200000000' }), status, fields);
+    expect(problemsOf(world, { nowMs: 90_000 })).toMatchObject([
+      {
+        kind: 'out-of-memory',
+        severity: 'warning',
+        fix: expect.stringContaining('raise its memory limit'),
+      },
+    ]);
+    expect(kinds(world, { nowMs: 92_000 })).toEqual([]);
+  });
+
   test('the wait before a restart does not count as running', () => {
     const world = withTask(deployed(), { startedMs: 55_000 }, { failuresMs: [15_000, 28_000] });
     expect(kinds(world, { nowMs: 55_100 })).toEqual(['critical crash-loop']);

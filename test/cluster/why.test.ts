@@ -55,6 +55,24 @@ test('a container that was restarted after an update names the updated service',
   expect(why()).not.toContain('updated');
 });
 
+test('a crash is counted once, also if no report has caught the container waiting for its restart', () => {
+  const world = new World();
+  world.up(deployment({ web: service({ restart: 'always' }) }));
+  world.settle();
+  const { id: taskId, nodeId, status: running } = world.task('shop-web-1');
+  const lastFailure = { exitCode: 137, oomKilled: true, finishedMs: 500 };
+  // The second report is that of a restarted agent.
+  for (const change of [{ oomKilledMs: 0 }, {}]) {
+    const tasks = [{ taskId, status: { ...running, restarts: 1, lastFailure, ...change } }];
+    world.decide((view) => decideReport(view, { nodeId, tasks, removedVolumes: [] }));
+  }
+  expect(world.task('shop-web-1').failuresMs).toEqual([500]);
+  const [line] = explainService(world.view, { projectName: 'shop', serviceName: 'web', nowMs: 5_000 });
+  expect(line).toMatch(
+    /\(137\) because it ran out of memory; one of its processes was killed 5 seconds ago/,
+  );
+});
+
 test('a container that runs again still says how its last run has failed', () => {
   const world = new World();
   world.up(deployment({ web: service({ restart: 'always' }) }));

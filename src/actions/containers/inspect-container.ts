@@ -58,7 +58,10 @@ export async function inspect(
       Running: isUp(info) || isWaiting,
       Paused: info.state === 'paused',
       Restarting: isWaiting,
-      OOMKilled: info.oomKilled,
+      // Unlike in Docker, a restart by the policy does not hide the reason.
+      OOMKilled:
+        info.oomKilled ||
+        (isUp(info) && (task?.status.restarts ?? 0) > 0 && task?.lastFailure?.oomKilled === true),
       Dead: false,
       Pid: info.pid ?? 0,
       ExitCode: failure?.exitCode ?? info.exitCode ?? 0,

@@ -84,6 +84,8 @@ export class EngineEvents {
       case 'stopping':
         if (!this.#endings.has(id)) this.#endings.set(id, 'stop');
         return report('kill', { signal: String(event.signal) });
+      case 'oom':
+        return report('oom');
       case 'exited':
         if (event.oomKilled) report('oom');
         this.#reportNetworks(id, 'disconnect', timeMs);

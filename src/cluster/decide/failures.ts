@@ -8,13 +8,22 @@ const recentMs = recentMinutes * 60_000;
 /** Why a container leaves its node, for people. */
 export const failuresText: string = `it failed ${failuresMany} times within ${recentMinutes} minutes`;
 
-/** The ends of a task's recent failed runs, with those of a new report. Only the last ones are kept. */
-export function failuresAfter(task: TaskObject, status: TaskStatus): readonly number[] {
-  const { failuresMs = [] } = task;
-  const { state, exitCode, finishedMs } = status;
-  const hasFailed = state === 'restarting' && exitCode !== 0 && finishedMs !== null;
-  if (!hasFailed || failuresMs.includes(finishedMs)) return failuresMs;
-  return [...failuresMs.filter((ms) => ms > finishedMs - recentMs), finishedMs].slice(-failuresMany);
+/** What a task keeps of its recent failed runs after a report; null if that tells of no new one. */
+export function failuresAfter(
+  { failuresMs = [] }: TaskObject,
+  status: TaskStatus,
+): Required<Pick<TaskObject, 'failuresMs' | 'lastFailure'>> | null {
+  // Nodes of version 0.3 only report a failure while its container waits for the restart.
+  const isWaiting = status.state === 'restarting' && status.exitCode !== 0;
+  const run = isWaiting ? status : status.lastFailure;
+  if (run?.finishedMs == null || failuresMs.includes(run.finishedMs)) return null;
+  const { exitCode, oomKilled, finishedMs } = run;
+  if (!isWaiting && finishedMs < (failuresMs.at(-1) ?? 0)) return null;
+  const recent = failuresMs.filter((ms) => ms > finishedMs - recentMs);
+  return {
+    failuresMs: [...recent, finishedMs].slice(-failuresMany),
+    lastFailure: { exitCode, oomKilled },
+  };
 }
 
 /** How often containers of a service have failed on a node recently. In: all tasks of the service. */

@@ -25,13 +25,16 @@ export function decideReport(view: View, report: AgentReport): Change[] {
   for (const { taskId, status: reported } of report.tasks) {
     const task = get(view, 'task', taskId);
     if (task === undefined || task.nodeId !== report.nodeId) continue;
-    const { stopFailure: _, ...status } = boundedStatus(reported);
-    // After a restart, an agent no longer knows the image.
+    const { stopFailure: _, lastFailure: _last, ...status } = boundedStatus(reported);
+    // After a restart, an agent no longer knows the image, nor when a process was killed.
     const { image = task.status.image } = status;
+    const isSameRun = status.startedMs === task.status.startedMs;
+    const { oomKilledMs = isSameRun ? task.status.oomKilledMs : undefined } = status;
     const next: TaskStatus = {
       ...status,
       error: status.error ?? waitingError(task, status),
       ...(image === undefined ? {} : { image }),
+      ...(oomKilledMs === undefined ? {} : { oomKilledMs }),
     };
     // It exited with 0 by itself, and its restart policy does not start it again: the job is done.
     const isDone =
@@ -42,15 +45,18 @@ export function decideReport(view: View, report: AgentReport): Change[] {
         status.exitCode === 0);
     if (isLeaving(task) && task.status.startedMs === null && status.startedMs !== null)
       late.push({ ...task, status: next });
-    const failuresMs = failuresAfter(task, status);
+    const failures = failuresAfter(task, reported);
     // After each change of leader, every node reports all its tasks again.
-    if (isDone === task.isDone && JSON.stringify(next) === JSON.stringify(task.status)) continue;
+    if (
+      failures === null &&
+      isDone === task.isDone &&
+      JSON.stringify(next) === JSON.stringify(task.status)
+    )
+      continue;
     changes.push(
       patch<'task'>(task, {
         status: next,
-        ...(failuresMs === task.failuresMs || failuresMs.length === 0
-          ? {}
-          : { failuresMs, lastFailure: { exitCode: status.exitCode, oomKilled: status.oomKilled } }),
+        ...failures,
         ...(isDone && !task.isDone ? { isDone, desired: 'stopped' as const } : {}),
       }),
     );

@@ -135,9 +135,13 @@ function runningText({ project, service, task, since }: Context): string {
     status.restarts === 0
       ? ''
       : `; it was restarted ${times(status.restarts)} after it had exited${last}`;
+  const killed =
+    status.oomKilledMs === undefined
+      ? ''
+      : `; one of its processes was killed ${since(status.oomKilledMs)} ago because it ran out of memory`;
   const cause = updatedDependency(project, task);
   const because = cause === null ? '' : `; it was restarted because ${cause} was updated`;
-  return `has been running for ${since(status.startedMs)}${health}${port}${restarts}${because}`;
+  return `has been running for ${since(status.startedMs)}${health}${port}${restarts}${killed}${because}`;
 }
 
 /**

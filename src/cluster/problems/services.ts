@@ -1,5 +1,5 @@
 import type { NodeObject, ServiceObject } from '../../model/objects.ts';
-import { exitText, isCrashing } from '../../model/problems/crashing.ts';
+import { exitText, isCrashing, oomKilledMsOf } from '../../model/problems/crashing.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
@@ -23,10 +23,13 @@ import { releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts'
 
 type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' | 'causedBy'> & {
   readonly lostNode?: NodeObject;
+  readonly isOfMemory?: boolean;
 };
 
 /** How long an automatic rollback is pointed out. */
 const rolledBackMs = 60 * 60_000;
+/** How long a kill for memory is, after the container has got over it. That is long enough for a notification. */
+const oomKilledMsMax = 90_000;
 
 export function* failingServices(facts: Facts): Iterable<Finding> {
   for (const service of allOf(facts.view, 'service')) {
@@ -45,13 +48,17 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
   );
   const failures = tasks.map((task) => failureOf(view, task, nowMs));
   // Whoever starts a container with `run` sees how it starts and ends.
-  const [first, ...more] = failures.flatMap((one) =>
-    one === null || (isContainer && ['exited', 'not-started'].includes(one.kind)) ? [] : one,
-  );
+  const [first, ...more] = failures
+    .flatMap((one) =>
+      one === null || (isContainer && ['exited', 'not-started'].includes(one.kind)) ? [] : one,
+    )
+    .sort((a, b) => Number(isBroken(b)) - Number(isBroken(a)));
   if (first === undefined) return null;
-  const works = tasks.some((task, index) => failures[index] === null && task.status.state === 'running');
+  const works = tasks.some(
+    (task, index) => !isBroken(failures[index] ?? null) && task.status.state === 'running',
+  );
   const name = tasks[0]?.containerName ?? service.name;
-  const { lostNode, ...failure } = first;
+  const { lostNode, isOfMemory, ...failure } = first;
   const correction = isContainer
     ? `correct what \`flotilla logs ${name}\` shows`
     : whyHint(view, service);
@@ -59,16 +66,30 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
     ...failure,
     ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
     key: 'containers',
-    severity: works ? 'warning' : 'critical',
+    severity: works || !isBroken(first) ? 'warning' : 'critical',
     cause:
       more.length === 0
         ? first.cause
         : `${more.length + 1} of ${tasks.length} containers fail; ${first.cause}`,
     fix:
       lostNode === undefined
-        ? correction
+        ? isOfMemory === true
+          ? memoryFix(service)
+          : correction
         : `start ${lostNode.hostname} again; ${lossAdvice(view, lostNode, service.projectName)}`,
   };
+}
+
+function isBroken(failure: Failure | null): boolean {
+  return failure !== null && failure.kind !== 'out-of-memory';
+}
+
+function memoryFix({ spec }: ServiceObject): string {
+  const hasLimit = (spec.deploy?.resources?.limits?.memory ?? spec.mem_limit) !== undefined;
+  const ofNode = 'limit the memory of the largest containers, which `flotilla stats` shows';
+  return hasLimit
+    ? `raise its memory limit, or make it use less; if it was below its limit, ${ofNode}`
+    : `its node has run out of memory: ${ofNode}, and give this one a memory reservation`;
 }
 
 function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null {
@@ -93,6 +114,7 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       title: 'Crashing',
       cause: `${name} keeps exiting${last === undefined ? '' : ` ${exitText(last)}`}`,
       sinceMs: task.failuresMs?.[0] ?? finishedMs ?? updatedMs,
+      isOfMemory: last?.oomKilled === true,
     };
   if (state === 'rejected' || (error !== null && state !== 'running'))
     return {
@@ -108,13 +130,30 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       title: `Exited (${exitCode ?? '?'})`,
       cause: `${name} has exited ${exitText(status)}, and its restart policy does not start it again`,
       sinceMs: finishedMs ?? updatedMs,
+      isOfMemory: status.oomKilled,
     };
-  if (state !== 'running' || health !== 'unhealthy') return null;
+  if (state !== 'running' || health !== 'unhealthy') return recentKillOf(task, nowMs);
   return {
     kind: 'unhealthy',
     title: 'Unhealthy',
     cause: `the health check of ${name} fails`,
     sinceMs: updatedMs,
+  };
+}
+
+function recentKillOf(task: TaskObject, nowMs: number): Failure | null {
+  const killedMs = oomKilledMsOf(task);
+  if (killedMs === null || nowMs - killedMs > oomKilledMsMax) return null;
+  const { containerName: name, status } = task;
+  return {
+    kind: 'out-of-memory',
+    title: 'Out of memory',
+    cause:
+      status.oomKilledMs === undefined
+        ? `${name} ran out of memory, and was killed and restarted`
+        : `${name} ran out of memory, and one of its processes was killed`,
+    sinceMs: killedMs,
+    isOfMemory: true,
   };
 }
 

@@ -21,10 +21,12 @@ import { hasMonitor, launch } from './launch.ts';
 import { knownSignal } from './known-signal.ts';
 import { infoOf, isRunning, rootfsOf } from './managed-container.ts';
 import type { ManagedContainer } from './managed-container.ts';
+import { noteMemoryKills } from './memory-kills.ts';
 import { checkPlaces, unpinMounts } from './placed-mounts.ts';
 import { prepareLaunch } from './prepare.ts';
 
 const sweepsPerLifeCheck = 10;
+const sweepsPerKillCheck = 5;
 const releaseMsMax = 10_000;
 const killWaitMs = 10_000;
 const pollMs = 100;
@@ -69,7 +71,10 @@ export class ContainerRuns {
       clock: context.clock,
       running: () => this.#running(),
       logOf: (id) => this.#logOf(id),
-      onSweep: () => this.#checkLife(),
+      onSweep: () => {
+        this.#checkLife();
+        this.#checkMemory();
+      },
     });
     this.#health = healthScheduler({
       clock: context.clock,
@@ -104,6 +109,7 @@ export class ContainerRuns {
       this.#forwarders.wake(container, { wasUnattended: true });
       this.#onExit(container.id);
       if (!isRunning(container)) continue;
+      noteMemoryKills(this.#context, container, null);
       const known = readTextSync(`${layout.bundle(container.id)}/health`);
       container.health = known === 'healthy' || known === 'unhealthy' ? known : 'starting';
       container.isPaused = isFrozen(this.#context.cgroups, layout.cgroup(container.id));
@@ -182,6 +188,7 @@ export class ContainerRuns {
     const runtime = await runtimes.of(container.spec);
     const run = container.state.run;
     if (run === null) return false;
+    container.oomKills = undefined;
     recordWanted(this.#context, container, run);
     failpoint('start:requested');
     this.#emit({ kind: 'starting', containerId: container.id, timeMs: clock.nowMs() });
@@ -471,6 +478,15 @@ export class ContainerRuns {
       const run = container?.state.run ?? null;
       if (container !== undefined && run !== null && !isAlive(run)) this.#lost(container);
     }
+  }
+
+  /** A container outlives the kill of any process but its first, so no exit tells of that. */
+  #checkMemory(): void {
+    if (this.#lifeChecks % sweepsPerKillCheck !== 0) return;
+    const timeMs = this.#context.clock.nowMs();
+    for (const container of [...this.#running()].flatMap((id) => this.#entries.get(id) ?? []))
+      if (noteMemoryKills(this.#context, container, timeMs))
+        this.#emit({ kind: 'oom', containerId: container.id, timeMs });
   }
 
   #lost(container: ManagedContainer): void {

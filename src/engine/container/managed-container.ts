@@ -21,6 +21,8 @@ export type ManagedContainer = {
   health: HealthState;
   healthLog: readonly HealthLogLine[];
   failingStreak?: number;
+  /** The processes of the current run that the kernel has killed for memory, and when the last one was noticed. */
+  oomKills?: { readonly count: number; readonly lastMs: number | null } | undefined;
   /** Called once, when the current run has ended. */
   exitWaiters: (() => void)[];
 };
@@ -86,7 +88,8 @@ export function infoOf(container: ManagedContainer): ContainerInfo {
     startedMs: hasRun ? run.startedMs : null,
     finishedMs: hasRun ? run.finishedMs : null,
     exitCode: hasRun ? run.exitCode : null,
-    oomKilled: hasRun && run.oomKilled,
+    oomKilled: hasRun && (run.oomKilled || container.oomKills !== undefined),
+    ...(hasRun && container.oomKills?.lastMs != null ? { oomKilledMs: container.oomKills.lastMs } : {}),
     health: container.health,
     healthLog: container.healthLog,
     failingStreak: container.failingStreak ?? 0,

@@ -22,3 +22,8 @@ export function isCrashing({ desired, status, failuresMs = [] }: TaskObject, now
   const waitedMs = Math.min(backoffMsMax, (state === 'running' ? (startedMs ?? 0) : nowMs) - lastMs);
   return nowMs - lastMs - Math.max(0, waitedMs) < Math.max(recoveredMs, 2 * (lastMs - beforeMs));
 }
+
+/** When the kernel last killed the container, or one of its processes, for memory; null if that is not known. */
+export function oomKilledMsOf({ status, lastFailure, failuresMs }: TaskObject): number | null {
+  return status.oomKilledMs ?? (lastFailure?.oomKilled === true ? failuresMs?.at(-1) : null) ?? null;
+}

@@ -12,6 +12,7 @@ export const problemKinds = [
   'proxy-failed',
   'crash-loop',
   'exited',
+  'out-of-memory',
   'unhealthy',
   'not-started',
   'waits-for-node',

@@ -86,6 +86,17 @@ describe('a container', () => {
     expect(engine.containers.get(id)).toMatchObject({ exitCode: 137, oomKilled: true });
   });
 
+  test('reports that one of its processes was killed for memory, while it keeps running', async () => {
+    const limit = 16 * 1024 * 1024;
+    const id = await started({
+      command: ['sh', '-c', '(x=a; while :; do x=$x$x; done); sleep 1000'],
+      resources: { ...specOf().resources, memoryBytes: limit, memorySwapBytes: limit },
+    });
+    await expect
+      .poll(() => engine.containers.get(id), { timeout: 60_000 })
+      .toMatchObject({ state: 'running', oomKilled: true, oomKilledMs: expect.any(Number) });
+  });
+
   test('runs with the user, groups and working directory of its spec; a missing directory is created', async () => {
     const { out } = await runOnce({
       command: ['sh', '-c', 'id -u; id -g; id -G; pwd; echo $HOME $HOSTNAME; hostname'],

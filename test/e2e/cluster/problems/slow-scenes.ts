@@ -34,6 +34,29 @@ const removedOwner: Scene = {
   },
 };
 
+/** The kernel kills the first process of one container, and another process of the other one. */
+const memoryKills: Scene = {
+  kinds: ['out-of-memory'],
+  cause: async ({ up }) => {
+    const running = (script: string): string =>
+      serviceOn(
+        'node.hostname==node1',
+        `restart: always, mem_limit: 16m, memswap_limit: 16m, command: [sh, -c, "${script}"]`,
+      );
+    const hog = 'dd if=/dev/zero of=/dev/null bs=64M count=1';
+    const first = running(`test -e /ran || { touch /ran; exec ${hog}; }; sleep 999`);
+    await up('hungry', `services: {first: ${first}, child: ${running(`${hog}; sleep 999`)}}`);
+    return async () => undefined;
+  },
+  during: async ({ status }) => expect((await status()).problems).toHaveLength(2),
+  after: async ({ ok }) => {
+    for (const name of ['first', 'child']) {
+      expect(await ok(`why hungry_${name}`)).toContain('because it ran out of memory');
+      expect(await ok(`inspect --format {{.State.OOMKilled}} hungry-${name}-1`)).toBe('true\n');
+    }
+  },
+};
+
 const closedStore: Scene = {
   kinds: ['manager-unreachable'],
   cause: async ({ worker, ok }) => {
@@ -185,6 +208,7 @@ const missedNight: Scene = {
 export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a closed port of the tunnels': [closedTunnel],
   'a removed VPN container': [removedOwner],
+  'kills for memory': [memoryKills],
   'a closed port of a manager': [closedStore],
   'no node for a standby copy': [noStandbyNode],
   'a lost standby copy': [lostStandbyNode],
