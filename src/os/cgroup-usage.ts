@@ -20,6 +20,21 @@ export function cgroupUsage(layout: CgroupLayout, path: string): GroupUsage {
   return (layout.version === 2 ? usageOfV2 : usageOfV1)(cgroupReader(layout, path), totalmem());
 }
 
+/** The memory of a group that the kernel can't free by dropping cached files, and how much the group may have. */
+export function heldMemory(
+  layout: CgroupLayout,
+  path: string,
+): { readonly heldBytes: number; readonly limitBytes: number } {
+  const read = cgroupReader(layout, path);
+  const stat = read('memory', 'memory.stat');
+  const [anonymous, shared, limit] =
+    layout.version === 2 ? ['anon', 'shmem', 'max'] : ['total_rss', 'total_shmem', 'limit_in_bytes'];
+  return {
+    heldBytes: fieldOf(stat, anonymous) + fieldOf(stat, shared),
+    limitBytes: limitOf(read('memory', `memory.${limit}`), totalmem()),
+  };
+}
+
 export function cgroupReader(layout: CgroupLayout, path: string): ReadCgroup {
   return (controller, file) =>
     readIfThere(join(layout.root, layout.version === 2 ? '' : controller, path, file)) ?? '';

@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { readIfThere } from './cgroup.ts';
 import { errorName } from './libc.ts';
 
 const file = '/proc/self/oom_score_adj';
@@ -19,6 +20,21 @@ export function setOomScoreAdj(score: number): boolean {
     if (errorName(error) === 'EACCES' || errorName(error) === 'EPERM' || errorName(error) === 'EROFS')
       return false;
     throw error;
+  }
+}
+
+/** null if the process is gone. */
+export function oomScoreAdjOf(pid: number): number | null {
+  const text = readIfThere(`/proc/${pid}/oom_score_adj`);
+  return text === null ? null : Number(text);
+}
+
+/** Does nothing if the process is gone, or may not get this score. */
+export function setOomScoreAdjOf(pid: number, score: number): void {
+  try {
+    writeFileSync(`/proc/${pid}/oom_score_adj`, String(score));
+  } catch (error) {
+    if (!['ENOENT', 'ESRCH', 'EACCES', 'EPERM', 'EROFS'].includes(errorName(error) ?? '')) throw error;
   }
 }
 

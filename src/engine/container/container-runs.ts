@@ -17,6 +17,7 @@ import type { EngineContext } from './engine-context.ts';
 import { readExit, recordExit, recordStarted, recordWanted, saveExit, writeState } from './exits.ts';
 import type { Freezes } from './freezes.ts';
 import type { KeyedLock } from './keyed-lock.ts';
+import { orderKills } from './kill-order.ts';
 import { hasMonitor, launch } from './launch.ts';
 import { knownSignal } from './known-signal.ts';
 import { infoOf, isRunning, rootfsOf } from './managed-container.ts';
@@ -189,6 +190,7 @@ export class ContainerRuns {
     const run = container.state.run;
     if (run === null) return false;
     container.oomKills = undefined;
+    container.oomScore = undefined;
     recordWanted(this.#context, container, run);
     failpoint('start:requested');
     this.#emit({ kind: 'starting', containerId: container.id, timeMs: clock.nowMs() });
@@ -480,11 +482,13 @@ export class ContainerRuns {
     }
   }
 
-  /** A container outlives the kill of any process but its first, so no exit tells of that. */
   #checkMemory(): void {
+    const running = [...this.#running()].flatMap((id) => this.#entries.get(id) ?? []);
+    orderKills(this.#context, running);
     if (this.#lifeChecks % sweepsPerKillCheck !== 0) return;
     const timeMs = this.#context.clock.nowMs();
-    for (const container of [...this.#running()].flatMap((id) => this.#entries.get(id) ?? []))
+    // A container outlives the kill of any process but its first, so no exit tells of that.
+    for (const container of running)
       if (noteMemoryKills(this.#context, container, timeMs))
         this.#emit({ kind: 'oom', containerId: container.id, timeMs });
   }

@@ -88,7 +88,10 @@ export async function execInContainer(
       options.tty
         ? terminalSession(context.clock, { name: runtime.name, argv, id: container.id }, files, filterOf)
         : pipeSession(context.clock, [...argv, container.id], files, options, filterOf);
-    const session = withOomScoreAdj(container.spec.oomScoreAdj ?? context.machine.oomScoreAdj, start);
+    const session = withOomScoreAdj(
+      container.spec.oomScoreAdj ?? container.oomScore ?? context.machine.oomScoreAdj,
+      start,
+    );
     return {
       ...session,
       started: () => startedOrOver(context.clock, files, session.exitCode),

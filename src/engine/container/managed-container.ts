@@ -23,6 +23,8 @@ export type ManagedContainer = {
   failingStreak?: number;
   /** The processes of the current run that the kernel has killed for memory, and when the last one was noticed. */
   oomKills?: { readonly count: number; readonly lastMs: number | null } | undefined;
+  /** The `oom_score_adj` of the current run, once kill-order.ts has looked at it. */
+  oomScore?: number | undefined;
   /** Called once, when the current run has ended. */
   exitWaiters: (() => void)[];
 };

@@ -97,6 +97,19 @@ describe('a container', () => {
       .toMatchObject({ state: 'running', oomKilled: true, oomKilledMs: expect.any(Number) });
   });
 
+  test('is killed before a neighbour that is within its memory reservation', async () => {
+    const resources = { ...specOf().resources, memoryReservationBytes: 64 * 1024 * 1024 };
+    const command = ['sleep', '1000'];
+    const [reserved, other] = [await started({ command, resources }), await started({ command })];
+    const scoreOf = (id) =>
+      Number(readFileSync(`/proc/${engine.containers.get(id).pid}/oom_score_adj`, 'utf8'));
+    const usual = scoreOf(reserved);
+    await expect.poll(() => scoreOf(other), { timeout: 60_000 }).toBeGreaterThan(usual);
+    expect(scoreOf(reserved)).toBe(usual);
+    await engine.containers.stop(reserved, { graceMs: 0 });
+    await expect.poll(() => scoreOf(other), { timeout: 60_000 }).toBe(usual);
+  });
+
   test('runs with the user, groups and working directory of its spec; a missing directory is created', async () => {
     const { out } = await runOnce({
       command: ['sh', '-c', 'id -u; id -g; id -G; pwd; echo $HOME $HOSTNAME; hostname'],
