@@ -1,7 +1,9 @@
+import { dirname } from 'node:path';
 import { isUp } from '../model/container.ts';
 import type { CacheUsage, DiskShare, DiskUsage, VolumeUsage } from '../model/disk-usage.ts';
+import type { DiskUser } from '../model/problems/node-report.ts';
 import { statFileSync } from '../os/sync-files.ts';
-import { treeSizes } from '../os/tree-size.ts';
+import { measureTrees, treeSizes } from '../os/tree-size.ts';
 import type { BuildStore } from './build/build-store.ts';
 import type { Engine } from './engine.ts';
 import type { Snapshots } from './snapshot/overlay.ts';
@@ -41,6 +43,30 @@ export async function diskUsage(parts: Parts): Promise<DiskUsage> {
       items: cache,
     },
   };
+}
+
+/** A volume with options is left out, because its files are on another file system. */
+export async function diskUsers(
+  { containers, volumes, snapshots }: Parts,
+  signal: AbortSignal,
+): Promise<DiskUser[]> {
+  const places = [
+    ...containers.list().flatMap(({ id: containerId, name }) => [
+      { dir: dirname(containers.paths(containerId).log), kind: 'log' as const, name, containerId },
+      { dir: snapshots.upperDir(containerId), kind: 'container' as const, name, containerId },
+    ]),
+    ...(await volumes.list())
+      .filter((one) => Object.keys(one.options).length === 0)
+      .map(({ name, mountpoint }) => ({ dir: mountpoint, kind: 'volume' as const, name })),
+  ];
+  const sizes = await measureTrees(
+    places.map((one) => one.dir),
+    signal,
+  );
+  return places.map(({ dir, ...user }) => {
+    const { sizeBytes = 0, fileCount = 0 } = sizes.get(dir) ?? {};
+    return { ...user, sizeBytes, fileCount };
+  });
 }
 
 function shareOf(items: readonly { readonly sizeBytes: number; readonly isUsed: boolean }[]): DiskShare {

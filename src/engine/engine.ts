@@ -25,6 +25,8 @@ import type {
 } from '../model/image-facts.ts';
 import type { Credentials, CredentialSource } from '../os/registry-credentials.ts';
 import type { DiskUsage } from '../model/disk-usage.ts';
+import type { DiskUser } from '../model/problems/node-report.ts';
+import type { ContainerMemory } from '../model/problems/shortages.ts';
 import type { ImageSettings } from '../model/build-plan.ts';
 import type { RegistryQueries } from './image/registry-queries.ts';
 import type { FileProcess } from './build/file-process.ts';
@@ -45,6 +47,8 @@ export type Engine = {
   /** Whether this machine runs programs for an architecture. In: its name in images. */
   readonly canRun: (architecture: string) => Promise<boolean>;
   readonly diskUsage: () => Promise<DiskUsage>;
+  /** What grows on the disk by itself. When `signal` is aborted, it returns what it has counted. */
+  readonly diskUsers: (signal: AbortSignal) => Promise<readonly DiskUser[]>;
   /** What containers have written into their own file systems, by ID. */
   readonly writtenBytes: (containerIds: readonly string[]) => Promise<ReadonlyMap<string, number>>;
   /** Where the files of a container are on this machine. */
@@ -266,6 +270,7 @@ export type Containers = {
   /** null: it is not running. */
   readonly usage: (id: string) => ContainerUsage | null;
   readonly counters: (id: string) => ContainerCounters | null;
+  readonly memory: () => ContainerMemory;
   /** Whether it is running and accepts TCP connections from other hosts, on any port or on this one. */
   readonly isListening: (id: string, port?: number) => boolean;
   /** Whether it is running and accepts TCP connections or UDP packets from other hosts. */

@@ -26,7 +26,7 @@ import type { CredentialSource } from '../os/registry-credentials.ts';
 import type { RegistrySettings } from './image/registry-endpoints.ts';
 import { imageLayout } from './image/image-layout.ts';
 import { openImages } from './image/open-images.ts';
-import { diskUsage } from './disk-usage.ts';
+import { diskUsage, diskUsers } from './disk-usage.ts';
 import { openSnapshots } from './snapshot/overlay.ts';
 
 export type EngineOptions = {
@@ -154,6 +154,7 @@ export async function openEngine(
   return {
     images,
     diskUsage: async () => await diskUsage(diskParts),
+    diskUsers: (signal) => diskUsers(diskParts, signal),
     writtenBytes: async (ids) => {
       const sizes = await treeSizes(ids.map((id) => snapshots.upperDir(id)));
       return new Map(ids.map((id) => [id, sizes.get(snapshots.upperDir(id)) ?? 0]));

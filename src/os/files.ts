@@ -199,9 +199,9 @@ export async function freeBytes(dir: string): Promise<number> {
 
 export async function diskSpace(
   dir: string,
-): Promise<{ readonly freeBytes: number; readonly sizeBytes: number }> {
-  const { bavail, blocks, bsize } = await statfs(dir);
-  return { freeBytes: bavail * bsize, sizeBytes: blocks * bsize };
+): Promise<Readonly<Record<'freeBytes' | 'sizeBytes' | 'freeInodes' | 'inodes', number>>> {
+  const { bavail, blocks, bsize, ffree, files } = await statfs(dir);
+  return { freeBytes: bavail * bsize, sizeBytes: blocks * bsize, freeInodes: ffree, inodes: files };
 }
 
 /** A file that is only appended to. `size` is the number of bytes written. */

@@ -8,13 +8,15 @@ type MachineUsage = {
   readonly diskPath: string;
   readonly diskBytes: number;
   readonly diskFreeBytes: number;
+  readonly diskInodes: number;
+  readonly diskFreeInodes: number;
 };
 
 /** Out: measures the machine, and the disk of `diskPath`. The share of the CPUs is the mean since the last call. */
 export function createUsageMeter(diskPath: string): () => Promise<MachineUsage> {
   let last = { allMs: 0, idleMs: 0 };
   return async () => {
-    const { sizeBytes, freeBytes } = await diskSpace(diskPath);
+    const { sizeBytes, freeBytes, inodes, freeInodes } = await diskSpace(diskPath);
     const times = cpus().map((one) => one.times);
     const now = {
       allMs: times.reduce(
@@ -33,6 +35,8 @@ export function createUsageMeter(diskPath: string): () => Promise<MachineUsage> 
       diskPath,
       diskBytes: sizeBytes,
       diskFreeBytes: freeBytes,
+      diskInodes: inodes,
+      diskFreeInodes: freeInodes,
     };
   };
 }

@@ -18,21 +18,31 @@ export type TreeSize = {
   modified?: { oldestMs: number; newestMs: number };
 };
 
-/** Like `treeSizes`, with the number of files, and the range of their times of modification. */
-export async function measureTrees(dirs: readonly string[]): Promise<ReadonlyMap<string, TreeSize>> {
+/**
+ * Like `treeSizes`, with the number of files, and the range of their times of modification. When `signal` is
+ * aborted, it returns what it has counted.
+ */
+export async function measureTrees(
+  dirs: readonly string[],
+  signal?: AbortSignal,
+): Promise<ReadonlyMap<string, TreeSize>> {
   const sizes = new Map<string, TreeSize>();
-  for (let at = 0; at < dirs.length; at += batchSize)
-    await addSizes(dirs.slice(at, at + batchSize), sizes);
+  for (let at = 0; at < dirs.length && signal?.aborted !== true; at += batchSize)
+    await addSizes(dirs.slice(at, at + batchSize), sizes, signal);
   return sizes;
 }
 
-async function addSizes(dirs: readonly string[], sizes: Map<string, TreeSize>): Promise<void> {
+async function addSizes(
+  dirs: readonly string[],
+  sizes: Map<string, TreeSize>,
+  signal?: AbortSignal,
+): Promise<void> {
   // NOTE: only a starting point can be called `.`, whatever names a container gives to its files.
   const start = ['(', '-name', '.', '-printf', String.raw`%H\0`, ')'];
   const file = ['!', '-type', 'd', '-printf', String.raw`%s %b %n %i %T@\0`];
   const child = startChild(
     ['find', ...dirs.map((dir) => `${dir}/.`), '-xdev', ...start, '-o', ...file],
-    { stdio: ['ignore', 'pipe', 'ignore'] },
+    { stdio: ['ignore', 'pipe', 'ignore'], ...(signal && { signal }) },
   );
   let tree: TreeSize = { sizeBytes: 0, fileCount: 0 };
   let linked = new Set<string>();
@@ -57,7 +67,9 @@ async function addSizes(dirs: readonly string[], sizes: Map<string, TreeSize>): 
       tree.modified = { oldestMs: Math.min(oldestMs, ms), newestMs: Math.max(newestMs, ms) };
     }
   }
-  await child.ended;
+  await child.ended.catch((error: unknown) => {
+    if (signal?.aborted !== true) throw error;
+  });
 }
 
 /** Of the unit in which `find` and stat(2) report blocks. */

@@ -204,10 +204,31 @@ describe('a route', () => {
 
 describe('nodes', () => {
   test.for([
+    ['container', /^big has written 9GB .* `flotilla service update --force shop_web` replaces/],
+    ['volume', /^volume big has 9GB/],
+    ['log', /^the log of big has 9GB/],
+  ])('a filling disk names the %s that uses the most', ([kind, fix]) => {
+    const world = deployed();
+    const diskUser = {
+      kind,
+      name: 'big',
+      containerId: world.task('shop-web-1').containerId,
+      sizeBytes: 9e9,
+    };
+    const facts = reported({ usage: { ...usage, diskFreeBytes: 0 }, diskUser });
+    expect(problemsOf(world, facts)[0].fix).toMatch(fix);
+  });
+
+  test.for([
     [{}, []],
     [{ usage: { ...usage, diskFreeBytes: 3e9 } }, ['warning disk-filling']],
     [{ usage: { ...usage, diskFreeBytes: 1e9 } }, ['critical disk-filling']],
     [{ usage: { ...usage, diskBytes: 4e12, diskFreeBytes: 100e9 } }, []],
+    [{ usage: { ...usage, diskInodes: 65_000, diskFreeInodes: 6_000 } }, ['warning disk-filling']],
+    [{ usage: { ...usage, diskInodes: 65_000, diskFreeInodes: 0 } }, ['critical disk-filling']],
+    [{ usage: { ...usage, diskInodes: 9e7, diskFreeInodes: 1e6 } }, []],
+    [{ usage: { ...usage, diskInodes: 0, diskFreeInodes: 0 } }, []],
+    [{ lowMemory: { freeBytes: 0, totalBytes: 1e9, usedBytes: 1e9 } }, ['warning memory-low']],
     [{ clockAheadMs: 2_000 }, []],
     [{ clockAheadMs: -minute }, ['warning clock-wrong']],
     [{ closedListeners: [{ setting: 'ui', sinceMs: 0, error: 'in use' }] }, ['warning listener-closed']],

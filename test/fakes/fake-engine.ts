@@ -358,6 +358,7 @@ export function fakeEngine(options: {
     isListening: (id) => rows.get(id)?.info.state === 'running',
     processes: () => [],
     usage: () => null,
+    memory: () => ({ heldBytes: 0, limitBytes: 1e9 }),
     isServing: (id) => rows.get(id)?.info.state === 'running',
     hasUnread: () => false,
     setResources: async (id, resources) => {
@@ -430,6 +431,7 @@ export function fakeEngine(options: {
     }),
     fileChanges: async function* () {},
     canRun: async (architecture) => architecture === 'amd64',
+    diskUsers: async () => [],
     diskUsage: async () => {
       const none = { totalCount: 0, activeCount: 0, sizeBytes: 0, reclaimableBytes: 0, items: [] };
       return { images: await store.usage(), containers: none, volumes: none, buildCache: none };

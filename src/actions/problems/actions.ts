@@ -1,16 +1,22 @@
 import { getNodeReport, getStatus } from '../../api/status.ts';
 import { type Action, action, managerAction } from '../action.ts';
+import { largestUsers } from './largest-users.ts';
 
 /** The list of problems. Its code is loaded by the first call. */
 export const problemActions: readonly Action[] = [
   managerAction(getStatus, async (context, { project }, { nodeId }) =>
     (await import('./status.ts')).describeStatus(context, { project, nodeId }),
   ),
-  action(getNodeReport, async ({ vitals, net, manager, clock }) => ({
-    usage: await vitals.usage(),
-    timeMs: clock.nowMs(),
-    closedListeners: vitals.closedListeners(),
-    silentNodes: net.status().silentNodes ?? [],
-    alarms: manager?.store.status().alarms ?? [],
-  })),
+  action(getNodeReport, async (context) => {
+    const { vitals, net, manager, clock } = context;
+    const usage = await vitals.usage();
+    return {
+      usage,
+      ...(await largestUsers(context, usage)),
+      timeMs: clock.nowMs(),
+      closedListeners: vitals.closedListeners(),
+      silentNodes: net.status().silentNodes ?? [],
+      alarms: manager?.store.status().alarms ?? [],
+    };
+  }),
 ];

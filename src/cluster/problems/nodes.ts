@@ -1,4 +1,4 @@
-import { humanDuration, humanSize } from '../../base/units.ts';
+import { humanDuration } from '../../base/units.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import { silentNodeFix, takenPortFix } from '../../model/problems/network-fixes.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
@@ -61,32 +61,6 @@ export function* silentNetworks(facts: Facts): Iterable<Finding> {
           `${node.hostname} does not answer: its containers can't be reached from ` +
           from.map(([one]) => one.hostname).join(', '),
         fix: silentNodeFix,
-      };
-  }
-}
-
-/** A share alone would raise the alarm on a large disk with hundreds of gigabytes left. */
-const diskLevels = [
-  { severity: 'critical', freeShare: 0.05, freeBytes: 2e9 },
-  { severity: 'warning', freeShare: 0.1, freeBytes: 20e9 },
-] as const;
-
-export function* fillingDisks(facts: Facts): Iterable<Finding> {
-  for (const [node, { usage }] of reportsOf(facts)) {
-    const { diskPath, diskBytes, diskFreeBytes } = usage;
-    const level = diskLevels.find(
-      (one) => diskFreeBytes < Math.min(one.freeShare * diskBytes, one.freeBytes),
-    );
-    if (level !== undefined)
-      yield {
-        kind: 'disk-filling',
-        severity: level.severity,
-        title: 'Disk is filling',
-        subject: nodeSubject(node),
-        cause: `${diskPath} on ${node.hostname} has ${humanSize(diskFreeBytes)} of ${humanSize(diskBytes)} left`,
-        fix:
-          `on ${node.hostname}, \`flotilla system df\` shows what ` +
-          `uses the space, and \`flotilla image prune\` frees some`,
       };
   }
 }

@@ -4,14 +4,7 @@ import { previewRecords } from '../../model/git-previews.ts';
 import { recordOf } from '../state/records.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
-import {
-  closedListeners,
-  fillingDisks,
-  lostNodes,
-  silentNetworks,
-  takenPorts,
-  wrongClocks,
-} from './nodes.ts';
+import { closedListeners, lostNodes, silentNetworks, takenPorts, wrongClocks } from './nodes.ts';
 import { failingReceivers } from './receivers.ts';
 import { emptyServices, lostNetworks } from './removed-containers.ts';
 import { badCertificates, deadRoutes, failedProxies, failingRoutes } from './routes.ts';
@@ -24,6 +17,7 @@ import {
   unreachableRepositories,
 } from './runs.ts';
 import { failedReleases, failedUpdates, failingServices } from './services.ts';
+import { fillingDisks, lowMemories } from './shortages.ts';
 import { oldStandbyCopies } from './standby.ts';
 import { lostQuorum, silentManagers, storeAlarms } from './store.ts';
 
@@ -34,6 +28,7 @@ const finders: readonly Finder[] = [
   lostNodes,
   silentNetworks,
   fillingDisks,
+  lowMemories,
   wrongClocks,
   closedListeners,
   takenPorts,

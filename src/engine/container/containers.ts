@@ -4,7 +4,7 @@ import type { ContainerSpec } from '../../model/container-spec.ts';
 import { cgroupProcesses } from '../../os/cgroup.ts';
 import { readCounters } from '../../os/isolation/cgroup-counters.ts';
 import { expectCgroupMove } from '../../os/cgroup-move.ts';
-import { cgroupUsage, networkUsage } from '../../os/cgroup-usage.ts';
+import { cgroupUsage, heldMemory, networkUsage } from '../../os/cgroup-usage.ts';
 import { appendTextSync, makeDirSync, rewriteInPlace, replaceFileSync } from '../../os/sync-files.ts';
 import { hasUnread, isListening, isServing } from '../../os/server-sockets.ts';
 import type { Containers } from '../engine.ts';
@@ -252,6 +252,9 @@ export class NodeContainers implements Containers {
       ? null
       : { timeMs: clock.nowMs(), ...readCounters(cgroups, layout.cgroup(id), pid) };
   };
+
+  readonly memory: Containers['memory'] = () =>
+    heldMemory(this.#context.cgroups, this.#context.layout.cgroupParent);
 
   readonly isListening: Containers['isListening'] = (id, port) => {
     const pid = this.get(id)?.pid ?? null;

@@ -6,6 +6,7 @@ export const problemKinds = [
   'node-down',
   'network-silent',
   'disk-filling',
+  'memory-low',
   'clock-wrong',
   'listener-closed',
   'port-taken',

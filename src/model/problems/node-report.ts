@@ -1,4 +1,4 @@
-import { listOf, named, number, object, text, type ValueOf } from '../../base/shape.ts';
+import { listOf, named, number, object, oneOf, optional, text, type ValueOf } from '../../base/shape.ts';
 
 export type NodeUsage = ValueOf<typeof nodeUsageShape>;
 export const nodeUsageShape = named(
@@ -11,8 +11,20 @@ export const nodeUsageShape = named(
     diskPath: text,
     diskBytes: number,
     diskFreeBytes: number,
+    diskInodes: optional(number),
+    diskFreeInodes: optional(number),
   }),
 );
+
+/** A volume, the files that a container has written outside of its volumes, or the log of a container. */
+export type DiskUser = ValueOf<typeof diskUserShape>;
+const diskUserShape = object({
+  kind: oneOf('volume', 'container', 'log'),
+  name: text,
+  containerId: optional(text),
+  sizeBytes: number,
+  fileCount: number,
+});
 
 /** What only a node itself knows. The leader asks for it when it needs it, and never stores it. */
 export type NodeReport = ValueOf<typeof nodeReportShape>;
@@ -25,6 +37,12 @@ export const nodeReportShape = object({
   silentNodes: listOf(text),
   /** Those of its store; a worker has none. */
   alarms: listOf(text),
+  /** While its disk is filling: the largest user, if it has a notable part in that. */
+  diskUser: optional(diskUserShape),
+  /** While it has little memory left: the container that uses the most. */
+  lowMemory: optional(
+    object({ freeBytes: number, totalBytes: number, containerName: text, usedBytes: number }),
+  ),
 });
 
 /** `clockAheadMs`: by how much its clock is at least ahead of the leader's; negative if it is behind. */

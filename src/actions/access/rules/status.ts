@@ -20,6 +20,9 @@ function shown(problem: ClusterProblem, scope: Scope): ClusterProblem[] {
   // The commands that rescue the data of a node name the volumes of all applications.
   if (problem.kind === 'node-down')
     return [{ ...brief, fix: 'ask an admin to start the node again, or to remove it' }];
+  // The largest user may belong to any application.
+  if (problem.kind === 'disk-filling' || problem.kind === 'memory-low')
+    return [{ ...brief, fix: 'ask an admin to make room on the node' }];
   if (projectName === null && ['node', 'cluster'].includes(subject.type)) return [brief];
   // Only admins can list backup schedules, receivers and the alarms of the store.
   const isForAdmins =

@@ -1,6 +1,7 @@
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { instanceOf } from '../../../../src/membership/identity.ts';
 import type { Machine } from '../../../lab/machine.ts';
 import { nextCopy } from '../../../lab/standby-lab.ts';
 import { stopDaemon } from '../../releases/release.ts';
@@ -55,6 +56,45 @@ const memoryKills: Scene = {
       expect(await ok(`inspect --format {{.State.OOMKilled}} hungry-${name}-1`)).toBe('true\n');
     }
   },
+};
+
+const usedUpInodes: Scene = {
+  kinds: ['disk-filling'],
+  cause: async ({ worker, up, ok, status }) => {
+    await up('spool', `services: {mail: ${serviceOn('node.hostname==node2', sleeps)}}`);
+    const free = Number(worker.shell(`df --output=iavail ${worker.dir}/root | tail -1`));
+    await ok('exec spool-mail-1 sh -c', `mkdir /s; cd /s; seq ${free - 2_000} | xargs touch`);
+    return async () => ok(/`flotilla (.*)`/.exec((await status()).problems[0].fix)[1]);
+  },
+  during: async ({ status }) =>
+    expect((await status()).problems[0].fix).toMatch(/^spool-mail-1 has written \d+ files/),
+};
+
+/** All containers of the worker share a limit, like those of a small machine. One of them has a reservation. */
+const crowdedNode: Scene = {
+  kinds: ['memory-low'],
+  sideEffects: ['out-of-memory'],
+  cause: async ({ worker, up, ok }) => {
+    const holding = (megabytes: number): string =>
+      `dd if=/dev/zero bs=${megabytes}M count=1 | sleep 999`;
+    const on = (script: string, keys = ''): string =>
+      serviceOn('node.hostname==node2', `command: [sh, -c, "${script}"], ${keys}`);
+    const cache = on(holding(185), 'mem_reservation: 190m');
+    await up('crowd', `services: {cache: ${cache}, worker: ${on('sleep 999')}}`);
+    const group = `flotilla-${instanceOf(join(worker.dir, 'root'))}`;
+    const [file, none] = existsSync('/sys/fs/cgroup/cgroup.controllers')
+      ? [`/sys/fs/cgroup/${group}/memory.max`, 'max']
+      : [`/sys/fs/cgroup/memory/${group}/memory.limit_in_bytes`, '-1'];
+    writeFileSync(file, String(200 * 1024 * 1024));
+    const score = async () => Number(await ok('exec crowd-worker-1 cat /proc/1/oom_score_adj'));
+    await expect.poll(score, patiently).toBeGreaterThan(900);
+    await ok('exec -d crowd-worker-1 sh -c', holding(40));
+    await expect.poll(() => ok('why crowd_worker'), patiently).toContain('ran out of memory');
+    expect(await ok('why crowd_cache')).not.toContain('ran out of memory');
+    return async () => writeFileSync(file, none);
+  },
+  during: async ({ run }) =>
+    expect((await run('status')).stdout).toContain('crowd-cache-1 uses the most'),
 };
 
 const closedStore: Scene = {
@@ -209,6 +249,8 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a closed port of the tunnels': [closedTunnel],
   'a removed VPN container': [removedOwner],
   'kills for memory': [memoryKills],
+  'a disk without inodes': [usedUpInodes],
+  'a node with little memory': [crowdedNode],
   'a closed port of a manager': [closedStore],
   'no node for a standby copy': [noStandbyNode],
   'a lost standby copy': [lostStandbyNode],

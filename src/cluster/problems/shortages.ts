@@ -1,0 +1,73 @@
+import { counted, humanSize } from '../../base/units.ts';
+import type { DiskUser } from '../../model/problems/node-report.ts';
+import { diskShortageOf } from '../../model/problems/shortages.ts';
+import { isStandalone } from '../../model/standalone.ts';
+import { get, tasksOfNode, type View } from '../state/view.ts';
+import type { Facts, Finding } from './finding.ts';
+import { nodeSubject, reportsOf } from './nodes.ts';
+import { aboutService } from './services.ts';
+
+export function* fillingDisks(facts: Facts): Iterable<Finding> {
+  for (const [node, { usage, diskUser }] of reportsOf(facts)) {
+    const shortage = diskShortageOf(usage);
+    if (shortage === null) continue;
+    const { diskPath, diskBytes, diskFreeBytes, diskInodes, diskFreeInodes } = usage;
+    const isOfInodes = shortage.of === 'inodes';
+    const left = isOfInodes
+      ? `${diskFreeInodes} of ${diskInodes} inodes`
+      : `${humanSize(diskFreeBytes)} of ${humanSize(diskBytes)}`;
+    const amount = isOfInodes
+      ? counted(diskUser?.fileCount ?? 0, 'file')
+      : humanSize(diskUser?.sizeBytes ?? 0);
+    yield {
+      kind: 'disk-filling',
+      severity: shortage.severity,
+      title: 'Disk is filling',
+      subject: nodeSubject(node),
+      cause: `${diskPath} on ${node.hostname} has ${left} left`,
+      fix:
+        diskUser === undefined
+          ? `on ${node.hostname}, \`sudo du -x ${isOfInodes ? '--inodes' : '-h'} -d 3 / | sort -h | tail\` shows ` +
+            'the largest directories; if they are those of images, `flotilla image prune` frees some'
+          : diskFix(facts.view, { nodeId: node.id, user: diskUser, amount }),
+    };
+  }
+}
+
+function diskFix(
+  view: View,
+  {
+    nodeId,
+    user,
+    amount,
+  }: { readonly nodeId: string; readonly user: DiskUser; readonly amount: string },
+): string {
+  const { kind, name, containerId } = user;
+  if (kind === 'volume')
+    return `volume ${name} has ${amount}: delete what you don't need from it, or enlarge the disk`;
+  if (kind === 'log')
+    return `the log of ${name} has ${amount}: lower \`max-size\` or \`max-file\` in its logging options`;
+  const task = tasksOfNode(view, nodeId).find((one) => one.containerId === containerId);
+  const service = get(view, 'service', task?.serviceId ?? '');
+  const isOfService =
+    service !== undefined && !isStandalone(service.projectName) && service.run === undefined;
+  const removal = isOfService
+    ? `\`flotilla service update --force ${aboutService(view, service).subject.name}\` replaces the container`
+    : `\`flotilla rm --force ${name}\` removes the container`;
+  return `${name} has written ${amount} outside of its volumes; if you don't need that data, ${removal}`;
+}
+
+export function* lowMemories(facts: Facts): Iterable<Finding> {
+  for (const [node, { lowMemory }] of reportsOf(facts)) {
+    if (lowMemory === undefined) continue;
+    const { freeBytes, totalBytes, containerName, usedBytes } = lowMemory;
+    yield {
+      kind: 'memory-low',
+      severity: 'warning',
+      title: 'Little memory',
+      subject: nodeSubject(node),
+      cause: `${node.hostname} has ${humanSize(freeBytes)} of ${humanSize(totalBytes)} of memory left`,
+      fix: `${containerName} uses the most, ${humanSize(usedBytes)}: limit its memory, or give the node more`,
+    };
+  }
+}
