@@ -17,15 +17,19 @@ export type ClusterStatus = ValueOf<typeof clusterStatus>;
 const clusterStatus = named(
   'ClusterStatus',
   'The applications with their containers and URLs, all that is wrong, and what the nodes use. `usage` is null for a ' +
-    'node that is down, slow or of version 0.2.',
+    'node that is down, slow or of version 0.2. `ready`: the desired containers that are healthy and listen on ' +
+    'the ports of their routes. `isUnknown`: the counts may be outdated, because there is no quorum or a node has ' +
+    'not answered.',
   object({
     applications: listOf(
       object({
         name: text,
         running: integer,
         desired: integer,
+        ready: optional(integer),
         urls: listOf(text),
         isInMaintenance: optional(flag),
+        isUnknown: optional(flag),
       }),
     ),
     problems: listOf(problemShape),

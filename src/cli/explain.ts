@@ -4,7 +4,7 @@ import { isAppError } from '../base/app-error.ts';
 import type { ClusterProblem } from '../model/problems/problem.ts';
 import type { ApiClient, CliContext } from './context.ts';
 import { explanationText } from './print/explanation.ts';
-import { problemText } from './print/status-text.ts';
+import { problemTexts } from './print/status-text.ts';
 
 /** `why` for services or jobs of one application; none: all. Out: their history, and then their problems. */
 export async function explain(
@@ -20,10 +20,9 @@ export async function explain(
     (one) =>
       services.length === 0 || one.projectName === null || services.includes(one.serviceName ?? ''),
   );
-  return [
-    explanationText(explanations),
-    ...own.map((one) => problemText(withoutWhy(one), context.nowMs())),
-  ].join('\n');
+  return [explanationText(explanations), ...problemTexts(own.map(withoutWhy), context.nowMs())].join(
+    '\n',
+  );
 }
 
 /** A fix must not send its reader to the command that prints it. */

@@ -13,3 +13,39 @@ test('`status` leaves out the URLs below another URL of the application', () => 
     ' https://a.test, https://a.test.example, https://b.test/api\n',
   );
 });
+
+test.for([
+  [{ ready: 2 }, 'ok'],
+  [{}, 'ok'],
+  [{ ready: 0 }, 'starting'],
+  [{ ready: 2, isUnknown: true }, 'unknown'],
+])('an application whose containers run, with %j, is %s', ([fields, state]) => {
+  const applications = [{ name: 'shop', running: 2, desired: 2, urls: [], ...fields }];
+  const [, row] = statusText({ applications, problems: [], nodes: [] }, 0).split('\n');
+  expect(row.split(/ +/)[1]).toBe(state);
+});
+
+test('a node that has not answered is named', () => {
+  const nodes = [{ hostname: 'n2', usage: null }];
+  expect(statusText({ applications: [], problems: [], nodes }, 0)).toContain(
+    'Unknown: the disk and memory of n2',
+  );
+});
+
+test('a problem and its effect count as one, with one fix', () => {
+  const common = {
+    projectName: 'shop',
+    severity: 'critical',
+    sinceMs: 0,
+    cause: 'it fails',
+    fix: 'mend it',
+  };
+  const problems = [
+    { ...common, id: 'db', subject: { type: 'service', name: 'shop_db' } },
+    { ...common, id: 'route', subject: { type: 'route', name: 'shop.test' }, causedBy: 'db' },
+  ];
+  const applications = [{ name: 'shop', running: 1, desired: 2, urls: [] }];
+  const text = statusText({ applications, problems, nodes: [] }, 0);
+  expect(text).toMatch(/shop +1 problem [^]*follows from the problem of service shop_db\n$/);
+  expect(text.match(/fix: /g)).toHaveLength(1);
+});

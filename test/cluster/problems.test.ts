@@ -202,6 +202,49 @@ describe('a route', () => {
   });
 });
 
+describe('failing requests', () => {
+  const brief = (problems) =>
+    problems.map((one) => `${one.severity} ${one.kind} ${one.causedBy ?? ''}`.trim());
+
+  /** `shop-web-1` is the database of the service `front`. */
+  function withDatabase(status: object, fields = {}): World {
+    const world = new World({ daemonVersion: '0.3.0' });
+    world.up(deployment({ web: service(), front: service({ ...route, ...fields }) }));
+    world.settle();
+    return withTask(world, status);
+  }
+  const needing = { depends_on: { web: { condition: 'service_started', required: true } } };
+
+  test('follow from a failing dependency, and have its fix', () => {
+    const world = withDatabase({ health: 'unhealthy' }, needing);
+    const [cause, effect] = problemsOf(world, failing(world));
+    expect(effect).toMatchObject({ kind: 'route-failing', causedBy: cause.id, fix: cause.fix });
+  });
+
+  test("don't follow from another service, nor from one that has been failing for long", () => {
+    const apart = ['critical route-failing', 'critical unhealthy'];
+    const other = withDatabase({ health: 'unhealthy' });
+    expect(brief(problemsOf(other, failing(other)))).toEqual(apart);
+    const old = withDatabase({ health: 'unhealthy' }, needing);
+    expect(brief(problemsOf(old, { ...failing(old), nowMs: old.nowMs + hour }))).toEqual(apart);
+  });
+
+  test('make their cause critical', () => {
+    const world = withTask(deployed(route), { oomKilledMs: 0 });
+    expect(brief(problemsOf(world, { ...failing(world), nowMs: 0 }))).toEqual([
+      'critical out-of-memory',
+      'critical route-failing service/shop_web/containers',
+    ]);
+  });
+
+  test('follow from a full disk, together with their dependency', () => {
+    const world = withDatabase({ health: 'unhealthy' }, needing);
+    const facts = { ...failing(world), ...reported({ usage: { ...usage, diskFreeBytes: 0 } }) };
+    const roots = problemsOf(world, facts).filter((one) => one.causedBy === undefined);
+    expect(brief(roots)).toEqual(['critical disk-filling']);
+  });
+});
+
 describe('nodes', () => {
   test.for([
     ['container', /^big has written 9GB .* `flotilla service update --force shop_web` replaces/],

@@ -1,6 +1,7 @@
 import type { ClusterStatus } from '../../api/status.ts';
 import { AppError } from '../../base/app-error.ts';
 import { urlOf } from '../../model/ingress/routes.ts';
+import { isOfEarlierRelease } from '../../model/node-version.ts';
 import { problemsOfProject } from '../../model/problems/problem.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { ManagerContext } from '../context.ts';
@@ -34,10 +35,21 @@ export async function describeStatus(
   const ports = (proxies.find((one) => one.node.id === nodeId) ?? proxies[0])?.report;
   const services = Map.groupBy(countedServices(queries), (one) => one.projectName);
   const routed = Map.groupBy(queries.routed(), (one) => (one.isRemoved ? null : one.projectName));
+  const hasQuorum = !problems.some((one) => one.kind === 'no-quorum');
+  const silent = queries
+    .all('node')
+    .filter((one) => one.status === 'ready' && !reports.has(one.id) && !isOfEarlierRelease(one));
+  const isUnknown = (name: string): boolean =>
+    !hasQuorum ||
+    silent.some(({ id }) =>
+      queries.tasks(name).some((one) => one.nodeId === id && one.desired === 'running'),
+    );
   const applications = names.map((name) => ({
     name,
     running: (services.get(name) ?? []).reduce((sum, one) => sum + one.runningReplicas, 0),
     desired: (services.get(name) ?? []).reduce((sum, one) => sum + one.desiredReplicas, 0),
+    ready: (services.get(name) ?? []).reduce((sum, one) => sum + one.readyReplicas, 0),
+    ...(isUnknown(name) ? { isUnknown: true } : {}),
     urls: (routed.get(name) ?? [])
       .flatMap((one) => one.routes.map((route) => urlOf(route, ports ?? {})))
       .sort(),

@@ -5,32 +5,66 @@ import { plainLine } from './plain-text.ts';
 import { formatTable } from './table.ts';
 
 /** A table of the applications, and a paragraph for each problem. */
-export function statusText({ applications, problems }: ClusterStatus, nowMs: number): string {
-  const rows = applications.map(({ name, running, desired, urls, isInMaintenance }) => {
-    const count = problems.filter((one) => one.projectName === name).length;
-    const notes = [
-      ...(isInMaintenance === true ? ['maintenance'] : []),
-      ...(count > 0 ? [counted(count, 'problem')] : []),
-    ];
-    const state = notes.join(', ') || (desired === 0 ? 'idle' : running < desired ? 'starting' : 'ok');
+export function statusText({ applications, problems, nodes }: ClusterStatus, nowMs: number): string {
+  const rows = applications.map((application) => {
+    const { name, running, desired, urls } = application;
+    const own = problems.filter((one) => one.projectName === name);
     const sites = urls.filter((url) => !urls.some((above) => url.startsWith(`${above}/`)));
-    return [name, state, `${running}/${desired}`, sites.join(', ')];
+    return [name, stateOf(application, own), `${running}/${desired}`, sites.join(', ')];
   });
   const table = formatTable(['APPLICATION', 'STATE', 'CONTAINERS', 'URLS'], rows).replace(/ +$/gm, '');
+  const isDown = (hostname: string): boolean =>
+    problems.some((one) => one.kind === 'node-down' && one.subject.name === hostname);
+  const silent = nodes.flatMap(({ hostname, usage }) =>
+    usage === null && !isDown(hostname) ? hostname : [],
+  );
   return [
     rows.length === 0 ? 'No applications.\n' : table,
-    ...(problems.length === 0 ? ['No problems.\n'] : problems.map((one) => problemText(one, nowMs))),
+    ...(problems.length === 0 ? ['No problems.\n'] : problemTexts(problems, nowMs)),
+    ...(silent.length === 0
+      ? []
+      : [
+          `${plainLine(`Unknown: the disk and memory of ${silent.join(', ')}, for lack of an answer.`)}\n`,
+        ]),
   ].join('\n');
 }
 
-export function problemText(problem: ClusterProblem, nowMs: number): string {
-  const { severity, sinceMs, fix } = problem;
-  const span = humanDuration(Math.max(0, nowMs - sinceMs) / 1000).toLowerCase();
-  return [
-    `${severity === 'critical' ? '✘' : '!'} ${subjectText(problem)} (${severity}, for ${span})`,
-    `    ${causeText(problem)}`,
-    `    fix: ${fix}`,
-  ]
-    .map((line) => `${plainLine(line)}\n`)
-    .join('');
+/** A problem counts as one with those that follow from it. */
+function stateOf(
+  {
+    running,
+    desired,
+    ready = running,
+    isInMaintenance,
+    isUnknown,
+  }: ClusterStatus['applications'][number],
+  problems: readonly ClusterProblem[],
+): string {
+  const ids = new Set<string | undefined>(problems.map((one) => one.id));
+  const count = problems.filter((one) => !ids.has(one.causedBy)).length;
+  const notes = [
+    ...(isInMaintenance === true ? ['maintenance'] : []),
+    ...(count > 0 ? [counted(count, 'problem')] : []),
+  ];
+  if (notes.length > 0) return notes.join(', ');
+  if (isUnknown === true) return 'unknown';
+  return desired === 0 ? 'idle' : ready < desired ? 'starting' : 'ok';
+}
+
+/** A paragraph for each. A problem does not repeat the fix of its cause. */
+export function problemTexts(problems: readonly ClusterProblem[], nowMs: number): string[] {
+  const byId = new Map<string | undefined, ClusterProblem>(problems.map((one) => [one.id, one]));
+  return problems.map((problem) => {
+    const { severity, sinceMs, fix } = problem;
+    const cause = byId.get(problem.causedBy);
+    const span = humanDuration(Math.max(0, nowMs - sinceMs) / 1000).toLowerCase();
+    return [
+      `${severity === 'critical' ? '✘' : '!'} ${subjectText(problem)} (${severity}, for ${span})`,
+      `    ${causeText(problem)}`,
+      ...(fix === cause?.fix ? [] : [`    fix: ${fix}`]),
+      ...(cause === undefined ? [] : [`    follows from the problem of ${subjectText(cause)}`]),
+    ]
+      .map((line) => `${plainLine(line)}\n`)
+      .join('');
+  });
 }

@@ -3,6 +3,7 @@ import { withoutLogins } from '../../base/shown-url.ts';
 import { previewRecords } from '../../model/git-previews.ts';
 import { recordOf } from '../state/records.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
+import { withCauses } from './causes.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { closedListeners, lostNodes, silentNetworks, takenPorts, wrongClocks } from './nodes.ts';
 import { failingReceivers } from './receivers.ts';
@@ -78,7 +79,9 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
     return [id, problem];
   };
   const byId = new Map(finders.flatMap((find) => Array.from(find(facts), problemOf)));
-  return [...byId.values()].sort((a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id));
+  return withCauses(facts.view, [...byId.values()]).sort(
+    (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
+  );
 }
 
 function rankOf({ severity, causedBy, projectName }: ClusterProblem): number {

@@ -28,7 +28,7 @@ export function* fillingDisks(facts: Facts): Iterable<Finding> {
       fix:
         diskUser === undefined
           ? `on ${node.hostname}, \`sudo du -x ${isOfInodes ? '--inodes' : '-h'} -d 3 / | sort -h | tail\` shows ` +
-            'the largest directories; if they are those of images, `flotilla image prune` frees some'
+            'the largest directories; if they hold images, run `flotilla image prune`'
           : diskFix(facts.view, { nodeId: node.id, user: diskUser, amount }),
     };
   }

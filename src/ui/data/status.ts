@@ -101,14 +101,23 @@ export function applicationsOf(
   const listed = new Map(applications.map((one) => [one.name, one]));
   return [...new Set([...servicesOf.keys(), ...listed.keys()])].sort(compareText).map((name) => {
     const own = servicesOf.get(name) ?? [];
-    const { urls = [], isInMaintenance } = listed.get(name) ?? {};
+    const {
+      urls = [],
+      isInMaintenance,
+      isUnknown,
+      desired = 0,
+      ready = desired,
+    } = listed.get(name) ?? {};
     const maintenance = isInMaintenance === true ? [status('warn', 'Maintenance')] : [];
     const worst =
       worstOf([
         ...maintenance,
         ...own.map((one) => one.status),
         ...(byProject.get(name) ?? []).map(problemStatus),
+        ...(isUnknown === true ? [status('warn', 'Unknown')] : []),
       ]) ?? status('idle', 'No services');
+    if (worst.tone === 'good' && ready < desired)
+      return { name, services: own, urls, status: status('busy', 'Starting') };
     const label = { bad: 'Failing', good: 'Running' }[worst.tone as string] ?? worst.label;
     const isStopped = worst.tone === 'idle' && own.some((one) => one.desired === 'stopped');
     return { name, services: own, urls, status: status(worst.tone, isStopped ? 'Stopped' : label) };

@@ -59,6 +59,11 @@ export function ProblemCards(props: {
   );
 }
 
+/** `why` tells of a kill for memory, but not what to do about it. */
+function isExplainedByWhy({ subject, kind }: ClusterProblem): boolean {
+  return subject.type === 'service' && kind !== 'out-of-memory';
+}
+
 function ProblemCard(props: {
   readonly first: ClusterProblem;
   readonly more: readonly ClusterProblem[];
@@ -98,11 +103,17 @@ function ProblemCard(props: {
       </div>
       {[first, ...more].map(
         (one) =>
-          (one.subject.type !== 'service' || service === undefined) && (
+          (!isExplainedByWhy(one) || service === undefined) && (
             <p key={one.id}>
               {withCode(sentence(hideSecrets(causeText(one))))}
               <br />
-              <span className="muted">Fix: {withCode(inPageWords(one.fix))}</span>
+              <span className="muted">
+                {more.includes(one) && one.fix === first.fix && !isExplainedByWhy(first) ? (
+                  'It has the same fix.'
+                ) : (
+                  <>Fix: {withCode(inPageWords(one.fix))}</>
+                )}
+              </span>
             </p>
           ),
       )}

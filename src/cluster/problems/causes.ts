@@ -1,0 +1,101 @@
+import type { ProblemKind } from '../../model/problems/kinds.ts';
+import type { ClusterProblem } from '../../model/problems/problem.ts';
+import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
+
+/** The problems of a service that can follow from something else. */
+const symptoms: readonly string[] = [
+  'route-failing',
+  'crash-loop',
+  'unhealthy',
+  'exited',
+] satisfies ProblemKind[];
+/** The problems of a node that make its containers fail, once they are critical. */
+const ofNodes: readonly string[] = ['disk-filling', 'network-silent'] satisfies ProblemKind[];
+/** The problems of a service that make its requests and its dependents fail. */
+const ofServices: readonly string[] = [
+  'crash-loop',
+  'unhealthy',
+  'exited',
+  'out-of-memory',
+  'not-started',
+  'waits-for-node',
+] satisfies ProblemKind[];
+
+/** A failure that begins this long after another one has a reason of its own, and needs a message of its own. */
+const apartMsMax = 10 * 60_000;
+
+/**
+ * Ties the failures of services to the problem that they follow from, and gives them its fix. A cause that makes
+ * visitors fail is critical.
+ */
+export function withCauses(view: View, problems: readonly ClusterProblem[]): ClusterProblem[] {
+  const causes = new Map<string, ClusterProblem>();
+  const leadsTo = (from: ClusterProblem | undefined, id: string): boolean =>
+    from !== undefined && (from.id === id || leadsTo(causes.get(from.id), id));
+  const byProject = Map.groupBy(problems, (one) => one.projectName);
+  const nodeProblems = problems.filter(
+    (one) => one.severity === 'critical' && ofNodes.includes(one.kind),
+  );
+  for (const problem of problems) {
+    if (
+      problem.causedBy !== undefined ||
+      problem.projectName === null ||
+      !symptoms.includes(problem.kind)
+    )
+      continue;
+    const related = [...nodeProblems, ...(byProject.get(problem.projectName) ?? [])];
+    const cause = candidatesOf(view, problem, related).find(
+      (one) => problem.sinceMs - one.sinceMs < apartMsMax && !leadsTo(one, problem.id),
+    );
+    if (cause !== undefined) causes.set(problem.id, cause);
+  }
+  const felt = new Set(
+    problems.flatMap(({ id, kind, severity }) =>
+      kind === 'route-failing' && severity === 'critical' ? (causes.get(id)?.id ?? []) : [],
+    ),
+  );
+  const fixOf = (problem: ClusterProblem): string => {
+    const cause = causes.get(problem.id);
+    if (cause === undefined) return problem.fix;
+    // The fix of a node can name what belongs to other applications.
+    return cause.projectName === null
+      ? `correct the problem of node ${cause.subject.name} first`
+      : fixOf(cause);
+  };
+  return problems.map((problem) => {
+    const cause = causes.get(problem.id);
+    return {
+      ...problem,
+      ...(felt.has(problem.id) ? { severity: 'critical' } : {}),
+      ...(cause === undefined ? {} : { causedBy: cause.id, fix: fixOf(problem) }),
+    };
+  });
+}
+
+/** The likeliest first: the service's own containers, its dependencies, their nodes, and its other routes. */
+function candidatesOf(
+  view: View,
+  { projectName, serviceName, kind }: ClusterProblem,
+  problems: readonly ClusterProblem[],
+): ClusterProblem[] {
+  const services = servicesOfProject(view, projectName ?? '');
+  const own = services.find((one) => one.name === serviceName);
+  if (own === undefined) return [];
+  const needed = [own, ...services.filter((one) => Object.hasOwn(own.spec.depends_on ?? {}, one.name))];
+  const hostnames = needed
+    .flatMap((one) => tasksOfService(view, one.id))
+    .map((task) => get(view, 'node', task.nodeId ?? '')?.hostname);
+  const isOfRoute = kind === 'route-failing';
+  return [
+    ...needed.flatMap(({ name }) =>
+      problems.filter(
+        (one) =>
+          one.serviceName === name &&
+          ofServices.includes(one.kind) &&
+          (isOfRoute || one.severity === 'critical'),
+      ),
+    ),
+    ...problems.filter((one) => one.projectName === null && hostnames.includes(one.subject.name)),
+    ...problems.filter((one) => isOfRoute && one.kind === kind && one.serviceName === serviceName),
+  ];
+}
