@@ -1,6 +1,7 @@
 import {
   flag,
   integer,
+  integerFrom,
   listOf,
   named,
   nullable,
@@ -11,6 +12,7 @@ import {
 } from '../base/shape.ts';
 import { nodeReportShape, nodeUsageShape } from '../model/problems/node-report.ts';
 import { problemShape } from '../model/problems/problem.ts';
+import { silenceDaysMax, silenceShape } from '../model/problems/silences.ts';
 import { message, operation } from './operation.ts';
 
 export type ClusterStatus = ValueOf<typeof clusterStatus>;
@@ -34,6 +36,7 @@ const clusterStatus = named(
     ),
     problems: listOf(problemShape),
     nodes: listOf(object({ id: text, hostname: text, usage: nullable(nodeUsageShape) })),
+    silences: optional(listOf(silenceShape)),
   }),
 );
 
@@ -45,6 +48,31 @@ export const getStatus = operation({
   summary: 'List the applications and the problems of the cluster, or those of one application',
   parameters: { project: optional(text) },
   response: message(clusterStatus),
+});
+
+const silenceBody = message(object({ durationMs: integerFrom(0, silenceDaysMax * 86_400_000) }));
+
+export const silenceApplication = operation({
+  method: 'PUT',
+  path: '/v1/projects/{project}/silence',
+  permission: 'change',
+  runsOn: 'leader',
+  summary:
+    'Send no notifications about the problems of an application for a time. A duration of 0 ends that',
+  parameters: { project: text },
+  body: silenceBody,
+  response: message(silenceShape),
+});
+
+export const silenceNode = operation({
+  method: 'PUT',
+  path: '/v1/nodes/{node}/silence',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary: 'Send no notifications about the problems of a node for a time. A duration of 0 ends that',
+  parameters: { node: text },
+  body: silenceBody,
+  response: message(silenceShape),
 });
 
 export const getNodeReport = operation({

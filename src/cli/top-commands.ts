@@ -115,6 +115,10 @@ export const commands: Subcommands = {
     summary: 'Manage where notifications about problems go',
     load: async () => (await import('./commands/notify.ts')).notifyCommand,
   },
+  silence: {
+    summary: 'Send no notifications about an application or a node for a time',
+    load: async () => (await import('./commands/silence.ts')).silenceCommand,
+  },
   why: {
     summary: 'Explain what a service waits for, and why it was restarted or replaced',
     load: async () => (await import('./commands/why.ts')).whyCommand,

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { decideOutbox } from '../../src/cluster/notifications/decide.ts';
 import { sightingsAfter } from '../../src/cluster/notifications/sightings.ts';
+import { applyChanges } from '../../src/cluster/state/apply.ts';
+import { putRecord } from '../../src/cluster/state/records.ts';
 import { emptyView } from '../../src/cluster/state/view.ts';
+import { previewRecords } from '../../src/model/git-previews.ts';
 import { emptyOutbox } from '../../src/model/problems/notifications.ts';
 import { fc } from '../property.ts';
 
@@ -19,14 +22,19 @@ const problem = (fields = {}) => ({
 });
 
 /** A round every five seconds. Out: the notices that were sent, with their seconds. */
-function sent(seconds: number, problemsAt: (second: number) => object[], settings = {}) {
+function sent(
+  seconds: number,
+  problemsAt: (second: number) => object[],
+  settings = {},
+  view = emptyView(),
+) {
   const receiver = { type: 'webhook', projects: [], severity: 'warning', ...settings };
   let [outbox, sightings] = [emptyOutbox, new Map()];
   const notices = [];
   for (let second = 0; second <= seconds; second += 5) {
     const [problems, nowMs] = [problemsAt(second), second * 1000];
     sightings = sightingsAfter(sightings, problems, nowMs);
-    const round = { view: emptyView(), problems, nowMs, watchedMs: nowMs, sightings };
+    const round = { view, problems, nowMs, watchedMs: nowMs, sightings };
     const { messages, ...rest } = decideOutbox(round, { name: 'ops', receiver, outbox, id: 'm' });
     notices.push(...messages.flatMap((one) => one.notices.map((notice) => ({ second, ...notice }))));
     outbox = { ...rest, messages: [] };
@@ -77,6 +85,20 @@ test('failing requests are reported sooner, also if their cause is found late', 
   expect(brief(sent(60, () => [route]))).toEqual(['20 problem route']);
   const problemsAt = (second) => (second < 15 ? [route] : [problem(), { ...route, causedBy: 'disk' }]);
   expect(brief(sent(60, problemsAt))).toEqual(['20 problem disk']);
+});
+
+test('nobody is told what was caused on purpose, but what follows from it', () => {
+  const problems = [problem({ isPlanned: true }), problem({ id: 'db', causedBy: 'disk' })];
+  expect(brief(sent(60, () => problems))).toEqual(['30 problem db']);
+});
+
+test('only a receiver that names a preview is told about it', () => {
+  const preview = { id: '1', branch: 'b', label: 'b', host: 'b.test', createdMs: 0, isRemoving: false };
+  const changes = [putRecord(previewRecords, 'shop-pr-1', preview)];
+  const { view } = applyChanges(emptyView(), { ...emptyView(), revision: 1, changes });
+  const toldTo = (projects) =>
+    sent(60, () => [problem({ projectName: 'shop-pr-1' })], { projects }, view);
+  expect([[], ['shop'], ['shop-pr-1']].map((one) => toldTo(one).length)).toEqual([0, 0, 1]);
 });
 
 test("a node's problems don't count as resolved because it is down", () => {

@@ -23,11 +23,20 @@ vi.mock('../../src/actions/notifications/actions.ts', async () => {
 vi.mock('../../src/actions/problems/actions.ts', async (real) => {
   const { managerAction } = await import('../../src/actions/action.ts');
   const { describeStatus } = await import('../../src/actions/problems/status.ts');
-  const { getStatus } = await import('../../src/api/status.ts');
+  const { getStatus, silenceApplication, silenceNode } = await import('../../src/api/status.ts');
   const status = managerAction(getStatus, (context, { project }, { nodeId }) =>
     describeStatus(context, { project, nodeId }),
   );
-  return { problemActions: [...(await real()).problemActions, status] };
+  const { silence } = await import('../../src/actions/problems/silences.ts');
+  const silences = [
+    managerAction(silenceApplication, (context, { project: name, body }) =>
+      silence(context, { type: 'application', name, ...body }),
+    ),
+    managerAction(silenceNode, (context, { node: name, body }) =>
+      silence(context, { type: 'node', name, ...body }),
+    ),
+  ];
+  return { problemActions: [...(await real()).problemActions, status, ...silences] };
 });
 vi.setConfig({ testTimeout: 240_000 });
 
@@ -133,6 +142,39 @@ test('a lost node with fifty services is one message', async () => {
   expect(messages('app')).toMatchObject([{ notices: { length: 20 }, omitted: 30 }]);
   await world.pass(60_000);
   expect([messages().length, messages('app').length]).toEqual([1, 1]);
+});
+
+test('a silenced node and what waits for it stay in status, and are reported when the silence ends', async () => {
+  const { world, machines, write, release, run, attempt, lines } = await watched('worker');
+  release(1);
+  const onWorker = { placement: { constraints: ['node.hostname==n2'] } };
+  write({ db: { image: 'web:latest', volumes: ['/data'], deploy: onWorker } });
+  await run(deploy);
+  expect(await attempt('silence n2 5m')).toContain('no such application: n2');
+  expect(await attempt('silence --node n2 soon')).toContain('takes a duration');
+  expect(await run('silence --node n2 5m')).toContain('The node n2 is silenced for 5 minutes.');
+  machines[1].cutPower();
+  await world.pass(240_000);
+  expect(lines()).toEqual([]);
+  expect(await attempt('status')).toMatch(
+    /node n2 .*, silenced\)[^]*app_db .*, silenced\)[^]*n2 is silenced/,
+  );
+  await world.pass(70_000);
+  expect(lines()).toEqual(['problem node-down']);
+  expect(await attempt('status')).not.toContain('silenced');
+});
+
+test('a silence of an application can be ended early', async () => {
+  const { world, write, release, run, attempt, lines } = await watched();
+  release(1, 'web', 'crashes');
+  write({ web: { image: 'web:latest' } });
+  await attempt(deploy);
+  await run('silence app 1h');
+  await world.pass(90_000);
+  expect(lines()).toEqual([]);
+  expect(await run('silence app off')).toContain('is not silenced');
+  await world.pass(10_000);
+  expect(lines()).toEqual(['problem crash-loop']);
 });
 
 test('a service whose dependency is on a lost node is part of the message about that node', async () => {

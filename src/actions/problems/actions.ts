@@ -1,4 +1,4 @@
-import { getNodeReport, getStatus } from '../../api/status.ts';
+import { getNodeReport, getStatus, silenceApplication, silenceNode } from '../../api/status.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import { largestUsers } from './largest-users.ts';
 
@@ -6,6 +6,12 @@ import { largestUsers } from './largest-users.ts';
 export const problemActions: readonly Action[] = [
   managerAction(getStatus, async (context, { project }, { nodeId }) =>
     (await import('./status.ts')).describeStatus(context, { project, nodeId }),
+  ),
+  managerAction(silenceApplication, async (context, { project: name, body }) =>
+    (await import('./silences.ts')).silence(context, { type: 'application', name, ...body }),
+  ),
+  managerAction(silenceNode, async (context, { node: name, body }) =>
+    (await import('./silences.ts')).silence(context, { type: 'node', name, ...body }),
   ),
   action(getNodeReport, async (context) => {
     const { vitals, net, manager, clock } = context;

@@ -3,6 +3,7 @@ import { AppError } from '../../base/app-error.ts';
 import { urlOf } from '../../model/ingress/routes.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
 import { problemsOfProject } from '../../model/problems/problem.ts';
+import { silenceRecords } from '../../model/problems/silences.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { ManagerContext } from '../context.ts';
 import { countedServices } from '../projects/counted-services.ts';
@@ -13,7 +14,7 @@ export async function describeStatus(
   context: ManagerContext,
   { project, nodeId }: { readonly project: string | undefined; readonly nodeId: string },
 ): Promise<ClusterStatus> {
-  const { queries } = context;
+  const { queries, clock } = context;
   const { problems, reports, proxies } = await survey(context);
   const names = queries
     .all('project')
@@ -56,8 +57,16 @@ export async function describeStatus(
     ...(routed.get(name)?.[0]?.maintenance === undefined ? {} : { isInMaintenance: true }),
   }));
   const urls = applications[0]?.urls ?? [];
+  const silences = queries
+    .records(silenceRecords)
+    .map((one) => one.value)
+    .filter(
+      ({ type, name, untilMs }) =>
+        untilMs > clock.nowMs() && (type === 'node' || (project ?? name) === name),
+    );
   return {
     applications,
+    ...(silences.length === 0 ? {} : { silences }),
     problems: project === undefined ? problems : problemsOfProject(problems, { name: project, urls }),
     nodes: queries
       .all('node')

@@ -5,7 +5,8 @@ import { plainLine } from './plain-text.ts';
 import { formatTable } from './table.ts';
 
 /** A table of the applications, and a paragraph for each problem. */
-export function statusText({ applications, problems, nodes }: ClusterStatus, nowMs: number): string {
+export function statusText(status: ClusterStatus, nowMs: number): string {
+  const { applications, problems, nodes, silences = [] } = status;
   const rows = applications.map((application) => {
     const { name, running, desired, urls } = application;
     const own = problems.filter((one) => one.projectName === name);
@@ -18,14 +19,18 @@ export function statusText({ applications, problems, nodes }: ClusterStatus, now
   const silent = nodes.flatMap(({ hostname, usage }) =>
     usage === null && !isDown(hostname) ? hostname : [],
   );
+  const notes = [
+    ...(silent.length === 0
+      ? []
+      : [`Unknown: the disk and memory of ${silent.join(', ')}, for lack of an answer.`]),
+    ...silences.map(
+      (one) => `The ${one.type} ${one.name} is silenced for ${spanOf(one.untilMs - nowMs)}.`,
+    ),
+  ];
   return [
     rows.length === 0 ? 'No applications.\n' : table,
     ...(problems.length === 0 ? ['No problems.\n'] : problemTexts(problems, nowMs)),
-    ...(silent.length === 0
-      ? []
-      : [
-          `${plainLine(`Unknown: the disk and memory of ${silent.join(', ')}, for lack of an answer.`)}\n`,
-        ]),
+    ...(notes.length === 0 ? [] : [notes.map((line) => `${plainLine(line)}\n`).join('')]),
   ].join('\n');
 }
 
@@ -57,9 +62,10 @@ export function problemTexts(problems: readonly ClusterProblem[], nowMs: number)
   return problems.map((problem) => {
     const { severity, sinceMs, fix } = problem;
     const cause = byId.get(problem.causedBy);
-    const span = humanDuration(Math.max(0, nowMs - sinceMs) / 1000).toLowerCase();
+    const mark = severity === 'critical' ? '✘' : '!';
+    const silenced = problem.silencedUntilMs === undefined ? '' : ', silenced';
     return [
-      `${severity === 'critical' ? '✘' : '!'} ${subjectText(problem)} (${severity}, for ${span})`,
+      `${mark} ${subjectText(problem)} (${severity}, for ${spanOf(nowMs - sinceMs)}${silenced})`,
       `    ${causeText(problem)}`,
       ...(fix === cause?.fix ? [] : [`    fix: ${fix}`]),
       ...(cause === undefined ? [] : [`    follows from the problem of ${subjectText(cause)}`]),
@@ -67,4 +73,8 @@ export function problemTexts(problems: readonly ClusterProblem[], nowMs: number)
       .map((line) => `${plainLine(line)}\n`)
       .join('');
   });
+}
+
+export function spanOf(ms: number): string {
+  return humanDuration(Math.max(0, ms) / 1000).toLowerCase();
 }

@@ -1,3 +1,4 @@
+import { previewRecords } from '../../model/git-previews.ts';
 import {
   failureIdOf,
   type Notice,
@@ -5,6 +6,7 @@ import {
   type Receiver,
 } from '../../model/problems/notifications.ts';
 import { type ClusterProblem, subjectText } from '../../model/problems/problem.ts';
+import { recordOf } from '../state/records.ts';
 import type { View } from '../state/view.ts';
 import { routedServices } from '../view/ingress.ts';
 import { decideReleases } from './releases.ts';
@@ -77,8 +79,10 @@ export function decideOutbox(
 }
 
 function isWanted(view: View, { projects, severity }: Receiver, problem: ClusterProblem): boolean {
+  if (problem.isPlanned === true || problem.silencedUntilMs !== undefined) return false;
+  // Only a receiver that names a preview is told about it.
   const isOwn =
-    projects.length === 0 ||
+    (projects.length === 0 && recordOf(view, previewRecords, problem.projectName ?? '') === null) ||
     projects.includes(problem.projectName ?? '') ||
     (problem.kind === 'proxy-failed' &&
       routedServices(view).some((one) => projects.includes(one.projectName)));

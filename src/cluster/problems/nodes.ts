@@ -29,11 +29,12 @@ export function* lostNodes({ view }: Facts): Iterable<Finding> {
     const state =
       status === 'down' ? 'is down: the managers have lost contact with it' : 'has not connected yet';
     // A drained worker is usually switched off on purpose.
-    const isExpected = status === 'unknown' || (availability === 'drain' && role === 'worker');
+    const isPlanned = availability === 'drain' && role === 'worker';
     yield {
       kind: 'node-down',
       key: 'contact',
-      severity: isExpected ? 'warning' : 'critical',
+      severity: isPlanned || status === 'unknown' ? 'warning' : 'critical',
+      ...(isPlanned ? { isPlanned } : {}),
       title: status === 'down' ? 'Down' : 'Not connected',
       subject: nodeSubject(node),
       sinceMs: node.lastContactMs ?? node.updatedMs,

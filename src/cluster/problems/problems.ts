@@ -19,6 +19,7 @@ import {
 } from './runs.ts';
 import { failedReleases, failedUpdates, failingServices } from './services.ts';
 import { fillingDisks, lowMemories } from './shortages.ts';
+import { withSilences } from './silenced.ts';
 import { oldStandbyCopies } from './standby.ts';
 import { lostQuorum, silentManagers, storeAlarms } from './store.ts';
 
@@ -79,7 +80,7 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
     return [id, problem];
   };
   const byId = new Map(finders.flatMap((find) => Array.from(find(facts), problemOf)));
-  return withCauses(facts.view, [...byId.values()]).sort(
+  return withSilences(facts, withCauses(facts.view, [...byId.values()])).sort(
     (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
   );
 }

@@ -193,6 +193,7 @@ export function* pausedRepositories({ view }: Facts): Iterable<Finding> {
       kind: 'git-paused',
       severity: 'warning',
       title: 'Pushes paused',
+      isPlanned: true,
       subject: { type: 'repository', name: projectName },
       projectName,
       sinceMs,

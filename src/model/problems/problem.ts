@@ -1,4 +1,5 @@
 import {
+  flag,
   named,
   nullable,
   number,
@@ -17,7 +18,8 @@ export type ClusterProblem = ValueOf<typeof problemShape>;
 export const problemShape = named(
   'Problem',
   'Something that is wrong now. `id` stays the same while it lasts. `cause` and `fix` have only names and figures; ' +
-    '`detail` can quote other programs. `causedBy`: the ID of the problem that this one follows from. Later versions ' +
+    '`detail` can quote other programs. `causedBy`: the ID of the problem that this one follows from. No receiver is ' +
+    'told about it if somebody has caused it on purpose (`isPlanned`), or until `silencedUntilMs`. Later versions ' +
     'may have further kinds, and further types of subjects.',
   object({
     id: text,
@@ -33,6 +35,8 @@ export const problemShape = named(
     detail: optional(text),
     fix: text,
     causedBy: optional(text),
+    isPlanned: optional(flag),
+    silencedUntilMs: optional(number),
   }),
 );
 

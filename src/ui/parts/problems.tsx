@@ -80,6 +80,7 @@ function ProblemCard(props: {
       <div className="card-head">
         <h3>{path === undefined ? title : <Link href={path}>{title}</Link>}</h3>
         <Badge status={status} />
+        {first.silencedUntilMs !== undefined && <Badge status={{ tone: 'idle', label: 'Silenced' }} />}
         <span className="muted">
           began <Ago timeMs={first.sinceMs} />
         </span>

@@ -1,4 +1,4 @@
-import { getStatus } from '../../../api/status.ts';
+import { getStatus, silenceApplication } from '../../../api/status.ts';
 import type { ClusterProblem } from '../../../model/problems/problem.ts';
 import { ofProject, type Rule } from '../rule.ts';
 import type { Scope } from '../scope.ts';
@@ -9,8 +9,12 @@ export const statusRules: readonly Rule[] = [
       ...status,
       applications: status.applications.filter((one) => scope.has(one.name)),
       problems: status.problems.flatMap((one) => shown(one, scope)),
+      ...(status.silences && {
+        silences: status.silences.filter((one) => one.type === 'node' || scope.has(one.name)),
+      }),
     }),
   }),
+  ofProject(silenceApplication),
 ];
 
 /** A detail can quote the value of a variable, or name what belongs to others. */
