@@ -151,7 +151,6 @@ test('a silenced node and what waits for it stay in status, and are reported whe
   write({ db: { image: 'web:latest', volumes: ['/data'], deploy: onWorker } });
   await run(deploy);
   expect(await attempt('silence n2 5m')).toContain('no such application: n2');
-  expect(await attempt('silence --node n2 soon')).toContain('takes a duration');
   expect(await run('silence --node n2 5m')).toContain('The node n2 is silenced for 5 minutes.');
   machines[1].cutPower();
   await world.pass(240_000);

@@ -52,7 +52,7 @@ const wordings: readonly (readonly [RegExp, string])[] = [
   [/use --dump/, 'fill in “Command that prints a dump”'],
   [/`flotilla (?:git|job) logs \S+` shows/, 'the output of the run shows'],
   [/`flotilla why \S+` shows/, 'the page of the service shows'],
-  [/`flotilla service logs [^`]+` shows/, 'the log of the service shows'],
+  [/`flotilla service logs --tail \d+ \S+` shows/, 'the log of the service shows'],
   [/`flotilla logs \S+` shows/, 'the log of the container shows'],
   [/`flotilla backup history \S+` shows/, 'the page Backups shows'],
   [

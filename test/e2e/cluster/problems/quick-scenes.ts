@@ -276,6 +276,8 @@ const lostMajority: Scene = {
 export const quickScenes: Readonly<Record<string, readonly Scene[]>> = {
   'faults of applications and machines': [
     brokenApplication,
+    // No route can be deployed once the port of a proxy is taken.
+    failingRequests,
     takenPorts,
     missingAddress,
     failedUpdates,
@@ -284,8 +286,6 @@ export const quickScenes: Readonly<Record<string, readonly Scene[]>> = {
     silentServers,
     vanishedRepository,
     sickMachine,
-    // Remedies run from last to first, and this one takes a while to show.
-    failingRequests,
   ],
   'a lost node': [lostNode],
   'a lost quorum': [lostMajority],
