@@ -328,6 +328,13 @@ describe('a failed start by the restart policy', () => {
     expect(one.told.at(-1)).toMatchObject({ state: 'running', error: null, restarts: 2 });
   });
 
+  test('still reports its failed run when it runs again', async () => {
+    const one = await running('always');
+    await one.end();
+    await one.wait();
+    expect(one.told.at(-1)).toMatchObject({ state: 'running', lastFailure: { exitCode: 1 } });
+  });
+
   test('is no longer counted after a start by a command', async () => {
     const one = await running('always');
     await one.end();

@@ -212,7 +212,11 @@ async function checkBooks(
     () => rows('select count(*) from orders where not is_shipped'),
     ([count]) => count === '0',
   );
-  await flotilla('status');
+  // The errors of the bad version are a problem for some seconds more.
+  await eventually(
+    () => flotilla('status').catch(String),
+    (text) => text.includes('No problems'),
+  );
   return others.length === 0 && lost.length === 0;
 }
 
