@@ -101,6 +101,12 @@ test('only a receiver that names a preview is told about it', () => {
   expect([[], ['shop'], ['shop-pr-1']].map((one) => toldTo(one).length)).toEqual([0, 0, 1]);
 });
 
+test('another kind is reported if it begins anew, but not if a lasting problem turns into it', () => {
+  const turning = (sinceMs) => (second) => [problem(second < 60 ? {} : { kind: 'other', sinceMs })];
+  expect(brief(sent(100, turning(0)))).toEqual(['30 problem disk']);
+  expect(brief(sent(100, turning(60_000)))).toEqual(['30 problem disk', '60 problem disk']);
+});
+
 test("a node's problems don't count as resolved because it is down", () => {
   const problemsAt = (second: number) => [
     problem(second <= 60 ? {} : { id: 'down', kind: 'node-down' }),

@@ -100,10 +100,12 @@ function begunProblems(
   const openNotice = (id: string | undefined): Notice | undefined =>
     told.get(id)?.endedMs === undefined ? told.get(id)?.notice : undefined;
   const ids = new Set<string | undefined>(wanted.map((one) => one.id));
-  const news = wanted.filter(({ id, severity, causedBy }) => {
+  const news = wanted.filter(({ id, kind, severity, sinceMs, causedBy }) => {
     if (ids.has(causedBy) || openNotice(causedBy) !== undefined) return false;
     const known = openNotice(id);
-    return known === undefined || (known.severity === 'warning' && severity === 'critical');
+    if (known === undefined || (known.severity === 'warning' && severity === 'critical')) return true;
+    // The end of a flapping problem is reported late, and another fault may have begun by then.
+    return kind !== known.kind && sinceMs > known.sinceMs + holdMs;
   });
   const effects = Map.groupBy(wanted, (one) => one.causedBy);
   const effectsOf = (id: string): ClusterProblem[] =>
