@@ -83,7 +83,7 @@ const parts = (readList(dist) ?? []).filter((one) => one.startsWith('chunks/'));
 test.for([
   ['the manager', 'createManager'],
   ['the list of problems', 'findProblems'],
-  ['notifications', 'leadNotifications'],
+  ['notifications', 'dueDeliveries'],
   ['nodemailer', 'createTransport'],
   ['the store', 'openStore'],
   ['the store in etcd', 'openEtcdStore'],

@@ -1,4 +1,3 @@
-import type { IncomingMessage } from 'node:http';
 import { AppError, isAppError, messageOf } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import { isFinal, isTemporaryStatus, retryAfterMs } from '../../base/failure.ts';
@@ -94,7 +93,7 @@ async function request(
       ...(basic === '' ? {} : { authorization: `Basic ${basic}` }),
     },
     signal,
-    read: readRefusal,
+    reasonBytesMax,
   });
   const { ok, status } = response;
   if (ok) return;
@@ -109,22 +108,6 @@ async function request(
     isTemporary,
     retryAfterMs: isTemporary ? retryAfterMs(response.headers.get('retry-after'), clock.nowMs()) : 0,
   });
-}
-
-/** The beginning of the body of a refusal. The status alone decides, even if the body breaks off or never ends. */
-async function readRefusal(response: IncomingMessage): Promise<Buffer<ArrayBuffer>> {
-  let body = Buffer.alloc(0);
-  try {
-    if ((response.statusCode ?? 0) >= 400)
-      for await (const chunk of response) {
-        body = Buffer.concat([body, chunk]);
-        if (body.length >= reasonBytesMax) break;
-      }
-  } catch {
-    // The reason is what has arrived so far.
-  }
-  response.destroy();
-  return body;
 }
 
 /** Slack answers with a word, Discord with `message` in JSON, and ntfy with `error`. A web page explains nothing. */

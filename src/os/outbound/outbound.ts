@@ -6,9 +6,6 @@ import type { Secret } from '../../base/secret.ts';
 import { trustSystemAuthorities } from '../registry-certificates.ts';
 import { proxyFor, type ProxySettings } from './proxy-rules.ts';
 
-/** Reads as much of a body as the caller needs. */
-type ReadBody = (response: IncomingMessage) => Promise<Buffer<ArrayBuffer>>;
-
 /** Connects through the proxy, if there is one. Without `ca`, it trusts the certificate authorities of this machine. */
 export function httpsAgent(proxy: Secret | null, roots: { readonly ca?: string } = {}): HttpsAgent {
   if (roots.ca === undefined) trustSystemAuthorities();
@@ -19,11 +16,14 @@ function agentOptionsOf(proxy: Secret | null): { proxyEnv?: Record<string, strin
   return proxy === null ? {} : { proxyEnv: { http_proxy: proxy.reveal(), https_proxy: proxy.reveal() } };
 }
 
-/** Like `fetch`, with the daemon's proxies and this machine's certificate authorities. It follows no redirects. */
+/**
+ * Like `fetch`, with the daemon's proxies and this machine's certificate authorities. It follows no redirects.
+ * With `reasonBytesMax`, it only reads the beginning of a body, and only that of a refusal.
+ */
 export async function fetchOutside(
   proxies: ProxySettings,
   url: string,
-  { read = buffer, ...init }: RequestInit & { readonly read?: ReadBody } = {},
+  { reasonBytesMax, ...init }: RequestInit & { readonly reasonBytesMax?: number } = {},
 ): Promise<Response> {
   const given = new Request(url, init);
   const proxy = proxyFor(new URL(url), proxies);
@@ -40,7 +40,9 @@ export async function fetchOutside(
   const [response] = (await once(request.on('error', () => undefined).end(body), 'response')) as [
     IncomingMessage,
   ];
-  const content = await read(response);
+  const content = await (reasonBytesMax === undefined
+    ? buffer(response)
+    : readReason(response, reasonBytesMax));
   const headers = Object.entries(response.headersDistinct).flatMap(([name, values = []]) =>
     values.map((value): [string, string] => [name, value]),
   );
@@ -48,4 +50,20 @@ export async function fetchOutside(
     status: response.statusCode ?? 502,
     headers,
   });
+}
+
+/** The status alone decides, even if the body breaks off or never ends. */
+async function readReason(response: IncomingMessage, bytesMax: number): Promise<Buffer<ArrayBuffer>> {
+  let body = Buffer.alloc(0);
+  try {
+    if ((response.statusCode ?? 0) >= 400)
+      for await (const chunk of response) {
+        body = Buffer.concat([body, chunk]);
+        if (body.length >= bytesMax) break;
+      }
+  } catch {
+    // The reason is what has arrived so far.
+  }
+  response.destroy();
+  return body;
 }
