@@ -1,15 +1,34 @@
 import { setTimeout } from 'node:timers/promises';
 import { AppError } from '../base/app-error.ts';
+import { leaveOnAbort } from '../base/shared-work.ts';
 import { isOpen, type Run, runText } from '../model/schedules/schedules.ts';
+import { type CliContext, ExitWith } from './context.ts';
 
 const pauseMs = { first: 100, max: 2_000 };
 
-/** Waits for the end of a run. `what`: `job report`. Errors: CLUSTER_RUN_FAILED, unless it succeeds. */
-export async function awaitRun(
-  { id }: Run,
-  read: () => Promise<readonly Run[] | undefined>,
-  what: string,
-): Promise<Run> {
+type AwaitedRun = {
+  readonly run: Run;
+  readonly read: () => Promise<readonly Run[] | undefined>;
+  /** `job report` */
+  readonly what: string;
+};
+
+/** Waits for the end of a run. Ctrl-C only ends the wait. Errors: CLUSTER_RUN_FAILED, unless the run succeeds. */
+export async function awaitRun(context: CliContext, awaited: AwaitedRun): Promise<Run> {
+  const interrupted = new AbortController();
+  const unsubscribe = context.onInterrupt(() => interrupted.abort(new ExitWith(130)));
+  try {
+    return await leaveOnAbort(endOf(awaited), interrupted.signal);
+  } catch (error) {
+    if (interrupted.signal.aborted)
+      await context.err.write(`interrupted; ${awaited.what} continues in the background\n`);
+    throw error;
+  } finally {
+    unsubscribe();
+  }
+}
+
+async function endOf({ run: { id }, read, what }: AwaitedRun): Promise<Run> {
   for (let ms = pauseMs.first; ; ms = Math.min(pauseMs.max, ms * 1.5)) {
     await setTimeout(ms);
     const run = (await read())?.find((one) => one.id === id);

@@ -82,7 +82,7 @@ async function runNow({ args: [name = ''], options }: Parsed, context: CliContex
   if (options['detach'] === true) return;
   const read = async (): Promise<ListedJob['runs'] | undefined> =>
     (await client.call(listJobs, { project })).find((one) => one.name === job.name)?.runs;
-  await awaitRun(started, read, `job ${nameOf(job)}`);
+  await awaitRun(context, { run: started, read, what: `job ${nameOf(job)}` });
 }
 
 function nameOf({ projectName, name }: ListedJob): string {

@@ -166,7 +166,8 @@ async function runHistory({ args: [name = ''], options }: Parsed, context: CliCo
 
 async function runNow({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {
   const queued: Run = await (await context.daemon()).call(runBackupSchedule, { name });
-  const { message = '' } = await awaitRun(queued, () => runsOf(context, name), `backup ${name}`);
+  const read = (): ReturnType<typeof runsOf> => runsOf(context, name);
+  const { message = '' } = await awaitRun(context, { run: queued, read, what: `backup ${name}` });
   await context.out.write(`${plainText(message)}\n`);
 }
 
