@@ -127,7 +127,12 @@ describe('containers', () => {
 
   test('`why` does not refer to itself', () => {
     const [problem] = problemsOf(withTask(deployed(), { health: 'unhealthy' }));
-    expect(withoutWhy(problem).fix).toBe('correct what is shown above, and deploy again');
+    expect(withoutWhy(problem).fix).toMatch(/^correct what is shown above, and deploy again;/);
+  });
+
+  test('the fix for an unhealthy container names a restart, which a deployment would not make', () => {
+    const [{ fix }] = problemsOf(withTask(deployed(), { health: 'unhealthy' }));
+    expect(fix).toContain('if it only hangs: `flotilla compose -p shop restart web`');
   });
 
   test('a problem keeps its ID and its beginning when its kind changes', () => {

@@ -62,6 +62,11 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
   const correction = isContainer
     ? `correct what \`flotilla logs ${name}\` shows`
     : whyHint(view, service);
+  // A deployment of the same files replaces no container.
+  const restart = isContainer
+    ? `restart ${name}`
+    : `compose -p ${service.projectName} restart ${service.name}`;
+  const orRestart = first.kind === 'unhealthy' ? `; if it only hangs: \`flotilla ${restart}\`` : '';
   return {
     ...failure,
     ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
@@ -75,7 +80,7 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
       lostNode === undefined
         ? isOfMemory === true
           ? memoryFix(service)
-          : correction
+          : correction + orRestart
         : `start ${lostNode.hostname} again; ${lossAdvice(view, lostNode, service.projectName)}`,
   };
 }
