@@ -11,6 +11,7 @@ import type { Caller } from '../caller.ts';
 import { confined } from '../projects/deploy.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
+import { warnOfLoss } from '../volume-data/loss-warning.ts';
 import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 import { warn } from './steps.ts';
@@ -40,6 +41,7 @@ export async function chooseBackup(
     );
   const text = snapshotText(found.snapshot);
   for (const one of found.warnings) warn(command, one);
+  if (id === undefined) warnOfLoss(command, { kind: 'application', name: from });
   const saved = await readManifest(archive, found.snapshot);
   // NOTE: only snapshots of this application are read, whatever the manifest says.
   const own = all.filter((one) => factOf(one, 'set') === saved.id);

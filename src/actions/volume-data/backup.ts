@@ -17,6 +17,7 @@ import { askRestic } from './ask-restic.ts';
 import { type Command, holding, install, never, restarted, stopFor } from './command.ts';
 import { backupFailure } from './container-command.ts';
 import { coveredPaths } from './covered-paths.ts';
+import { warnOfLoss } from './loss-warning.ts';
 import { asSaved, noteBackup, noteRestored, type Pausing, saveWithPause, whileHeld } from './pause.ts';
 import { takeStep } from './steps.ts';
 
@@ -169,6 +170,7 @@ export async function restore(
 ): Promise<void> {
   const { context, holds, report } = command;
   checkInput(given);
+  if (given.snapshot === undefined) warnOfLoss(command, { kind: 'volume', name: from });
   const isKnown = context.queries
     .all('volume')
     .some((one) => one.name === name && one.desired === 'present');

@@ -40,12 +40,14 @@ export async function forgetOld(
   measured(engine).set(schedule, all);
   const backups = Array.from(all, ([id, parts]) => ({ id, parts }));
   const { expired, kept, losses } = decideRetention(backups, { keep, newestId });
-  for (const [reason, ids] of kept)
-    repository.warn(
-      `kept ${counted(ids.length, 'older snapshot')}, because ${reason} ` +
-        '(once that data is not needed: ' +
-        `restic -r REPOSITORY forget --prune ${ids.map((id) => id.slice(0, 8)).join(' ')})`,
-    );
+  for (const [reason, ids] of kept) {
+    const shortIds = ids.map((id) => id.slice(0, 8)).join(' ');
+    // A command to paste must not remove the only backups of lost data.
+    const advice = losses.some((one) => ids.includes(one.backup))
+      ? `the newest one has far less data, so keep ${shortIds} unless that data was deleted on purpose`
+      : `once that data is not needed: restic -r REPOSITORY forget --prune ${shortIds}`;
+    repository.warn(`kept ${counted(ids.length, 'older snapshot')}, because ${reason} (${advice})`);
+  }
   await forget(repository, expired, { isPruned });
   return { expired, losses: losses.map((one) => ({ ...one, backup: one.backup.slice(0, 8) })) };
 }

@@ -1,5 +1,5 @@
 import { humanDuration } from '../../base/units.ts';
-import { lossRecords, type SuspectedLoss } from '../../model/backups/records.ts';
+import { lossRecords, openLossOf, type SuspectedLoss } from '../../model/backups/records.ts';
 import { isFinished, lastTried, pauseRecords, runRecords, stateText } from '../../model/git.ts';
 import {
   type BackupPlan,
@@ -108,8 +108,7 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
 }
 
 function shrunkBackup({ view }: Facts, name: string, source: BackupPlan['source']): Failure | null {
-  const record = recordOf(view, lossRecords, name)?.value;
-  const loss = record?.losses.find((one) => !record.accepted.includes(one.backup));
+  const loss = openLossOf(recordOf(view, lossRecords, name)?.value);
   if (loss === undefined) return null;
   return {
     kind: 'backup-shrunk',

@@ -75,3 +75,10 @@ export const lossRecords = collection(
   'backup-losses',
   object({ losses: listOf(suspectedLoss), accepted: listOf(text) }),
 );
+
+/** The newest loss that nobody has accepted. */
+export function openLossOf(
+  record: ValueOf<typeof lossRecords.shape> | undefined,
+): SuspectedLoss | undefined {
+  return record?.losses.find((one) => !record.accepted.includes(one.backup));
+}

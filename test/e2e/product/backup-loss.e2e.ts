@@ -33,9 +33,20 @@ test('an emptied small volume keeps its backups, and is a problem until a fix is
   for (const name of ['whole', 'single']) await ok('backup run', name);
   await expect(ok('backup accept-loss single')).rejects.toThrow('has found no loss');
   await ok('exec wiki-app-1 rm /db/f');
-  for (const name of ['whole', 'single']) expect(await ok('backup run', name)).toContain('kept 1 older');
+  for (const name of ['whole', 'single'])
+    expect(await ok('backup run', name)).toMatch(
+      /kept 1 older.*unless that data was deleted on purpose/,
+    );
   await untilProblems('single', 'whole');
   const [single, whole] = (await problems()).map(({ fix }) => fix.match(/(?<=`flotilla )[^`]+/g));
+  // A restore of the newest backup names the one that has the data.
+  for (const [restore, [fix]] of [
+    ['volume restore wiki_db', single],
+    ['compose -p wiki restore', whole],
+  ])
+    expect((await world.ok(restore.split(' '))).stderr).toContain(
+      `(to restore that one: ${/--snapshot \w+/.exec(fix)?.[0]})`,
+    );
   await ok(single[2]);
   await ok('backup run single');
   await untilProblems('whole');
