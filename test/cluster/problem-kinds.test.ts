@@ -13,5 +13,6 @@ test('each kind of problem has a scene that causes it for real', () => {
 
 test('the manual lists exactly the kinds of problems', () => {
   const page = readFileSync(new URL('../../docs/status.md', import.meta.url), 'utf8');
-  expect(new Set(page.match(/(?<=^\| `)[a-z-]+(?=` \|)/gm))).toEqual(new Set(problemKinds));
+  const section = page.split(/^## /m).find((one) => one.startsWith('Kinds of problems')) ?? '';
+  expect(new Set(section.match(/(?<=^\| `)[a-z-]+(?=` \|)/gm))).toEqual(new Set(problemKinds));
 });
