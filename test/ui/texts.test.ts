@@ -63,6 +63,15 @@ test.for([
   ['flotilla store status', 'flotilla store status'],
 ])('the hint %j reads %j', ([hint, shown]) => expect(inPageWords(hint)).toBe(shown));
 
+test.for([
+  'to leave the data as it is: flotilla compose -p shop restore --give-up',
+  'to get the data back, run `flotilla compose -p shop restore --snapshot 47e02a4c`',
+  'flotilla service rollback shop_web',
+  'flotilla git update shop --test-egress',
+])('the hint %j stays, because no control does the same', (hint) =>
+  expect(inPageWords(hint)).toBe(hint),
+);
+
 test('pasted variables are read like a .env file', () => {
   const text = `\ufeff# Ours\r\nexport A="it's"\r\nB=\${A}! # why\nC='pa$word'\nD=\${E:-none}`;
   expect(pastedVariables('Variables', text)).toEqual({ A: "it's", B: "it's!", C: 'pa$word', D: 'none' });

@@ -71,13 +71,11 @@ const wordings: readonly (readonly [RegExp, string])[] = [
   [command('backup resume'), 'press “Resume” on the page Backups'],
   [command('git sync'), 'press “Deploy again” in the tab Repository'],
   [command('git resume'), 'press “Resume” in the tab Repository'],
-  [command('git update'), '“Settings” in the tab Repository'],
   [command('git (?:logs|runs)'), 'see “Output” in the tab Repository'],
   [/store its variables: flotilla env set .*/, 'press “Paste a .env file” in the tab Variables'],
   [command('env set'), 'set it in the tab Variables'],
   [command('compose(?: -p \\S+)? rollback (\\d+)'), 'roll back to revision $1 in the tab History'],
   [command('compose(?: -p \\S+)? rollback'), 'press “Roll back” in the tab History'],
-  [command('service rollback'), 'press “Roll back” in the tab History'],
   [/run `flotilla compose up(?: --build)?` again/, 'deploy again'],
   [command('ingress renew'), 'press “Renew” on the page Routes'],
   [
@@ -95,12 +93,10 @@ const wordings: readonly (readonly [RegExp, string])[] = [
   [command('node ls'), 'see the page Cluster'],
 ];
 
-/** A command in backquotes, or at the end of a hint, with its arguments. */
+/** A command in backquotes, or at the end of a hint, with its arguments. No control does what a flag asks for. */
 function command(words: string): RegExp {
-  return new RegExp(
-    `(?:run )?(?:\`flotilla ${words}\\b[^\`]*\`|flotilla ${words}\\b(?: [^\\s;,\`]+){0,2}$)`,
-    'g',
-  );
+  const [name, argument] = [`flotilla (?:${words})`, '(?: (?!--)[^\\s;,`]+)'];
+  return new RegExp(`(?:run )?(?:\`${name}${argument}*\`|${name}${argument}{0,2}$)`, 'g');
 }
 
 /** The steps that bring back the data of a lost node. */
