@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { instanceOf } from '../../../src/membership/identity.ts';
 import { type KernelNames, kernelNames } from '../../../src/net/link-names.ts';
+import { hasEnded, readStat } from '../../../src/os/process-handle.ts';
 import { daemonLogs } from '../../daemon-logs.ts';
 import { allPids, readOfProcess, signalIfThere } from '../../processes.ts';
 import { type Ran, runProcess, type RunOptions } from '../../run-process.ts';
@@ -271,15 +272,12 @@ function parentOf(pid: number): number {
   return Number(/^\d+ \(.*\) \S (\d+) /s.exec(readOfProcess(pid, 'stat'))?.[1] ?? -1);
 }
 
+/** Until its last thread has ended, a killed daemon accepts connections that it never answers. */
 async function killAndWait(pid: number): Promise<void> {
-  if (!signalIfThere(pid, 'SIGKILL')) return;
-  for (let tries = 0; tries < 500 && isAlive(pid); tries += 1)
+  const stat = readStat(pid);
+  if (stat === null || !signalIfThere(pid, 'SIGKILL')) return;
+  for (let tries = 0; tries < 500 && !hasEnded({ pid, ...stat }); tries += 1)
     await new Promise((resolve) => setTimeout(resolve, 10));
-}
-
-/** A zombie counts as exited, because its parent is not ours. */
-function isAlive(pid: number): boolean {
-  return /^\d+ \(.*\) [^ZX] /s.test(readOfProcess(pid, 'stat'));
 }
 
 function pidOf(file: string): number | null {
