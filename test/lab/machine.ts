@@ -188,7 +188,11 @@ export class Machine {
 
   /** Sends a signal to its daemon: SIGKILL, or SIGSTOP and SIGCONT to suspend it. */
   signalDaemon(signal: NodeJS.Signals): void {
-    this.shell(`kill -${signal.slice(3)} "$(cat ${join(this.dir, 'run', 'daemon.pid')})"`);
+    // Until its last thread has ended, a killed daemon accepts connections that it never answers.
+    const wait =
+      'for _ in $(seq 500); do ls /proc/$pid/task/*/fd/0 >/dev/null 2>&1 || break; sleep 0.01; done';
+    const kill = `pid=$(cat ${join(this.dir, 'run', 'daemon.pid')}) && kill -${signal.slice(3)} "$pid"`;
+    this.shell(signal === 'SIGKILL' ? `${kill} && ${wait}` : kill);
   }
 
   /** Sets its clock ahead of this host's, or back. Time intervals stay right, as on a real machine. */
