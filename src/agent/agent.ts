@@ -396,7 +396,10 @@ export class Agent {
 
   #followWithUnnamed(received: FollowedObjects): void {
     const { sections: _, ...objects } = received;
-    const all = withUnnamed(objects, this.#objects, (taskId) => this.#isHere(taskId));
+    const all = withUnnamed(objects, this.#objects, {
+      isHere: (taskId) => this.#isHere(taskId),
+      containers: this.#options.engine.containers,
+    });
     this.#follow(all === objects ? received : { ...objects, ...all });
   }
 

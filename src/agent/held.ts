@@ -64,10 +64,17 @@ function isSame(a: Authority, b: Authority): boolean {
 export function withUnnamed(
   assignment: NodeObjects,
   before: NodeObjects,
-  isHere: (taskId: string) => boolean,
+  node: { readonly isHere: (taskId: string) => boolean; readonly containers: Pick<Containers, 'get'> },
 ): NodeObjects {
   const named = new Set(assignment.tasks.map((one) => one.task.id));
-  const unnamed = before.tasks.filter((one) => !named.has(one.task.id) && isHere(one.task.id));
+  // A task that has only fetched its image has nothing to keep, and no manager would ever adopt or remove it.
+  const endedIfEmpty = (one: AssignedTask): AssignedTask =>
+    one.task.desired === 'fetched' && node.containers.get(one.task.containerId) === null
+      ? { ...one, task: { ...one.task, desired: 'removed' } }
+      : one;
+  const unnamed = before.tasks
+    .filter((one) => !named.has(one.task.id) && node.isHere(one.task.id))
+    .map(endedIfEmpty);
   if (unnamed.length === 0) return assignment;
   const networkIds = new Set(
     unnamed.flatMap((one) => one.task.attachments.map((attachment) => attachment.networkId)),

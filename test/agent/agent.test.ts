@@ -190,6 +190,16 @@ test('a task that the manager has forgotten takes its network along when it is g
   await expect.poll(() => [states(), one.net.state().networks]).toEqual([{}, []]);
 });
 
+test('a task that only fetches its image is forgotten if the manager has forgotten it', async () => {
+  one.world.up(deployment({ web: service() }));
+  const objects = assignmentOf(one.world.view, node.nodeId);
+  const tasks = objects.tasks.map((each) => ({ ...each, task: { ...each.task, desired: 'fetched' } }));
+  await one.send({ ...objects, tasks });
+  expect(one.objects().tasks).toHaveLength(1);
+  await one.send(noObjects);
+  await expect.poll(() => one.objects()).toMatchObject({ tasks: [], networks: [] });
+});
+
 test('a new agent adopts running containers, and removes namespaces without a container', async () => {
   one.world.up(deployment({ web: service() }));
   await one.settle();

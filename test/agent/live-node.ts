@@ -22,6 +22,8 @@ export type LiveNode = {
   readonly engine: FakeEngine;
   readonly net: FakeNet;
   readonly world: World;
+  /** The assignment that the agent applies now. */
+  readonly objects: () => Agent['objects'];
   /** Sends an assignment, and waits until the agent has done what it can. */
   readonly send: (
     objects: NodeObjects,
@@ -110,6 +112,7 @@ export async function startLiveNode(): Promise<LiveNode> {
       for (const callback of due) callback();
       await quiet();
     },
+    objects: () => running.agent.objects,
     close: async () => {
       await running.agent.close();
       rmSync(folder, { recursive: true, force: true });
