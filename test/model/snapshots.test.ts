@@ -21,6 +21,19 @@ const snapshots = (...rows: string[]) =>
     };
   });
 
+test('an empty snapshot is not offered as the former data', () => {
+  const [full, emptyVolume, emptyBackup, newest] = snapshots('full A 1', 'b A 2', 'c A 2', 'd A 3');
+  const all = [
+    full,
+    { ...emptyVolume, sizeBytes: 0 },
+    { ...emptyBackup, sizeBytes: 900, tags: [...emptyBackup.tags, 'size=0'] },
+    newest,
+  ];
+  expect(chooseSnapshot(all, { installation: 'A', nowMs }).warnings).toEqual([
+    expect.stringContaining('--snapshot full'),
+  ]);
+});
+
 test('a schedule only counts what its installation has made', () => {
   const all = snapshots('old', 'a A 1', 'b A 2', 'c B 2', 'd A.7 2');
   expect(ofSchedule(all, { schedule: 'data', installation: 'A' })).toEqual([all[1], all[2]]);

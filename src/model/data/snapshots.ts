@@ -2,7 +2,12 @@ import type { ClusterObject } from '../objects.ts';
 
 /** Whose a restic snapshot is, and which one a restore takes. */
 
-type Tagged = { readonly id: string; readonly time: string; readonly tags: readonly string[] };
+type Tagged = {
+  readonly id: string;
+  readonly time: string;
+  readonly tags: readonly string[];
+  readonly sizeBytes?: number | undefined;
+};
 
 /** What the tags `KEY=VALUE` of a snapshot say. Snapshots of 0.2.0 have no installation and no origin. */
 export type SnapshotFacts = {
@@ -124,6 +129,7 @@ export function chooseSnapshot<T extends Tagged>(
   const former = all.findLast(
     (one) =>
       isRelated(one, maker) &&
+      !isEmpty(one) &&
       factOf(one, 'origin') !== factOf(snapshot, 'origin') &&
       all.indexOf(one) < all.indexOf(snapshot),
   );
@@ -133,6 +139,11 @@ export function chooseSnapshot<T extends Tagged>(
         `If the data has been empty or wrong since then, you may want the older snapshot ${offer(former)}`,
     );
   return { snapshot, warnings };
+}
+
+/** The tag of a manifest has the size of its whole backup. Older versions of restic don't list sizes. */
+function isEmpty(snapshot: Tagged): boolean {
+  return Number(factOf(snapshot, 'size') ?? snapshot.sizeBytes) === 0;
 }
 
 /** The snapshots that this installation has made for a schedule. */
