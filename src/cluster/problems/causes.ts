@@ -54,12 +54,12 @@ export function withCauses(view: View, problems: readonly ClusterProblem[]): Clu
       kind === 'route-failing' && severity === 'critical' ? (causes.get(id)?.id ?? []) : [],
     ),
   );
-  const fixOf = (problem: ClusterProblem): string => {
+  const fixOf = (problem: ClusterProblem): Pick<ClusterProblem, 'fix' | 'actions'> => {
     const cause = causes.get(problem.id);
-    if (cause === undefined) return problem.fix;
+    if (cause === undefined) return { fix: problem.fix, actions: problem.actions };
     // The fix of a node can name what belongs to other applications.
     return cause.projectName === null
-      ? `correct the problem of node ${cause.subject.name} first`
+      ? { fix: `correct the problem of node ${cause.subject.name} first`, actions: undefined }
       : fixOf(cause);
   };
   return problems.map((problem) => {
@@ -67,7 +67,7 @@ export function withCauses(view: View, problems: readonly ClusterProblem[]): Clu
     return {
       ...problem,
       ...(felt.has(problem.id) ? { severity: 'critical' } : {}),
-      ...(cause === undefined ? {} : { causedBy: cause.id, fix: fixOf(problem) }),
+      ...(cause === undefined ? {} : { causedBy: cause.id, ...fixOf(problem) }),
     };
   });
 }

@@ -1,4 +1,5 @@
 import type { CertificateStatus } from '../../model/ingress/certificate.ts';
+import type { Fix } from '../../model/problems/fix.ts';
 import type { ProblemKind } from '../../model/problems/kinds.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
@@ -35,8 +36,12 @@ export type Facts = Now & {
 };
 
 /** A problem as a finder yields it. Without `sinceMs`, it counts from when it was first noticed. */
-export type Finding = Omit<ClusterProblem, 'id' | 'sinceMs' | 'projectName' | 'detail' | 'causedBy'> & {
+export type Finding = Omit<
+  ClusterProblem,
+  'id' | 'sinceMs' | 'projectName' | 'detail' | 'causedBy' | 'fix' | 'actions'
+> & {
   readonly kind: ProblemKind;
+  readonly fix: string | Fix;
   /**
    * Identifies it among the problems of its subject; by default, its kind. Kinds that turn into each
    * other share one.

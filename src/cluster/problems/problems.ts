@@ -1,6 +1,7 @@
 import { compareText } from '../../base/compare-text.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
 import { previewRecords } from '../../model/git-previews.ts';
+import { fixOf } from '../../model/problems/fix.ts';
 import { recordOf } from '../state/records.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { withCauses } from './causes.ts';
@@ -65,9 +66,12 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
   const problemOf = (finding: Finding): [string, ClusterProblem] => {
     const { key: _, projectName = null, sinceMs = facts.nowMs, detail, causedBy, ...rest } = finding;
     const id = idOf(finding);
+    const { text: fix, actions } = fixOf(finding.fix);
     const problem = {
       id,
       ...rest,
+      fix,
+      ...(actions.length === 0 ? {} : { actions }),
       // A broken branch is no reason to wake anybody.
       ...(recordOf(facts.view, previewRecords, projectName ?? '') === null
         ? {}

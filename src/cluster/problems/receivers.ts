@@ -1,3 +1,5 @@
+import { testReceiver } from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
 import { outboxRecords } from '../../model/problems/notifications.ts';
 import { recordsOf } from '../state/records.ts';
 import type { Facts, Finding } from './finding.ts';
@@ -10,9 +12,8 @@ export function* failingReceivers({ view }: Facts): Iterable<Finding> {
       severity: 'warning',
       subject: { type: 'receiver', name },
     } as const;
-    const fix =
-      `check it with \`flotilla notify test ${name}\`, ` +
-      `or replace it with \`flotilla notify add ${name} URL\``;
+    const test = testReceiver(name);
+    const fix = advice`check it with \`${test}\`, or replace it with \`flotilla notify add ${name} URL\``;
     if (failure !== undefined)
       yield {
         ...about,
@@ -33,7 +34,7 @@ export function* failingReceivers({ view }: Facts): Iterable<Finding> {
         sinceMs,
         cause: `the mail server of ${name} rejects ${address}, which therefore gets no messages`,
         detail: message,
-        fix: `add ${name} again without that address, or repair the mailbox and run \`flotilla notify test ${name}\``,
+        fix: advice`add ${name} again without that address, or repair the mailbox and run \`${test}\``,
       };
   }
 }

@@ -2,7 +2,8 @@ import { humanDuration } from '../../base/units.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { AssignedRoute } from '../../model/ingress/ingress.ts';
-import { renewCommand } from '../../model/ingress/certificate-text.ts';
+import { renewCertificate, restartService } from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
 import { certificateNeeds } from '../certificates/needs.ts';
 import { isLeaving } from '../decide/facts.ts';
 import { holdOn } from '../decide/locations/holds.ts';
@@ -10,7 +11,7 @@ import { get, tasksOfService, type View } from '../state/view.ts';
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { mergedSlots, type RequestFailure, requestFailureOf } from './request-failures.ts';
-import { aboutService, failureOfService, whyHint } from './services.ts';
+import { aboutService, failureOfService, orRestart, whyHint } from './services.ts';
 
 /** Pulling an image and passing the first health check may take this long. */
 const startMsMax = 5 * 60_000;
@@ -71,6 +72,7 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
       const { title, cause } = symptomTexts[symptom];
       const { name } = aboutService(view, service).subject;
       const culprits = culpritsText(view, route, new Set(seen?.flatMap((one) => one.failingTaskIds)));
+      const correction = `correct what \`flotilla service logs --tail 50 ${name}\` shows`;
       yield {
         kind: 'route-failing',
         key: 'route-dead',
@@ -82,7 +84,10 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
         serviceName: service.name,
         sinceMs: nowMs - ageMs,
         cause: `${failed} of the last ${requests} requests to ${name} ${cause}${culprits}`,
-        fix: `correct what \`flotilla service logs --tail 50 ${name}\` shows`,
+        fix:
+          symptom === 'unanswered'
+            ? orRestart(correction, restartService(service.projectName, service.name))
+            : correction,
       };
     }
   }
@@ -149,7 +154,7 @@ export function* badCertificates({ view, certificates, nowMs }: Facts): Iterable
           ? `the certificate of ${host} expires in ${left}, and has not been renewed`
           : `${host} has no valid certificate`,
       detail: problem?.message,
-      fix: problem?.hint ?? `\`${renewCommand(host)}\``,
+      fix: problem?.hint ?? advice`\`${renewCertificate(host)}\``,
     };
   }
 }

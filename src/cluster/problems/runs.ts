@@ -2,6 +2,15 @@ import { humanDuration } from '../../base/units.ts';
 import { lossRecords, openLossOf, type SuspectedLoss } from '../../model/backups/records.ts';
 import { isFinished, lastTried, pauseRecords, runRecords, stateText } from '../../model/git.ts';
 import {
+  acceptBackupLoss,
+  cancelJobRun,
+  deployBranch,
+  resumeBackups,
+  resumePushes,
+  runBackup,
+} from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
+import {
   type BackupPlan,
   type BackupRecord,
   backupRecords,
@@ -64,7 +73,7 @@ function hungRun(name: string, { timeMs, container }: Run, nowMs: number): Failu
     title: 'Job hangs',
     sinceMs: timeMs,
     cause: `a run of ${name} has not ended after ${span}, so its next runs can't start`,
-    fix: `cancel it with \`flotilla rm -f ${container}\`, and give the job a time limit with \`x-timeout\``,
+    fix: advice`cancel it with \`${cancelJobRun(container ?? '')}\`, and give the job a time limit with \`x-timeout\``,
   };
 }
 
@@ -96,7 +105,7 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
       source.kind === 'volume' ? allOf(view, 'volume').find((one) => one.name === source.name) : null;
     const projectName = source.kind === 'application' ? source.name : (volume?.projectName ?? undefined);
     const about = { subject: { type: 'backup', name }, projectName };
-    const fix = `remove the cause, and try again: \`flotilla backup run ${name}\``;
+    const fix = advice`remove the cause, and try again: \`${runBackup(name)}\``;
     const failure =
       pausedBackup(name, value) ??
       failedRun({ kind: 'backup-failed', title: 'Backup failed', name, runs: value.runs, fix }) ??
@@ -110,13 +119,12 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
 function shrunkBackup({ view }: Facts, name: string, source: BackupPlan['source']): Failure | null {
   const loss = openLossOf(recordOf(view, lossRecords, name)?.value);
   if (loss === undefined) return null;
+  const restore = `${restoreAdvice(source, loss)}, and then run \`${runBackup(name).command}\``;
   return {
     kind: 'backup-shrunk',
     title: 'Data may be lost',
     cause: `${loss.cause} since backup ${loss.backup}, which schedule ${name} therefore keeps`,
-    fix:
-      `to get the data back, ${restoreAdvice(source, loss)}, and then run \`flotilla backup run ${name}\`; ` +
-      `if it was deleted on purpose: \`flotilla backup accept-loss ${name}\``,
+    fix: advice`to get the data back, ${restore}; if it was deleted on purpose: \`${acceptBackupLoss(name)}\``,
   };
 }
 
@@ -139,7 +147,7 @@ function pausedBackup(name: string, { pausedMs }: BackupRecord): Failure | null 
     title: 'Backup paused',
     sinceMs: pausedMs,
     cause: `schedule ${name} has been paused since the store was restored, so it makes no backups`,
-    fix: `once the data is restored: \`flotilla backup resume ${name}\``,
+    fix: advice`once the data is restored: \`${resumeBackups(name)}\``,
   };
 }
 
@@ -157,7 +165,7 @@ function overdueBackup(
     cause:
       `a backup of ${name} was due ` +
       `${humanDuration((nowMs - dueMs) / 1000).toLowerCase()} ago, and has not been made`,
-    fix: `\`flotilla backup history ${name}\` shows why, and \`flotilla backup run ${name}\` makes one now`,
+    fix: advice`\`flotilla backup history ${name}\` shows why, and \`${runBackup(name)}\` makes one now`,
   };
 }
 
@@ -169,6 +177,7 @@ export function* failedGitRuns({ view }: Facts): Iterable<Finding> {
     const isListed = release?.state === 'failed' && release.id === last?.releaseId;
     // The release of the next run ends that problem, and the old failure must not come back as news.
     const isReplaced = last?.releaseId !== undefined && !runs.every(isFinished);
+    const correction = `correct what \`flotilla git logs ${projectName}\` shows`;
     if (last !== undefined && stateText(last) === 'failed' && !isListed && !isReplaced)
       yield {
         kind: 'git-run-failed',
@@ -179,9 +188,7 @@ export function* failedGitRuns({ view }: Facts): Iterable<Finding> {
         sinceMs: last.endedMs,
         cause: `run ${last.number} has failed to deploy ${last.commit?.slice(0, 7) ?? 'the newest commit'}`,
         detail: last.message,
-        fix:
-          `correct what \`flotilla git logs ${projectName}\` shows; ` +
-          `if that needs no push, run \`flotilla git sync ${projectName}\``,
+        fix: advice`${correction}; if that needs no push, run \`${deployBranch(projectName)}\``,
       };
   }
 }
@@ -197,7 +204,7 @@ export function* pausedRepositories({ view }: Facts): Iterable<Finding> {
       projectName,
       sinceMs,
       cause: `the repository of ${projectName} is paused, so pushes are not deployed`,
-      fix: `when the branch can be deployed again: \`flotilla git resume ${projectName}\``,
+      fix: advice`when the branch can be deployed again: \`${resumePushes(projectName)}\``,
     };
 }
 

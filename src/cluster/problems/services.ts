@@ -1,5 +1,7 @@
 import type { NodeObject, ServiceObject } from '../../model/objects.ts';
 import { exitText, isCrashing, oomKilledMsOf } from '../../model/problems/crashing.ts';
+import { restartContainer, restartService } from '../../model/problems/fix-actions.ts';
+import { advice, type Fix, type FixAction } from '../../model/problems/fix.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
@@ -58,15 +60,7 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
     (task, index) => !isBroken(failures[index] ?? null) && task.status.state === 'running',
   );
   const name = tasks[0]?.containerName ?? service.name;
-  const { lostNode, isOfMemory, ...failure } = first;
-  const correction = isContainer
-    ? `correct what \`flotilla logs ${name}\` shows`
-    : whyHint(view, service);
-  // A deployment of the same files replaces no container.
-  const restart = isContainer
-    ? `restart ${name}`
-    : `compose -p ${service.projectName} restart ${service.name}`;
-  const orRestart = first.kind === 'unhealthy' ? `; if it only hangs: \`flotilla ${restart}\`` : '';
+  const { lostNode: _node, isOfMemory: _memory, ...failure } = first;
   return {
     ...failure,
     ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
@@ -76,13 +70,27 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
       more.length === 0
         ? first.cause
         : `${more.length + 1} of ${tasks.length} containers fail; ${first.cause}`,
-    fix:
-      lostNode === undefined
-        ? isOfMemory === true
-          ? memoryFix(service)
-          : correction + orRestart
-        : `start ${lostNode.hostname} again; ${lossAdvice(view, lostNode, service.projectName)}`,
+    fix: fixOfFailure(view, service, { ...first, containerName: name }),
   };
+}
+
+function fixOfFailure(
+  view: View,
+  service: ServiceObject,
+  { kind, lostNode, isOfMemory, containerName }: Failure & { readonly containerName: string },
+): Finding['fix'] {
+  if (lostNode !== undefined)
+    return `start ${lostNode.hostname} again; ${lossAdvice(view, lostNode, service.projectName)}`;
+  if (isOfMemory === true) return memoryFix(service);
+  const [correction, restart] = isStandalone(service.projectName)
+    ? [`correct what \`flotilla logs ${containerName}\` shows`, restartContainer(containerName)]
+    : [whyHint(view, service), restartService(service.projectName, service.name)];
+  return kind === 'unhealthy' ? orRestart(correction, restart) : correction;
+}
+
+/** A program that hangs needs a restart, because a deployment of the same files replaces no container. */
+export function orRestart(correction: string, restart: FixAction): Fix {
+  return advice`${correction}; if it only hangs: \`${restart}\``;
 }
 
 function isBroken(failure: Failure | null): boolean {

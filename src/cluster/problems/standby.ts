@@ -1,3 +1,5 @@
+import { acceptVolumeLoss, promoteCopy } from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
 import { ageMsMax } from '../../model/standby/policy.ts';
 import { ageText } from '../../model/standby/standby.ts';
 import { copyOf, type Standby, standbysOf } from '../decide/standby/groups.ts';
@@ -48,7 +50,7 @@ function waitingCopy({ view }: Facts, standby: Standby): Failure | null {
     cause:
       `volume ${name} is on ${from.hostname}, which is down, ` +
       `and ${copy.node.hostname} has a standby copy${outlook}`,
-    fix: `start ${from.hostname} again; or, to continue without the last writes: \`flotilla volume promote ${name}\``,
+    fix: advice`start ${from.hostname} again; or, to continue without the last writes: \`${promoteCopy(name)}\``,
   };
 }
 
@@ -61,7 +63,7 @@ function onlyCopy({ view }: Facts, standby: Standby): Failure | null {
   const copy = copyOf(view, standby);
   if (copy === null) return null;
   const name = emptied?.[0] ?? volume.name;
-  const promotion = `to continue with the copy: \`flotilla volume promote ${name}\``;
+  const promotion = advice`to continue with the copy: \`${promoteCopy(name)}\``;
   if (volume.nodeId === null)
     return {
       kind: 'standby-waiting',
@@ -76,7 +78,7 @@ function onlyCopy({ view }: Facts, standby: Standby): Failure | null {
     cause:
       `nearly all former data is gone from ${emptied.join(', ')}, so the standby copy on ${copy.node.hostname} ` +
       'stays as it is, and no new copies are made',
-    fix: `${promotion}; if the data was deleted on purpose: \`flotilla volume accept-loss ${name}\``,
+    fix: advice`${promotion}; if the data was deleted on purpose: \`${acceptVolumeLoss(name)}\``,
   };
 }
 

@@ -1,5 +1,6 @@
 import {
   flag,
+  listOf,
   named,
   nullable,
   number,
@@ -9,6 +10,7 @@ import {
   text,
   type ValueOf,
 } from '../../base/shape.ts';
+import { fixActionShape } from './fix.ts';
 
 /** `critical`: something does not work, or data is at risk. `warning`: it works, but not as it should. */
 export type Severity = ValueOf<typeof severityShape>;
@@ -34,6 +36,7 @@ export const problemShape = named(
     cause: text,
     detail: optional(text),
     fix: text,
+    actions: optional(listOf(fixActionShape)),
     causedBy: optional(text),
     isPlanned: optional(flag),
     silencedUntilMs: optional(number),

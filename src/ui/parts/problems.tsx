@@ -3,9 +3,9 @@ import { Link } from 'wouter';
 import { hideSecrets } from '../../base/hide-secrets.ts';
 import { counted } from '../../base/units.ts';
 import { causeText, type ClusterProblem, subjectText } from '../../model/problems/problem.ts';
-import { inPageWords } from '../data/hints.ts';
 import { problemStatus, type Service } from '../data/status.ts';
 import { applicationPath, containerPath, servicePath } from '../paths.ts';
+import { FixButton } from './fix-button.tsx';
 import { Ago, Badge } from './marks.tsx';
 import { sentence, withCode } from './notes.tsx';
 import { Why } from './why.tsx';
@@ -75,6 +75,9 @@ function ProblemCard(props: {
     ? `${service.projectName} / ${service.serviceName}`
     : subjectText(first).replace(/^./, (letter) => letter.toUpperCase());
   const path = service ? servicePath(service) : pathOf(first);
+  const actions = new Map(
+    [first, ...more].flatMap((one) => one.actions ?? []).map((one) => [one.command, one]),
+  );
   return (
     <article className={`card failing ${status.tone}`} aria-label={title.replace(' / ', ' ')}>
       <div className="card-head">
@@ -112,7 +115,7 @@ function ProblemCard(props: {
                 {more.includes(one) && one.fix === first.fix && !isExplainedByWhy(first) ? (
                   'It has the same fix.'
                 ) : (
-                  <>Fix: {withCode(inPageWords(one.fix))}</>
+                  <>Fix: {withCode(one.fix)}</>
                 )}
               </span>
             </p>
@@ -120,6 +123,13 @@ function ProblemCard(props: {
       )}
       {service && [first, ...more].some((one) => one.subject.type === 'service') && (
         <Why service={service} isBrief />
+      )}
+      {actions.size > 0 && (
+        <div className="actions">
+          {[...actions].map(([command, action]) => (
+            <FixButton key={command} action={action} />
+          ))}
+        </div>
       )}
     </article>
   );

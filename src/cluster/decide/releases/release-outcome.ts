@@ -1,3 +1,5 @@
+import { rollBack } from '../../../model/problems/fix-actions.ts';
+import { advice, type Fix } from '../../../model/problems/fix.ts';
 import type { Release, ReleaseFailure } from '../../../model/revisions/release.ts';
 import type { ObjectError } from '../../../model/task-object.ts';
 import { get, servicesOfProject, type View } from '../../state/view.ts';
@@ -30,7 +32,7 @@ export function releaseError(view: View, projectName: string, failure: ReleaseFa
       ...(again === undefined ? [] : [`  with the previous revision, ${again}`]),
       ...evidence,
     ].join('\n'),
-    hint: releaseAdvice(projectName, failure),
+    hint: releaseAdvice(projectName, failure).text,
   };
 }
 
@@ -41,12 +43,12 @@ function outcomeText({ returnedTo, held }: ReleaseFailure, { kind }: GoalVerdict
   return `all services ${kind === 'open' ? 'are returning' : 'have returned'} to revision ${returnedTo}`;
 }
 
-export function releaseAdvice(projectName: string, { returnedTo, held }: ReleaseFailure): string {
+export function releaseAdvice(projectName: string, { returnedTo, held }: ReleaseFailure): Fix {
   const compose = `flotilla compose -p ${projectName}`;
-  if (returnedTo === null) return `${compose} logs`;
+  if (returnedTo === null) return advice`${compose} logs`;
   return Object.keys(held).length === 0
-    ? `to see the output of the failed version: ${compose} logs --previous`
-    : `deploy a correction; or, if the previous version can read the data: ${compose} rollback ${returnedTo}`;
+    ? advice`to see the output of the failed version: ${compose} logs --previous`
+    : advice`deploy a correction; or, if the previous version can read the data: ${rollBack(projectName, returnedTo)}`;
 }
 
 export function releaseOf(view: View, projectName: string): Release | undefined {
