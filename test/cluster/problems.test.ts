@@ -393,13 +393,24 @@ test.for([
   [{ runs: [run('succeeded', 3.1 * hour)] }, 32, []],
   [{ runs: [run('missed', 27 * hour), run('succeeded', 3.1 * hour)] }, 34, ['critical backup-overdue']],
   [{ runs: [run('failed', 3 * hour)] }, 4, ['critical backup-failed']],
+  [{ runs: [run('failed', 3 * hour)], retry: { failures: 1 } }, 4, []],
+  [
+    { runs: [run('failed', 3 * hour), run('failed', hour)], retry: { failures: 1 } },
+    4,
+    ['critical backup-failed'],
+  ],
+  [
+    { runs: Array(4).fill(run('failed', 3 * hour)), retry: { failures: 4 } },
+    4,
+    ['critical backup-failed'],
+  ],
   [{ runs: [], pausedMs: 0 }, 1, ['critical backup-paused']],
 ])(
   'a backup at 3:00 with %j has, at hour %d, the problems %j',
-  ([{ runs, pausedMs }, hours, expected]) => {
+  ([{ runs, pausedMs, retry }, hours, expected]) => {
     const world = new World();
     const plan = { cron: '0 3 * * *', keep: 1, source: { kind: 'store', dir: '/backup' } };
-    world.decide(() => [putRecord(backupRecords, 'state', { plan, markMs: 0, runs, pausedMs })]);
+    world.decide(() => [putRecord(backupRecords, 'state', { plan, markMs: 0, runs, pausedMs, retry })]);
     expect(kinds(world, { nowMs: hours * hour })).toEqual(expected);
   },
 );
@@ -411,11 +422,13 @@ test.for([
   [{ runs: [], pausedMs: 0 }, 1, ['backup-paused']],
 ])(
   'the schedule of an application with %j gives it, at hour %d, the problems %j',
-  ([{ runs, pausedMs }, hours, expected]) => {
+  ([{ runs, pausedMs, retry }, hours, expected]) => {
     const world = new World();
     const source = { kind: 'application', name: 'shop', repository: { RESTIC_PASSWORD: 'hidden' } };
     const plan = { cron: '0 3 * * *', keep: 1, source };
-    world.decide(() => [putRecord(backupRecords, 'nightly', { plan, markMs: 0, runs, pausedMs })]);
+    world.decide(() => [
+      putRecord(backupRecords, 'nightly', { plan, markMs: 0, runs, pausedMs, retry }),
+    ]);
     const problems = problemsOf(world, { nowMs: hours * hour });
     expect(problems).toMatchObject(expected.map((kind) => ({ kind, projectName: 'shop' })));
     expect(JSON.stringify(problems)).not.toContain('hidden');

@@ -14,6 +14,7 @@ import { failingServices } from '../../src/cluster/problems/services.ts';
 import { oldStandbyCopies } from '../../src/cluster/problems/standby.ts';
 import { putRecord, recordsOf, removeRecord } from '../../src/cluster/state/records.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
+import { lockData } from '../../src/manager/data-lock.ts';
 import { Planner } from '../../src/manager/planner.ts';
 import { createQueries } from '../../src/manager/queries.ts';
 import { createRecords } from '../../src/manager/records.ts';
@@ -76,7 +77,14 @@ async function setUp(standby: object = {}, { db = {}, versions = ['0.3.0', '0.3.
     log: silentLog,
   });
   closers.push(schedules.close, () => planner.close());
-  const standbys = await schedules.standbys();
+  const standbys = {
+    ...(await schedules.standbys()),
+    restoring: async (volumes: string[], replace: () => Promise<unknown>) => {
+      using _lock = await lockData({ records, clock }, { operation: 'restore', volumes });
+      await standbys.markOutdated(volumes);
+      await replace();
+    },
+  };
   const promote = (name: string, isAuto = false) =>
     standbys.promoting(name, (_promotion, save) =>
       save({ left: [{ name, createdMs: 1, copyName: `${name}.former` }], holdId: null, isAuto }),

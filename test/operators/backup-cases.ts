@@ -2,6 +2,7 @@ import { backUp, restore } from './backups.ts';
 import { turnOn, untilBack } from './faults.ts';
 import { containersOf, expectRunning } from './interruptions.ts';
 import type { Machine } from './machine.ts';
+import { meetingCases } from './meetings.ts';
 import { deploy, flotilla, type Operator } from './operator.ts';
 import { readyMs } from './oracle.ts';
 import { type Result, runSeed } from './run-seed.ts';
@@ -45,7 +46,8 @@ const cases: Record<string, { readonly hasStandby: boolean; readonly step: Step 
 };
 
 export async function* backupRuns(): AsyncGenerator<Result & { readonly name: string }> {
-  for (const [name, { hasStandby, step }] of Object.entries(cases)) {
+  for (const [name, { hasStandby, step }] of Object.entries({ ...cases, ...meetingCases })) {
+    if (!name.includes(process.env['ONLY_CASE'] ?? '')) continue;
     const db = { storage: 'volume', isOnWorkers: true, hasStandby } as const;
     const settled: Step = (operator) => untilBack(operator, readyMs + 2_000);
     yield {

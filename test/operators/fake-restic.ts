@@ -23,6 +23,7 @@ export const repository = {
   /** The manifests of all backups of applications, also of removed ones. */
   manifests: [] as Manifest[],
   madeCount: 0,
+  uploadMs: 0,
   isFailing: false,
 };
 
@@ -74,6 +75,7 @@ export async function backUp(
       : name === 'dump'
         ? entriesOfDump(text)
         : [];
+  if (repository.uploadMs > 0) await own.clock.sleep(repository.uploadMs, own.signal);
   await work(own, 'uploads a snapshot');
   const id = String((repository.madeCount += 1)).padStart(8, '0');
   const time = new Date(own.clock.nowMs()).toISOString();

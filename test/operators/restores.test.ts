@@ -8,7 +8,7 @@ import { runCommand } from './command.ts';
 const fake = vi.hoisted(() => ({ backup: null, stepError: null, step: null }));
 vi.mock('../../src/actions/app-backups/repository.ts', () => ({ archiveOf: () => ({ variables: {} }) }));
 vi.mock('../../src/actions/app-backups/choose.ts', () => ({
-  chooseBackup: async () => ({ backup: fake.backup, text: '4f2a9c01 of 2020-03-01T02:30:00Z' }),
+  chooseBackup: async () => ({ backup: fake.backup, text: '4f2a9c01', savedMs: Date.UTC(2020, 2) }),
 }));
 vi.mock('../../src/actions/app-backups/backup.ts', async (real) => ({
   ...(await real()),

@@ -19,7 +19,7 @@ export const appBackupActions: readonly Action[] = [
   ),
   managerAction(restoreProject, (context, { project, body }, caller) =>
     conduct(context, caller, async (command) =>
-      (await import('./restore.ts')).restoreApplication(command, { ...body, project }, caller),
+      (await import('./restore-backup.ts')).restoreApplication(command, { ...body, project }, caller),
     ),
   ),
   managerAction(listProjectBackups, async (context, { project, body }, { signal, user }) => {

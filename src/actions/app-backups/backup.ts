@@ -17,12 +17,12 @@ import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import { copyFromAnyNode, imagesOn } from '../images/node-images.ts';
 import type { Node } from '../node.ts';
+import { presentRevisionOf } from '../projects/sources.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import { checkPause } from '../volume-data/backup.ts';
-import { type Command, holding } from '../volume-data/command.ts';
+import { type Command, holding, locked } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup, saveWithPause } from '../volume-data/pause.ts';
-import { exclusively } from './exclusive.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
 import { removeOld } from './retention.ts';
 import { ask, warn } from './steps.ts';
@@ -39,75 +39,87 @@ type Saving = Command & {
   readonly tags: readonly string[];
 };
 
-/** `compose backup` */
-export function backUpApplication(command: Command, wanted: Wanted): Promise<void> {
+const attemptsMax = 3;
+
+/** `compose backup`. Returns the snapshot with its size, as a text. */
+export async function backUpApplication(command: Command, wanted: Wanted): Promise<string> {
+  const { project } = wanted;
+  const revisionId = (): string | undefined => presentRevisionOf(command.context.queries, project)?.id;
+  for (let attempts = 1; ; attempts += 1) {
+    const made = await locked(command, { operation: 'backup', project }, (own) => {
+      const before = revisionId();
+      // A deployment may also end a dump, by replacing its container.
+      return save(own, wanted).catch((error: unknown) =>
+        own.signal.aborted || attempts === attemptsMax || revisionId() === before
+          ? Promise.reject(error)
+          : null,
+      );
+    });
+    if (made !== null) return made;
+    warn(command, `${project} was deployed during the backup, which therefore begins again`);
+  }
+}
+
+async function save(command: Command, wanted: Wanted): Promise<string> {
   const { context, report } = command;
   const { project, series } = wanted;
-  return exclusively(context, { project, purpose: 'backed up' }, async () => {
-    const { archive, data } = await openFor(command, wanted);
-    const id = randomHexId(context.random).slice(0, 16);
-    const tags = tagsOf({ application: project, installation: archive.installation, set: id });
-    const saving = { ...command, archive, wanted, tags };
-    for (const one of data.lacks) warn(command, `the backup lacks ${one}`);
-    const images = await saveImages(saving, data.images);
-    const saved: (readonly [Part, Saved])[] = [];
-    for (const [nodeId, pieces] of Map.groupBy(data.pieces, (one) => one.nodeId))
-      saved.push(...(await saveOn(saving, context.node(nodeId), pieces)));
-    if (context.queries.applicationData(project).revision !== data.revision)
-      throw backupFailure(
-        `${project} was deployed during the backup, so its data may not fit its revision`,
-        'run the command again',
-        { isTemporary: true },
-      );
-    const variables = Object.fromEntries(
-      variableSets.map((set) => [set, variablesOf(context.queries, { project, set })]),
+  const { archive, data } = await openFor(command, wanted);
+  const id = randomHexId(context.random).slice(0, 16);
+  const tags = tagsOf({ application: project, installation: archive.installation, set: id });
+  const saving = { ...command, archive, wanted, tags };
+  for (const one of data.lacks) warn(command, `the backup lacks ${one}`);
+  const images = await saveImages(saving, data.images);
+  const saved: (readonly [Part, Saved])[] = [];
+  for (const [nodeId, pieces] of Map.groupBy(data.pieces, (one) => one.nodeId))
+    saved.push(...(await saveOn(saving, context.node(nodeId), pieces)));
+  if (context.queries.applicationData(project).revision !== data.revision)
+    throw backupFailure(
+      `${project} was deployed during the backup, so its data may not fit its revision`,
+      'run the command again',
+      { isTemporary: true },
     );
-    const parts = saved.map(([part]) => part);
-    const made: Manifest = {
-      version: 1,
-      id,
-      deployment: data.deployment,
-      external: data.external,
-      images,
-      variables,
-      parts,
-    };
-    const sizeBytes = parts.reduce((sum, one) => sum + one.sizeBytes, 0);
-    // With this, a restore can warn that the last backup is of other volumes than those before it.
-    const origins = parts.flatMap((one) => (one.kind === 'volume' ? `${one.name}=${one.origin}` : []));
-    const facts = tagsOf({
-      origin: sha256Hex(origins.sort().join()).slice(0, 12),
-      schedule: series?.name,
-      revision: String(data.revision),
-      size: String(sizeBytes),
-    });
-    const input = [Buffer.from(JSON.stringify(made))];
-    const snapshot = await backUp(archive.repository, { name: manifestTag, input }, [
-      ...tags,
-      ...facts,
-      manifestTag,
-    ]);
-    const details = `as snapshot ${snapshot.id} (${humanSize(sizeBytes)})`;
-    report({
-      kind: 'progress',
-      id: `Application ${project}`,
-      status: 'done',
-      text: 'Backed up',
-      details,
-    });
-    await noteBackup(
-      command,
-      `application/${project}`,
-      saved.map(([, one]) => one),
-    );
-    if (series === undefined) return;
-    await removeOld(command, { archive, series }, snapshot.id).catch((error: unknown) => {
-      if (!isAppError(error)) throw error;
-      throw backupFailure(
-        `the backup was made, but the old ones could not be removed: ${error.message}`,
-      );
-    });
+  const variables = Object.fromEntries(
+    variableSets.map((set) => [set, variablesOf(context.queries, { project, set })]),
+  );
+  const parts = saved.map(([part]) => part);
+  const made: Manifest = {
+    version: 1,
+    id,
+    deployment: data.deployment,
+    external: data.external,
+    images,
+    variables,
+    parts,
+  };
+  const sizeBytes = parts.reduce((sum, one) => sum + one.sizeBytes, 0);
+  // With this, a restore can warn that the last backup is of other volumes than those before it.
+  const origins = parts.flatMap((one) => (one.kind === 'volume' ? `${one.name}=${one.origin}` : []));
+  const facts = tagsOf({
+    origin: sha256Hex(origins.sort().join()).slice(0, 12),
+    schedule: series?.name,
+    revision: String(data.revision),
+    size: String(sizeBytes),
   });
+  const input = [Buffer.from(JSON.stringify(made))];
+  const snapshot = await backUp(archive.repository, { name: manifestTag, input }, [
+    ...tags,
+    ...facts,
+    manifestTag,
+  ]);
+  const text = `${snapshot.id} (${humanSize(sizeBytes)})`;
+  const details = `as snapshot ${text}`;
+  report({ kind: 'progress', id: `Application ${project}`, status: 'done', text: 'Backed up', details });
+  await noteBackup(
+    command,
+    `application/${project}`,
+    saved.map(([, one]) => one),
+  );
+  if (series === undefined) return text;
+  await removeOld(command, { archive, series }, snapshot.id).catch((error: unknown) => {
+    if (!isAppError(error)) throw error;
+    throw backupFailure(`the backup was made, but the old ones could not be removed: ${error.message}`);
+  });
+  return text;
 }
 
 /** Finds what would make the backup fail, before anything is paused. */

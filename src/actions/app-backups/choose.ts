@@ -28,7 +28,7 @@ export async function chooseBackup(
   command: Command,
   archive: Archive,
   { project, from, snapshot: id, caller }: Wanted,
-): Promise<{ readonly backup: Manifest; readonly text: string }> {
+): Promise<{ readonly backup: Manifest; readonly text: string; readonly savedMs: number }> {
   const all = await archive.list();
   const manifests = all.filter(isManifest);
   const nowMs = command.context.clock.nowMs();
@@ -56,7 +56,7 @@ export async function chooseBackup(
   if (project !== from) await confineCopy(command, saved, { project, user: caller.user });
   const { isConfined } = await confined(command.context, backup.deployment, caller);
   if (isConfined === true) confineData(command, backup);
-  return { backup, text };
+  return { backup, text, savedMs: Date.parse(found.snapshot.time) };
 }
 
 async function namesHint({ repository }: Archive): Promise<string> {

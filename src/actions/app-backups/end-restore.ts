@@ -1,6 +1,7 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
 import { changesCollection } from '../../cluster/state/records.ts';
 import type { ControlResponse } from '../../manager/control.ts';
+import { restoreOf } from '../../manager/data-lock.ts';
 import type { Hold } from '../../manager/holds.ts';
 import type { Controller } from '../../manager/runner.ts';
 import {
@@ -14,7 +15,6 @@ import { presentRevisionOf } from '../projects/sources.ts';
 import { type Command, never, reportCopy, unattended } from '../volume-data/command.ts';
 import { noteRestored } from '../volume-data/pause.ts';
 import { requireReady } from './backup.ts';
-import { hasCommand } from './exclusive.ts';
 import { changeRecord, recordOf, waitsForNode } from './restore-record.ts';
 import { ask } from './steps.ts';
 import type { DataGroup } from '../../model/data/data-hold.ts';
@@ -40,7 +40,7 @@ export function abandonedRestores(context: ManagerContext): Controller {
 async function endAbandoned(context: ManagerContext, signal: AbortSignal): Promise<void> {
   const command = await unattended(context, signal);
   for (const { key: project, value: record } of context.queries.records(restoreRecords))
-    if (!hasCommand(context, project))
+    if (restoreOf(context, project) === undefined)
       await endRestore(command, project).catch(async (error: unknown) => {
         context.log.warn('restore.not-ended', { project, error: String(error) });
         const failure = waitsForNode(context, record) ? undefined : messageOf(error);

@@ -1,9 +1,9 @@
+import { restoreOf } from '../../manager/data-lock.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups/records.ts';
 import type { ManagerContext } from '../context.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
-import { hasCommand } from './exclusive.ts';
 import { warn } from './steps.ts';
 
 /** Errors: ENGINE_VOLUME_BACKUP, unless `now` is still the record of the restore with this suffix. */
@@ -28,7 +28,7 @@ export function waitsForNode({ queries }: ManagerContext, { staged }: RestoreRec
 /** Whether the leader is about to end an earlier restore, as it is right after the removal of a lost node. */
 export function isEnding(context: ManagerContext, project: string): boolean {
   const record = context.queries.record(restoreRecords, project)?.value;
-  if (record === undefined || hasCommand(context, project)) return false;
+  if (record === undefined || restoreOf(context, project) !== undefined) return false;
   return record.failure === undefined && !waitsForNode(context, record);
 }
 

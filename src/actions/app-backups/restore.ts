@@ -1,50 +1,49 @@
-import { join } from 'node:path';
-import type { restoreProject } from '../../api/app-backups.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { randomHexId } from '../../base/ids.ts';
-import type { ValueOf } from '../../base/shape.ts';
+import type { DataLock } from '../../manager/data-lock.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups/records.ts';
 import { usedKeys } from '../../model/confine/needs.ts';
 import { awaitsRestore, copyLabels } from '../../model/data/data-hold.ts';
-import { timeMsIn } from '../../model/data/snapshots.ts';
 import type { ServiceObject } from '../../model/objects.ts';
-import { fileFacts, readPieces } from '../../os/files.ts';
 import type { Caller } from '../caller.ts';
-import { imagesOn } from '../images/node-images.ts';
 import { up } from '../projects/deploy.ts';
 import { follow } from '../projects/follow-change.ts';
-import { checkProjectName } from '../projects/project-name.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { restoreVariables } from '../revisions/variables.ts';
-import type { Command } from '../volume-data/command.ts';
+import { type Command, locked } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
-import { fetchSnapshot } from '../volume-data/restic-steps.ts';
 import { containerOf, requireReady } from './backup.ts';
-import { chooseBackup } from './choose.ts';
 import { endAfterFailure, endRestore, groupsToHold, swapAll } from './end-restore.ts';
-import { cancelRestore, exclusively } from './exclusive.ts';
 import { awaitEarlier, awaitRelease, awaitRuns, requireUndoable } from './preconditions.ts';
-import { type Archive, archiveOf } from './repository.ts';
-import { changeRecord, giveUpRestore } from './restore-record.ts';
+import { changeRecord } from './restore-record.ts';
 import { ask, warn } from './steps.ts';
 import { type Target, targetOf } from './targets.ts';
 
-type Wanted = ValueOf<typeof restoreProject.body.shape> & { readonly project: string };
-
-type Restoring = Command & {
-  readonly project: string;
-  readonly caller: Caller;
-  readonly archive: Archive;
+/** Where an application and its data come from. */
+export type RestoreSource = {
   readonly backup: Manifest;
-  readonly backupMs: RestoreRecord['backupMs'];
-  /** When the backup was made, also if it is of another application. */
+  /** `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z` */
+  readonly text: string;
   readonly savedMs: number;
-  readonly suffix: string;
-  /** Stores a change of the restore's record. */
-  readonly note: (change: (now: RestoreRecord) => Partial<RestoreRecord>) => Promise<void>;
+  /** The restored volumes count as backed up at this time. */
+  readonly backupMs: RestoreRecord['backupMs'];
+  /** Puts the files of a part beside their place (`asideOf`). Returns their inode. */
+  readonly fetch: (restoring: Restoring, part: Part, target: Target) => Promise<string>;
+  /** Gives the leader the images that no registry has. */
+  readonly loadImages: (restoring: Restoring) => Promise<void>;
 };
+
+export type Restoring = Command &
+  RestoreSource & {
+    readonly project: string;
+    readonly caller: Caller;
+    readonly lock: DataLock;
+    readonly suffix: string;
+    /** Stores a change of the restore's record. */
+    readonly note: (change: (now: RestoreRecord) => Partial<RestoreRecord>) => Promise<void>;
+  };
 
 type Fetched = Target & { readonly part: Part; readonly inode: string };
 
@@ -52,25 +51,20 @@ type Fetched = Target & { readonly part: Part; readonly inode: string };
 const healthyMsMax = 10 * 60_000;
 
 /**
- * `compose restore`. The application runs until the data that has a place is fetched. It is then deployed without a
+ * The application runs until the data that has a place is fetched. It is then deployed without a
  * start, which gives the rest a place. Until the record says `done`, every change can be undone (end-restore.ts).
  */
-export async function restoreApplication(
+export async function restoreFrom(
   command: Command,
-  wanted: Wanted,
+  source: RestoreSource,
   caller: Caller,
 ): Promise<void> {
   const { context, report } = command;
-  const { project, from = project } = wanted;
-  checkProjectName(project);
-  checkProjectName(from);
-  if (wanted.isToCancel === true) return cancelRestore(context, project);
-  if (wanted.isToGiveUp === true) return giveUpRestore(command, project);
+  const { name: project } = source.backup.deployment.project;
   await awaitEarlier(command, project);
-  const started = await exclusively(context, { project, purpose: 'restored' }, async (cancelled) => {
-    const archive = archiveOf(command, { project: from, given: wanted.repository, user: caller.user });
-    const { backup, text } = await chooseBackup(command, archive, { ...wanted, from, caller });
-    requireUndoable(command, project, backup);
+  requireUndoable(command, project, source.backup);
+  const started = await locked(command, { operation: 'download', project }, async (own, lock) => {
+    const { cancelled } = lock;
     const date = new Date(context.clock.nowMs()).toISOString().slice(0, 10);
     const suffix = `replaced-${date}-${randomHexId(context.random).slice(0, 6)}`;
     const note: Restoring['note'] = (change) =>
@@ -84,26 +78,23 @@ export async function restoreApplication(
       former: {},
     } as const;
     await context.records.edit((table) => table.put(restoreRecords, project, record));
-    const id = `Application ${project}`;
-    report({
+    const event = {
       kind: 'progress',
-      id,
-      status: 'working',
-      text: 'Restoring',
-      details: `from snapshot ${text}`,
-    });
-    const signal = AbortSignal.any([command.signal, cancelled]);
-    const timeMs = timeMsIn(text);
-    const times = { backupMs: from === project ? timeMs : undefined, savedMs: timeMs ?? 0 };
-    const restoring = { ...command, signal, project, archive, backup, ...times, suffix, note };
-    await replace({ ...restoring, caller: { ...caller, signal } }).catch(async (error: unknown) => {
-      const outcome = await endAfterFailure(command, project);
-      if (cancelled.aborted) throw backupFailure(`the restore was cancelled: ${outcome}`);
-      warn(command, outcome);
-      throw error;
-    });
+      id: `Application ${project}`,
+      details: `from ${source.text}`,
+    } as const;
+    report({ ...event, status: 'working', text: 'Restoring' });
+    const restoring = { ...own, ...source, project, lock, suffix, note };
+    await replace({ ...restoring, caller: { ...caller, signal: own.signal } }).catch(
+      async (error: unknown) => {
+        const outcome = await endAfterFailure(command, project);
+        if (cancelled.aborted) throw backupFailure(`the restore was cancelled: ${outcome}`);
+        warn(command, outcome);
+        throw error;
+      },
+    );
     const response = await endRestore(command, project);
-    report({ kind: 'progress', id, status: 'done', text: 'Restored', details: `from snapshot ${text}` });
+    report({ ...event, status: 'done', text: 'Restored' });
     if (cancelled.aborted) warn(command, `it was too late to cancel: ${project} has the restored data`);
     return response;
   });
@@ -119,7 +110,7 @@ async function replace(restoring: Restoring): Promise<void> {
   const { context, project, caller, backup, savedMs: chosenMs, signal, note } = restoring;
   const { queries, control } = context;
   const early = await fetchAll(restoring, { isDeployed: false, known: [] });
-  await loadImages(restoring);
+  await restoring.loadImages(restoring);
   await createExternal(restoring);
   const deployment = {
     ...backup.deployment,
@@ -144,6 +135,8 @@ async function replace(restoring: Restoring): Promise<void> {
     // A service with a lost volume only gets a node once the record says `changing`.
     if (!isAppError(error, 'CLUSTER_NO_NODE') || !queries.services(project).some(isWaiting)) throw error;
   }
+  const named = backup.parts.flatMap(({ kind, name }) => (kind === 'volume' ? name : []));
+  await restoring.lock.become({ operation: 'restore', project, volumes: named });
   requireUndoable(restoring, project, backup);
   const services = queries
     .services(project)
@@ -183,14 +176,11 @@ async function replace(restoring: Restoring): Promise<void> {
   for (const one of fetched) await loadDump(restoring, one);
   signal.throwIfAborted();
   const volumes = fetched.flatMap(({ place }) => (place.kind === 'volume' ? place.name : []));
-  await (
-    await context.schedules.standbys()
-  ).restoring(volumes, () =>
-    context.records.edit((table) => {
-      changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
-      restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
-    }),
-  );
+  await (await context.schedules.standbys()).markOutdated(volumes);
+  await context.records.edit((table) => {
+    changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
+    restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
+  });
 }
 
 async function relay({ report, signal }: Command, events: ReturnType<typeof up>): Promise<void> {
@@ -224,8 +214,9 @@ async function fetchAll(
   return fetched;
 }
 
-async function fetchOne(restoring: Restoring, part: Part, { nodeId, place }: Target): Promise<string> {
-  const { context, project, archive, suffix, note, report } = restoring;
+async function fetchOne(restoring: Restoring, part: Part, target: Target): Promise<string> {
+  const { nodeId, place } = target;
+  const { context, project, suffix, note, report } = restoring;
   requireReady(restoring, nodeId, project);
   const node = context.node(nodeId);
   const event = { kind: 'progress', id: partText(part), details: `on ${node.hostname}` } as const;
@@ -240,51 +231,9 @@ async function fetchOne(restoring: Restoring, part: Part, { nodeId, place }: Tar
       labels: { [copyLabels.of]: place.name },
       nodeId,
     });
-  const content = part.dump !== undefined ? 'dump' : part.isFile === true ? 'file' : 'dir';
-  const { inode = '' } = await ask(restoring, node, {
-    kind: 'fetch',
-    place,
-    suffix,
-    repository: archive.variables,
-    snapshot: part.snapshot,
-    content,
-  });
+  const inode = await restoring.fetch(restoring, part, target);
   report({ ...event, status: 'done', text: 'Fetched' });
   return inode;
-}
-
-/** They get no names, which may belong to other images by now. Other nodes copy them from the leader. */
-async function loadImages({
-  context,
-  archive,
-  backup,
-  caller,
-  suffix,
-  signal,
-  report,
-}: Restoring): Promise<void> {
-  const here = imagesOn(context.node(null));
-  const transfers = await context.engine.volumes.transfers();
-  for (const [serviceName, { id, snapshot }] of Object.entries(backup.images)) {
-    // A deployer has to show that the backup has the image, and not only its ID.
-    if (
-      snapshot === undefined ||
-      (!isLimited(caller.user) && (await here.find(id, [], signal)).id === id)
-    )
-      continue;
-    const event = { kind: 'progress', id: `Image of ${serviceName}` } as const;
-    report({ ...event, status: 'working', text: 'Loading' });
-    const incoming = { name: `image.${suffix}`, id: suffix };
-    const load = async (dir: string): Promise<void> => {
-      await fetchSnapshot(context, archive.repository, { snapshot: { id: snapshot }, dir });
-      const file = await fileFacts(join(dir, 'image'));
-      if (file?.kind !== 'file') throw backupFailure(`snapshot ${snapshot} has no image`);
-      const pieces = readPieces(join(dir, 'image'), { offset: 0, sizeBytes: file.sizeBytes });
-      for await (const _ of here.load(pieces, { id, names: [] }, signal));
-    };
-    await transfers.receiveBy(incoming, load, signal).finally(() => transfers.discard(incoming));
-    report({ ...event, status: 'done', text: 'Loaded' });
-  }
 }
 
 /** On an empty cluster, nobody else has created them. Those that exist stay as they are. */

@@ -1,7 +1,7 @@
 import { callLeader } from '../../api/membership.ts';
 import type { Control, ControlResponse } from '../../manager/control.ts';
+import { requireDeployable } from '../../manager/data-lock.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
-import { refuseDuringRestore } from '../app-backups/exclusive.ts';
 import type { ManagerContext } from '../context.ts';
 import type { ImageGate } from './gate.ts';
 import type { GateCaller } from './image-uses.ts';
@@ -56,7 +56,7 @@ export async function admitStart(
     readonly services: readonly string[] | ((control: Control) => Promise<ControlResponse>);
   },
 ): Promise<void> {
-  refuseDuringRestore(context, projectName);
+  requireDeployable(context, projectName);
   const gate = await currentGateOf(context, caller);
   if (gate === null) return;
   const names =

@@ -2,11 +2,11 @@ import { planProject, upProject } from '../../api/deploy.ts';
 import { rollbackProject } from '../../api/projects.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { createPacer } from '../../base/pacer.ts';
+import { lockData, requireDeployable } from '../../manager/data-lock.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Plan } from '../../model/plan.ts';
 import type { ChangeEvent, Goal } from '../../model/progress.ts';
 import { type Action, managerAction } from '../action.ts';
-import { refuseDuringRestore } from '../app-backups/exclusive.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import type { CheckOptions } from './check-on-nodes.ts';
@@ -71,7 +71,7 @@ export async function* up(
     readonly isRestore?: boolean;
   },
 ): AsyncGenerator<ChangeEvent, void, undefined> {
-  if (!isDryRun && !isRestore) refuseDuringRestore(context, given.project.name);
+  if (!isDryRun && !isRestore) requireDeployable(context, given.project.name);
   const wanted = isDryRun ? withoutRelease(given) : await storable(context, given);
   const isAtomic = wanted.options.isAtomic === true;
   const deployment = await confined(
@@ -117,7 +117,7 @@ export async function* up(
   const change = async (): ReturnType<typeof control.deploy> => {
     // While the images were pulled, a permit may have been withdrawn, or a restore may have begun.
     await confined(context, deployment, { ...caller, isPlan: true });
-    if (!isDryRun && !isRestore) refuseDuringRestore(context, name);
+    if (!isDryRun && !isRestore) requireDeployable(context, name);
     const before = context.queries.workingRevision(name);
     const result = await control.deploy(admitted, isSame ? checked : undefined);
     // The error of a single service says itself what has become of it.
@@ -136,6 +136,8 @@ export async function* up(
           context.queries.tasks(name).filter((one) => services.has(one.serviceName)),
           caller,
         );
+  const isLocking = !isDryRun && !isRestore && deployment.run === undefined;
+  using _lock = isLocking ? await lockData(context, { operation: 'deployment', project: name }) : null;
   const paused = (): ChangeEvent[] =>
     pausedWarnings(pausedIn(context, { projectName: name, services: [...services] }));
   // Nobody reads the events of a one-off container after its end.
@@ -328,7 +330,7 @@ async function* rollback(
   const wanted = { projectName, number: revision ?? null };
   const deployment = context.queries.rollbackDeployment(wanted);
   if (deployment !== null) await confined(context, deployment, caller);
-  refuseDuringRestore(context, projectName);
+  requireDeployable(context, projectName);
   await admitRollback(context, caller, deployment);
   const missingFiles =
     deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);

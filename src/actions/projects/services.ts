@@ -7,7 +7,9 @@ import {
   type ServiceSummary,
 } from '../../api/services.ts';
 import { derived } from '../../base/derived.ts';
+import { requireDeployable } from '../../manager/data-lock.ts';
 import type { Queries } from '../../manager/queries.ts';
+import { restoreRecords } from '../../model/backups/records.ts';
 import { isJob, isOfStack } from '../../model/services/service-kinds.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -15,8 +17,8 @@ import type { Port } from '../../model/project.ts';
 import { isAlone } from '../../model/standalone.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { type Action, managerAction } from '../action.ts';
-import { noteScaledToZero, refuseDuringRestore } from '../app-backups/exclusive.ts';
 import { isNodeDown } from '../containers/summaries.ts';
+import type { ManagerContext } from '../context.ts';
 import { serviceNotFound } from '../not-found.ts';
 import { confined } from './deploy.ts';
 import { missingFilesOf } from './missing-files.ts';
@@ -80,7 +82,7 @@ export const serviceActions: readonly Action[] = [
   ),
   managerAction(rollbackService, (context, { project: projectName, service: serviceName }, caller) =>
     follow(context, caller, projectName, 'started', null, async () => {
-      refuseDuringRestore(context, projectName);
+      requireDeployable(context, projectName);
       const deployment = context.queries.serviceRollback({ projectName, serviceName });
       await confined(context, deployment, caller);
       await admitRollback(context, caller, deployment);
@@ -100,6 +102,23 @@ export const serviceActions: readonly Action[] = [
     }),
   ),
 ];
+
+/** A service that is scaled to 0 during a restore stays so when the restore is undone. */
+async function noteScaledToZero(
+  { queries, records }: ManagerContext,
+  project: string,
+  services: readonly string[],
+): Promise<void> {
+  if (queries.record(restoreRecords, project) === null) return;
+  await records.edit((table) => {
+    const now = table.get(restoreRecords, project);
+    if (now === null) return;
+    const former = Object.entries(now.former).map(
+      ([name, one]) => [name, services.includes(name) ? { ...one, replicas: 0 } : one] as const,
+    );
+    table.put(restoreRecords, project, { ...now, former: Object.fromEntries(former) });
+  });
+}
 
 function namesOf(
   queries: Queries,

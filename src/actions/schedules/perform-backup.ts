@@ -1,7 +1,6 @@
 import { basename } from 'node:path';
-import { backUpProject, backUpStoreToRepository } from '../../api/app-backups.ts';
+import { backUpStoreToRepository } from '../../api/app-backups.ts';
 import { backupStore } from '../../api/store.ts';
-import { backUpVolume } from '../../api/volume-data.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { counted, humanSize } from '../../base/units.ts';
 import { type BackupReport, clusterOfBackup } from '../../manager/store/ops/backup.ts';
@@ -9,23 +8,21 @@ import type { SuspectedLoss } from '../../model/backups/records.ts';
 import { decideRetention, type SizedBackup } from '../../model/backups/retention.ts';
 import type { BackupPlan } from '../../model/schedules/schedules.ts';
 import { fileFacts, listDir, removeFile } from '../../os/files.ts';
+import { backUpApplication } from '../app-backups/backup.ts';
 import type { Caller } from '../caller.ts';
-import type { NodeParts } from '../context.ts';
+import type { ManagerContext } from '../context.ts';
 import type { Dispatch } from '../dispatch.ts';
 import { createNode } from '../node.ts';
+import { backUp } from '../volume-data/backup.ts';
+import { type Command, unattended } from '../volume-data/command.ts';
 
 /** One run of a schedule: the call that root would make on this node, and then the removal of old backups. */
 export async function performBackup(
-  {
-    nodeId,
-    facts,
-    clock,
-    manager,
-    dispatch,
-  }: Pick<NodeParts, 'nodeId' | 'facts' | 'clock' | 'manager'> & { readonly dispatch: Dispatch },
+  context: ManagerContext & { readonly dispatch: Dispatch },
   { name, plan: { source, keep } }: { readonly name: string; readonly plan: BackupPlan },
   signal: AbortSignal,
 ): Promise<string> {
+  const { nodeId, facts, clock, schedules, dispatch } = context;
   const notes: string[] = [];
   const warn = (warning: string): void => void notes.push(warning);
   const caller: Caller = { via: 'socket', nodeId, peer: null, token: null, onNode: null, signal, warn };
@@ -40,7 +37,7 @@ export async function performBackup(
     const made = await here.call(backupStore, { body: { path: `${source.dir}/${file}` } }, signal);
     const { path } = made;
     const losses = await removeOldFiles(source.dir, { name, keep, made, warn });
-    await (await manager?.schedules.backups())?.noteLosses(name, losses);
+    await (await schedules.backups()).noteLosses(name, losses);
     return [`${path} on ${facts.hostname}`, ...notes].join('; ');
   }
   const series = { name, keep };
@@ -58,15 +55,14 @@ export async function performBackup(
   }
   const { kind, name: subject, ...given } = source;
   const body = { ...given, series };
-  const events =
-    kind === 'volume'
-      ? here.events(backUpVolume, { name: subject, body }, signal)
-      : here.events(backUpProject, { project: subject, body }, signal);
-  for await (const event of events) {
-    if (event.kind === 'warning') warn(event.message);
-    if (event.kind === 'progress' && event.text === 'Backed up') notes.unshift(`saved ${event.details}`);
-  }
-  return notes.join('; ');
+  const command: Command = {
+    ...(await unattended(context, signal)),
+    report: (event) => (event.kind === 'warning' ? warn(event.message) : undefined),
+  };
+  const made = await (kind === 'volume'
+    ? backUp(command, subject, body)
+    : backUpApplication(command, { ...body, project: subject }));
+  return [`saved as snapshot ${made}`, ...notes].join('; ');
 }
 
 /** Removes the files that a schedule no longer keeps, but not those of other installations. */

@@ -95,9 +95,7 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
     stored = await store({ left, holdId: hold?.id ?? null, isAuto });
   } catch (error) {
     // If the leader is lost, nobody can be certain that these volumes don't count.
-    const isRefused =
-      isAppError(error, 'CLUSTER_PROMOTION_REFUSED') || isAppError(error, 'CLUSTER_DATA_BUSY');
-    if (!isSent || isRefused) await removeVolumes(to, installed);
+    if (!isSent || isAppError(error, 'CLUSTER_PROMOTION_REFUSED')) await removeVolumes(to, installed);
     throw error;
   }
   // The volumes share their files with the generation, which is no longer a copy. If this fails, the next round tidies.

@@ -30,7 +30,7 @@ export const volumeDataActions: readonly Action[] = [
   ),
   managerAction(restoreVolume, (context, { name, body }, caller) =>
     conduct(context, caller, async (command) =>
-      (await import('./backup.ts')).restore(command, name, {
+      (await import('./restore.ts')).restore(command, name, {
         ...body,
         repository: repositoryToRestore(context.queries, body.from ?? name, body.repository),
       }),
@@ -45,7 +45,7 @@ export const volumeDataActions: readonly Action[] = [
 export async function* conduct(
   context: ManagerContext,
   caller: Caller,
-  run: (command: Command) => Promise<void>,
+  run: (command: Command) => Promise<unknown>,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const events = new EventQueue<ChangeEvent>(100);
   const report = (event: ChangeEvent): void => {

@@ -1,9 +1,4 @@
-import type {
-  backUpVolume,
-  restoreVolume,
-  VolumeStep,
-  VolumeStepResult,
-} from '../../api/volume-data.ts';
+import type { backUpVolume, VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { humanSize } from '../../base/units.ts';
@@ -11,23 +6,25 @@ import type { DataGroup } from '../../model/data/data-hold.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { isLocalRepository, isResticVariable } from '../../model/data/restic-variables.ts';
-import { installationOf, tagsOf, timeMsIn } from '../../model/data/snapshots.ts';
+import { installationOf, tagsOf } from '../../model/data/snapshots.ts';
 import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
-import { type Command, holding, install, never, restarted, stopFor } from './command.ts';
+import { type Command, holding, locked } from './command.ts';
 import { backupFailure } from './container-command.ts';
 import { coveredPaths } from './covered-paths.ts';
-import { warnOfLoss } from './loss-warning.ts';
-import { asSaved, noteBackup, noteRestored, type Pausing, saveWithPause, whileHeld } from './pause.ts';
-import { takeStep } from './steps.ts';
+import { asSaved, noteBackup, type Pausing, saveWithPause, whileHeld } from './pause.ts';
 
 type Backup = ValueOf<typeof backUpVolume.body.shape>;
-type Restore = ValueOf<typeof restoreVolume.body.shape>;
 
 const pauseMsMax = 24 * 60 * 60_000;
 
-/** `volume backup`. The containers only pause once the repository has accepted the password and a lock. */
-export async function backUp(command: Command, name: string, wanted: Backup): Promise<void> {
+/** `volume backup`. Returns the snapshot with its size, as a text. */
+export function backUp(command: Command, name: string, wanted: Backup): Promise<string> {
+  return locked(command, { operation: 'backup', volumes: [name] }, (own) => save(own, name, wanted));
+}
+
+/** The containers only pause once the repository has accepted the password and a lock. */
+async function save(command: Command, name: string, wanted: Backup): Promise<string> {
   const { signal, report } = command;
   const { isToCreate: _, isToStop, maxPauseMs, ...given } = wanted;
   const { volume, node } = await openFor(command, name, wanted);
@@ -59,7 +56,7 @@ export async function backUp(command: Command, name: string, wanted: Backup): Pr
     isDump: given.command !== undefined,
   });
   const { repository, series } = given;
-  if (series === undefined) return;
+  if (series === undefined) return snapshot + size;
   if (!isMounted(command, volume))
     report({
       kind: 'warning',
@@ -82,6 +79,7 @@ export async function backUp(command: Command, name: string, wanted: Backup): Pr
   // A node before 0.4.0 doesn't look for losses.
   if (losses !== undefined)
     await (await command.context.schedules.backups()).noteLosses(series.name, losses);
+  return snapshot + size;
 }
 
 /** Makes the snapshot, and ends the hold. */
@@ -162,113 +160,11 @@ export async function openFor(
   return { volume, node };
 }
 
-/** `volume restore`. The containers keep running until the files are complete. */
-export async function restore(
-  command: Command,
-  name: string,
-  { node: wanted, from = name, ...given }: Restore,
-): Promise<void> {
-  const { context, holds, report } = command;
-  checkInput(given);
-  if (given.snapshot === undefined) warnOfLoss(command, { kind: 'volume', name: from });
-  const isKnown = context.queries
-    .all('volume')
-    .some((one) => one.name === name && one.desired === 'present');
-  if (!isKnown && given.command === undefined) {
-    const { id: nodeId } = command.nodeOf(wanted ?? 'self');
-    return restoreNew(command, { name, nodeId }, { ...given, from });
-  }
-  const volume = holds.volume(name);
-  checkVolume(command, volume, given);
-  const [node, id] = [context.node(nodeFor(command, volume, wanted)), `Volume ${name}`];
-  // Nothing starts on a volume that is still empty.
-  const isStopping = volume.nodeId === null && given.command === undefined;
-  await askRestic(command, node, { kind: 'open', repository: given.repository, isToCreate: false });
-  await holding(
-    command,
-    { ...groupOf(volume, node.id), purpose: 'restored', isStopping, isInPlace: true },
-    {
-      work: async (hold) => {
-        report({
-          kind: 'progress',
-          id,
-          status: 'working',
-          text: 'Restoring',
-          details: `on ${node.hostname}`,
-        });
-        const standbys = await context.schedules.standbys();
-        const isDump = given.command !== undefined;
-        const fetch = (): Promise<VolumeStepResult> =>
-          askRestic(command, node, { kind: 'restore', name, id: hold.id, from, ...given });
-        const { snapshot = '' } = await (isDump ? standbys.restoring([name], fetch) : fetch());
-        const stopped = isDump ? [] : await stopFor(command, hold, id);
-        if (!isDump)
-          await standbys.restoring([name], () =>
-            install(command, hold, { node, name, labels: volume.labels }),
-          );
-        await hold.fill();
-        report({
-          kind: 'progress',
-          id,
-          status: 'done',
-          text: 'Restored',
-          details: `from snapshot ${snapshot}`,
-        });
-        const revision = await hold.release();
-        if (!isDump && from === name)
-          await noteRestored(command, node, { name, backupMs: timeMsIn(snapshot) });
-        await restarted(command, stopped, revision);
-      },
-      cleanUp: async ({ id: holdId }) => {
-        await takeStep(node, { kind: 'discard', name, id: holdId }, { signal: never });
-      },
-    },
-  );
-}
-
-/** A volume that the cluster doesn't know is created, and removed again if nothing could be restored. */
-async function restoreNew(
-  command: Command,
-  volume: { readonly name: string; readonly nodeId: string },
-  given: Restore,
-): Promise<void> {
-  const { resources } = command.context;
-  if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,254}$/.test(volume.name))
-    throw backupFailure(
-      `${JSON.stringify(volume.name)} is not a valid volume name`,
-      'use letters, digits, "_", "." and "-"',
-    );
-  await resources.createVolume({ ...volume, driver: 'local', options: {}, labels: {} });
-  await restore(command, volume.name, given).catch(async (error: unknown) => {
-    // NOTE: this only removes the record, and fails if a service has begun to use it.
-    await resources.removeVolume(volume).catch(() => undefined);
-    throw error;
-  });
-}
-
-function groupOf({ id }: VolumeObject, nodeId: string): DataGroup {
+export function groupOf({ id }: VolumeObject, nodeId: string): DataGroup {
   return { nodeId, volumeIds: [id], slots: [], serviceIds: [] };
 }
 
-function nodeFor({ holds, nodeOf }: Command, volume: VolumeObject, wanted: string | undefined): string {
-  if (volume.nodeId !== null) {
-    if (wanted === undefined || nodeOf(wanted).id === volume.nodeId) return volume.nodeId;
-    throw backupFailure(
-      `volume ${volume.name} is on ${nodeOf(volume.nodeId).hostname}, not on ${wanted}`,
-      `leave out --node, or: flotilla volume move ${volume.name} ${wanted}`,
-    );
-  }
-  const { id } = nodeOf(wanted ?? 'self');
-  const possible = holds.nodesFor(volume);
-  const node = possible.find((one) => one.id === id) ?? (wanted === undefined ? possible[0] : undefined);
-  if (node !== undefined) return node.id;
-  throw backupFailure(
-    `${wanted ?? 'no node'} ${wanted === undefined ? 'can' : "can't"} run the services of volume ${volume.name}`,
-    'the node has to be ready and active, and to satisfy their constraints',
-  );
-}
-
-function checkVolume(
+export function checkVolume(
   { holds, nodeOf }: Pick<Command, 'holds' | 'nodeOf'>,
   volume: VolumeObject,
   { command }: Pick<Backup, 'command'>,

@@ -1,3 +1,4 @@
+import { type Claim, type DataLock, lockData } from '../../manager/data-lock.ts';
 import type { Hold, Holds } from '../../manager/holds.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
 import type { NodeObject } from '../../model/objects.ts';
@@ -21,6 +22,24 @@ export type Command = {
 export async function unattended(context: ManagerContext, signal: AbortSignal): Promise<Command> {
   const holds = await context.holds();
   return { context, holds, signal, report: () => undefined, nodeOf: context.queries.node };
+}
+
+/** Runs `work` as an operation on data. Its command also ends when another operation cancels it. */
+export async function locked<T>(
+  command: Command,
+  claim: Claim,
+  work: (command: Command, lock: DataLock) => Promise<T>,
+): Promise<T> {
+  const { context, signal, report } = command;
+  const event = { kind: 'progress', id: 'Other operation' } as const;
+  let hasWaited = false;
+  const onWait = (details: string): void => {
+    hasWaited = true;
+    report({ ...event, status: 'working', text: 'Waiting', details });
+  };
+  using lock = await lockData(context, claim, { signal, onWait });
+  if (hasWaited) report({ ...event, status: 'done', text: 'Ended' });
+  return await work({ ...command, signal: AbortSignal.any([signal, lock.cancelled]) }, lock);
 }
 
 /** Runs `work` with a hold, which ends whatever happens. `cleanUp` follows a failure, once the containers may start. */

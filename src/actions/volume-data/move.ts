@@ -15,6 +15,7 @@ import {
   copyNameOf,
   holding,
   install,
+  locked,
   never,
   reportCopy,
   restarted,
@@ -87,11 +88,32 @@ type Moving = Command & {
 const shortPassMs = 3_000;
 const livePassesMax = 3;
 
+function move(command: Command, { group, toNodeId }: DataMove): Promise<void> {
+  return locked(command, { operation: 'move', group }, (own) => {
+    // The move may have waited, while a deployment or another move has changed what belongs together.
+    const now = own.holds
+      .groupsOnNode(group.nodeId)
+      .find(({ volumeIds, slots }) =>
+        [...volumeIds, ...slots].some((id) => [...group.volumeIds, ...group.slots].includes(id)),
+      );
+    if (
+      now === undefined &&
+      group.volumeIds.some((id) => own.context.queries.get('volume', id)?.nodeId !== group.nodeId)
+    )
+      throw new AppError({
+        code: 'CLUSTER_MOVE_REFUSED',
+        message: 'the data has left its node meanwhile',
+        hint: 'flotilla volume ls --all-nodes',
+      });
+    return moveLocked(own, own.holds.planMove(now ?? group, own.nodeOf(toNodeId)));
+  });
+}
+
 /**
  * Until `hold.move` is stored, the volumes on the former node count, and any failure starts the containers there.
  * By then, the copies are complete and on disk.
  */
-async function move(command: Command, planned: DataMove): Promise<void> {
+async function moveLocked(command: Command, planned: DataMove): Promise<void> {
   const { context, signal, report } = command;
   const [from, to] = [context.node(planned.group.nodeId), context.node(planned.toNodeId)];
   const id = planned.data

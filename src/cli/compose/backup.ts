@@ -47,6 +47,7 @@ export async function restore(
     call,
     cancel: (client, signal) =>
       client.events(restoreProject, { project, body: { isToCancel: true } }, signal),
+    id: `Application ${project}`,
     subject: project,
     unknown:
       `the daemon is still undoing or finishing the restore. \`flotilla compose -p ${project} ps\` shows when ` +

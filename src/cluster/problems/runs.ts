@@ -20,6 +20,7 @@ import {
   type Run,
 } from '../../model/schedules/schedules.ts';
 import { scopedName } from '../../model/services/names.ts';
+import { isDelayed } from '../schedules/backup-runs.ts';
 import { jobsOfProject } from '../schedules/job-deployment.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf } from '../state/view.ts';
@@ -108,7 +109,9 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
     const fix = advice`remove the cause, and try again: \`${runBackup(name)}\``;
     const failure =
       pausedBackup(name, value) ??
-      failedRun({ kind: 'backup-failed', title: 'Backup failed', name, runs: value.runs, fix }) ??
+      (isDelayed(value)
+        ? null
+        : failedRun({ kind: 'backup-failed', title: 'Backup failed', name, runs: value.runs, fix })) ??
       overdueBackup(facts, { ...value, name, createdMs });
     if (failure !== null) yield { ...failure, ...about, key: 'runs', severity: 'critical' };
     const loss = shrunkBackup(facts, name, source);

@@ -5,6 +5,8 @@ import { decideDue, keptRuns, lateMsMax, type Now } from './timetable.ts';
 const pauses: Pauses = { firstMs: 30_000, longestMs: 60 * 60_000 };
 /** Their pauses add up to three hours. A nightly backup must not stop its containers all through the next day. */
 const retriesMax = 9;
+/** Their pauses add up to three and a half minutes, which covers an election or a restart of the storage. */
+const quietFailuresMax = 3;
 
 /** When the next run begins, by the schedule or after a temporary failure; null: never. */
 export function nextBackupMs(record: BackupRecord, { nextTime }: Now): number | null {
@@ -44,6 +46,13 @@ export function withEndedRun(
   const failures = (retry?.failures ?? 0) + 1;
   if (!isTemporary || failures > retriesMax) return ended;
   return { ...ended, retry: { failures, atMs: run.endedMs + pauseMsAfter(failures, pauses) } };
+}
+
+/** Whether the backup is only late so far: all failures since the last success are among its first attempts. */
+export function isDelayed({ retry, runs }: BackupRecord): boolean {
+  const successMs = runs.find((one) => one.state === 'succeeded')?.timeMs ?? -Infinity;
+  const failures = runs.filter((one) => one.state === 'failed' && one.timeMs > successMs).length;
+  return retry !== undefined && failures <= Math.min(retry.failures, quietFailuresMax);
 }
 
 function retryMsOf({ retry, runs }: BackupRecord): number {

@@ -17,6 +17,7 @@ import { get, type View } from '../../cluster/state/view.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
 import type { LeftVolume } from '../../model/data/data-hold.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { type Claim, lockData, rivalsOf } from '../data-lock.ts';
 import type { Controller, Due } from '../runner.ts';
 import type { ScheduleParts } from '../schedules/parts.ts';
 import type { StandbyNodes } from './parts.ts';
@@ -28,19 +29,13 @@ export type Standbys = {
   readonly controller: (nodes: StandbyNodes) => Controller;
   /** Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_PROMOTION_REFUSED. */
   readonly plan: (name: string) => Promotion;
-  /**
-   * Ends the round of a volume, and starts no other until `install` has ended. That puts the copy in place, and then
-   * calls `store`. Errors: those of `plan`; CLUSTER_DATA_BUSY.
-   */
+  /** `install` puts the copy in place, and then calls `store`. Errors: those of `plan`; CLUSTER_DATA_BUSY. */
   readonly promoting: <T>(
     name: string,
     install: (promotion: Promotion, store: Store) => Promise<T>,
   ) => Promise<T>;
-  /**
-   * Ends the rounds of these volumes, marks their copies, and starts no other round until `replace` has ended. The
-   * next copies are then made at once. Errors: CLUSTER_DATA_BUSY.
-   */
-  readonly restoring: <T>(names: readonly string[], replace: () => Promise<T>) => Promise<T>;
+  /** For a restore that has the lock of these volumes. Their next copies are made as soon as it has ended. */
+  readonly markOutdated: (names: readonly string[]) => Promise<void>;
   /** Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_STANDBY_FAILED, CLUSTER_DATA_BUSY. */
   readonly acceptLoss: (name: string) => Promise<void>;
 };
@@ -52,13 +47,14 @@ export type Store = (done: {
   readonly isAuto: boolean;
 }) => Promise<{ readonly revision: number; readonly tasks: readonly TaskObject[] }>;
 
-type Job = { readonly end: AbortController; readonly ended: Promise<unknown> };
 /** `nodeId`: for a round, the node with the volumes; otherwise ''. */
 type DueJob = {
   readonly id: string;
   readonly dueMs: number;
   readonly nodeId: string;
   readonly run: Run;
+  /** Absent for a failover, whose promotion takes the lock. */
+  readonly claim?: Claim;
 };
 type Run = (parts: RoundParts) => Promise<void>;
 
@@ -67,59 +63,30 @@ const retryMs = 10_000;
 const checkMs = 1_000;
 
 export function createStandbys(parts: ScheduleParts): Standbys {
-  const { store } = parts;
-  const jobs = new Map<string, Job>();
-  const reserved = new Map<string, string>();
-  const withoutRounds = async <T>(
-    ids: readonly string[],
-    purpose: string,
-    work: () => Promise<T>,
-  ): Promise<T> => {
-    const [other] = ids.flatMap((id) => reserved.get(id) ?? []);
-    if (other !== undefined) throw busy(other);
-    for (const id of ids) reserved.set(id, purpose);
-    try {
-      for (const id of ids) jobs.get(id)?.end.abort();
-      for (const id of ids) await jobs.get(id)?.ended;
-      return await work();
-    } finally {
-      for (const id of ids) reserved.delete(id);
-    }
-  };
+  const { store, records } = parts;
   return {
-    controller: (nodes) => controllerOf({ ...parts, nodes }, { jobs, reserved }),
+    controller: (nodes) => controllerOf({ ...parts, nodes }),
     plan: (name) => planPromotion(store.view(), name),
-    promoting: async (name, install) =>
-      withoutRounds([planPromotion(store.view(), name).volume.id], 'promoted', () => {
-        const promotion = planPromotion(store.view(), name);
-        return install(promotion, (done) => storePromotion(parts, { name, promotion }, done));
-      }),
-    acceptLoss: (name) =>
-      withoutRounds([standbyNamed(store.view(), name)?.volume.id ?? name], 'given up', () =>
-        parts.records.write((view) => ({ changes: decideAcceptedLoss(view, name), result: undefined })),
-      ),
-    restoring: (names, replace) => {
+    promoting: async (name, install) => {
+      const { group } = planPromotion(store.view(), name);
+      using _lock = await lockData(parts, { operation: 'promotion', group });
+      const promotion = planPromotion(store.view(), name);
+      return await install(promotion, (done) => storePromotion(parts, { name, promotion }, done));
+    },
+    acceptLoss: async (name) => {
+      using _lock = await lockData(parts, { operation: 'copy', volumes: [name] });
+      await records.write((view) => ({ changes: decideAcceptedLoss(view, name), result: undefined }));
+    },
+    markOutdated: async (names) => {
       const ids = names.flatMap((name) => standbyNamed(store.view(), name)?.volume.id ?? []);
-      return withoutRounds(ids, 'restored', async () => {
-        // NOTE: even an empty write needs the feature level of records, which older managers may lack.
-        if (ids.length > 0)
-          await parts.records.write((view) => ({
-            changes: decideOutdated(view, ids),
-            result: undefined,
-          }));
-        return replace();
-      });
+      // NOTE: even an empty write needs the feature level of records, which older managers may lack.
+      if (ids.length > 0)
+        await records.write((view) => ({ changes: decideOutdated(view, ids), result: undefined }));
     },
   };
 }
 
-function controllerOf(
-  parts: Omit<RoundParts, 'signal'>,
-  {
-    jobs,
-    reserved,
-  }: { readonly jobs: Map<string, Job>; readonly reserved: ReadonlyMap<string, string> },
-): Controller<Due & { readonly job?: DueJob }> {
+function controllerOf(parts: Omit<RoundParts, 'signal'>): Controller<Due & { readonly job?: DueJob }> {
   const { clock, log } = parts;
   const sinceMs = clock.monotonicMs();
   return {
@@ -142,29 +109,26 @@ function controllerOf(
           isCancellable: job.nodeId !== '',
           job,
         }));
-      // What is due also depends on tasks and on reservations, so it is checked regularly.
+      // What is due also depends on tasks and on locks, so it is checked regularly.
       return [...work, { key: 'check' }];
     },
-    hasRoom: ({ job }) =>
-      job === undefined ||
-      (!jobs.has(job.id) && !reserved.has(job.id) && (job.nodeId === '' || jobs.size < roundsAtOnceMax)),
+    hasRoom: ({ job }, running) =>
+      job?.claim === undefined ||
+      (!running.some((one) => one.job?.id === job.id) &&
+        rivalsOf(parts, job.claim).length === 0 &&
+        (job.nodeId === '' || running.filter((one) => one.job).length < roundsAtOnceMax)),
     run: async ({ job }, given) => {
       if (job === undefined) return checkMs;
-      const end = new AbortController();
-      const signal = AbortSignal.any([given, end.signal]);
-      const ended = job
-        .run({ ...parts, signal })
-        .then(
-          () => checkMs,
-          (error: unknown) => {
-            if (signal.aborted) return checkMs;
-            log.warn('manager.standby-failed', { of: job.id, error: String(error) });
-            return retryMsOf(parts, job.id, error);
-          },
-        )
-        .finally(() => jobs.delete(job.id));
-      jobs.set(job.id, { end, ended });
-      return ended;
+      using lock = job.claim && (await lockData(parts, job.claim, { signal: given }));
+      const signal = AbortSignal.any([given, lock?.cancelled ?? given]);
+      try {
+        await job.run({ ...parts, signal });
+        return checkMs;
+      } catch (error) {
+        if (signal.aborted) return checkMs;
+        log.warn('manager.standby-failed', { of: job.id, error: String(error) });
+        return retryMsOf(parts, job.id, error);
+      }
     },
   };
 }
@@ -187,6 +151,7 @@ function dueJobs(
     dueMs: 0,
     nodeId: '',
     run: (parts) => removeCopies(parts, id),
+    claim: { operation: 'copy', group: { volumeIds: [id], slots: [] } },
   }));
   const jobOf = (standby: Standby): DueJob[] => {
     const { volume, group, policy } = standby;
@@ -201,23 +166,17 @@ function dueJobs(
         },
       ];
     if (get(view, 'node', group.nodeId)?.status !== 'ready') return [];
+    const round = { id: volume.id, nodeId: group.nodeId, claim: { operation: 'copy', group } } as const;
     if (!standby.isDeclared || view.tables.node.size < 2)
       // A backup may be older than `x-standby`. If its restore is undone, the key returns.
       return standby.record.copy === undefined || restoreObstacle(view, group) !== null
         ? []
-        : [
-            {
-              id: volume.id,
-              dueMs: 0,
-              nodeId: group.nodeId,
-              run: (parts) => releaseCopy(parts, standby),
-            },
-          ];
+        : [{ ...round, dueMs: 0, run: (parts) => releaseCopy(parts, standby) }];
     const copy = copyOf(view, standby);
     // NOTE: a copy from the future means that a clock was wrong.
     const isCurrent = copy?.fromNodeId === group.nodeId && copy.timeMs <= nowMs;
     const dueMs = isCurrent && copy.isBeforeRestore !== true ? copy.timeMs + policy.everyMs : 0;
-    return [{ id: volume.id, dueMs, nodeId: group.nodeId, run: (parts) => makeCopy(parts, standby) }];
+    return [{ ...round, dueMs, run: (parts) => makeCopy(parts, standby) }];
   };
   return [...removals, ...standbysOf(view).flatMap(jobOf)];
 }
@@ -238,10 +197,6 @@ function storePromotion(
   return records.write((view, ids) => {
     const promotion = planPromotion(view, name);
     const { group, copy } = promotion;
-    const other = allHolds(view).find(
-      (one) => one.id !== holdId && one.volumeIds.some((id) => group.volumeIds.includes(id)),
-    );
-    if (other !== undefined) throw busy(other.purpose);
     const isUp = get(view, 'node', group.nodeId)?.status === 'ready';
     const isHeld = !isAuto && allHolds(view).some((one) => one.id === holdId && one.isStopping);
     if (
@@ -261,13 +216,5 @@ function storePromotion(
       changes: [...released, ...decidePromotion(draft.view, { promotion, left }, ids)],
       result: { revision: view.revision, tasks: tasksOfGroup(view, group) },
     };
-  });
-}
-
-function busy(purpose: string): AppError {
-  return new AppError({
-    code: 'CLUSTER_DATA_BUSY',
-    message: `this data is being ${purpose}`,
-    hint: 'try again when that command has ended',
   });
 }

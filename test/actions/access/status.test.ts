@@ -37,6 +37,7 @@ test.for([
     expect(shown.problems).toEqual([
       { ...problem('node', null), detail: undefined },
       { ...problem('node', 'shop'), detail: undefined },
+      { ...problem('backup', 'shop'), detail: undefined, fix: expect.stringContaining('ask an admin') },
       { ...problem('service', 'shop'), detail },
     ]);
   },

@@ -28,9 +28,9 @@ function shown(problem: ClusterProblem, scope: Scope): ClusterProblem[] {
   if (problem.kind === 'disk-filling' || problem.kind === 'memory-low')
     return [{ ...brief, fix: 'ask an admin to make room on the node' }];
   if (projectName === null && ['node', 'cluster'].includes(subject.type)) return [brief];
-  // Only admins can list backup schedules, receivers and the alarms of the store.
-  const isForAdmins =
-    subject.type === 'backup' || (projectName === null && subject.type !== 'container');
-  if (isForAdmins || !scope.has(projectName)) return [];
+  // Only admins can list receivers and the alarms of the store.
+  if ((projectName === null && subject.type !== 'container') || !scope.has(projectName)) return [];
+  if (subject.type === 'backup')
+    return [{ ...brief, fix: 'ask an admin, who can see the backup schedules' }];
   return [scope.isViewer || subject.type === 'node' ? brief : problem];
 }

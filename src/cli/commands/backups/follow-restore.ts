@@ -10,6 +10,8 @@ type Restore = {
   readonly call: Call;
   /** Cancels the restore while `call` goes on and reports the outcome. Without it, Ctrl-C disconnects. */
   readonly cancel?: Call;
+  /** The ID of the progress that lasts as long as the restore. */
+  readonly id: string;
   readonly subject: string;
   /** What to say if the command ends before the outcome is known. */
   readonly unknown: string;
@@ -19,7 +21,7 @@ type Restore = {
 /** Prints the progress of a restore. After Ctrl-C, it says which data is live, or how to find that out. */
 export async function followRestore(
   context: CliContext,
-  { call, cancel, subject, unknown, flags = {} }: Restore,
+  { call, cancel, id, subject, unknown, flags = {} }: Restore,
 ): Promise<void> {
   const client = await context.daemon();
   const printer = progressPrinter(context, printModes(context, flags), 'restore');
@@ -31,8 +33,8 @@ export async function followRestore(
   let isCancelling = false;
   async function* events(signal: AbortSignal): AsyncIterable<ChangeEvent> {
     for await (const event of call(client, signal)) {
-      if (event.kind === 'progress' && ['Restoring', 'Restored'].includes(event.text)) {
-        isRestoring = event.text === 'Restoring';
+      if (event.kind === 'progress' && event.id === id) {
+        isRestoring = event.status === 'working';
         outcome = isRestoring
           ? unknown
           : `${subject} has the restored data; its containers may still be starting`;

@@ -97,6 +97,7 @@ async function runRestore({ args: [name = ''], options }: Parsed, context: CliCo
   };
   await followRestore(context, {
     call: (client, signal) => client.events(restoreVolume, { name, body }, signal),
+    id: `Volume ${name}`,
     subject: `volume ${name}`,
     unknown:
       body.command === undefined

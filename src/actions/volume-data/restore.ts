@@ -1,0 +1,147 @@
+import type { restoreVolume } from '../../api/volume-data.ts';
+import type { ValueOf } from '../../base/shape.ts';
+import type { DataLock } from '../../manager/data-lock.ts';
+import type { Hold } from '../../manager/holds.ts';
+import type { VolumeObject } from '../../model/objects.ts';
+import { timeMsIn } from '../../model/data/snapshots.ts';
+import type { TaskObject } from '../../model/task-object.ts';
+import type { Node } from '../node.ts';
+import { askRestic } from './ask-restic.ts';
+import { checkInput, checkVolume, groupOf } from './backup.ts';
+import { type Command, holding, install, locked, never, restarted, stopFor } from './command.ts';
+import { backupFailure } from './container-command.ts';
+import { warnOfLoss } from './loss-warning.ts';
+import { noteRestored } from './pause.ts';
+import { takeStep } from './steps.ts';
+
+type Restore = ValueOf<typeof restoreVolume.body.shape>;
+
+/** Where the next files of a volume come from. */
+export type VolumeSource = {
+  /** Finds what would make `fetch` fail, before anything has changed. */
+  readonly open: (command: Command, node: Node) => Promise<unknown>;
+  /** Brings them to the node under this ID, for the step `install`. `backupMs`: they count as backed up then. */
+  readonly fetch: (
+    command: Command,
+    node: Node,
+    id: string,
+  ) => Promise<{ readonly text: string; readonly backupMs?: number | undefined }>;
+  /** With this command, `fetch` loads a dump into the running container instead. */
+  readonly command?: string | undefined;
+};
+
+/** `node`: for a volume that no node has. */
+type Target = { readonly name: string; readonly node?: string | undefined };
+
+/** `volume restore` */
+export function restore(
+  command: Command,
+  name: string,
+  { node, from = name, ...given }: Restore,
+): Promise<void> {
+  checkInput(given);
+  if (given.snapshot === undefined) warnOfLoss(command, { kind: 'volume', name: from });
+  const fetch: VolumeSource['fetch'] = async (own, to, id) => {
+    const { snapshot = '' } = await askRestic(own, to, { kind: 'restore', name, id, from, ...given });
+    const isPart = given.snapshot !== undefined && !snapshot.startsWith(given.snapshot.slice(0, 8));
+    return {
+      text: `${isPart ? `backup ${given.snapshot}, which has it as ` : ''}snapshot ${snapshot}`,
+      backupMs: given.command === undefined && from === name ? timeMsIn(snapshot) : undefined,
+    };
+  };
+  const open = (own: Command, to: Node): Promise<unknown> =>
+    askRestic(own, to, { kind: 'open', repository: given.repository, isToCreate: false });
+  return restoreVolumeFrom(command, { name, node }, { open, fetch, command: given.command });
+}
+
+/** A volume that the cluster doesn't know is created, and removed again if nothing could be restored. */
+export async function restoreVolumeFrom(
+  command: Command,
+  target: Target,
+  source: VolumeSource,
+): Promise<void> {
+  const { queries, resources } = command.context;
+  const { name } = target;
+  const { stopped, revision } = await locked(
+    command,
+    { operation: 'download', volumes: [name] },
+    async (own, lock) => {
+      const isKnown = queries
+        .all('volume')
+        .some((one) => one.name === name && one.desired === 'present');
+      if (isKnown || source.command !== undefined) return replace({ ...own, lock }, target, source);
+      if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,254}$/.test(name))
+        throw backupFailure(
+          `${JSON.stringify(name)} is not a valid volume name`,
+          'use letters, digits, "_", "." and "-"',
+        );
+      const volume = { name, nodeId: command.nodeOf(target.node ?? 'self').id };
+      await resources.createVolume({ ...volume, driver: 'local', options: {}, labels: {} });
+      return replace({ ...own, lock }, { name }, source).catch(async (error: unknown) => {
+        // NOTE: this only removes the record, and fails if a service has begun to use it.
+        await resources.removeVolume(volume).catch(() => undefined);
+        throw error;
+      });
+    },
+  );
+  await restarted(command, stopped, revision);
+}
+
+/** The containers run until the files are complete. One exchange replaces them all, so this needs no record. */
+async function replace(
+  command: Command & { readonly lock: DataLock },
+  { name, node: wanted }: Target,
+  source: VolumeSource,
+): Promise<{ readonly stopped: readonly TaskObject[]; readonly revision: number }> {
+  const { context, holds, lock, report } = command;
+  const volume = holds.volume(name);
+  checkVolume(command, volume, source);
+  const node = context.node(nodeFor(command, volume, wanted));
+  await source.open(command, node);
+  const event = { kind: 'progress', id: `Volume ${name}` } as const;
+  const isDump = source.command !== undefined;
+  const beginChange = async (): Promise<void> => {
+    await lock.become({ operation: 'restore', volumes: [name] });
+    await (await context.schedules.standbys()).markOutdated([name]);
+  };
+  const work = async (hold: Hold): ReturnType<typeof replace> => {
+    report({ ...event, status: 'working', text: 'Restoring', details: `on ${node.hostname}` });
+    if (isDump) await beginChange();
+    const { text, backupMs } = await source.fetch(command, node, hold.id);
+    const stopped = isDump ? [] : await stopFor(command, hold, event.id);
+    if (!isDump) {
+      await beginChange();
+      await install(command, hold, { node, name, labels: volume.labels });
+    }
+    await hold.fill();
+    report({ ...event, status: 'done', text: 'Restored', details: `from ${text}` });
+    const revision = await hold.release();
+    await noteRestored(command, node, { name, backupMs });
+    return { stopped, revision };
+  };
+  const cleanUp = async ({ id }: Hold): Promise<void> => {
+    await takeStep(node, { kind: 'discard', name, id }, { signal: never });
+  };
+  // Nothing starts on a volume that is still empty.
+  const isStopping = volume.nodeId === null && !isDump;
+  const held = { ...groupOf(volume, node.id), purpose: 'restored', isStopping, isInPlace: true };
+  return holding(command, held, { work, cleanUp });
+}
+
+function nodeFor({ holds, nodeOf }: Command, volume: VolumeObject, wanted: string | undefined): string {
+  if (volume.nodeId !== null) {
+    if (wanted === undefined || nodeOf(wanted).id === volume.nodeId) return volume.nodeId;
+    throw backupFailure(
+      `volume ${volume.name} is on ${nodeOf(volume.nodeId).hostname}, not on ${wanted}`,
+      `leave out --node, or: flotilla volume move ${volume.name} ${wanted}`,
+    );
+  }
+  const { id } = nodeOf(wanted ?? 'self');
+  const possible = holds.nodesFor(volume);
+  const node = possible.find((one) => one.id === id) ?? (wanted === undefined ? possible[0] : undefined);
+  if (node !== undefined) return node.id;
+  throw backupFailure(
+    `${wanted ?? 'no node'} ${wanted === undefined ? 'can' : "can't"} run the services of volume ${volume.name}`,
+    'the node has to be ready and active, and to satisfy their constraints',
+  );
+}

@@ -1,0 +1,70 @@
+/** A restore is a `download` until it begins to change the data. A `copy` is one round of a standby copy. */
+export type DataOperation =
+  | 'backup'
+  | 'download'
+  | 'restore'
+  | 'move'
+  | 'promotion'
+  | 'copy'
+  | 'deployment';
+
+/** What an operation does that finds another one at work on the same data. */
+export type Meeting = 'runs' | 'waits' | 'cancels' | 'fails';
+
+/**
+ * By the operation that arrives, and then by the one that is at work. Pairs that are not listed run together.
+ *
+ * - A deployment may be an urgent fix, so it never waits. The backup of its application begins again instead.
+ * - A restore cancels a backup, which would make the data that is being replaced the newest backup.
+ */
+const meetings: Record<DataOperation, Partial<Record<DataOperation, Meeting>>> = {
+  backup: {
+    backup: 'waits',
+    download: 'waits',
+    restore: 'waits',
+    move: 'waits',
+    promotion: 'waits',
+    deployment: 'waits',
+  },
+  download: {
+    backup: 'cancels',
+    download: 'fails',
+    restore: 'fails',
+    move: 'fails',
+    promotion: 'fails',
+  },
+  restore: {
+    backup: 'cancels',
+    download: 'fails',
+    restore: 'fails',
+    move: 'fails',
+    promotion: 'fails',
+    copy: 'cancels',
+  },
+  move: { backup: 'waits', download: 'fails', restore: 'fails', move: 'fails', promotion: 'fails' },
+  promotion: {
+    backup: 'cancels',
+    download: 'fails',
+    restore: 'fails',
+    move: 'fails',
+    promotion: 'fails',
+    copy: 'cancels',
+  },
+  copy: { restore: 'waits', promotion: 'waits', copy: 'waits' },
+  deployment: { restore: 'fails' },
+};
+
+export function meetingOf(arriving: DataOperation, atWork: DataOperation): Meeting {
+  return meetings[arriving][atWork] ?? 'runs';
+}
+
+/** Each completes "the data is being …". */
+export const operationTexts: Readonly<Record<DataOperation, string>> = {
+  backup: 'backed up',
+  download: 'restored',
+  restore: 'restored',
+  move: 'moved',
+  promotion: 'promoted',
+  copy: 'copied',
+  deployment: 'deployed',
+};

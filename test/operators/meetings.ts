@@ -1,0 +1,104 @@
+import { lockData, rivalsOf } from '../../src/manager/data-lock.ts';
+import { type DataOperation, meetingOf, operationTexts } from '../../src/model/data/operations.ts';
+import { repository } from './fake-restic.ts';
+import { deploy, flotilla, type Operator } from './operator.ts';
+import { machineWith } from './volume-backups.ts';
+
+// Each command meets each operation, which the test keeps at work by holding its lock.
+
+const volume = 'app_db1';
+const heldMs = 15_000;
+const otherWorker = (operator: Operator) =>
+  [...operator.cluster.machines].slice(1).find((one) => one !== machineWith(operator, volume)).name;
+const line = (text: string) => (operator: Operator) => flotilla(operator, text);
+
+/** A download is the first phase of both restores. */
+const commands: Record<string, [DataOperation, (operator: Operator) => Promise<string>]> = {
+  'compose backup': ['backup', line('compose -p app backup')],
+  'volume backup': ['backup', line(`volume backup ${volume}`)],
+  'compose restore': ['restore', line('compose -p app restore')],
+  'volume restore': ['restore', line(`volume restore ${volume}`)],
+  'volume move': [
+    'move',
+    (operator) => flotilla(operator, `volume move ${volume} ${otherWorker(operator)}`),
+  ],
+  'volume promote': ['promotion', line(`volume promote --yes ${volume}`)],
+  'a standby copy': ['copy', nextCopy],
+  'compose up': ['deployment', deploy],
+};
+
+export const meetingCases = Object.fromEntries([
+  ...Object.keys(commands).flatMap((name) =>
+    Object.keys(operationTexts).map((first) => [
+      `${name} meets a ${first}`,
+      { hasStandby: true, step: (operator: Operator) => meet(operator, first, name) },
+    ]),
+  ),
+  ['a backup begins again after a deployment', { hasStandby: false, step: deployDuringBackup }],
+  ['a restore cancels a real backup', { hasStandby: false, step: restoreDuringBackup }],
+]);
+
+function partsOf({ cluster }: Operator) {
+  const { manager, clock, queries } = cluster.leader.daemon.parts;
+  return { ...manager, clock, queries };
+}
+
+async function meet(operator: Operator, first: DataOperation, name: string): Promise<void> {
+  const { world, oracle } = operator;
+  const [second, run] = commands[name];
+  oracle.giveUp(() => true);
+  oracle.allowReruns();
+  await flotilla(operator, 'compose -p app backup --init');
+  const [parts, claim] = [partsOf(operator), { operation: first, project: 'app' }];
+  await world.pass(heldMs, () => rivalsOf(parts, claim).length === 0);
+  using lock = await lockData(parts, claim);
+  let seen = 'runs';
+  const end = (reason: string) => () => {
+    if (seen === 'runs') seen = reason;
+    lock[Symbol.dispose]();
+  };
+  lock.cancelled.addEventListener('abort', end('cancels'));
+  world.scheduler.after(heldMs, end('waits'));
+  if ((await run(operator)) !== 'ok') seen = 'fails';
+  // The backup of a volume has no revision that a deployment could outdate.
+  const expected =
+    name === 'volume backup' && first === 'deployment' ? 'runs' : meetingOf(second, first);
+  if (seen !== expected) world.fail('stuck', `it ${seen}, but the table says that it ${expected}`);
+}
+
+async function nextCopy(operator: Operator): Promise<string> {
+  const { queries, clock, schedules } = partsOf(operator);
+  const sinceMs = clock.nowMs();
+  void (await schedules.standbys()).markOutdated([volume]);
+  const isMade = () =>
+    queries.standbys(sinceMs).some((one) => one.volume === volume && one.timeMs > sinceMs);
+  await operator.world.pass(4 * heldMs, isMade);
+  return isMade() ? 'ok' : 'failed';
+}
+
+/** Returns the run of a schedule during whose upload `disturb` was called. */
+async function duringBackup(operator: Operator, disturb: () => Promise<unknown>) {
+  await flotilla(operator, "backup schedule all --cron '0 3 1 6 *' --application app --init");
+  await flotilla(operator, 'backup run all');
+  repository.uploadMs = heldMs;
+  await flotilla(operator, 'backup run all', { interruptMs: 3_000 });
+  repository.uploadMs = 0;
+  if ((await disturb()) !== 'ok') operator.world.fail('stuck', 'the second command fails');
+  await operator.world.pass(2 * heldMs);
+  return (await partsOf(operator).schedules.backups()).list()[0].runs[0];
+}
+
+async function deployDuringBackup(operator: Operator): Promise<void> {
+  const { app, world } = operator;
+  app.release(app.servers[0], 'serves');
+  const { state, message } = await duringBackup(operator, () => deploy(operator));
+  if (state !== 'succeeded' || !message.includes('begins again') || repository.manifests.length !== 2)
+    world.fail('backup', `the run has ${state}: ${message}`);
+}
+
+async function restoreDuringBackup(operator: Operator): Promise<void> {
+  operator.oracle.giveUp(() => true);
+  const { message } = await duringBackup(operator, () => flotilla(operator, `volume restore ${volume}`));
+  if (!message.includes('is being restored') || repository.manifests.length !== 1)
+    operator.world.fail('backup', `the run was not cancelled: ${message}`);
+}
