@@ -154,6 +154,10 @@ lab-week: build  ## Play a company's week of pushes, previews and rollbacks on t
 lab-routes: build  ## Update three applications behind a load balancer, with a wildcard certificate, under load (root)
 	scripts/lab.sh routes
 
+.PHONY: lab-networks
+lab-networks: build  ## Run clusters with broken paths, NAT and changing addresses: [ONLY=name,…] (root)
+	scripts/lab.sh networks/main "$(ONLY)"
+
 .PHONY: lab-soak
 lab-soak: build  ## Deploy and inject faults on five simulated machines, and check that nothing keeps growing: [MINUTES=120] [SEED=1] (root)
 	scripts/lab.sh soak $(or $(MINUTES),120) $(or $(SEED),1)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# lab.sh main NODES | lab.sh demo STORE | lab.sh soak MINUTES SEED | lab.sh limits|standby [NAME,…] |
+# lab.sh main NODES | lab.sh demo STORE | lab.sh soak MINUTES SEED | lab.sh limits|standby|networks/main [NAME,…] |
 # lab.sh faults [--minutes=N] [--faults=N] [--seed=N] [--only=NAME,…] [--release=COMMIT] |
 # lab.sh restarts ROUNDS [BURNERS] | lab.sh week|routes|kubernetes: simulates the machines of a cluster on this one,
 # with the examples' base images available. FLOTILLA_TEST_MIRROR names a registry that has them already. Needs root.
@@ -13,6 +13,11 @@ if [ "$1" = restarts ]; then scripts/need.sh curl=curl >&2; fi
 if [ "$1" = kubernetes ]; then
   scripts/need.sh curl=curl openssl=openssl etcd=etcd-server iptables=iptables containerd=containerd runc=runc \
     /usr/lib/cni/ptp=containernetworking-plugins >&2
+fi
+if [ "$1" = networks/main ]; then
+  scripts/need.sh curl=curl /usr/sbin/haproxy=haproxy faketime=faketime vde_switch=vde-switch \
+    wirefilter=vde-wirefilter >&2
+  more=("$(dpkg -L libfaketime | grep 'libfaketimeMT\.so')")
 fi
 if [ "$1" = week ]; then
   scripts/need.sh curl=curl git=git ssh-keygen=openssh-client /usr/sbin/haproxy=haproxy >&2

@@ -49,7 +49,7 @@ async function nodeInfo({ engine, net, queries, facts, proxies }: Context) {
     ContainersStopped: count('exited', 'created'),
     Images: (await engine.images.list()).length,
     Projects: queries.all('project').length,
-    Network: net.status(),
+    Network: { ...net.status(), narrowPaths: net.paths.narrowPaths() },
     ...proxiesOf(proxies),
     MemoryUsage: process.memoryUsage().rss,
     DaemonPid: process.pid,

@@ -215,7 +215,10 @@ export const listTrafficProblems = operation({
     "Send packets from this node's containers on these networks, and to these published ports (`8080/tcp`), and " +
     'name the rules of other programs that drop them',
   body: message(object({ networkIds: texts, ports: texts })),
-  response: message(listOf(object({ code: text, message: text, commands: texts }))),
+  /** `silentNode`: the other node, if the problem is that it doesn't answer. */
+  response: message(
+    listOf(object({ code: text, message: text, commands: texts, silentNode: optional(text) })),
+  ),
 });
 
 export const checkNodeNetwork = operation({

@@ -116,7 +116,10 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const role = await roleParts({ member, manager, nodeId, clock, random, log });
   // Handles calls from the leader, on connections that this node opens for them.
   const callServer = createApiServer({ log, routes: null });
-  const proxy = openProxy(config, log, { acceptUi: (socket) => web.acceptPublished(socket) });
+  const proxy = openProxy(config, log, {
+    paths: net.paths,
+    acceptUi: (socket) => web.acceptPublished(socket),
+  });
   const session = sessionOf(manager, membership, { clock, random, log, callServer, store, takeRole });
   const starting = Agent.start({
     engine,

@@ -36,7 +36,7 @@ export function openNet(config: DaemonConfig, log: Log): ReturnType<typeof withI
 export function openProxy(
   config: DaemonConfig,
   log: Log,
-  more: Pick<ProxyOptions, 'acceptUi'> = {},
+  more: Pick<ProxyOptions, 'acceptUi' | 'paths'> = {},
 ): Proxy {
   return proxyOnDemand({
     ...more,

@@ -11,7 +11,7 @@ import { ProxyFiles } from './proxy-files.ts';
 import type { Proxy, ProxyOptions, ProxyStatus } from './proxy.ts';
 import { hostPortsFor, listenAddresses, portError, workerUser } from './requirements.ts';
 import { RouteWatch } from './route-watch.ts';
-import { parseServers, serverCommands } from './servers.ts';
+import { parseServers, serverCommands, withReachableServers } from './servers.ts';
 import { aroundServerCommands, showWaiting } from './waiting.ts';
 import { UiSocket } from './ui-socket.ts';
 
@@ -51,6 +51,9 @@ export class NodeProxy implements Proxy {
     this.#uiSocket = new UiSocket(options.dir, options.acceptUi ?? ((socket) => socket.destroy()));
     this.#accessLog = new AccessLog({ ...options, socketPath: this.#haproxy.socketPath });
     this.#watch = new RouteWatch(options.clock, (line) => this.command(line));
+    options.paths?.onChange(() => {
+      if (!this.#isClosed && this.#state.services.length > 0) void this.apply(this.#state);
+    });
   }
 
   apply(state: IngressState): Promise<void> {
@@ -138,7 +141,12 @@ export class NodeProxy implements Proxy {
     if (services.some(({ routes }) => routes[0]?.isUi === true)) await this.#uiSocket.open();
     else this.#uiSocket.close();
     const certificates = await this.#files.certificates(tls);
-    const config = buildConfig(services, certificates, (this.#host ??= await this.#readHost()));
+    const isReachable = this.#options.paths?.isReachable ?? (() => true);
+    const reachable = services.map((one) => ({
+      ...one,
+      routes: one.routes.map((route) => withReachableServers(route, isReachable)),
+    }));
+    const config = buildConfig(reachable, certificates, (this.#host ??= await this.#readHost()));
     const text = JSON.stringify([config.structure, config.servers, config.waiting]);
     const isRunning = await this.#haproxy.isRunning();
     const isUpdated = isRunning && (await this.#isUpdated());

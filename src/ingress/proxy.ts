@@ -36,6 +36,11 @@ export type ProxyOptions = {
   readonly dir: string;
   readonly settings: IngressSettings;
   readonly hostPorts?: HostPorts | null;
+  /** Which containers this node reaches. */
+  readonly paths?: {
+    readonly isReachable: (ip: string) => boolean;
+    readonly onChange: (listener: () => void) => void;
+  };
   /** Gets the connections for the published web UI. */
   readonly acceptUi?: (socket: Socket) => void;
   /** Makes the default certificate, which reveals no host of a route. Out: it and its key, as PEM. */

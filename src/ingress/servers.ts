@@ -36,6 +36,20 @@ export function serversOf(route: AssignedRoute): WantedServer[] {
   }));
 }
 
+/** Takes the containers that this node can't reach out of rotation, unless no others would get the requests. */
+export function withReachableServers(
+  route: AssignedRoute,
+  isReachable: (ip: string) => boolean,
+): AssignedRoute {
+  if (route.servers.every((one) => isReachable(one.ip))) return route;
+  if (!serversOf(route).some((one) => one.isEnabled && one.weight > 0 && isReachable(one.ip)))
+    return route;
+  return {
+    ...route,
+    servers: route.servers.map((one) => (isReachable(one.ip) ? one : { ...one, state: 'idle' })),
+  };
+}
+
 export function serverLine(server: WantedServer): string {
   return `server ${server.name} ${definitionOf(server)}${server.isEnabled ? '' : ' disabled'}`;
 }

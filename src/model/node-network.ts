@@ -69,6 +69,9 @@ export type OverlayPeer = {
   readonly subnets: readonly RemoteSubnet[];
 };
 
+/** The path to a node on which large packets vanish. `mtu`: the size that is known to arrive, in bytes. */
+export type NarrowPath = { readonly hostname: string; readonly mtu: number };
+
 export type RemoteSubnet = {
   readonly networkId: string;
   readonly subnet: string;

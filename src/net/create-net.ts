@@ -34,6 +34,7 @@ import type { Net } from './net.ts';
 import { createConnectionResets } from './overlay/connection-resets.ts';
 import { createEncryption } from './overlay/encryption.ts';
 import { createGreetings } from './overlay/greetings.ts';
+import { createNodePaths } from './overlay/node-paths.ts';
 import { createOverlayLinks } from './overlay/overlay-links.ts';
 import { createPathMtus } from './overlay/path-mtus.ts';
 import { createPolicyRules } from './policy-rules.ts';
@@ -86,8 +87,8 @@ export function createNet(options: NetOptions): Net {
   const { clock, log, pools = defaultPools } = options;
   const folder = join(options.runRoot, 'netns');
   const pathOf = (endpointId: string): string => join(folder, checkedId(endpointId));
-  const parts = createParts(options, pathOf);
-  const { links, policy, overlay, encryption, paths, resets, filter, firewall } = parts;
+  const parts = createParts(options, pathOf, () => followPaths());
+  const { links, policy, overlay, encryption, mtus, paths, resets, filter, firewall } = parts;
   const { flows, forwarding, ports, dns, pace } = parts;
   const greetings = createGreetings();
   const resolvers = hostResolvers(clock);
@@ -97,6 +98,8 @@ export function createNet(options: NetOptions): Net {
   const queue = createQueue();
   const keepPorts = createPortKeeper();
   const checkState = createStateChecker();
+  /** The caller's last valid state, which still has the containers behind broken paths. */
+  let given: NodeNetworkState | null = null;
   let force: DesiredState | null = null;
   /** The state that was last applied to the kernel; null after a failure. */
   let applied: NodeNetworkState | null = null;
@@ -124,7 +127,7 @@ export function createNet(options: NetOptions): Net {
   const stopAudit = startAudit(clock, (isFull) => {
     queue(async () => {
       const isTouched = !isUntouched();
-      const isExpected = paths.hasChanged(isTouched);
+      const isExpected = mtus.hasChanged(isTouched);
       if (isFull || isExpected || isTouched) await repair({ isExpected });
       const overlayNow = force?.checked.overlay ?? null;
       if (overlayNow === null || !greetings.areDue(links.hostAddresses())) return;
@@ -152,6 +155,44 @@ export function createNet(options: NetOptions): Net {
       .finally(watchLater);
   };
 
+  const apply = async (state: NodeNetworkState): Promise<void> => {
+    const desired = await paths.reachable(state);
+    const publishedPorts = await runPaced(keepPorts(desired.publishedPorts), pace);
+    const checked = await pace(() => checkState({ ...desired, publishedPorts }));
+    const desiredState: DesiredState = { desired, checked };
+    given = state;
+    await inheritPorts();
+    const alive = aliveEndpoints(parts, desired);
+    const kernel = await pace(() => kernelPart(desired, alive));
+    // Usually, when a container starts or stops, only names change, and the kernel's state can stay.
+    if (isSameKernelPart(kernelInForce, kernel) && filter.isUntouched()) {
+      await serveNames(parts, desiredState);
+      [force, applied] = [desiredState, desired];
+      return;
+    }
+    if (force !== null && !filter.isUntouched()) await repair();
+    force = desiredState;
+    applied = null;
+    kernelInForce = null;
+    const { nodesError, ...failed } = await reconcile(parts, desiredState).finally(watchLater);
+    ({ linkErrors, portErrors } = failed);
+    applied = desired;
+    const errors = [
+      ...portErrors.map((one) => one.error),
+      ...linkErrors.values(),
+      ...(nodesError === null ? [] : [nodesError]),
+    ];
+    if (errors.length > 0) throw severalErrors(errors);
+    // NOTE: a namespace may have been removed in the meantime.
+    if (isSameKernelPart(kernelPart(desired, aliveEndpoints(parts, desired)), kernel))
+      kernelInForce = kernel;
+  };
+  const followPaths = (): void =>
+    void queue(async () => {
+      kernelInForce = null;
+      if (force !== null && given !== null) await apply(given);
+    }).catch((error: unknown) => log.warn('net.paths', { error: String(error) }));
+
   const removals = createBatcher(async (endpointIds) => {
     const removed = new Set(endpointIds);
     await links.remove(
@@ -170,7 +211,7 @@ export function createNet(options: NetOptions): Net {
     await removals.idle();
     await traffic.idle();
     ports.close();
-    for (const one of [spare, links, policy, overlay, encryption, paths, greetings, filter, flows])
+    for (const one of [spare, links, policy, overlay, paths, encryption, mtus, greetings, filter, flows])
       one.close();
   };
 
@@ -184,37 +225,8 @@ export function createNet(options: NetOptions): Net {
     setMacvlanLinks: async (endpointId, links) =>
       (await import('./macvlan.ts')).setMacvlanLinks(pathOf(endpointId), links),
     listNamespaces: () => promised(() => listNetworkNamespaces(folder)),
-    apply: (desired) =>
-      queue(async () => {
-        const publishedPorts = await runPaced(keepPorts(desired.publishedPorts), pace);
-        const checked = await pace(() => checkState({ ...desired, publishedPorts }));
-        const desiredState: DesiredState = { desired, checked };
-        await inheritPorts();
-        const alive = aliveEndpoints(parts, desired);
-        const kernel = await pace(() => kernelPart(desired, alive));
-        // Usually, when a container starts or stops, only names change, and the kernel's state can stay.
-        if (isSameKernelPart(kernelInForce, kernel) && filter.isUntouched()) {
-          await serveNames(parts, desiredState);
-          [force, applied] = [desiredState, desired];
-          return;
-        }
-        if (force !== null && !filter.isUntouched()) await repair();
-        force = desiredState;
-        applied = null;
-        kernelInForce = null;
-        const { nodesError, ...failed } = await reconcile(parts, desiredState).finally(watchLater);
-        ({ linkErrors, portErrors } = failed);
-        applied = desired;
-        const errors = [
-          ...portErrors.map((one) => one.error),
-          ...linkErrors.values(),
-          ...(nodesError === null ? [] : [nodesError]),
-        ];
-        if (errors.length > 0) throw severalErrors(errors);
-        // NOTE: a namespace may have been removed in the meantime.
-        if (isSameKernelPart(kernelPart(desired, aliveEndpoints(parts, desired)), kernel))
-          kernelInForce = kernel;
-      }),
+    apply: (state) => queue(() => apply(state)),
+    paths,
     checkPortsFree: async (list) => {
       await inheritPorts();
       const wanted = list.map((one) => ({
@@ -250,7 +262,7 @@ export function createNet(options: NetOptions): Net {
       repairs: Object.values(repaired).reduce((sum, count) => sum + count, 0),
       repaired,
       isGuarding: forwarding.isGuarding(),
-      silentNodes: encryption.silentNodes(),
+      silentNodes: paths.silentNodes(),
       portProblems: problemsOf(portErrors),
     }),
     close,
@@ -264,7 +276,11 @@ export function createNet(options: NetOptions): Net {
   };
 }
 
-function createParts(options: NetOptions, pathOf: NetParts['pathOf']): NetParts {
+function createParts(
+  options: NetOptions,
+  pathOf: NetParts['pathOf'],
+  onPathChange: () => void,
+): NetParts {
   const { clock, log } = options;
   const names = kernelNames(options.instanceId);
   const links = createLinks(names);
@@ -272,7 +288,15 @@ function createParts(options: NetOptions, pathOf: NetParts['pathOf']): NetParts 
   const policy = createPolicyRules(names);
   const overlay = createOverlayLinks(names);
   const encryption = createEncryption(names, { keyFile: options.keyFile, clock });
-  const paths = createPathMtus(clock);
+  const mtus = createPathMtus(clock);
+  const paths = createNodePaths(mtus, {
+    linkName: names.wireguardLink,
+    file: join(options.runRoot, 'paths.json'),
+    encryption,
+    onChange: onPathChange,
+    clock,
+    log,
+  });
   const pace = createPacer(clock);
   const filter = createFilter(names, pace);
   const resets = createConnectionResets(names, { clock, log });
@@ -298,6 +322,7 @@ function createParts(options: NetOptions, pathOf: NetParts['pathOf']): NetParts 
     policy,
     overlay,
     encryption,
+    mtus,
     paths,
     resets,
     filter,

@@ -5,6 +5,7 @@ import type {
   OverlaySupport,
   PortProblem,
 } from '../model/node-network.ts';
+import type { PathFacts } from './overlay/node-paths.ts';
 
 export type TrafficQuestion = {
   /** The containers of these networks send the packets. */
@@ -51,6 +52,7 @@ export type Net = {
    * (nothing has changed), NET_LINK, NET_DNS_ADDRESS_IN_USE, OS_NFT, OS_NETLINK.
    */
   readonly apply: (state: NodeNetworkState) => Promise<void>;
+  readonly paths: PathFacts;
   /** Fails with NET_PORT_IN_USE, naming the port, if another program on this host uses one of the ports. */
   readonly checkPortsFree: (
     ports: readonly {

@@ -26,6 +26,7 @@ import { buildOverlayElements, marksOfLostNodes } from './overlay/overlay-elemen
 import { overlayAlias } from './overlay/overlay-links.ts';
 import type { LazyOverlay, OverlayLinks } from './overlay/overlay-links.ts';
 import { buildOverlay, type DesiredOverlay } from './overlay/overlay-routes.ts';
+import type { NodePaths } from './overlay/node-paths.ts';
 import type { PathMtus } from './overlay/path-mtus.ts';
 import type { PolicyRules } from './policy-rules.ts';
 import type { PortReservations } from './port-reservations.ts';
@@ -38,7 +39,8 @@ export type NetParts = {
   readonly policy: PolicyRules;
   readonly overlay: OverlayLinks;
   readonly encryption: Encryption;
-  readonly paths: PathMtus;
+  readonly mtus: PathMtus;
+  readonly paths: NodePaths;
   readonly resets: ConnectionResets;
   readonly filter: Filter;
   readonly firewall: HostFirewall;
@@ -95,6 +97,7 @@ export async function reconcile(parts: NetParts, desiredState: DesiredState): Pr
   const guarded = await forwarding.plan(needed, filter.guardedByOthers);
   const balanced = await pace(() => parts.balancedOf(usable));
   const { overlay, networks } = state;
+  parts.paths.follow(overlay);
   const elements = [
     ...buildElements(usable, names, guarded),
     ...(overlay === null ? [] : buildOverlayElements(overlay, networks, names)),
@@ -284,12 +287,7 @@ async function prepareOverlay(
   const networkIds = new Set(state.networks.map((one) => one.id));
   const encryption = await parts.encryption.set(overlay, networkIds);
   const canEncrypt = encryption.error === null;
-  const mtus = new Map(
-    overlay.peers.map((peer) => [
-      peer,
-      parts.paths.mtuOf({ ip: peer.ip, port: overlay.ports.encrypted }),
-    ]),
-  );
+  const mtus = new Map(overlay.peers.map((peer) => [peer, parts.paths.mtuOf(peer, overlay)]));
   const direct = findDirectRoutes(overlay, state);
   const exceptions = direct.targets.filter((one) => one.peer === null);
   const facts = factsText([overlay, [...mtus.values()], [...networkIds], direct.networks, exceptions]);

@@ -284,9 +284,17 @@ describe('nodes', () => {
       { alarms: ['disk-full', 'even-voters: 4', 'keys: not finished'] },
       ['critical store-alarm', 'warning store-alarm'],
     ],
-    [{ silentNodes: [node.hostname] }, ['critical network-silent']],
+    [{ narrowPaths: [{ hostname: 'other', mtu: 1388 }] }, ['warning network-mtu']],
   ])('the report %j gives the problems %j', ([fields, expected]) => {
     expect(kinds(deployed(), reported(fields))).toEqual(expected);
+  });
+
+  test('a silent node is a problem, unless it has only just connected', () => {
+    const world = deployed();
+    const facts = reported({ silentNodes: [`${node.hostname} (192.0.2.1)`] });
+    const { updatedMs } = world.view.tables.node.get(node.nodeId);
+    expect(kinds(world, { ...facts, nowMs: updatedMs + 1000 })).toEqual([]);
+    expect(kinds(world, { ...facts, nowMs: updatedMs + minute })).toEqual(['critical network-silent']);
   });
 
   test('the fix of an alarm says what to do, and where', () => {

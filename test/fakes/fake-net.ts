@@ -87,6 +87,7 @@ export function createFakeNet(
       if (taken !== undefined) throw inUse(taken);
     },
     linkErrorOf,
+    paths: { isReachable: () => true, onChange: () => undefined, narrowPaths: () => [] },
     hostSubnets: async () => options.hostSubnets ?? [],
     overlaySupport: async () => options.overlay ?? null,
     status: () => ({

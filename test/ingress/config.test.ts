@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseAccessLine } from '../../src/ingress/access-line.ts';
 import { buildConfig } from '../../src/ingress/haproxy-config.ts';
-import { serverCommands, serversOf } from '../../src/ingress/servers.ts';
+import { serverCommands, serversOf, withReachableServers } from '../../src/ingress/servers.ts';
 import {
   ingressDefaults,
   type RoutedService,
@@ -148,3 +148,17 @@ test("spaces in a client's Host header shift no field of the log", () => {
   );
   expect(parseAccessLine('::1:4000 [date] web/2: SSL handshake failure')).toBeNull();
 });
+
+test.for([
+  [{}, [false, true]],
+  [{ state: 'running' }, [true, false]],
+  [{ weight: 0 }, [true, true]],
+])(
+  'an unreachable server only leaves the rotation if the other one, %j, gets requests',
+  ([other, expected]) => {
+    const first = { taskId: 'a', ip: '10.1.0.2', port: 80, weight: 1, state: 'serving' };
+    const route = { id: 'r', servers: [first, { ...first, taskId: 'b', ip: '10.1.0.3', ...other }] };
+    const left = withReachableServers(route, (ip) => ip !== first.ip);
+    expect(serversOf(left).map((one) => one.isEnabled)).toEqual(expected);
+  },
+);

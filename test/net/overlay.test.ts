@@ -9,7 +9,6 @@ import {
   buildWireguardPeers,
   peersToGreetLater,
   planWireguard,
-  silentNodes,
 } from '../../src/net/overlay/encryption-rules.ts';
 import { formatElement } from '../../src/net/element-rules.ts';
 import { buildFilterTable } from '../../src/net/filter-rules.ts';
@@ -204,21 +203,6 @@ describe('the WireGuard peers', () => {
     const moved = peersAt('192.0.2.99');
     expect(plan({ peers: moved })).toEqual({ set: [moved[0]], remove: [] });
     expect(plan({ now: roamed, epochS: epochS + 600 })?.set).toEqual(peers);
-  });
-
-  test('are reported if they have not answered for a while', () => {
-    const silentAt = (seconds: number, state: WireguardState = now): string[] =>
-      silentNodes({
-        overlay: checked(overlayOf([peer(2), peer(3)])),
-        now: state,
-        setS: new Map(peers.map((one) => [one.publicKey, epochS])),
-        epochS: epochS + seconds,
-      });
-    expect(silentAt(140)).toEqual([]);
-    expect(silentAt(160)).toEqual(['node2 (192.0.2.2)', 'node3 (192.0.2.3)']);
-    const fresh = { ...now, peers: now.peers.map((one) => ({ ...one, lastHandshakeS: 0 })) };
-    expect(silentAt(10, fresh)).toEqual([]);
-    expect(silentAt(30, { ...now, peers: now.peers.slice(1) })).toEqual(['node2 (192.0.2.2)']);
   });
 
   test('are removed with their node', () => {

@@ -6,11 +6,23 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { checkNetwork } from '../../net/self-check.ts';
 import { type Action, action } from '../action.ts';
 import type { Context } from '../context.ts';
+import { silentNodeFix } from '../../model/problems/network-fixes.ts';
+import { isNamedBy, isSettled } from '../../model/problems/silent-nodes.ts';
 
 export const trafficActions: readonly Action[] = [
-  action(listTrafficProblems, ({ net }, { body }) =>
-    net.checkTraffic({ networkIds: body.networkIds, ports: new Set(body.ports), needsAnswers: false }),
-  ),
+  action(listTrafficProblems, async ({ net }, { body }) => [
+    ...(await net.checkTraffic({
+      networkIds: body.networkIds,
+      ports: new Set(body.ports),
+      needsAnswers: false,
+    })),
+    ...net.status().silentNodes.map((silentNode) => ({
+      code: 'NET_NODE_SILENT',
+      message: `${silentNode} does not answer, so its containers can't be reached: ${silentNodeFix}`,
+      commands: [],
+      silentNode,
+    })),
+  ]),
   action(checkNodeNetwork, async (context) => [
     ...(await checkNetwork(context)),
     ...(await certificateChecks(context.daemon.rootDir, context.clock.nowMs())),
@@ -45,6 +57,8 @@ export async function trafficWarnings(
     .sort((a, b) => Number(b.id === caller.nodeId) - Number(a.id === caller.nodeId))
     .slice(0, askedMax)
     .map((one) => node(one.id));
+  const shouldAnswer = (name: string): boolean =>
+    nodes.some((one) => ids.has(one.id) && isNamedBy(one, name) && isSettled(one, clock.nowMs()));
   using late = timeout(clock, answerMsMax);
   const signal = AbortSignal.any([caller.signal, late]);
   const warnings = asked.map(async ({ call, hostname }) => {
@@ -53,10 +67,12 @@ export async function trafficWarnings(
       return [];
     });
     const place = nodes.length > 1 ? `on node ${hostname}, ` : '';
-    return problems.map(({ code, message, commands }): ChangeEvent => {
-      const fix = commands.length > 0 ? `. To let them pass: ${commands.join(' && ')}` : '';
-      return { kind: 'warning', code, message: `${place}${message}${fix}` };
-    });
+    return problems
+      .filter(({ silentNode }) => silentNode === undefined || shouldAnswer(silentNode))
+      .map(({ code, message, commands }): ChangeEvent => {
+        const fix = commands.length > 0 ? `. To let them pass: ${commands.join(' && ')}` : '';
+        return { kind: 'warning', code, message: `${place}${message}${fix}` };
+      });
   });
   return (await Promise.all(warnings)).flat();
 }

@@ -22,6 +22,7 @@ export const problemActions: readonly Action[] = [
       timeMs: clock.nowMs(),
       closedListeners: vitals.closedListeners(),
       silentNodes: net.status().silentNodes ?? [],
+      narrowPaths: net.paths.narrowPaths(),
       alarms: manager?.store.status().alarms ?? [],
     };
   }),

@@ -15,6 +15,7 @@ export const netCodes = {
   NET_NOT_PERMITTED: 'Only root can set up container networking.',
   NET_NODES_UNREACHABLE:
     'Containers on other nodes are unreachable, because the link to these nodes could not be created.',
+  NET_NODE_SILENT: 'A node is up, but does not answer another node through their encrypted tunnel.',
   NET_NO_ENCRYPTION:
     'Containers on other nodes are unreachable, because their network is encrypted and this node has no WireGuard.',
   NET_TRAFFIC_BLOCKED:

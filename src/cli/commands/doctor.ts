@@ -3,7 +3,7 @@ import { info } from '../../api/system.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { rootDirOf, runDirOf } from '../../base/daemon-dirs.ts';
 import type { ValueOf } from '../../base/shape.ts';
-import { silentNodeFix, takenPortFix } from '../../model/problems/network-fixes.ts';
+import { narrowPathFix, silentNodeFix, takenPortFix } from '../../model/problems/network-fixes.ts';
 import { isMac } from '../../os/desktop/lima.ts';
 import { readWslFacts, wslChecks } from '../../os/desktop/wsl.ts';
 import { examineMachine } from '../../os/doctor.ts';
@@ -156,13 +156,23 @@ function repairChecks({ repaired = {} }: NetworkInfo): readonly Check[] {
 }
 
 /** A worker has no list of problems, but knows what is wrong with its own network. */
-function workerChecks({ silentNodes = [], portProblems = [] }: NetworkInfo): readonly Check[] {
+function workerChecks({
+  silentNodes = [],
+  narrowPaths = [],
+  portProblems = [],
+}: NetworkInfo): readonly Check[] {
   return [
     ...silentNodes.map((node) => ({
       ...failed,
       name: 'nodes',
       found: `${node} does not answer: its containers can't be reached from here`,
       fix: silentNodeFix,
+    })),
+    ...narrowPaths.map(({ hostname, mtu }) => ({
+      ...failed,
+      name: 'nodes',
+      found: `large packets to ${hostname} vanish, so containers now send at most ${mtu} bytes that way`,
+      fix: narrowPathFix(mtu),
     })),
     ...portProblems.map((one) => ({
       ...failed,

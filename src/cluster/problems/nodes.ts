@@ -1,6 +1,6 @@
 import { humanDuration } from '../../base/units.ts';
 import type { NodeObject } from '../../model/objects.ts';
-import { silentNodeFix, takenPortFix } from '../../model/problems/network-fixes.ts';
+import { takenPortFix } from '../../model/problems/network-fixes.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import { lossAdvice } from '../decide/nodes.ts';
 import { allOf } from '../state/view.ts';
@@ -43,26 +43,6 @@ export function* lostNodes({ view }: Facts): Iterable<Finding> {
         'check that it is up, that its daemon is running, and that it reaches port 2377/tcp of the managers; ' +
         lossAdvice(view, node),
     };
-  }
-}
-
-export function* silentNetworks(facts: Facts): Iterable<Finding> {
-  const reports = reportsOf(facts);
-  for (const node of allOf(facts.view, 'node')) {
-    const from = reports.filter(([, one]) =>
-      one.silentNodes.some((name) => name.split(' ')[0] === node.hostname),
-    );
-    if (node.status === 'ready' && from.length > 0)
-      yield {
-        kind: 'network-silent',
-        severity: 'critical',
-        title: 'Cut off',
-        subject: nodeSubject(node),
-        cause:
-          `${node.hostname} does not answer: its containers can't be reached from ` +
-          from.map(([one]) => one.hostname).join(', '),
-        fix: silentNodeFix,
-      };
   }
 }
 

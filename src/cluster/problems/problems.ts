@@ -6,7 +6,8 @@ import { recordOf } from '../state/records.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { withCauses } from './causes.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
-import { closedListeners, lostNodes, silentNetworks, takenPorts, wrongClocks } from './nodes.ts';
+import { closedListeners, lostNodes, takenPorts, wrongClocks } from './nodes.ts';
+import { narrowPaths, silentNetworks } from './paths.ts';
 import { failingReceivers } from './receivers.ts';
 import { emptyServices, lostNetworks } from './removed-containers.ts';
 import { badCertificates, deadRoutes, failedProxies, failingRoutes } from './routes.ts';
@@ -30,6 +31,7 @@ const finders: readonly Finder[] = [
   storeAlarms,
   lostNodes,
   silentNetworks,
+  narrowPaths,
   fillingDisks,
   lowMemories,
   wrongClocks,

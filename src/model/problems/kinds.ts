@@ -5,6 +5,7 @@ export const problemKinds = [
   'store-alarm',
   'node-down',
   'network-silent',
+  'network-mtu',
   'disk-filling',
   'memory-low',
   'clock-wrong',

@@ -35,6 +35,8 @@ export const nodeReportShape = object({
   closedListeners: listOf(object({ setting: text, sinceMs: number, error: text })),
   /** The nodes whose containers it can't reach. */
   silentNodes: listOf(text),
+  /** The nodes to which it sends smaller packets, because large ones vanish. */
+  narrowPaths: optional(listOf(object({ hostname: text, mtu: number }))),
   /** Those of its store; a worker has none. */
   alarms: listOf(text),
   /** While its disk is filling: the largest user, if it has a notable part in that. */

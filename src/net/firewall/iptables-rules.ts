@@ -47,7 +47,7 @@ export function buildChains(
     INPUT: [
       `-i ${links} ${answers}`,
       ...['udp', 'tcp'].map((protocol) => `-i ${links} -p ${protocol} --dport ${dnsPort} -j ACCEPT`),
-      ...(vxlanPort === null ? [] : [tunnel]),
+      ...(vxlanPort === null ? [] : [tunnel, `-i ${names.wireguardLink} -p icmp -j ACCEPT`]),
     ],
     FORWARD: [
       `-i ${links} -j ACCEPT`,

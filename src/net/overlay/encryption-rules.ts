@@ -1,4 +1,4 @@
-import { type Cidr, cidrOf, formatCidr, formatIp } from '../../base/cidr.ts';
+import { type Cidr, cidrOf, formatCidr } from '../../base/cidr.ts';
 import type { WireguardChange, WireguardPeer, WireguardState } from '../../os/wireguard.ts';
 import { factsText } from './facts-text.ts';
 import type { CheckedOverlay } from './checked-overlay.ts';
@@ -8,9 +8,7 @@ import { nodeIp } from './ways.ts';
 /** Seconds: nodes behind a NAT stay reachable. */
 const keepaliveS = 25;
 /** WireGuard renews its session keys after two minutes; after three, the last ones can't be used any more. */
-const sessionS = 180;
-/** WireGuard tries every 5 s. */
-const firstHandshakeS = 20;
+export const sessionS = 180;
 
 /** The other nodes that have a key, as peers of this one. In: the IDs of this node's networks. */
 export function buildWireguardPeers(
@@ -91,27 +89,4 @@ export function peersToGreetLater(overlay: CheckedOverlay, now: WireguardState):
   return overlay.peers.flatMap(({ nodeNumber, publicKey }) =>
     publicKey === null || known.has(publicKey) || nodeNumber > overlay.nodeNumber ? [] : [publicKey],
   );
-}
-
-/**
- * The nodes that have not answered for longer than WireGuard ever waits between two handshakes, which it also makes
- * without traffic. In: when each peer was set, in seconds since 1970.
- */
-export function silentNodes(options: {
-  readonly overlay: CheckedOverlay;
-  readonly now: WireguardState;
-  readonly setS: ReadonlyMap<string, number>;
-  readonly epochS: number;
-}): string[] {
-  const { overlay, now, setS, epochS } = options;
-  const handshakes = new Map(now.peers.map((one) => [one.publicKey, one.lastHandshakeS]));
-  return overlay.peers.flatMap(({ hostname, ip, publicKey }) => {
-    if (publicKey === null) return [];
-    const handshakeS = handshakes.get(publicKey) ?? 0;
-    const isSilent =
-      handshakeS === 0
-        ? epochS - (setS.get(publicKey) ?? epochS) > firstHandshakeS
-        : epochS - handshakeS > sessionS;
-    return isSilent ? [`${hostname} (${formatIp(ip)})`] : [];
-  });
 }

@@ -10,7 +10,12 @@ import { closePort, findPortHolder, openPort } from '../../os/port-socket.ts';
 import { kernelHasIpv6, readSysctl } from '../../os/sysctl.ts';
 import { kernelLink } from '../../os/wireguard-kernel.ts';
 import { hasWireguardProgram, programLink, startWireguardProgram } from '../../os/wireguard-program.ts';
-import { removeAllowedIps, type WireguardLink, type WireguardPeer } from '../../os/wireguard.ts';
+import {
+  removeAllowedIps,
+  type WireguardLink,
+  type WireguardPeer,
+  type WireguardState,
+} from '../../os/wireguard.ts';
 import type { KernelNames } from '../link-names.ts';
 import { canCreateLink, findLink, missingErrors, mustAll } from '../link-requests.ts';
 import type { CheckedOverlay } from './checked-overlay.ts';
@@ -18,7 +23,6 @@ import {
   buildWireguardPeers,
   peersToGreetLater,
   planWireguard,
-  silentNodes,
   surplusAllowedIps,
 } from './encryption-rules.ts';
 import { createNodeKeys } from './node-keys.ts';
@@ -39,8 +43,8 @@ export type Encryption = {
   readonly greetPeers: () => Promise<void>;
   /** Call this if this host has another address: `wireguard-go` would go on sending from the old one. */
   readonly forgetOwnAddress: () => Promise<void>;
-  /** Found by the last audit. */
-  readonly silentNodes: () => readonly string[];
+  /** The peers as WireGuard has them now, by their keys; none if it doesn't answer. */
+  readonly peers: () => Promise<ReadonlyMap<string, WireguardState['peers'][number]>>;
   /** The next `set` compares everything, not only what it is given. */
   readonly recheck: () => void;
   readonly close: () => void;
@@ -62,8 +66,6 @@ export function createEncryption(
   let before: readonly WireguardPeer[] | null = null;
   /** What is in effect: asking `wireguard-go` takes milliseconds, which a container should not wait for. */
   let checked: readonly unknown[] | null = null;
-  let setS: ReadonlyMap<string, number> = new Map();
-  let silent: readonly string[] = [];
   /** The keys of new peers that get no keepalives yet, and when the last one was added. */
   let waiting: { readonly keys: ReadonlySet<string>; readonly sinceMs: number } | null = null;
   const supportNow = (): 'kernel' | 'program' | 'none' => {
@@ -102,8 +104,6 @@ export function createEncryption(
       key: await keys.use(overlay.publicKey),
       epochS,
     });
-    setS = new Map(peers.map(({ publicKey }) => [publicKey, setS.get(publicKey) ?? epochS]));
-    silent = silentNodes({ overlay, now, setS, epochS });
     if (change !== null) await link.change(change);
     const surplus = surplusAllowedIps(now, peers);
     if (surplus.length > 0) await removeAllowedIps(link, surplus);
@@ -156,7 +156,17 @@ export function createEncryption(
       // Setting the address of a peer again clears the one that packets for it come from.
       await link.change({ set: (await link.read()).peers, remove: [] });
     },
-    silentNodes: () => silent,
+    peers: async () => {
+      const there = findLink(socket, linkName);
+      try {
+        const peers = there === null ? [] : (await linkOf(there).read()).peers;
+        return new Map(peers.map((one) => [one.publicKey, one]));
+      } catch (error) {
+        // The next audit replaces the link.
+        if (!isAppError(error)) throw error;
+        return new Map();
+      }
+    },
     recheck: () => (checked = null),
     close: () => socket.close(),
   };

@@ -1,7 +1,8 @@
+import { formatCidr } from '../../base/cidr.ts';
 import type { OverlayPorts } from '../../model/node-network.ts';
 import { anyLinkPrefix } from '../link-names.ts';
 import type { KernelNames } from '../link-names.ts';
-import { instanceMask, lostMark, ownMark, plainBit } from './ways.ts';
+import { instanceMask, lostMark, nodeRange, ownMark, plainBit } from './ways.ts';
 
 /**
  * What the table of filter-rules.ts has in addition on a node of a cluster. A packet's mark says which node sent
@@ -75,6 +76,8 @@ export function buildOverlayRules(names: KernelNames, ports: OverlayPorts): Over
   const own = hex(ownMark(names));
   const lost = hex(lostMark(names));
   const port = ports.plain;
+  const nodes = formatCidr(nodeRange(ports));
+  const isProbe = `iifname ${wireguard} ip saddr ${nodes} ip daddr ${nodes} icmp type { echo-request, echo-reply }`;
   const isOurs = (mark: string): string => `${mark} & ${hex(instanceMask)} == ${hex(names.mark)}`;
   const arrivesAt = (sets: readonly [string, string], plain: string): string =>
     [
@@ -87,7 +90,8 @@ export function buildOverlayRules(names: KernelNames, ports: OverlayPorts): Over
 		meta mark != 0 iifname ${link} goto tunnelled
 		iifname ${wireguard} ip saddr . ip daddr @same4 accept
 		iifname ${wireguard} ip6 saddr . ip6 daddr @same6 accept
-		udp dport ${port} jump from_node`,
+		udp dport ${port} jump from_node
+		${isProbe} accept`,
     // NOTE: Linux 6.1 can only read the value of a map, not test whether it has a key.
     forward: `
 		udp dport ${port} meta mark set ip daddr map @peers4 drop
@@ -100,7 +104,9 @@ ${arrivesAt(overlaySets.plainEntrances, hex(plainBit))}`,
     input: `
 		udp dport ${port} goto into_tunnel`,
     // Only containers are reached through the tunnel: a firewall in front of this host does not see what is inside.
+    // The exception is the probes of path-watch.ts.
     newInput: `
+		${isProbe} accept
 		iifname { ${link}, ${wireguard} } drop`,
     // The node that sent them has already chosen the container.
     prerouting: `

@@ -35,7 +35,7 @@ const mainTable = 254;
 /** IP, UDP and VXLAN. */
 const vxlanBytes = { 4: 36, 6: 56 } as const;
 /** IP, UDP and WireGuard, which fills up packets to a multiple of 16 bytes. */
-const wireguardBytes = { 4: 60, 6: 80 } as const;
+export const wireguardBytes = { 4: 60, 6: 80 } as const;
 const ipv6MtuMin = 1280;
 
 /** The size of WireGuard's packets for a path. */

@@ -55,7 +55,7 @@ function promptFor({ source, target, sourcePort, targetPort }: FlowTuple): Buffe
 }
 
 /** Source: RFC 1071. In: an even number of bytes. */
-function checksum(bytes: Buffer): number {
+export function checksum(bytes: Buffer): number {
   let sum = 0;
   for (let at = 0; at < bytes.length; at += 2) sum += bytes.readUInt16BE(at);
   while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);

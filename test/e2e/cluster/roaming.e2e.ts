@@ -108,3 +108,15 @@ test('connections continue after it has moved to another network, within seconds
     (text) => text.includes('node3 Ready'),
   );
 });
+
+test('a node avoids the containers behind a broken path, and uses them again when it has healed', async () => {
+  const script =
+    'for n in $(seq 30); do curl -s -m 2 http://127.0.0.1:8080/ || { echo failed; break; }; done | sort -u';
+  const answers = (): string => node(2).shell(script).trim().replaceAll('\n', ' ');
+  // Only UDP is lost, so the leader sees nothing wrong.
+  const chain = `chain input { type filter hook input priority -10; ip saddr ${node(1).address} udp dport 2377 drop; }`;
+  node(2).shell(`echo 'table inet closed { ${chain}; }' | nft -f -`);
+  await eventually(answers, (text) => text === 'on-node2 on-node3', 60_000);
+  node(2).shell('nft delete table inet closed');
+  await eventually(answers, (text) => text === 'on-node1 on-node2 on-node3', 60_000);
+});

@@ -24,6 +24,15 @@ const closedTunnel: Scene = {
   },
 };
 
+const lostLargePackets: Scene = {
+  kinds: ['network-mtu'],
+  cause: async ({ worker }) => {
+    const chain = 'chain input { type filter hook input priority -10; udp length > 1380 drop; }';
+    worker.shell(`echo 'table inet narrow { ${chain}; }' | nft -f -`);
+    return async () => void worker.shell('nft delete table inet narrow');
+  },
+};
+
 const removedOwner: Scene = {
   kinds: ['network-lost'],
   cause: async ({ up, ok }) => {
@@ -247,6 +256,7 @@ const missedNight: Scene = {
 /** By the title of their test. They need three machines. The one that sets the clocks comes last. */
 export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a closed port of the tunnels': [closedTunnel],
+  'a path that loses large packets': [lostLargePackets],
   'a removed VPN container': [removedOwner],
   'kills for memory': [memoryKills],
   'a disk without inodes': [usedUpInodes],

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { openLab } from '../lab.ts';
+import { breakPaths } from './paths.ts';
+import { print } from './shop.ts';
+
+// `make lab-networks`: each story gets new machines. In: a registry on this host's loopback, and names of stories.
+const [mirror = '', only = ''] = process.argv.slice(2);
+const stories = {
+  paths: { nodes: 3, play: breakPaths },
+};
+
+for (const name of only === '' ? Object.keys(stories) : only.split(',')) {
+  assert.ok(name in stories, `the stories are ${Object.keys(stories).join(', ')}`);
+  const { play, ...options } = stories[name];
+  const lab = await openLab({ mirror, ...options });
+  try {
+    await play(lab);
+    print(`PASSED ${name}`);
+  } catch (error) {
+    for (const one of lab.machines) print(`--- ${one.name}\n${one.log(15)}`);
+    print(`FAILED ${name}: ${error instanceof Error ? error.stack : String(error)}`);
+    process.exitCode = 1;
+  } finally {
+    await lab.close();
+  }
+}
+process.exit();
