@@ -14,7 +14,7 @@ if [ -n "$(monitors)" ]; then
   # Only a daemon knows their stop signals and grace periods.
   "$flotilla" info >/dev/null 2>&1 || true
 fi
-end_daemon USR2 70 || end_daemon KILL 10
+end_daemon USR2 140 || end_daemon KILL 10
 
 # What is left if no daemon could stop them.
 for file in "$run"/engine/bundles/*/pid; do

@@ -77,7 +77,15 @@ export type NodeParts = {
 /** On any manager, the released writes of `control` and `resources` work: the leader makes them for the others. */
 export type ManagerParts = Pick<
   Manager,
-  'control' | 'resources' | 'records' | 'holds' | 'dryRun' | 'admission' | 'noteHeartbeat' | 'noteStop'
+  | 'control'
+  | 'resources'
+  | 'records'
+  | 'holds'
+  | 'dryRun'
+  | 'admission'
+  | 'noteHeartbeat'
+  | 'noteStop'
+  | 'noteShutdown'
 > & {
   readonly store: ManagerStore;
   readonly samples: Manager['samples'];

@@ -4,7 +4,7 @@ import type { Random } from '../base/random.ts';
 import { taskLabel } from '../cluster/lower/labels.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { AssignedTask, Authority, HeldObjects, NodeObjects } from '../model/assignment.ts';
-import { type ContainerInfo, isUp } from '../model/container.ts';
+import { isUp } from '../model/container.ts';
 import type { Proxy } from '../ingress/proxy.ts';
 import type { Net } from '../net/net.ts';
 import type { HostNames } from '../os/node-facts.ts';
@@ -12,7 +12,15 @@ import type { AgentEnd, AssignmentMessage, NodeFacts } from '../wire/session.ts'
 import { Arrivals } from './arrivals.ts';
 import { TaskDriver } from './drive-task.ts';
 import { Fence } from './fence.ts';
-import { type FollowedObjects, heldObjects, noObjects, nobody, refusalOf, withUnnamed } from './held.ts';
+import {
+  type FollowedObjects,
+  heldObjects,
+  noObjects,
+  nobody,
+  refusalOf,
+  runningTasks,
+  withUnnamed,
+} from './held.ts';
 import { Inbox } from './inbox.ts';
 import { NodeIngress } from './ingress.ts';
 import { LeavingVolumes } from './leaving-volumes.ts';
@@ -23,6 +31,8 @@ import { memoryFiles } from './secret-file.ts';
 import { TaskResources } from './task-resources.ts';
 import { Traffic } from './traffic.ts';
 import { createYieldQueue } from './yield-queue.ts';
+import { HostWatch } from './host-watch.ts';
+import { UnknownContainers } from './unknown-containers.ts';
 
 export type AgentOptions = {
   readonly engine: Engine;
@@ -42,8 +52,6 @@ export type AgentOptions = {
   readonly requestImage: ((imageId: string, signal: AbortSignal) => Promise<void>) | null;
 };
 
-/** Dumping the routes takes about 0.3 ms. */
-const hostCheckMs = 30_000;
 const confirmRetryMs = 1_000;
 const arrivalMsMax = 5_000;
 
@@ -64,6 +72,8 @@ export class Agent {
   readonly #traffic: Traffic;
   readonly #leavingVolumes: LeavingVolumes;
   readonly #fence: Fence;
+  readonly #host: HostWatch;
+  readonly #unknown: UnknownContainers;
   readonly #inbox: Inbox;
   readonly #arrivals: Arrivals;
   #objects: NodeObjects;
@@ -75,13 +85,8 @@ export class Agent {
   #hasHeard = false;
   /** The authority of the current assignment; null before the first one. */
   #authority: Authority | null;
-  /** Containers without a known task that have already been reported. */
-  readonly #unknown = new Set<string>();
   #unsubscribe: () => void = () => undefined;
-  #hostSubnets: readonly string[];
-  /** As JSON; null: not reported in this session. */
-  #reportedPorts: string | null = null;
-  #cancelHostCheck: () => void = () => undefined;
+  #isShuttingDown = false;
   #isConfirming = false;
   #isClosed = false;
 
@@ -131,7 +136,8 @@ export class Agent {
         this.#drivers.get(this.#taskOfContainer.get(containerId) ?? '')?.kick(),
     });
     this.#reporter = new Reporter({ session: options.session, nodeId: options.facts.nodeId, defer });
-    this.#hostSubnets = options.facts.hostSubnets;
+    this.#host = new HostWatch({ ...options, reporter: this.#reporter, agent: this });
+    this.#unknown = new UnknownContainers({ engine, log, memory, resources: this.#resources });
     this.#leavingVolumes = new LeavingVolumes({
       volumes: engine.volumes,
       log,
@@ -171,21 +177,25 @@ export class Agent {
       else agent.#traffic.receive(message);
     });
     options.session.onOpen(({ needsHeld }) => {
-      const facts = { ...options.facts, hostSubnets: agent.#hostSubnets };
+      const facts = { ...options.facts, hostSubnets: agent.#host.subnets };
       const held = agent.#held();
       const past = needsHeld ? { held } : { held: null, follows: held?.authority };
       options.session.send({
         kind: 'hello',
         facts,
         ...past,
+        activity: {
+          ...runningTasks([...agent.#drivers.values()], options.engine.containers),
+          isShuttingDown: agent.#isShuttingDown,
+        },
         sections: agent.#inbox.open(),
         hasSamples: true,
       });
       agent.#reporter.open();
-      agent.#reportedPorts = null;
+      agent.#host.reopen();
       agent.#otherNodes.reopen();
     });
-    agent.#checkHost();
+    agent.#host.checkLater();
     return agent;
   }
 
@@ -207,7 +217,7 @@ export class Agent {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#unsubscribe();
-    this.#cancelHostCheck();
+    this.#host.close();
     this.#fence.close();
     this.#traffic.close();
     for (const driver of this.#drivers.values()) driver.close();
@@ -225,49 +235,27 @@ export class Agent {
   async leave(): Promise<void> {
     await this.close();
     const containers = this.#options.engine.containers.list();
-    for (const one of containers) if (one.labels[taskLabel] !== undefined) await this.#removeAgain(one);
+    for (const one of containers)
+      if (one.labels[taskLabel] !== undefined) await this.#unknown.remove(one);
     await this.#options.proxy?.remove();
     this.#memory.saveAssignment({ ...noObjects, authority: nobody });
     await this.#memory.flush();
   }
 
-  /**
-   * Checks which subnets the host can reach by other routes (a VPN may have connected), reports changes to
-   * the manager, and returns the subnets.
-   */
-  async refreshHost(): Promise<readonly string[]> {
-    const now = await this.#options.net.hostSubnets();
-    if (JSON.stringify(now) !== JSON.stringify(this.#hostSubnets)) {
-      this.#hostSubnets = now;
-      this.#reporter.reportNode({ hostSubnets: now });
-    }
-    this.#reportPorts();
-    await this.#reportOverlay();
-    return now;
+  /** See `HostWatch.refresh`. */
+  refreshHost(): Promise<readonly string[]> {
+    return this.#host.refresh();
   }
 
-  /** The manager learns which published ports don't answer on this node, so that users can ask for the reason. */
-  #reportPorts(): void {
-    if (!this.#hasOtherNodes) return;
-    const { portProblems } = this.#options.net.status();
-    const text = JSON.stringify(portProblems);
-    if (text === this.#reportedPorts) return;
-    this.#reportedPorts = text;
-    this.#reporter.reportNode({ portProblems });
+  /** The machine shuts down. */
+  beginShutdown(): void {
+    this.#isShuttingDown = true;
+    this.ingress.failHealthPath();
   }
 
-  /** The manager learns whether networks can span this node, if it is a manager that can use that. */
-  async #reportOverlay(): Promise<void> {
-    const { facts, net } = this.#options;
-    const { nodes } = this.#objects;
-    if (facts.address === undefined || !this.#hasHeard || nodes === undefined) return;
-    const support = await net.overlaySupport();
-    const known = nodes.find((one) => one.id === facts.nodeId);
-    if (
-      support !== null &&
-      (known?.publicKey !== support.publicKey || known.acceptsDirect !== support.acceptsDirect)
-    )
-      this.#reporter.reportNode({ overlay: support });
+  /** See `Traffic.whenQuiet`. */
+  whenQuiet(msMax: number): Promise<void> {
+    return this.#traffic.whenQuiet(msMax);
   }
 
   /**
@@ -291,7 +279,7 @@ export class Agent {
       for (let confirmed = -1; confirmed !== this.#authority?.revision && !this.#isClosed;) {
         const revision = this.#authority?.revision ?? 0;
         await Promise.all([this.#resources.whenApplied(), this.ingress.whenApplied()]);
-        this.#reportPorts();
+        this.#host.reportPorts();
         this.#options.session.send({ kind: 'applied', revision });
         confirmed = revision;
       }
@@ -301,19 +289,6 @@ export class Agent {
     } finally {
       this.#isConfirming = false;
     }
-  }
-
-  #checkHost(): void {
-    this.#cancelHostCheck = this.#options.clock.after(
-      hostCheckMs,
-      () => {
-        this.refreshHost().catch((error: unknown) =>
-          this.#options.log.warn('agent.host-not-read', { error: String(error) }),
-        );
-        this.#checkHost();
-      },
-      true,
-    );
   }
 
   /**
@@ -389,9 +364,11 @@ export class Agent {
     this.#resources.removeStrayNamespaces(this.#knownContainers());
     void this.#confirmApplied();
     if (isFirst)
-      this.#reportOverlay().catch((error: unknown) =>
-        this.#options.log.warn('agent.overlay-not-reported', { error: String(error) }),
-      );
+      this.#host
+        .reportOverlay()
+        .catch((error: unknown) =>
+          this.#options.log.warn('agent.overlay-not-reported', { error: String(error) }),
+        );
   }
 
   #followWithUnnamed(received: FollowedObjects): void {
@@ -420,7 +397,7 @@ export class Agent {
     this.#memory.saveAssignment(followed);
     this.#fence.watch(followed.tasks);
     this.#driveAll();
-    this.#lookAtUnknown();
+    this.#unknown.check((taskId) => this.#drivers.has(taskId));
     this.#removeVolumes();
   }
 
@@ -452,38 +429,6 @@ export class Agent {
     this.#drivers.set(assigned.task.id, driver);
     this.#taskOfContainer.set(assigned.task.containerId, assigned.task.id);
     driver.kick();
-  }
-
-  /**
-   * Containers without a known task. If their removal had been requested, a power cut has brought them
-   * back, and they are removed again. All others are left alone: they may hold somebody's data.
-   */
-  #lookAtUnknown(): void {
-    for (const container of this.#options.engine.containers.list()) {
-      const taskId = container.labels[taskLabel];
-      if (taskId === undefined || this.#drivers.has(taskId) || this.#unknown.has(container.id)) continue;
-      this.#unknown.add(container.id);
-      if (this.#memory.isToBeRemoved(taskId)) void this.#removeAgain(container);
-      else
-        this.#options.log.warn('agent.container-unknown', {
-          code: 'AGENT_CONTAINER_UNKNOWN',
-          message:
-            `container ${container.name} does not belong to any application in the store; it is ` +
-            'left running',
-          hint: `flotilla rm -f ${container.name} removes it`,
-        });
-    }
-  }
-
-  /** NOTE: its volumes stay, because its successor may use them. */
-  async #removeAgain({ id, name }: ContainerInfo): Promise<void> {
-    this.#options.log.info('agent.remove-again', { container: name });
-    try {
-      await this.#options.engine.containers.remove(id, { force: true, volumes: false });
-      await this.#resources.removeNamespace(id);
-    } catch (error) {
-      this.#options.log.warn('agent.container-stays', { container: name, error: String(error) });
-    }
   }
 
   /** Called again whenever a task is gone. */

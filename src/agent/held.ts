@@ -5,6 +5,7 @@ import type {
   AssignmentHead,
   Authority,
   HeldObjects,
+  NodeActivity,
   NodeObjects,
 } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
@@ -105,6 +106,20 @@ function missing<T extends { readonly id: string }>(
 ): T[] {
   const there = new Set(now.map((one) => one.id));
   return before.filter((one) => wanted.has(one.id) && !there.has(one.id));
+}
+
+export function runningTasks(
+  drivers: readonly { readonly assigned: AssignedTask }[],
+  containers: Pick<Containers, 'get'>,
+): Pick<NodeActivity, 'running' | 'healthy'> {
+  const running = drivers.flatMap(({ assigned: { task } }) => {
+    const container = containers.get(task.containerId);
+    return task.desired === 'running' && container !== null && isUp(container)
+      ? { id: task.id, health: container.health }
+      : [];
+  });
+  const healthy = running.filter(({ health }) => health === 'none' || health === 'healthy');
+  return { running: running.map(({ id }) => id), healthy: healthy.map(({ id }) => id) };
 }
 
 type HeldOptions = {

@@ -23,6 +23,7 @@ export class NodeIngress {
   #services: readonly RoutedService[] | null = null;
   #tls: IngressCertificates | null = null;
   #latest: Promise<void> = Promise.resolve();
+  #isShuttingDown = false;
   #isQueued = false;
   #isClosed = false;
 
@@ -41,7 +42,13 @@ export class NodeIngress {
           .map((one) => this.#asKnownHere(one)),
       })),
     }));
-    return { services, tls: this.#tls };
+    return { services, tls: this.#tls, ...(this.#isShuttingDown ? { isShuttingDown: true } : {}) };
+  }
+
+  /** The proxy keeps serving, but tells load balancers to leave. */
+  failHealthPath(): void {
+    this.#isShuttingDown = true;
+    this.changed();
   }
 
   follow(services: readonly RoutedService[]): void {

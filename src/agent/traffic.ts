@@ -58,14 +58,20 @@ export class Traffic {
    * Resolves when no proxy has a request in flight on a container that is withdrawn, or when its time is up.
    * Errors: if the agent is closed meanwhile; the next one waits again.
    */
-  async whenDrained(assigned: AssignedTask): Promise<void> {
+  whenDrained(assigned: AssignedTask): Promise<void> {
+    return this.#drain(assigned, { msMax: drainMsOf(assigned), isIdleHere: false });
+  }
+
+  async #drain(
+    assigned: AssignedTask,
+    { msMax, ...known }: { readonly msMax: number; readonly isIdleHere: boolean },
+  ): Promise<void> {
     const { clock, log, objects } = this.#parts;
     const { task, spec, service } = assigned;
     if (proxiedPorts(service, spec).length === 0) return;
-    const msMax = drainMsOf(assigned);
     const endMs = clock.monotonicMs() + msMax;
     const isAlone = (objects().nodes?.length ?? 0) <= 1;
-    const drain = { round: Math.round(clock.nowMs()), isIdleHere: false, isIdleElsewhere: isAlone };
+    const drain = { round: Math.round(clock.nowMs()), ...known, isIdleElsewhere: isAlone };
     this.#drains.set(task.id, drain);
     try {
       for (let askedMs = -Infinity; this.#mayWait(assigned); await clock.sleep(checkMs)) {
@@ -86,6 +92,19 @@ export class Traffic {
     } finally {
       this.#drains.delete(task.id);
     }
+  }
+
+  /**
+   * For a shutdown: resolves when this node's proxy has no request in flight, and the other proxies have none for its
+   * containers; at the latest after `msMax`.
+   */
+  async whenQuiet(msMax: number): Promise<void> {
+    const { clock, objects } = this.#parts;
+    const endMs = clock.monotonicMs() + msMax;
+    const staying = objects().tasks.filter(({ task }) => task.desired === 'running');
+    await Promise.all(staying.map((one) => this.#drain(one, { msMax, isIdleHere: true })));
+    while (clock.monotonicMs() < endMs && (await this.#read()).traffic.some((one) => one.inFlight > 0))
+      await clock.sleep(checkMs);
   }
 
   receive(message: TrafficMessage): void {

@@ -1,5 +1,6 @@
 import {
   anything,
+  flag,
   listOf,
   literal,
   named,
@@ -235,6 +236,19 @@ export const announceStop = operation({
     "Say that the calling node's daemon is stopping, and that its containers keep running. The node is only " +
     'considered down if it has not connected again after 30 seconds',
   response: message(object({})),
+});
+
+export const announceShutdown = operation({
+  method: 'POST',
+  path: '/v1/cluster/shutdown',
+  permission: 'change',
+  callers: 'nodes',
+  runsOn: 'leader',
+  summary:
+    "Say that the calling node's machine is shutting down, so that its containers move. With `isStopping`, those " +
+    'that remain leave the rotation',
+  body: message(object({ isStopping: flag })),
+  response: message(object({ movingCount: integer })),
 });
 
 export const provideImage = operation({

@@ -48,6 +48,10 @@ const nodeSummary = named(
     cpuCount: number,
     memoryBytes: number,
     daemonVersion: text,
+    /** The containers that still run on a drained node; only for a single node. */
+    remaining: optional(
+      listOf(object({ containerName: text, state: oneOf('moving', 'stays', 'stuck'), reason: text })),
+    ),
     /** What only this node has; only for a single node. */
     data: optional(
       listOf(object({ kind: oneOf('volume', 'path', 'anonymous'), name: text, services: listOf(text) })),

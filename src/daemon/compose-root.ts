@@ -25,7 +25,7 @@ import { followAutolock, type HeldKey } from '../membership/autolock.ts';
 import type { OwnMembership } from '../membership/membership.ts';
 import { sessionOf } from '../membership/own-session.ts';
 import { keepCertificate, renewalBy } from '../membership/renewal.ts';
-import { stepOut } from '../membership/step-out.ts';
+import { stepOut, tellShutdown } from '../membership/step-out.ts';
 import type { DaemonConfig } from './config.ts';
 import { cleanImages } from './clean-images.ts';
 import { engineOptions, keepRunFilesInMemory } from './engine-options.ts';
@@ -40,16 +40,19 @@ import { openMember, type OwnMember } from './own-member.ts';
 import { roleParts } from './role-parts.ts';
 import { type Web, webOnDemand } from './web.ts';
 import { type Git, gitOnDemand } from './git.ts';
+import { vacateNode } from './shutdown.ts';
 
 /**
  * It no longer answers commands when it is closed: see `LocalListener`. `withContainers`: also stops the
  * containers, because the machine is shutting down.
  */
 export type Daemon = {
+  /** The first step of a shutdown; commands are still answered. Absent while the store is locked. */
+  readonly vacate?: () => Promise<void>;
   readonly close: (options: { readonly withContainers: boolean }) => Promise<void>;
 };
 
-/** Less than the time after which systemd kills the service (90 s). */
+/** Together with `vacateNode`, less than `TimeoutStopSec` in packaging/flotilla.service. */
 const endMsMax = 60_000;
 
 /** For the last entries of the audit log, which are also in the daemon's log. */
@@ -189,6 +192,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   localListener.serveDocker(dispatch, nodeId);
   log.info('daemon.ready', { socket: config.socketPath, node: nodeId, runtime: engine.info().runtime });
   return {
+    vacate: () => vacate(member, agent, log),
     close: async ({ withContainers }) => {
       stopKeys();
       stopCertificates();
@@ -223,6 +227,14 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       log.info('daemon.closed');
     },
   };
+}
+
+async function vacate({ membership, store }: OwnMember, agent: Agent, log: Log): Promise<void> {
+  if (membership === null) return;
+  const clock = realClock;
+  const announce = (isStopping: boolean): Promise<number> =>
+    tellShutdown({ membership: membership.now, store, clock }, isStopping);
+  await vacateNode({ agent, announce, clock, log });
 }
 
 /** Renews this node's certificate, and encrypts its files if the cluster wants that. Out: ends both. */

@@ -122,8 +122,10 @@ async function main(args: readonly string[]): Promise<void> {
     isChanging = true;
     void isMachineShuttingDown()
       .then(async (isShuttingDown) => {
+        const withContainers = isShuttingDown || signal === 'SIGUSR2';
+        if (withContainers) await daemon.vacate?.();
         await localListener.close();
-        await daemon.close({ withContainers: isShuttingDown || signal === 'SIGUSR2' });
+        await daemon.close({ withContainers });
       })
       .then(
         () => endProcess(0),

@@ -33,6 +33,7 @@ export type ProxyHost = {
   /** Of the workers, which handle all traffic. */
   readonly user: { readonly uid: number; readonly gid: number };
   readonly threads: number;
+  readonly isShuttingDown?: boolean;
 };
 
 export type ProxyConfig = {
@@ -47,7 +48,7 @@ export type ProxyConfig = {
 
 export const configFile = 'haproxy.cfg';
 
-/** For load balancers: it is answered with status 200 for any host, and is not logged. */
+/** For load balancers: it is answered for any host, and is not logged. Its status is 200, or 503 in a shutdown. */
 const healthPath = '/.well-known/flotilla/health';
 
 const accessLogBytes = 2 * 1024 * 1024;
@@ -163,6 +164,7 @@ function frontendLines(
     }),
     handover.bind,
     `monitor-uri ${healthPath}`,
+    ...(host.isShuttingDown === true ? ['monitor fail if TRUE', 'option httpclose'] : []),
     `log-format "${logFormat}"`,
     ...clientLines(settings, handover.scheme),
     `http-request set-var(txn.host) 'req.fhdr(host),regsub("[.]?(:[0-9]+)?$",""),lower'`,

@@ -135,7 +135,7 @@ export class NodeProxy implements Proxy {
     this.#matched = null;
   }
 
-  async #match({ services, tls }: IngressState): Promise<void> {
+  async #match({ services, tls, isShuttingDown = false }: IngressState): Promise<void> {
     if (!this.#isClosed) this.#watch.start();
     await this.#files.create();
     if (services.some(({ routes }) => routes[0]?.isUi === true)) await this.#uiSocket.open();
@@ -146,7 +146,8 @@ export class NodeProxy implements Proxy {
       ...one,
       routes: one.routes.map((route) => withReachableServers(route, isReachable)),
     }));
-    const config = buildConfig(reachable, certificates, (this.#host ??= await this.#readHost()));
+    this.#host ??= await this.#readHost();
+    const config = buildConfig(reachable, certificates, { ...this.#host, isShuttingDown });
     const text = JSON.stringify([config.structure, config.servers, config.waiting]);
     const isRunning = await this.#haproxy.isRunning();
     const isUpdated = isRunning && (await this.#isUpdated());

@@ -8,7 +8,13 @@ import type { View } from '../cluster/state/view.ts';
 import type { Receiver } from '../cluster/view/assignments.ts';
 import { forVersion02 } from '../cluster/view/version-02.ts';
 import type { AssignmentUpdate } from '../model/assignment-update.ts';
-import type { AgentReport, Authority, HeldObjects, NodeNews } from '../model/assignment.ts';
+import type {
+  AgentReport,
+  Authority,
+  HeldObjects,
+  NodeActivity,
+  NodeNews,
+} from '../model/assignment.ts';
 import type { SectionVersions } from '../model/directory/sections.ts';
 import type { TaskStatus } from '../model/task-object.ts';
 import type { ManagerEnd, ManagerMessage, NodeFacts } from '../wire/session.ts';
@@ -28,6 +34,7 @@ type AgentSessionOptions = {
   readonly log: Log;
   readonly end: ManagerEnd;
   readonly facts: NodeFacts;
+  readonly activity: NodeActivity | undefined;
   readonly held: HeldObjects | null;
   readonly follows: Authority | null;
   /** What the node has of the directory; null: it is of a version that knows no sections. */
@@ -236,11 +243,11 @@ export class AgentSession {
     readonly removedVolumes: ReadonlySet<string>;
     readonly news: NodeNews;
   }): Promise<void> {
-    const { store, planner, facts, log } = this.#options;
+    const { store, planner, facts, activity, log } = this.#options;
     if (!this.#isIntroduced) {
       const held = this.#held;
       const { result: adopted } = await planner.submit((view) => ({
-        changes: decideHello(view, facts, held, this.#isBehind(view)),
+        changes: decideHello(view, { ...facts, activity }, held, this.#isBehind(view)),
         result: held === null ? 0 : unknownTasks(view, held).length,
       }));
       if (adopted > 0)

@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import { put, unstored } from '../cluster/decide/draft.ts';
-import { decideStop, doubtStatuses } from '../cluster/decide/node-health.ts';
+import { decideShutdown, decideStop, doubtStatuses } from '../cluster/decide/node-health.ts';
 import { get } from '../cluster/state/view.ts';
 import type { ClusterObject } from '../model/objects.ts';
 import type { TaskImage } from '../model/task-object.ts';
@@ -22,6 +22,7 @@ import { type Duty, runDuties } from './runner.ts';
 import { createDryRun, type DryRun } from './dry-run.ts';
 import { createSchedules, type Schedules } from './schedules/schedules.ts';
 import type { ClusterStore } from './store/store.ts';
+import { respreadDuty } from './respread.ts';
 
 export type Manager = {
   readonly control: Control;
@@ -41,6 +42,7 @@ export type Manager = {
   readonly noteHeartbeat: Dispatch['noteHeartbeat'];
   /** Gives a node whose daemon is stopping time to come back. */
   readonly noteStop: (nodeId: string) => Promise<unknown>;
+  readonly noteShutdown: (nodeId: string, isStopping: boolean) => Promise<unknown>;
   /** Asks all nodes for their measurements; empty unless this manager leads. It takes two seconds at most. */
   readonly samples: Dispatch['samples'];
   readonly whenAppliedElsewhere: Dispatch['whenAppliedElsewhere'];
@@ -64,8 +66,9 @@ export function createManager(options: ManagerOptions): Manager {
   const planner = new Planner(options);
   const dispatch = new Dispatch({ store, planner, clock, log });
   const stopWaiting = watchAwaitedNodes({ store, planner, clock, log });
-  const stopCanaries = runDuties(options, [
+  const stopDuties = runDuties(options, [
     canaryDuty({ store, planner, clock, log, samples: dispatch.samples }),
+    respreadDuty(planner, clock),
   ]);
   let ownTerm: number | null = null;
   /** The commands that held data have ended with the leader that ran them, or are from a backup. */
@@ -112,13 +115,18 @@ export function createManager(options: ManagerOptions): Manager {
     noteHeartbeat: dispatch.noteHeartbeat,
     noteStop: (nodeId) =>
       planner.submit((view) => ({ changes: decideStop(view, nodeId, clock.nowMs()), result: null })),
+    noteShutdown: (nodeId, isStopping) =>
+      planner.submit((view) => ({
+        changes: decideShutdown(view, nodeId, { isStopping, timeMs: clock.nowMs() }),
+        result: null,
+      })),
     samples: dispatch.samples,
     whenAppliedElsewhere: dispatch.whenAppliedElsewhere,
     close: async () => {
       unsubscribe();
       stopWaiting();
       schedules.close();
-      stopCanaries();
+      stopDuties();
       dispatch.close();
       await planner.close();
     },

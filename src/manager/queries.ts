@@ -73,6 +73,8 @@ import { storedRevision } from '../cluster/decide/revisions/stored-revision.ts';
 import { changedSince, workingRevision } from '../cluster/decide/releases/begin-release.ts';
 import { runningMigrations } from '../cluster/decide/releases/release-outcome.ts';
 import type { RevisionObject } from '../model/objects.ts';
+import { isVacated } from '../model/node-availability.ts';
+import { type Remaining, remainingOn } from '../cluster/decide/departures/remaining.ts';
 
 /**
  * Queries on the local state. The daemon may not import the functions of the room `cluster`, so it calls them
@@ -168,6 +170,7 @@ export type Queries = {
   readonly workingRevision: (projectName: string) => RevisionObject | null;
   readonly changedSince: (revision: RevisionObject) => readonly string[];
   readonly runningMigrations: (projectName: string) => readonly string[];
+  readonly remainingOn: (nodeId: string) => readonly Remaining[];
   /** How far a move by `service rebalance` is. */
   readonly moveState: (serviceId: string, move: Parameters<typeof moveStateOf>[2]) => MoveState;
   /** The services with routes, as the proxies are told. */
@@ -231,8 +234,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
       const view = store.view();
       const node = get(view, 'node', task.nodeId ?? '');
       const service = get(view, 'service', task.serviceId);
-      const isLeft = node?.status === 'down' || node?.availability === 'drain';
-      return isLeft && service !== undefined && nodeBindingOf(view, service, task) !== null;
+      return isVacated(node) && service !== undefined && nodeBindingOf(view, service, task) !== null;
     },
     dataOnNode: (node) => dataOnNode(store.view(), node),
     currentData: (node) => currentData(store.view(), node),
@@ -269,6 +271,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     changedSince: (revision) => changedSince(store.view(), revision),
     runningMigrations: (projectName) => runningMigrations(store.view(), projectName),
     unneededImages: (images) => unneededImages(store.view(), images),
+    remainingOn: (nodeId) => remainingOn(store.view(), nodeId),
     moveState: (serviceId, move) => moveStateOf(store.view(), serviceId, move),
     routed: () => allRouted(store.view()),
     hasProxy: (nodeId) => hasProxy(store.view(), nodeId),

@@ -1,10 +1,10 @@
-import { announceStop } from '../api/membership.ts';
+import { announceShutdown, announceStop } from '../api/membership.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { waitUntil } from '../base/wait-until.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
 import type { AgentEnd } from '../wire/session.ts';
-import { askLeader } from './ask-leader.ts';
+import { askLeader, noLeader } from './ask-leader.ts';
 import { managersOf, waitForLeader } from './leader.ts';
 import { managerClient, managerTrust, withinTime } from './managers.ts';
 import type { Membership } from './membership.ts';
@@ -22,6 +22,8 @@ type Parts = {
   readonly log: Log;
 };
 
+type Reach = Pick<Parts, 'membership' | 'store' | 'clock'>;
+
 /**
  * The first step of a daemon that stops: it tells the leader if its containers keep running, and hands over the
  * leadership. The daemon stops even if these fail, and then counts as lost.
@@ -29,7 +31,10 @@ type Parts = {
 export async function stepOut(parts: Parts, keepsContainers: boolean): Promise<void> {
   const { store, session, clock, log } = parts;
   const noting = (event: string) => (error: unknown) => log.info(event, { error: String(error) });
-  if (keepsContainers) await announce(parts).catch(noting('cluster.stop-not-announced'));
+  if (keepsContainers)
+    await tellLeader(parts, (client, signal) => client.call(announceStop, {}, signal)).catch(
+      noting('cluster.stop-not-announced'),
+    );
   // NOTE: before the leader changes, because a new session would end the grace period.
   session.close();
   if (store?.leadership().isLeader !== true) return;
@@ -45,11 +50,21 @@ export async function stepOut(parts: Parts, keepsContainers: boolean): Promise<v
   await waitUntil(isReplaced, (check) => store.onLeadership(check), { clock, msMax: handOverMsMax });
 }
 
+/** Out: how many containers are still moving to other nodes. */
+export async function tellShutdown(parts: Reach, isStopping: boolean): Promise<number> {
+  const input = { body: { isStopping } };
+  return (await tellLeader(parts, (client, signal) => client.call(announceShutdown, input, signal)))
+    .movingCount;
+}
+
 /** It waits for a leader that is handing over, but not for a cluster that is down. */
-async function announce({ membership, store, clock }: Parts): Promise<void> {
+async function tellLeader<T>(
+  { membership, store, clock }: Reach,
+  call: (client: ReturnType<typeof managerClient>, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   if (store !== null) await waitForLeader(store, clock, successorMsMax);
-  if (store?.leadership().leaderId === null) return;
-  await withinTime({ clock, signal: new AbortController().signal, ms: announceMsMax }, (signal) =>
+  if (store?.leadership().leaderId === null) throw noLeader();
+  return withinTime({ clock, signal: new AbortController().signal, ms: announceMsMax }, (signal) =>
     askLeader({
       managers: () => [...(store === null ? [] : managersOf(store)), ...membership.managers],
       clock,
@@ -57,8 +72,7 @@ async function announce({ membership, store, clock }: Parts): Promise<void> {
       nextIf: 'slow',
       waitMs: successorMsMax,
       needsAnswer: true,
-      ask: (address, ended) =>
-        managerClient(address, managerTrust(membership)).call(announceStop, {}, ended),
+      ask: (address, ended) => call(managerClient(address, managerTrust(membership)), ended),
     }),
   );
 }

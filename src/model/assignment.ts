@@ -83,7 +83,7 @@ export type RemoteEntrance = {
 
 /**
  * - serving: it gets new connections
- * - running: it is unhealthy or its node is out of contact, so it only gets them if no container is serving
+ * - running: it is unhealthy, or its node is lost or stopping, so it only gets them if no container is serving
  * - coming: it is about to run, or does not listen yet
  * - idle: it has ended, was stopped, or waits for its restart policy
  * - leaving: it is being removed
@@ -193,6 +193,15 @@ export type AssignedTask = {
   readonly configs: readonly ConfigObject[];
   /** DNS responses on the networks of this node depend on it. */
   readonly isInRotation: boolean;
+};
+
+/** What a node is doing when its session begins. Agents of version 0.3 and earlier don't send it. */
+export type NodeActivity = {
+  /** The IDs of the tasks whose containers run, and have not been told to stop. */
+  readonly running: readonly string[];
+  /** Those of them that are healthy or have no health check. */
+  readonly healthy: readonly string[];
+  readonly isShuttingDown: boolean;
 };
 
 /** What a node reports about itself when it changes. */

@@ -52,6 +52,15 @@ export type NodeObject = ObjectBase<'node'> & {
   readonly lastContactMs?: number | null;
   /** When its daemon announced that it stops; absent once it has connected again. */
   readonly stoppedMs?: number;
+  /**
+   * Its machine has announced a shutdown, which only holds for that boot. `isStopping`: the moves are over, and the
+   * remaining containers are about to stop.
+   */
+  readonly shutdown?: {
+    readonly bootId: string;
+    readonly sinceMs: number;
+    readonly isStopping: boolean;
+  };
   readonly labels: Readonly<Record<string, string>>;
   readonly os: string;
   readonly architecture: string;

@@ -209,6 +209,12 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly misplacedBecause?: string;
   /** Until then, it is replaced by a task on an emptier node: `service rebalance`. */
   readonly rebalanceUntilMs?: number;
+  /** It is only being removed because its node is down, so the node's return can undo that. */
+  readonly isReinstatable?: boolean;
+  /** When such a removal was last undone. */
+  readonly reinstatedMs?: number;
+  /** The node that had its slot, and went down or shut down. Absent once the service has been spread again. */
+  readonly displacedFrom?: string;
   /** Nodes that the containers before it had to leave, and until when they are avoided. */
   readonly avoidedNodes?: readonly {
     readonly nodeId: string;
@@ -248,3 +254,6 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly former?: readonly FormerTask[];
   readonly status: TaskStatus;
 };
+
+/** The time for a move that evens out the nodes. A large image may have to be pulled, and a slow program to start. */
+export const moveMsMax: number = 15 * 60_000;

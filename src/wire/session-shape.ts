@@ -78,6 +78,7 @@ const agentMessages = {
     follows: optional(authorityShape),
     sections: optional(mapOf(text)),
     hasSamples: optional(flag),
+    activity: optional(object({ running: listOf(text), healthy: listOf(text), isShuttingDown: flag })),
   }),
   report: object({ kind: oneOf('report'), report }),
   'ask-whole': object({ kind: oneOf('ask-whole') }),

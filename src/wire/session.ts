@@ -1,5 +1,11 @@
 import type { AssignmentUpdate } from '../model/assignment-update.ts';
-import type { AgentReport, Assignment, Authority, HeldObjects } from '../model/assignment.ts';
+import type {
+  AgentReport,
+  Assignment,
+  Authority,
+  HeldObjects,
+  NodeActivity,
+} from '../model/assignment.ts';
 import type { SectionVersions } from '../model/directory/sections.ts';
 import type { OverlaySupport } from '../model/node-network.ts';
 import type { NodeSample } from '../model/samples.ts';
@@ -56,6 +62,7 @@ export type AgentMessage =
       /** What it has of the directory; missing up to version 0.2. */
       readonly sections?: SectionVersions | undefined;
       readonly hasSamples?: boolean | undefined;
+      readonly activity?: NodeActivity | undefined;
     }
   | { readonly kind: 'report'; readonly report: AgentReport }
   /** An update didn't fit the previous one: the manager has to begin again, with whole sections. */

@@ -83,6 +83,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   openVersion01Session: nodes,
   answerCall: nodes,
   sendHeartbeat: nodes,
+  announceShutdown: nodes,
   announceStop: nodes,
   // Its entries get its name, and a ring of their own (access/audit.test.ts).
   appendAudit: nodes,

@@ -5,7 +5,7 @@ import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { applyTransaction } from '../../src/cluster/state/apply.ts';
 import { allOf, emptyView, get, type View } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from './assignment-of.ts';
-import type { NodeObjects } from '../../src/model/assignment.ts';
+import type { NodeActivity, NodeObjects } from '../../src/model/assignment.ts';
 import {
   plainDeploymentOptions,
   type Deployment,
@@ -183,11 +183,11 @@ export class World {
   }
 
   /** The node reconnects and reports everything that it has. */
-  comeBack(nodeId: string): void {
+  comeBack(nodeId: string, activity?: NodeActivity): void {
     const one = this.#node(nodeId);
     one.isCut = false;
     one.told.clear();
-    this.decide((view) => decideHello(view, one.facts));
+    this.decide((view) => decideHello(view, { ...one.facts, activity }));
   }
 
   #node(nodeId: string): WorldNode {

@@ -164,19 +164,7 @@ export const catalog: readonly JudgedFault[] = [
     id: 'planned-reboot',
     layer: 'harmless',
     seconds: [40],
-    begin: async ({ machine, other }) => {
-      await other.ok(['node', 'update', '--availability', 'drain', machine.name]);
-      await eventually(
-        () => machine.shell('pgrep -x httpd || true'),
-        (pids) => pids === '',
-        120_000,
-      );
-      await shutDown(machine);
-    },
-    end: async ({ machine, other }) => {
-      await boot(machine);
-      await other.ok(['node', 'update', '--availability', 'active', machine.name]);
-    },
+    begin: ({ machine }) => shutDown(machine),
   },
 ];
 
@@ -185,14 +173,14 @@ export async function succeed(running: Promise<Ran>): Promise<void> {
   if (code !== 0) throw new Error(`the command ended with ${code}: ${stderr}`);
 }
 
-/** SIGUSR2 takes the daemon along the path of a shutdown. systemd would wait for 90 s. */
-async function shutDown(machine: Machine): Promise<void> {
+/** SIGUSR2 takes the daemon along the path of a shutdown. systemd would wait for 150 s. */
+export async function shutDown(machine: Machine): Promise<void> {
   const pid = machine.shell(`cat ${machine.dir}/run/daemon.pid`).trim();
   machine.signalDaemon('SIGUSR2');
   await eventually(
     () => machine.shell(`cat /proc/${pid}/cmdline 2>/dev/null || true`),
     (command) => command === '',
-    90_000,
+    150_000,
   ).finally(() => machine.powerOff());
 }
 

@@ -3,6 +3,7 @@ import {
   findUnneededImages,
   admitNode,
   announceRestore,
+  announceShutdown,
   announceStop,
   answerCall,
   callLeader,
@@ -114,6 +115,11 @@ export const betweenNodeActions: readonly Action[] = [
   managerAction(announceStop, async ({ noteStop }, _, caller) => {
     await noteStop(provenNode(caller).nodeId);
     return {};
+  }),
+  managerAction(announceShutdown, async ({ noteShutdown, queries }, { body }, caller) => {
+    const { nodeId } = provenNode(caller);
+    await noteShutdown(nodeId, body.isStopping);
+    return { movingCount: queries.remainingOn(nodeId).filter((one) => one.state === 'moving').length };
   }),
   managerAction(findUnneededImages, async ({ queries }, { body }, { nodeId }) => {
     if (queries.get('node', nodeId) === null)

@@ -79,7 +79,11 @@ function find({ queries }: ManagerContext, reference: string, caller: Caller): N
 
 function inspect(context: ManagerContext, reference: string, caller: Caller): NodeSummary {
   const node = find(context, reference, caller);
-  return { ...summaryOf(context, node, caller), data: context.queries.dataOnNode(node) };
+  return {
+    ...summaryOf(context, node, caller),
+    data: context.queries.dataOnNode(node),
+    ...(node.availability === 'drain' ? { remaining: context.queries.remainingOn(node.id) } : {}),
+  };
 }
 
 /** undefined if the node is down or has an older version. */

@@ -5,9 +5,8 @@ import { type Action, managerAction } from '../action.ts';
 import type { ManagerContext } from '../context.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { serviceNotFound } from '../not-found.ts';
+import { moveMsMax } from '../../model/task-object.ts';
 
-/** A large image may have to be pulled, and a slow program to start. */
-const moveMsMax = 15 * 60_000;
 const pollMs = 100;
 
 type Event =

@@ -53,7 +53,7 @@ export const clusterCodes = {
   CLUSTER_ADDRESS_INVALID: "The requested address is not in the network's subnet.",
   CLUSTER_POOL_EXHAUSTED: 'No address or subnet is left.',
   CLUSTER_PORT_IN_USE: 'The published port belongs to another service.',
-  CLUSTER_NOT_MOVED: 'The replacement of a container on an emptier node did not become ready.',
+  CLUSTER_NOT_MOVED: 'The replacement of a container on another node did not become ready.',
   CLUSTER_MOVE_REFUSED: "Data can't be moved to that node, or not at all; the reason is given.",
   CLUSTER_STANDBY_FAILED: "A standby copy of a volume can't be made; the reason is given.",
   CLUSTER_STANDBY_LIMITED:

@@ -1,23 +1,22 @@
-import { inspectNode, listNodes, type NodeSummary, removeNode, updateNode } from '../../api/nodes.ts';
+import { inspectNode, listNodes, removeNode, updateNode } from '../../api/nodes.ts';
 import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { moveNodeData } from '../../api/volume-data.ts';
 import { formatFlag, textList, usage, wordOf } from '../compose/options.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { cleanPath } from '../../base/clean-path.ts';
-import { dataText } from '../../model/data/data-record.ts';
 import { realClock } from '../../os/real-clock.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { inspectEach } from '../inspect-each.ts';
 import { inspectedNode, nodeColumns, nodeRow, prettyNode } from '../print/node-text.ts';
-import { plainLine } from '../print/plain-text.ts';
 import { formatRows } from '../print/rows.ts';
 import { defineGroup } from '../define-group.ts';
 import { readPairs } from '../read-pairs.ts';
 import { printTasks, taskFilterNames, taskFlags } from '../task-list.ts';
 import { collectText, readFilters } from '../filters.ts';
 import { matchesNode, nodeFilters } from '../../docker/swarm/nodes.ts';
+import { reportDrain } from './swarm/drain.ts';
 
 /** `flotilla node …`, with the flags, columns and messages of `docker node`. */
 export const nodeCommand: Definition = defineGroup({
@@ -94,7 +93,8 @@ const updateCommand = defineCommand('node update', runUpdate, (command) =>
       '--move-data',
       'With a drain: also move its volumes to other nodes, and fail if any data stays',
     )
-    .option('--role <string>', 'Role of the node ("worker", "manager")'),
+    .option('--role <string>', 'Role of the node ("worker", "manager")')
+    .option('--wait', 'With a drain: wait until its containers have moved, and fail if one is stuck'),
 );
 
 async function runUpdate({ args: names, options }: Parsed, context: CliContext): Promise<void> {
@@ -104,8 +104,12 @@ async function runUpdate({ args: names, options }: Parsed, context: CliContext):
   const forgottenData = textList(options['forgetData']).map(cleanPath);
   const client = await context.daemon();
   const isMoving = options['moveData'] === true;
-  if (isMoving && (availability ?? (await client.call(inspectNode, { node })).availability) !== 'drain')
-    throw usage('--move-data needs --availability drain');
+  const isWaiting = options['wait'] === true;
+  if (
+    (isMoving || isWaiting) &&
+    (availability ?? (await client.call(inspectNode, { node })).availability) !== 'drain'
+  )
+    throw usage(`${isMoving ? '--move-data' : '--wait'} needs --availability drain`);
   const updated = await client.call(updateNode, {
     node,
     body: {
@@ -122,23 +126,8 @@ async function runUpdate({ args: names, options }: Parsed, context: CliContext):
     ).followData(context, 'move', (_, signal) =>
       client.events(moveNodeData, { node: updated.id }, signal),
     );
+  if (updated.availability === 'drain') await reportDrain(context, updated.id, isWaiting);
   context.out.write(`${node}\n`);
-  if (updated.availability === 'drain' && !isMoving) await warnOfStaying(updated, context);
-}
-
-/**
- * Tasks whose data is on a drained node keep running there. The user has to know that before turning it off.
- */
-async function warnOfStaying(node: NodeSummary, context: CliContext): Promise<void> {
-  const client = await context.daemon();
-  const staying = (await client.call(listTasks, { node: node.id })).filter((task) => task.isBound);
-  for (const task of staying)
-    context.err.write(`${task.containerName} stays on ${node.hostname}: its data is there\n`);
-  const data = (node.data ?? []).map(dataText).join(', ');
-  if (data !== '')
-    context.err.write(`${plainLine(`draining does not move the data on ${node.hostname}: ${data}`)}\n`);
-  if (node.data?.some((one) => one.kind !== 'path') === true)
-    context.err.write(`to move its volumes: flotilla node update --move-data ${node.hostname}\n`);
 }
 
 function roleCommand(verb: 'promote' | 'demote'): Definition {

@@ -20,6 +20,8 @@ import { removal } from './stops.ts';
 import { type UpdateOrder, updateOrderOf } from './update-config.ts';
 import { isPaused, isReady, presentUpdate } from './update.ts';
 import { requestOf } from '../../model/services/docker-request.ts';
+import { isAway } from '../../model/node-availability.ts';
+import { get } from '../state/view.ts';
 
 /**
  * Creates the container of a slot, or replaces it step by step. `dependentsToPause`: gets the containers that have to
@@ -59,12 +61,24 @@ export function fillSlot(
     for (const dependent of busy)
       if (dependent.desired === 'running') update.dependentsToPause.add(dependent);
     if (busy.every((dependent) => dependent.desired !== 'running' && isQuiet(context.view, dependent)))
-      changes.push(removal(task, service, isServing(task) && advanced?.rollout?.isSideBySide === true));
+      changes.push(
+        removal(
+          withWayBack(context, task),
+          service,
+          isServing(task) && advanced?.rollout?.isSideBySide === true,
+        ),
+      );
   }
   // It is the only one now: it takes the name of the container that it replaced.
   if (advanced?.rollout?.isSideBySide === true && tasks.length === 1)
     changes.push(patch<'task'>(advanced, renamed(advanced, nameOf(service, slot.slot), false)));
   return changes;
+}
+
+/** See departures/reinstate.ts. The node of a sole writer stops it by itself. */
+function withWayBack({ view }: ServiceContext, task: TaskObject): TaskObject {
+  const isReinstatable = isOutOfReach(view, task) && isServing(task) && task.isSoleWriter !== true;
+  return isReinstatable ? { ...task, isReinstatable } : task;
 }
 
 const isAnyAwaited = perNodes((nodes) =>
@@ -158,10 +172,18 @@ function advanceSuccessor(
     return { ...successor, rollout: { ...rollout, readyMs: null } };
   if (rollout.isSideBySide || !isItsTurn || !slot.isOutdated || !slot.canBegin) return successor;
   if (orderFor(context, slot, successor) === 'stop-first') return successor;
+  return sideBySide(successor, nameOf(service, slot.slot), slot.tasks);
+}
+
+/** Lets a replacement run beside the other tasks of its slot, if one of the slot's two names is free. */
+export function sideBySide(
+  successor: TaskObject,
+  name: string,
+  tasks: readonly TaskObject[],
+): TaskObject {
   // A container that an earlier update left running beside the one it replaces may still have the first name.
-  const name = nameOf(service, slot.slot);
   const free = [`${name}-next`, name].find((one) =>
-    slot.tasks.every((task) => task === successor || task.containerName !== one),
+    tasks.every((task) => task === successor || task.containerName !== one),
   );
   return free === undefined ? successor : renamed(successor, free, true);
 }
@@ -222,6 +244,9 @@ function newTask(context: ServiceContext, slot: FilledSlot): TaskObject {
   const { service, idGenerator } = context;
   const from = slot.hasFailed ? undefined : formerVersion(slot);
   const avoidedNodes = avoidedAfter(slot.tasks, context.view.timeMs);
+  const displacedFrom = slot.outdated.find((task) =>
+    isAway(get(context.view, 'node', task.nodeId ?? '')),
+  )?.nodeId;
   return {
     ...blankTask(service, slot.slot, idGenerator),
     inheritedIps: Object.fromEntries([
@@ -233,5 +258,6 @@ function newTask(context: ServiceContext, slot: FilledSlot): TaskObject {
     ]),
     ...(from === undefined ? {} : { rollout: { isSideBySide: false, readyMs: null, from } }),
     ...(avoidedNodes.length === 0 ? {} : { avoidedNodes }),
+    ...(displacedFrom == null ? {} : { displacedFrom }),
   };
 }

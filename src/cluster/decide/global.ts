@@ -8,6 +8,7 @@ import { isGlobal } from './neighbours.ts';
 import { hasArchitecture, neededArchitecture } from './schedule/architectures.ts';
 import { matchesConstraint, parseConstraint } from './schedule/constraint.ts';
 import { activeServices, noneResting, type Resting } from './updates/resting.ts';
+import { isAvailable } from '../../model/node-availability.ts';
 
 /**
  * Gives global services a slot for each node: new nodes get one when they are ready, and a drained or removed
@@ -62,7 +63,7 @@ function placesOf(view: View, service: ServiceObject, nodes: readonly NodeObject
   const reservedSlots = new Set(reserved.values());
   for (const node of fitting) {
     const isNew = !places.some((one) => one.nodeId === node.id);
-    if (!isNew || node.status !== 'ready' || node.availability !== 'active') continue;
+    if (!isNew || !isAvailable(node)) continue;
     let slot = reserved.get(node.id) ?? 1;
     while (taken.has(slot) || (slot !== reserved.get(node.id) && reservedSlots.has(slot))) slot += 1;
     taken.add(slot);

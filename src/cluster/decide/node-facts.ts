@@ -54,6 +54,7 @@ export function introduced(
   const {
     lastContactMs: _contact,
     stoppedMs: _stopped,
+    shutdown: _shutdown,
     isAwaited: _awaited,
     isUnconfirmed,
     ...known

@@ -1,6 +1,7 @@
 import type { Change } from '../../model/transaction.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import { patch } from './draft.ts';
+import { shutdownOf } from '../../model/node-availability.ts';
 
 /** Nodes send a heartbeat every second. A longer period only makes the leader wait longer for them. */
 export function heartbeatMsOf(view: View): number {
@@ -30,6 +31,22 @@ export function decideStop(view: View, nodeId: string, timeMs: number): Change[]
   const node = get(view, 'node', nodeId);
   if (node?.status !== 'ready' || timeMs - (node.stoppedMs ?? -Infinity) < 1_000) return [];
   return [patch<'node'>(node, { stoppedMs: timeMs })];
+}
+
+/** A machine that shuts down is drained until its next daemon connects. */
+export function decideShutdown(
+  view: View,
+  nodeId: string,
+  { isStopping, timeMs }: { readonly isStopping: boolean; readonly timeMs: number },
+): Change[] {
+  const node = get(view, 'node', nodeId);
+  const known = shutdownOf(node);
+  if (node?.status !== 'ready' || (known !== undefined && (known.isStopping || !isStopping))) return [];
+  return [
+    patch<'node'>(node, {
+      shutdown: { bootId: node.bootId, sinceMs: known?.sinceMs ?? timeMs, isStopping },
+    }),
+  ];
 }
 
 /** A living member of the store responds to a new leader within this time. */

@@ -11,6 +11,7 @@ import { rebalanceOrderOf } from './relocate.ts';
 import { spreadLabelOf } from './schedule/pick.ts';
 import { otherNodeFor } from './schedule/schedule.ts';
 import { isReady } from './update.ts';
+import { isAvailable } from '../../model/node-availability.ts';
 
 /** The next step in spreading a service over the nodes. `reason`: why a container stays on a node that is too full. */
 export type RebalanceStep =
@@ -43,10 +44,7 @@ export function decideRebalance(
   const service = get(view, 'service', serviceId);
   if (service === undefined || !isReplicated(service)) return stay(null);
   const tasks = tasksInReach(view, serviceId).filter((task) => !isLeaving(task));
-  const isSteady =
-    tasks.length === service.replicas &&
-    tasks.every((task) => isCurrent(task, service) && isReady(task, service));
-  if (!isSteady) return stay('not all of its containers are up to date and ready');
+  if (!isSteady(view, service)) return stay('not all of its containers are up to date and ready');
   const loadOf = loadsOf(view, service, tasks);
   const open = tasks.filter((task) => !doneSlots.includes(task.slot)).sort((a, b) => a.slot - b.slot);
   // The last slot of each node, the fullest node first.
@@ -71,6 +69,14 @@ export function decideRebalance(
     };
   }
   return stay(reason);
+}
+
+export function isSteady(view: View, service: ServiceObject): boolean {
+  const tasks = tasksInReach(view, service.id).filter((task) => !isLeaving(task));
+  return (
+    tasks.length === service.replicas &&
+    tasks.every((task) => isCurrent(task, service) && isReady(task, service))
+  );
 }
 
 /** The container stays after all, and its replacement is removed. Too late once it is being removed itself. */
@@ -124,9 +130,7 @@ function obstacleOf(view: View, service: ServiceObject, task: TaskObject): strin
 }
 
 function activeNodes(view: View): string[] {
-  return [...view.tables.node.values()].flatMap((one) =>
-    one.status === 'ready' && one.availability === 'active' ? one.id : [],
-  );
+  return [...view.tables.node.values()].flatMap((one) => (isAvailable(one) ? one.id : []));
 }
 
 /** What the scheduler compares for a node, most important first, without one task. */

@@ -9,10 +9,11 @@ import { removalHint, returnedNode } from './nodes.ts';
 import { isAtRest, isLeaving, isPinnedRun, mayHaveRun, type ProjectGraph } from './facts.ts';
 import { updateOrderOf } from './update-config.ts';
 import { activeServices, noneResting, type Resting } from './updates/resting.ts';
+import { isVacated } from '../../model/node-availability.ts';
 
 /**
- * Whether the task has to move to another node because its own is down or being drained, or because it keeps failing
- * there (failing-nodes.ts), or to even out the nodes (rebalance.ts).
+ * Whether the task has to move to another node because its own is down, drained or shutting down, or because it
+ * keeps failing there (failing-nodes.ts), or to even out the nodes (rebalance.ts).
  * Tasks with data on their node stay, and stopped tasks have no reason to move.
  * orchestrate.ts creates the replacement, in the order of an update.
  */
@@ -23,7 +24,7 @@ export function isToMove(view: View, service: ServiceObject, task: TaskObject): 
   // It may have done its work, or still be doing it.
   if (isJobRun(service) && mayHaveRun(task)) return false;
   if (task.misplacedBecause !== undefined || isRebalanced(view, task)) return true;
-  if (node === undefined || (node.status !== 'down' && node.availability !== 'drain')) return false;
+  if (node === undefined || !isVacated(node)) return false;
   if (node.status !== 'down' && isPinnedRun(service)) return false;
   return !isAtRest(view, task) && nodeBindingOf(view, service, task) === null;
 }

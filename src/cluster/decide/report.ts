@@ -1,4 +1,4 @@
-import type { AgentReport, HeldObjects } from '../../model/assignment.ts';
+import type { AgentReport, HeldObjects, NodeActivity } from '../../model/assignment.ts';
 import type { Change } from '../../model/transaction.ts';
 import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject, TaskStatus } from '../../model/task-object.ts';
@@ -15,6 +15,7 @@ import { introduced, newNode, type NodeIntroduction, reportedNode } from './node
 import { boundedStatus } from './reported-status.ts';
 import { noteReturn } from './restore.ts';
 import { asVersionOf } from './versions.ts';
+import { reinstate } from './departures/reinstate.ts';
 
 /**
  * Writes an agent's report into its tasks. Ignores tasks and volumes that don't exist or don't belong to it.
@@ -117,7 +118,11 @@ function waitingError(task: TaskObject, status: TaskStatus): ObjectError | null 
  */
 export function decideHello(
   view: View,
-  { overlay, ...facts }: NodeIntroduction & Pick<AgentReport, 'overlay'>,
+  {
+    overlay,
+    activity,
+    ...facts
+  }: NodeIntroduction & Pick<AgentReport, 'overlay'> & { readonly activity?: NodeActivity | undefined },
   held: HeldObjects | null = null,
   isBehind: boolean = false,
 ): Change[] {
@@ -126,11 +131,12 @@ export function decideHello(
   const draft = new Draft(view, 0);
   // NOTE: first, because it has to know whether the node was awaited, and may change its records.
   if (held !== null) draft.apply(decideAdopt(view, { nodeId, held, isBehind }));
-  const node = introduced(
-    view,
-    get(draft.view, 'node', nodeId) ?? { ...newNode(nodeId, 'manager'), hostname: facts.hostname },
-    facts,
-  );
+  const before = get(draft.view, 'node', nodeId) ?? {
+    ...newNode(nodeId, 'manager'),
+    hostname: facts.hostname,
+  };
+  const shutdown = activity?.isShuttingDown === true ? before.shutdown : undefined;
+  const node = { ...introduced(view, before, facts), ...(shutdown && { shutdown }) };
   if (known === undefined || JSON.stringify(known) !== JSON.stringify(node)) draft.apply([put(node)]);
   const stored = get(draft.view, 'node', nodeId);
   // NOTE: only for a new node. Later keys come with reports, and may be newer than this one.
@@ -140,11 +146,10 @@ export function decideHello(
   if (stored?.overlay?.acceptsDirect === true && overlay?.acceptsDirect !== true)
     draft.apply([patch<'node'>(stored, { overlay: { publicKey: stored.overlay.publicKey } })]);
   draft.apply(noteReturn(draft.view, nodeId));
-  const running = new Set(
-    held?.bootId === facts.bootId
-      ? held.tasks.filter((one) => isAlive(one.task)).map((one) => one.task.id)
-      : [],
-  );
+  if (known?.status === 'down')
+    draft.apply(reinstate(draft.view, nodeId, { healthy: activity?.healthy ?? [], nowMs: view.timeMs }));
+  const alive = held?.bootId === facts.bootId ? held.tasks.filter((one) => isAlive(one.task)) : [];
+  const running = new Set([...alive.map((one) => one.task.id), ...(activity?.running ?? [])]);
   const ended = tasksOfNode(draft.view, nodeId).filter((task) => {
     // The node knows the status of a task that was just adopted.
     const bootId = get(view, 'task', task.id) === undefined ? held?.bootId : known?.bootId;

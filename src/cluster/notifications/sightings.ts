@@ -14,9 +14,10 @@ export function sightingsAfter(
   nowMs: number,
 ): Sightings {
   const after = new Map([...before].filter(([, one]) => nowMs - one.lastMs <= calmMsMax));
-  for (const { id } of problems) {
+  for (const { id, isPlanned } of problems) {
     const known = before.get(id);
-    const hasLasted = known !== undefined && nowMs - known.lastMs <= gapMsMax;
+    // The time in which it was planned doesn't count.
+    const hasLasted = isPlanned !== true && known !== undefined && nowMs - known.lastMs <= gapMsMax;
     after.set(id, { firstMs: hasLasted ? known.firstMs : nowMs, lastMs: nowMs });
   }
   return after;

@@ -24,6 +24,7 @@ import { fillingDisks, lowMemories } from './shortages.ts';
 import { withSilences } from './silenced.ts';
 import { oldStandbyCopies } from './standby.ts';
 import { lostQuorum, silentManagers, storeAlarms } from './store.ts';
+import { withReboots } from './reboots.ts';
 
 const finders: readonly Finder[] = [
   lostQuorum,
@@ -86,7 +87,7 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
     return [id, problem];
   };
   const byId = new Map(finders.flatMap((find) => Array.from(find(facts), problemOf)));
-  return withSilences(facts, withCauses(facts.view, [...byId.values()])).sort(
+  return withSilences(facts, withReboots(facts, withCauses(facts.view, [...byId.values()]))).sort(
     (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
   );
 }

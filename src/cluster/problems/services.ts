@@ -22,6 +22,7 @@ import {
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId } from './nodes.ts';
 import { releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts';
+import { shutdownOf } from '../../model/node-availability.ts';
 
 type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' | 'causedBy'> & {
   readonly lostNode?: NodeObject;
@@ -45,8 +46,11 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
   const isContainer = isStandalone(service.projectName);
   if (service.desired !== 'running' || hasTriggers(service.spec)) return null;
   if (service.run !== undefined && !isContainer) return null;
+  // A container that no other node can take waits for the reboot of its own.
+  const isSpare = ({ nodeId, displacedFrom = '' }: TaskObject): boolean =>
+    nodeId === null && shutdownOf(get(view, 'node', displacedFrom)) !== undefined;
   const tasks = tasksOfService(view, service.id).filter(
-    (one) => !isLeaving(one) && !one.isDone && one.desired !== 'stopped',
+    (one) => !isLeaving(one) && !one.isDone && one.desired !== 'stopped' && !isSpare(one),
   );
   const failures = tasks.map((task) => failureOf(view, task, nowMs));
   // Whoever starts a container with `run` sees how it starts and ends.

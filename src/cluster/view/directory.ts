@@ -74,7 +74,11 @@ export class Directory {
     else if (object.kind === 'node') {
       this.#touch('node', [object]);
       this.#touchRoutes();
-      if (previous?.kind !== 'node' || previous.status !== object.status)
+      if (
+        previous?.kind !== 'node' ||
+        previous.status !== object.status ||
+        previous.shutdown?.isStopping !== object.shutdown?.isStopping
+      )
         this.#touch('task', tasksOfNode(view, object.id));
     } else if (object.kind === 'network') {
       this.#touch('network', [object]);

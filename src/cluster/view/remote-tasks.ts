@@ -16,6 +16,7 @@ import { isEncrypted } from '../lower/network-options.ts';
 import { isSuccessor } from '../lower/rotation.ts';
 import { hasEnded } from '../state/node-use.ts';
 import { get, type View } from '../state/view.ts';
+import { shutdownOf } from '../../model/node-availability.ts';
 
 /** null if networks don't span it. */
 export function clusterNodeOf({
@@ -111,8 +112,7 @@ export function stateOf(view: View, task: TaskObject): RemoteTaskState {
     const isOver = desired === 'stopped' || hasEnded(task) || status.state === 'restarting';
     return isOver || status.error !== null ? 'idle' : 'coming';
   }
-  const isInContact = get(view, 'node', task.nodeId ?? '')?.status === 'ready';
-  return isInContact && (status.health === 'none' || status.health === 'healthy')
-    ? 'serving'
-    : 'running';
+  const node = get(view, 'node', task.nodeId ?? '');
+  const isReliable = node?.status === 'ready' && shutdownOf(node)?.isStopping !== true;
+  return isReliable && (status.health === 'none' || status.health === 'healthy') ? 'serving' : 'running';
 }

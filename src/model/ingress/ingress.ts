@@ -151,4 +151,6 @@ export type IngressState = {
   readonly services: readonly RoutedService[];
   /** null: no manager has sent them since the daemon started, so the proxy keeps those that it has. */
   readonly tls: IngressCertificates | null;
+  /** The machine shuts down, so load balancers and their connections have to leave. */
+  readonly isShuttingDown?: boolean;
 };

@@ -34,7 +34,7 @@ function ownNode(node: NodeSummary, scope: Scope): NodeSummary {
       ...one,
       services: one.services.filter((name) => scope.owns({ name, projectName: null })),
     }));
-  return { ...node, data };
+  return { ...node, data, remaining: undefined };
 }
 
 async function ownInfo(found: NodeInfo, scope: Scope): Promise<NodeInfo> {

@@ -3,6 +3,7 @@ import { architectureName, matchesConstraint, parseConstraint } from './constrai
 import { lacksKey } from '../node-versions.ts';
 import { excludedFrom } from '../spans.ts';
 import type { Candidate, Demand } from './types.ts';
+import { shutdownOf } from '../../../model/node-availability.ts';
 
 /**
  * Returns why a node can't run a task; null if it can. `summary` combines the same reason for several nodes.
@@ -34,14 +35,14 @@ export function unmetConstraint(
 export const filters: readonly Filter[] = [
   {
     name: 'ready',
-    refusal: ({ isOneOff }, { node }) =>
-      node.status !== 'ready'
-        ? node.status === 'down'
-          ? 'it is down'
-          : 'it has not connected yet'
-        : node.availability !== 'active' && isOneOff !== true
-          ? `its availability is ${node.availability}`
-          : null,
+    refusal: ({ isOneOff }, { node }) => {
+      if (node.status !== 'ready')
+        return node.status === 'down' ? 'it is down' : 'it has not connected yet';
+      if (shutdownOf(node) !== undefined) return 'it is shutting down';
+      return node.availability !== 'active' && isOneOff !== true
+        ? `its availability is ${node.availability}`
+        : null;
+    },
     summary: (count) => `${counted(count, 'node')} not available for new tasks`,
   },
   {

@@ -4,6 +4,7 @@ import { get, tasksOfService, type View } from '../../state/view.ts';
 import { ownNodeBindingOf } from '../node-bindings.ts';
 import { isLeaving } from '../facts.ts';
 import type { Tie } from './types.ts';
+import { isVacated } from '../../../model/node-availability.ts';
 
 /**
  * The node with the service's neighbours or their data; null if it can still be chosen. `placed`: tasks that
@@ -45,6 +46,6 @@ export function tieTo(view: View, nodeId: string, { name }: ServiceObject): Tie 
 
 function isGoing(view: View, service: ServiceObject, task: TaskObject): boolean {
   const node = get(view, 'node', task.nodeId ?? '');
-  const isLeft = node === undefined || node.status === 'down' || node.availability === 'drain';
+  const isLeft = node === undefined || isVacated(node);
   return isLeft && ownNodeBindingOf(view, service, task) === null;
 }

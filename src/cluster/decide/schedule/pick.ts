@@ -53,9 +53,8 @@ export function pickPreferred(
   if (preferred.length === 0) return pickNode(demand, candidates);
   const tied = { ...demand, ties: [...demand.ties, ...preferred] };
   const couldFit = candidates.some(
-    (one) =>
-      refusalOf(tied, { ...one, node: { ...one.node, status: 'ready', availability: 'active' } }) ===
-      null,
+    ({ node: { shutdown: _, ...node }, ...one }) =>
+      refusalOf(tied, { ...one, node: { ...node, status: 'ready', availability: 'active' } }) === null,
   );
   return pickNode(couldFit ? tied : demand, candidates);
 }

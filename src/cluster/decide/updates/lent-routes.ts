@@ -13,6 +13,7 @@ import { put } from '../draft.ts';
 import { wantedSlots } from '../facts.ts';
 import type { ServiceContext } from '../slots.ts';
 import { updateOrderOf } from '../update-config.ts';
+import { isVacated } from '../../../model/node-availability.ts';
 
 /*
  * When a route moves to another service of the application, the former service lends its containers to that route
@@ -67,7 +68,7 @@ function isWaitingHeir(view: View, { lentRoutes: lent }: ServiceObject, heir: Se
 /** Nothing moves the containers of a service that is being removed, so they must not hold up a drain. */
 function mayServe(view: View, task: TaskObject): boolean {
   const node = get(view, 'node', task.nodeId ?? '');
-  if (node === undefined || node.status === 'down' || node.availability === 'drain') return false;
+  if (node === undefined || isVacated(node)) return false;
   return task.desired === 'running' && !hasEnded(task);
 }
 

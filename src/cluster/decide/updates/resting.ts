@@ -5,6 +5,7 @@ import { perNodes } from '../../state/per-nodes.ts';
 import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import type { Draft } from '../draft.ts';
 import { crowdedSlots } from '../facts.ts';
+import { isAvailable } from '../../../model/node-availability.ts';
 
 /** The IDs of services that the deciders skip, because they would decide nothing about them. */
 export type Resting = ReadonlySet<string>;
@@ -85,10 +86,7 @@ function isAtRest(view: View, service: ServiceObject): boolean {
 }
 
 const activeNodeIds = perNodes(
-  (nodes) =>
-    new Set(
-      nodes.flatMap((one) => (one.status === 'ready' && one.availability === 'active' ? one.id : [])),
-    ),
+  (nodes) => new Set(nodes.flatMap((one) => (isAvailable(one) ? one.id : []))),
 );
 
 /** A port that is only on its own node may be waiting for another service to release it on the others. */

@@ -1,0 +1,51 @@
+import { taskLabel } from '../cluster/lower/labels.ts';
+import type { ContainerInfo } from '../model/container.ts';
+import type { DriverParts } from './driver-parts.ts';
+import type { AgentMemory } from './memory.ts';
+import type { TaskResources } from './task-resources.ts';
+
+type Parts = Pick<DriverParts, 'engine' | 'log'> & {
+  readonly memory: AgentMemory;
+  readonly resources: TaskResources;
+};
+
+/**
+ * Containers without a known task. If their removal had been requested, a power cut has brought them
+ * back, and they are removed again. All others are left alone: they may hold somebody's data.
+ */
+export class UnknownContainers {
+  readonly #parts: Parts;
+  readonly #seen = new Set<string>();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  check(isKnown: (taskId: string) => boolean): void {
+    const { engine, memory, log } = this.#parts;
+    for (const container of engine.containers.list()) {
+      const taskId = container.labels[taskLabel];
+      if (taskId === undefined || isKnown(taskId) || this.#seen.has(container.id)) continue;
+      this.#seen.add(container.id);
+      if (memory.isToBeRemoved(taskId)) void this.remove(container);
+      else
+        log.warn('agent.container-unknown', {
+          code: 'AGENT_CONTAINER_UNKNOWN',
+          message: `container ${container.name} does not belong to any application in the store; it is left running`,
+          hint: `flotilla rm -f ${container.name} removes it`,
+        });
+    }
+  }
+
+  /** NOTE: its volumes stay, because its successor may use them. */
+  async remove({ id, name }: ContainerInfo): Promise<void> {
+    const { engine, resources, log } = this.#parts;
+    log.info('agent.remove-again', { container: name });
+    try {
+      await engine.containers.remove(id, { force: true, volumes: false });
+      await resources.removeNamespace(id);
+    } catch (error) {
+      log.warn('agent.container-stays', { container: name, error: String(error) });
+    }
+  }
+}
