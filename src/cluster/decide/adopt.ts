@@ -88,7 +88,7 @@ export function decideAdopt(
 }
 
 /**
- * A task that is being removed never comes back, so its removal stays; volumes and services can be kept. What a
+ * The node may have begun to remove a task, so that removal stays; volumes and services can be kept. What a
  * command has removed since a restore stays removed.
  */
 function withdrawRemovals(view: View, adoption: Adoption): Change[] {
