@@ -6,6 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/node_modules/.bin:$PATH
+packaging/dependencies.sh >&2
 scripts/need.sh docker-registry=docker-registry tini=tini unshare=util-linux rsync=rsync restic=restic >&2
 [ -n "${FLOTILLA_TEST_MIRROR:-}" ] || node examples/images/build.ts >&2
 more=()

@@ -73,5 +73,6 @@ function refusal(problems: readonly Problem[]): AppError {
       'docs/api.md describes every request; `flotilla version` shows whether the command and the ' +
       'daemon have the same version',
     at: { kind: 'object', object: problems[0]?.path ?? '' },
+    fact: problems[0] && { kind: 'bad-field', path: problems[0].path, reason: problems[0].message },
   });
 }

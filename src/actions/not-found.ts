@@ -1,4 +1,5 @@
 import { AppError } from '../base/app-error.ts';
+import { noSuch } from '../base/error-fact.ts';
 
 const kinds = {
   container: { code: 'DAEMON_CONTAINER_NOT_FOUND', hint: 'flotilla ps -a lists all containers' },
@@ -12,7 +13,7 @@ export function notFound(
   kind: 'container' | 'image' | 'network' | 'volume',
   reference: string,
 ): AppError {
-  return new AppError({ ...kinds[kind], message: `no such ${kind}: ${reference}` });
+  return new AppError({ ...kinds[kind], ...noSuch(kind, reference) });
 }
 
 export function ambiguousContainer(reference: string): AppError {

@@ -37,6 +37,8 @@ export function taskStatusOf(facts: TaskFacts): TaskStatus {
             code: failure.code,
             message: shorten(failure.message, messageLengthMax),
             hint: failure.hint ?? null,
+            // A fact repeats parts of its message, so the same limit holds.
+            ...(failure.fact && failure.message.length <= messageLengthMax && { fact: failure.fact }),
           },
     ...(image === null ? {} : { image }),
     ...(memory.stopFailure === undefined ? {} : { stopFailure: memory.stopFailure }),

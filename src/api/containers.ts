@@ -1,3 +1,4 @@
+import { errorFactShape } from '../base/error-envelope.ts';
 import {
   flag,
   listOf,
@@ -57,7 +58,9 @@ const containerSummary = named(
     mounts: texts,
     labels,
     /** Why it is not in the desired state; null if it is. */
-    error: nullable(object({ code: text, message: text, hint: nullable(text) })),
+    error: nullable(
+      object({ code: text, message: text, hint: nullable(text), fact: optional(errorFactShape) }),
+    ),
     /** Only with `sizes`: what it has written, and its image. */
     size: optional(object({ writtenBytes: number, imageBytes: number })),
     /** Only with `details`, for containers of this node: as `inspect` shows them. */

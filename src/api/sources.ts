@@ -1,3 +1,4 @@
+import { errorFactShape } from '../base/error-envelope.ts';
 import {
   anything,
   flag,
@@ -82,6 +83,7 @@ const sourceEvent = named(
           code: text,
           message: text,
           hint: optional(text),
+          fact: optional(errorFactShape),
           file: optional(text),
           line: number,
           column: number,

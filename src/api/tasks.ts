@@ -1,3 +1,4 @@
+import { errorFactShape } from '../base/error-envelope.ts';
 import {
   flag,
   listOf,
@@ -46,7 +47,9 @@ export const taskSummary = named(
     reserved: optional(object({ nanoCpus: number, memoryBytes: number })),
     isBound: flag,
     isFormer: optional(flag),
-    error: nullable(object({ code: text, message: text, hint: nullable(text) })),
+    error: nullable(
+      object({ code: text, message: text, hint: nullable(text), fact: optional(errorFactShape) }),
+    ),
     ports: listOf(object({ hostIp: text, hostPort: integer, containerPort: integer, protocol: text })),
   }),
 );

@@ -1,5 +1,6 @@
 import type { Diagnostic } from './diagnostic.ts';
 import type { ErrorCode } from './error-codes.ts';
+import type { ErrorFact } from './error-fact.ts';
 
 /** Where an error is: in a file (line and column start at 1) or in a named object. */
 export type Place =
@@ -17,6 +18,7 @@ export type AppErrorFields = {
   readonly message: string;
   /** How to fix it; if possible, a command or text to paste. */
   readonly hint?: string | undefined;
+  readonly fact?: ErrorFact | undefined;
   readonly at?: Place | undefined;
   /**
    * All errors by their paths in the model, if there are several, or if each belongs to a place in the
@@ -34,6 +36,7 @@ type ErrorJson = {
   code: ErrorCode;
   message: string;
   hint?: string;
+  fact?: ErrorFact;
   at?: Place;
   reasons?: readonly Diagnostic[];
   isTemporary?: true;
@@ -43,6 +46,7 @@ type ErrorJson = {
 export class AppError extends Error {
   readonly code: ErrorCode;
   readonly hint: string | undefined;
+  readonly fact: ErrorFact | undefined;
   readonly at: Place | undefined;
   readonly reasons: readonly Diagnostic[];
   readonly isTemporary: boolean;
@@ -53,6 +57,7 @@ export class AppError extends Error {
     this.name = 'AppError';
     this.code = fields.code;
     this.hint = fields.hint;
+    this.fact = fields.fact;
     this.at = fields.at;
     this.reasons = fields.reasons ?? [];
     this.isTemporary = fields.isTemporary ?? false;
@@ -65,6 +70,7 @@ export class AppError extends Error {
       code: this.code,
       message: this.message,
       ...(this.hint === undefined ? {} : { hint: this.hint }),
+      ...(this.fact && { fact: this.fact }),
       ...(this.at === undefined ? {} : { at: this.at }),
       ...(this.reasons.length === 0 ? {} : { reasons: this.reasons }),
       ...(this.isTemporary ? { isTemporary: true } : {}),

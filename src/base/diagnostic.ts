@@ -1,5 +1,6 @@
 import { compareText } from './compare-text.ts';
 import type { ErrorCode } from './error-codes.ts';
+import type { ErrorFact } from './error-fact.ts';
 
 /**
  * An error or warning of a validator. Validators collect all of them; `sortDiagnostics` puts them in the
@@ -10,6 +11,7 @@ export type Diagnostic = {
   readonly code: ErrorCode;
   readonly message: string;
   readonly hint?: string;
+  readonly fact?: ErrorFact | undefined;
   readonly file?: string;
   readonly line: number;
   readonly column: number;

@@ -2,7 +2,11 @@ import { AppError, type Place } from './app-error.ts';
 import { isRecord } from './record.ts';
 import type { Diagnostic } from './diagnostic.ts';
 import type { ErrorCode } from './error-codes.ts';
-import { anything, flag, listOf, named, object, optional, type Shape, text } from './shape.ts';
+import { type ErrorFact, isErrorFact } from './error-fact.ts';
+import { anything, flag, listOf, mapOf, named, object, optional, type Shape, text } from './shape.ts';
+
+/** `kind`, and the fields of that kind. */
+export const errorFactShape = mapOf(text) as Shape<unknown> as Shape<ErrorFact>;
 
 /** The response of every failed call, and the last value of a failed stream. */
 export const errorEnvelope: Shape<unknown> = named(
@@ -13,6 +17,7 @@ export const errorEnvelope: Shape<unknown> = named(
       code: text,
       message: text,
       hint: optional(text),
+      fact: optional(errorFactShape),
       at: optional(anything),
       reasons: optional(listOf(anything)),
       isTemporary: optional(flag),
@@ -32,11 +37,12 @@ export function errorFromEnvelope(value: unknown): AppError {
       code: 'WIRE_BAD_JSON',
       message: 'the daemon reported an error without a message',
     });
-  const { code, message, hint, at, reasons, isTemporary } = error;
+  const { code, message, hint, fact, at, reasons, isTemporary } = error;
   return new AppError({
     code: isCode(code) ? code : 'BASE_INTERNAL',
     message: typeof message === 'string' ? message : 'unknown failure',
     hint: typeof hint === 'string' ? hint : undefined,
+    fact: isErrorFact(fact) ? fact : undefined,
     at: placeFrom(at),
     reasons: Array.isArray(reasons) ? reasons.flatMap(reasonFrom) : undefined,
     isTemporary: isTemporary === true,
@@ -50,7 +56,7 @@ function isCode(code: unknown): code is ErrorCode {
 
 function reasonFrom(value: unknown): Diagnostic[] {
   if (!isRecord(value)) return [];
-  const { severity, code, message, hint, path } = value;
+  const { severity, code, message, hint, fact, path } = value;
   if (!isCode(code) || typeof message !== 'string') return [];
   return [
     {
@@ -60,6 +66,7 @@ function reasonFrom(value: unknown): Diagnostic[] {
       line: 0,
       column: 0,
       ...(typeof hint === 'string' ? { hint } : {}),
+      ...(isErrorFact(fact) && { fact }),
       ...(typeof path === 'string' ? { path } : {}),
     },
   ];

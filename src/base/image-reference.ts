@@ -40,8 +40,8 @@ export function parseReference(text: string): Parsed<ImageReference> {
   const match = referencePattern.exec(text);
   if (match === null) {
     return referencePattern.test(text.toLowerCase())
-      ? refused(`invalid image name '${text}': the repository's name must be lowercase`)
-      : refused(`invalid image name '${text}'`);
+      ? badName(`'${text}': the repository's name must be lowercase`)
+      : badName(`'${text}'`);
   }
   const [, domainText = '', pathText = '', tag, digest] = match;
   if (pathText.length > pathLengthMax)
@@ -66,14 +66,12 @@ export function parseReference(text: string): Parsed<ImageReference> {
  */
 export function parseImageName(text: string): Parsed<ImageReference> {
   if (isImageIdText(text))
-    return refused(`invalid image name '${text}': 64 hexadecimal digits are an image's id, not a name`);
+    return badName(`'${text}': 64 hexadecimal digits are an image's id, not a name`);
   const { domain: domainText, rest } = splitDomain(text);
   const isPrefixAdded = rest.startsWith(officialPrefix) && !text.includes(officialPrefix);
   const [repository = ''] = rest.slice(isPrefixAdded ? officialPrefix.length : 0).split(':', 1);
   if (repository.toLowerCase() !== repository)
-    return refused(
-      `invalid image name '${text}': the repository's name '${repository}' must be lowercase`,
-    );
+    return badName(`'${text}': the repository's name '${repository}' must be lowercase`);
   return parseReference(`${domainText}/${rest}`);
 }
 
@@ -167,4 +165,12 @@ export function registryOfServer(server: string): string {
 export function familiarPullName(reference: string): string {
   const name = parsePullReference(reference);
   return name.ok ? familiarText(name.value) : reference;
+}
+
+function badName(reason: string): Parsed<never> {
+  return {
+    ok: false,
+    message: `invalid image name ${reason}`,
+    fact: { kind: 'bad-image-name', reason },
+  };
 }

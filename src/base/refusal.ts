@@ -13,6 +13,7 @@ export function refusalOf(errors: readonly Diagnostic[]): AppError {
       code: first.code,
       message: first.message,
       hint: first.hint,
+      fact: first.fact,
       ...(first.path === undefined ? {} : { at: { kind: 'object', object: first.path } }),
       reasons: errors,
     });
@@ -29,12 +30,13 @@ export function refusalOf(errors: readonly Diagnostic[]): AppError {
 /** An error as a reason for `refusalOf`. Throws it if it is not an AppError. */
 export function problemAt(path: string, error: unknown): Diagnostic {
   if (!isAppError(error)) throw error;
-  const { code, message, hint } = error;
+  const { code, message, hint, fact } = error;
   return {
     severity: 'error',
     code,
     message,
     ...(hint === undefined ? {} : { hint }),
+    ...(fact && { fact }),
     line: 0,
     column: 0,
     path,

@@ -218,6 +218,10 @@ async function fromContainer(copy: Copy): Promise<number> {
     throw new AppError({
       code: 'CLI_NO_SUCH_OBJECT',
       message: `container ${name} has no ${facts.kind === 'missing' ? '' : 'directory '}${source.path}`,
+      fact:
+        facts.kind === 'missing'
+          ? { kind: 'path-missing', container: name, path: source.path }
+          : undefined,
     });
   const from = { path: source.path, name: nameOf(source.path, facts.path), isFolder };
   if (target.path === '-') {

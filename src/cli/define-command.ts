@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { AppError } from '../base/app-error.ts';
+import type { ErrorFact } from '../base/error-fact.ts';
 import { type CliContext, ExitWith } from './context.ts';
 import { refuseFlags } from './refuse-flags.ts';
 import { acceptValues } from './switches.ts';
@@ -56,8 +57,17 @@ export function parse(
           ? 'the command is missing'
           : error.message.replace(/^error: /, ''),
       hint: `${command.name()} --help`,
+      fact: unknownFlagIn(error),
     });
   }
   refuseFlags(command);
   return { args: command.args, options: command.opts() };
+}
+
+/** Commander only names the flag in its message. */
+export function unknownFlagIn({
+  message,
+}: CommanderError): (ErrorFact & { kind: 'unknown-flag' }) | undefined {
+  const flag = /unknown option '([^'=]*)/.exec(message)?.[1];
+  return flag === undefined ? undefined : { kind: 'unknown-flag', flag };
 }

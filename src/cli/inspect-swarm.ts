@@ -2,6 +2,7 @@ import { inspectData } from '../api/data.ts';
 import { inspectNode } from '../api/nodes.ts';
 import { describeServices } from '../api/service-details.ts';
 import { AppError } from '../base/app-error.ts';
+import { noSuch } from '../base/error-fact.ts';
 import { dataJson } from '../docker/swarm/data.ts';
 import type { ApiClient } from './context.ts';
 import { inspectedNode } from './print/node-text.ts';
@@ -29,7 +30,7 @@ export const swarmKinds: Readonly<
 };
 
 async function inspectTask(client: ApiClient, reference: string): Promise<unknown> {
-  const missing = new AppError({ code: 'CLI_NO_SUCH_OBJECT', message: `no such task: ${reference}` });
+  const missing = new AppError({ code: 'CLI_NO_SUCH_OBJECT', ...noSuch('task', reference) });
   const summary = await findTask(client, reference, { former: true });
   if (summary === null) throw missing;
   const name = serviceNameOf(summary);

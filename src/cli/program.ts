@@ -84,6 +84,6 @@ function parseRoot(root: Command, args: readonly string[], context: CliContext):
     const message = error.message.endsWith('argument missing')
       ? `option '${args.at(-1)}' needs a value`
       : error.message;
-    throw new AppError({ code: error.code, message, hint: 'flotilla help' });
+    throw new AppError({ ...error.toJSON(), message, hint: 'flotilla help' });
   }
 }

@@ -49,7 +49,7 @@ export async function printed(
   const shown = diagnostics.map((one) => ({
     ...one,
     ...(one.file === undefined ? {} : { file: nameOf(one.file) }),
-    message: context.isCalledDocker === true ? asDockerSays(one.message) : one.message,
+    message: context.isCalledDocker === true ? asDockerSays(one) : one.message,
   }));
   return printDiagnostics(shown, {
     isColoured:

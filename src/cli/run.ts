@@ -49,7 +49,7 @@ export async function runIn(context: CliContext, args: readonly string[]): Promi
 
 /** Docker has one code for all errors, except for an unknown flag outside of Compose. */
 function dockerExitCodeOf(error: unknown, args: readonly string[]): number {
-  const isOfFlag = error instanceof AppError && error.message.startsWith('unknown option');
+  const isOfFlag = error instanceof AppError && error.fact?.kind === 'unknown-flag';
   return isOfFlag && !args.includes('compose') ? 125 : 1;
 }
 

@@ -13,5 +13,5 @@ export async function withServiceHint(
   const project = containers.find((one) => one.serviceName === name)?.projectName ?? null;
   if (project === null) return error;
   const hint = `${name} is a service of ${project}: flotilla compose -p ${project} ${command} ${name}`;
-  return new AppError({ code: error.code, message: error.message, hint });
+  return new AppError({ ...error.toJSON(), hint });
 }

@@ -31,6 +31,7 @@ export function unknownCommand(
   return new AppError({
     code: 'CLI_UNKNOWN_COMMAND',
     message: `${words} has no command \`${name}\``,
+    fact: { kind: 'unknown-command', parent: words, name },
     hint:
       nearest === undefined
         ? `run ${words} help to list the commands`

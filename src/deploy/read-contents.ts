@@ -45,6 +45,9 @@ export function readContents(services: readonly Service[], loaded: Readable): Co
           code: 'CLI_FILE_UNREADABLE',
           message: `${kind} ${name}: ${found.reason}`,
           hint: found.hint,
+          ...(source.environment !== undefined && {
+            fact: { kind: 'content-unset', type: kind, name, variable: source.environment },
+          }),
           line: 0,
           column: 0,
           path: path.join('.'),

@@ -1,68 +1,70 @@
+import { type Worded, wordingOf, type Wordings } from '../base/error-fact.ts';
+
 const nameRule = '[a-zA-Z0-9][a-zA-Z0-9_.-]';
 
-export type Words = readonly (readonly [ours: RegExp, theirs: string])[];
+/** The words that Docker has for the same errors. Clients and scripts look for those words. */
+const engineWords: Wordings = {
+  'no-such': ({ type, name }) => noSuchWords(type, name),
+  'not-pulled': (_, message) => message.charAt(0).toUpperCase() + message.slice(1),
+  'not-in-registry': ({ name, reason }) => `manifest for ${name} not found: manifest unknown: ${reason}`,
+  'image-missing': ({ name }) => `No such image: ${name}`,
+  'image-in-use': ({ name, users }) =>
+    `conflict: unable to remove repository reference "${name}" (must force) - ` +
+    `container ${users} is using its referenced image`,
+  'bad-image-name': ({ reason }) => `invalid reference format: ${reason}`,
+  'bad-container-name': (_, message) => `${message}, only ${nameRule} are allowed`,
+  'bad-volume-name': ({ name }) =>
+    `${JSON.stringify(name)} includes invalid characters for a local volume name, only "${nameRule}" are allowed`,
+  'bad-json': (_, message) => `invalid JSON: ${message}`,
+  'bad-field': ({ path, reason }) =>
+    path.startsWith('container.service.ports') ? `invalid port specification: it ${reason}` : undefined,
+  'bad-value': ({ key, value, reason }) => badValueWords(value, reason)[key],
+  'port-published': (_, message) => `port is already allocated: ${message}`,
+  'port-in-use': ({ address, port, user }) =>
+    `failed to bind host port ${address}:${port}: address already in use${user}`,
+  'network-exists': ({ name, owner }) => `network with name ${name} already exists${owner}`,
+  'network-reserved': ({ name }) => `operation is not permitted on predefined ${name} network`,
+  'subnet-overlaps': (_, message) =>
+    `invalid pool request: Pool overlaps with other one on this address space: ${message}`,
+  'container-paused': ({ name }) => `Container ${name} is paused, unpause the container before exec`,
+  'no-exec-command': () => 'No exec command specified',
+  // NOTE: the command `docker` chooses its exit code by the words of these two.
+  'program-missing': ({ container, program, image }) =>
+    `container ${container}: exec: ${JSON.stringify(program)}: executable file not found in $PATH` +
+    (image === '' ? '' : ` of the image ${image}`),
+  'not-executable': (_, message) => `${message}: permission denied`,
+  'cpus-missing': (_, message) => `Requested CPUs are not available: ${message}`,
+  'mount-source-missing': ({ path }) => `bind source path does not exist: ${path}`,
+};
 
-/**
- * Our messages, and the words that Docker has for the same error. Clients and scripts look for those words. The first
- * pattern that matches is replaced.
- */
-const engineWords: Words = [
-  [/^no such volume: (.*)/, 'get $1: no such volume'],
-  [/^no such network: (.*)/, 'network $1 not found'],
-  [/^no such image: (?![\da-f]{12,}$)((?:\S*\/)?[^\s/:@]+)$/, 'No such image: $1:latest'],
-  [/^no such (?!service)/, 'No such '],
-  [/^the image (\S+) is not on this node/, 'No such image: $1'],
-  [/^invalid image name /, 'invalid reference format: '],
-  [
-    /^the image (\S+) is used by (.*)/,
-    'conflict: unable to remove repository reference "$1" (must force) - container $2 is using its referenced image',
-  ],
-  [/^(\S+) can't be pulled: (?=\S+ has no image )/, 'manifest for $1 not found: manifest unknown: '],
-  [/^(?:\S+: )?port \S+ is published by /, 'port is already allocated: $&'],
-  [/port (\d+)\/(\w+) on (\S+) is in use/, 'failed to bind host port $3:$1/$2: address already in use'],
-  [/^network (\S+) already exists/, 'network with name $1 already exists'],
-  [
-    /^(?:network \S+: )?the subnet \S+ overlaps /,
-    'invalid pool request: Pool overlaps with other one on this address space: $&',
-  ],
-  [/^the request is not JSON/, 'invalid JSON: $&'],
-  [/^ipc is not supported: (\S+): this IPC mode is unknown/, 'invalid IPC mode: $1'],
-  [
-    /^logging.driver is not supported: (\S+): there is no such .*/,
-    'error looking up logging plugin $1: plugin "$1" not found',
-  ],
-  [/^the network name (\S+) is reserved/, 'operation is not permitted on predefined $1 network'],
-  [/^Invalid container name .*/, `$&, only ${nameRule} are allowed`],
-  [
-    /^(".*") is not a valid volume name/,
-    `$1 includes invalid characters for a local volume name, only "${nameRule}" are allowed`,
-  ],
-  [/^container (\S+) is paused$/, 'Container $1 is paused, unpause the container before exec'],
-  [/^no command to execute was specified/, 'No exec command specified'],
-  [/there is no program (".*") in the image/, 'exec: $1: executable file not found in $$PATH'],
-  [/(".*") is not in (the image \S+)/, 'exec: $1: executable file not found in $$PATH of $2'],
-  [/^container \S+ ".*" can't be executed: .*/, '$&: permission denied'],
-  [/^stop_signal is not supported: (\S+): .*/, 'invalid signal: $1'],
-  [
-    /^restart: (\S+) is not a restart policy/,
-    "invalid restart policy: unknown policy '$1'; use one of 'no', 'always', 'on-failure', or 'unless-stopped'",
-  ],
-  [/^container \S+: \w+ refused: .*cpuset\.cpus.*/, 'Requested CPUs are not available: $&'],
-  [/^runtime is not supported: /, 'unknown or invalid runtime name: '],
-  [/^\S*mac_address is not supported: /, 'invalid MAC address '],
-  [/^(\S+) is not an address$/, 'invalid IPv4 address: $1'],
-  [/^extra_hosts\S* is not supported: /, 'invalid IP address in add-host: '],
-  [/^"(?:CAP_)?(\w+)" is not a capability of this kernel/, 'unknown capability: "CAP_$1"'],
-  [/^logging.options is not supported: the option (\S+) is unknown/, "unknown log opt '$1'"],
-  [/^container.service.ports\S* /, 'invalid port specification: it '],
-  [/^(\S+) does not exist, so it can't be mounted .*/, 'bind source path does not exist: $1'],
-];
+function noSuchWords(type: string, name: string): string {
+  if (type === 'volume') return `get ${name}: no such volume`;
+  if (type === 'network') return `network ${name} not found`;
+  const lacksTag = type === 'image' && /^(?![\da-f]{12,}$)(?:\S*\/)?[^\s/:@]+$/.test(name);
+  return `No such ${type}: ${name}${lacksTag ? ':latest' : ''}`;
+}
+
+/** By the key of a compose file. */
+function badValueWords(value: string, reason: string): Readonly<Record<string, string>> {
+  return {
+    cap_add: `unknown capability: "CAP_${value.replace(/^CAP_/, '')}"`,
+    extra_hosts: `invalid IP address in add-host: ${reason}`,
+    ipc: `invalid IPC mode: ${value}`,
+    ipv4_address: `invalid IPv4 address: ${value}`,
+    'logging.driver': `error looking up logging plugin ${value}: plugin "${value}" not found`,
+    'logging.options': `unknown log opt '${value}'`,
+    mac_address: `invalid MAC address ${reason}`,
+    restart:
+      `invalid restart policy: unknown policy '${value}'; ` +
+      "use one of 'no', 'always', 'on-failure', or 'unless-stopped'",
+    runtime: `unknown or invalid runtime name: ${reason}`,
+    stop_signal: `invalid signal: ${value}`,
+  };
+}
 
 /** The message in Docker's words, if Docker has the same error. */
-export function dockerWordsOf(message: string, words: Words = engineWords): string {
-  const [pattern, replacement] = words.find(([one]) => one.test(message)) ?? [];
-  if (pattern !== undefined && replacement !== undefined) return message.replace(pattern, replacement);
-  return message;
+export function dockerWordsOf(error: Worded): string {
+  return wordingOf(error, engineWords) ?? error.message;
 }
 
 /** A standalone container has a service of its own, which its user does not know. */

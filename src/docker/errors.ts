@@ -68,22 +68,20 @@ export function statusOf({ code }: AppError, own: Statuses = {}): number {
 
 /** Docker's errors have only one text, so the hint is part of it. */
 export function messageOf(error: AppError): string {
-  const words = dockerWordsOf(error.message);
+  const words = dockerWordsOf(error);
   // NOTE: the command `docker` chooses its exit code by these words.
   if (error.code === 'ENGINE_COMMAND_NOT_FOUND')
-    return /permission denied|executable file not found/.test(words)
-      ? words
-      : `${words}: executable file not found`;
+    return error.fact === undefined ? `${words}: executable file not found` : words;
   // Clients compare the whole text of these.
-  const isWhole = error.message.startsWith('no such ');
+  const isWhole = error.fact?.kind === 'no-such' || error.fact?.kind === 'not-pulled';
   return isWhole || error.hint === undefined ? words : `${words} (hint: ${error.hint})`;
 }
 
 /** For a request about one container: its client knows of no service. */
 export function withoutService(error: unknown): never {
   if (!(error instanceof AppError)) throw error;
-  const { code, message, hint } = error;
-  throw new AppError({ code, message: withoutServiceName(message), hint, cause: error });
+  const { code, message, hint, fact } = error;
+  throw new AppError({ code, message: withoutServiceName(message), hint, fact, cause: error });
 }
 
 /** Puts Docker's words for a command that has failed before the reason, as in `cannot kill container: web: …`. */

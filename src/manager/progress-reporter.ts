@@ -6,7 +6,7 @@ import { finalNameOf } from '../model/final-name.ts';
 import type { StoreEvent } from '../model/transaction.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from '../model/objects.ts';
 import type { TaskObject } from '../model/task-object.ts';
-import type { Goal, ProgressEvent } from '../model/progress.ts';
+import type { Goal, Phase, ProgressEvent } from '../model/progress.ts';
 import { canaryProgress } from './canary-progress.ts';
 import { failureOf, hasSuccessor, serviceOf, type GoalScope } from '../cluster/decide/goals.ts';
 import type { Commit } from './store/store.ts';
@@ -188,7 +188,7 @@ export class ProgressReporter {
     return (slots.get(task.slot) ?? []).filter((one) => one.id !== task.id);
   }
 
-  #textOf(view: View, task: TaskObject, id: string): string | null {
+  #textOf(view: View, task: TaskObject, id: string): Phase | null {
     const others = this.#othersOfSlot(view, task);
     if (
       hasSuccessor(view, task, others) &&
@@ -225,12 +225,12 @@ export class ProgressReporter {
   }
 
   /** It has run before, and waits for a dependency. That one may still take it along when it is replaced. */
-  #heldBack(task: TaskObject, id: string): string | null {
+  #heldBack(task: TaskObject, id: string): Phase | null {
     if (isAlive(task)) return 'Stopping';
     return this.#last.get(id) === 'Stopping' ? 'Stopped' : null;
   }
 
-  #wayUp(view: View, task: TaskObject, id: string): string {
+  #wayUp(view: View, task: TaskObject, id: string): Phase {
     const { status } = task;
     switch (status.state) {
       case 'starting':
@@ -250,7 +250,7 @@ export class ProgressReporter {
         return hasEnded(task) ? 'Exited' : 'Starting';
       case 'prepared':
         // It was stopped for the replacement of a dependency.
-        return this.#last.get(id)?.startsWith('Stopp') === true && status.startedMs !== null
+        return ['Stopping', 'Stopped'].includes(this.#last.get(id) ?? '') && status.startedMs !== null
           ? 'Stopped'
           : this.#made(id);
       default:
@@ -288,7 +288,7 @@ export class ProgressReporter {
     return this.#recreated.has(id);
   }
 
-  #made(id: string): string {
+  #made(id: string): Phase {
     return this.#isRecreated(id) ? 'Recreated' : 'Created';
   }
 
@@ -301,7 +301,7 @@ export class ProgressReporter {
   /** Nothing if the line already says so, or would go backwards. */
   *#line(
     id: string,
-    text: string,
+    text: Phase,
     sequence: readonly string[] = this.#sequenceOf(id, text),
   ): Generator<ProgressEvent> {
     const last = this.#last.get(id);

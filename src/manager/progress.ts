@@ -136,7 +136,7 @@ function isFinal(verdict: GoalVerdict): boolean {
   if (verdict.kind !== 'failed') return verdict.kind === 'reached';
   const [first, ...others] = verdict.failures;
   if (first === undefined) return false;
-  const { code, message, hint } = first.error;
+  const { code, message, hint, fact } = first.error;
   const more = others
     .filter((one) => one.error.message !== message)
     .map((one) => `\n${one.error.message}`)
@@ -145,6 +145,7 @@ function isFinal(verdict: GoalVerdict): boolean {
     code: isErrorCode(code) ? code : 'CLUSTER_TASK_FAILED',
     message: `${message}${more}`,
     hint: hint ?? undefined,
+    fact: more === '' ? fact : undefined,
     at: { kind: 'object', object: first.task.containerName },
     reasons: verdict.failures.map(reasonOf),
   });
@@ -162,6 +163,7 @@ function reasonOf({
     code: isErrorCode(error.code) ? error.code : 'CLUSTER_TASK_FAILED',
     message: error.message,
     ...(error.hint === null ? {} : { hint: error.hint }),
+    ...(error.fact && { fact: error.fact }),
     line: 0,
     column: 0,
     path: `services.${task.serviceName}${keysOfErrors[error.code] ?? ''}`,

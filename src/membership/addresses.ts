@@ -1,6 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { isIP } from 'node:net';
 import { AppError } from '../base/app-error.ts';
+import { wrongInput } from '../base/error-fact.ts';
 import { defaultPorts } from '../base/ports.ts';
 import type { HostAddress } from '../os/host-addresses.ts';
 import { type NodeAddress, parseNodeAddress } from '../wire/node-tls.ts';
@@ -36,6 +37,7 @@ export function clusterAddresses(
         ? 'this machine has no address that others can reach'
         : `this machine has several addresses: ${known.map((one) => `${one.address} (${one.link})`).join(', ')}`,
     hint: 'choose the one that the other nodes can reach: --advertise-addr ADDRESS',
+    fact: wrongInput('--advertise-addr'),
   });
 }
 

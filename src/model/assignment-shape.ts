@@ -1,3 +1,4 @@
+import { errorFactShape } from '../base/error-envelope.ts';
 import {
   flag,
   listOf,
@@ -73,6 +74,7 @@ const error: Shape<ObjectError> = struct<ObjectError>({
   code: text,
   message: text,
   hint: nullable(text),
+  fact: optional(errorFactShape),
 });
 const refs: Shape<ServiceRefs> = struct<ServiceRefs>({
   networks: labels,

@@ -9,10 +9,7 @@ export type ProgressEvent = {
   /** The image that a layer belongs to. */
   readonly parentId?: string;
   readonly status: 'working' | 'done' | 'warning' | 'error';
-  /**
-   * `Creating`, `Created`, `Starting`, `Started`, `Waiting`, `Healthy`, `Running`, `Stopping`, `Stopped`,
-   * `Removing`, `Removed`, `Recreate`, `Recreated`, `Pulling`, `Pulled`, `Error`.
-   */
+  /** A `Phase`, or other words for a line that is only printed. */
   readonly text: string;
   readonly details?: string;
   readonly currentBytes?: number;
@@ -20,6 +17,28 @@ export type ProgressEvent = {
   /** Only between managers, and only in the first line after the change was stored. */
   readonly awaited?: AwaitedChange;
 };
+
+/** The steps of an object, by the names that Compose has for them in its JSON. */
+export type Phase =
+  | 'Creating'
+  | 'Created'
+  | 'Starting'
+  | 'Started'
+  | 'Waiting'
+  | 'Healthy'
+  | 'Running'
+  | 'Restarting'
+  | 'Stopping'
+  | 'Stopped'
+  | 'Exited'
+  | 'Removing'
+  | 'Removed'
+  | 'Recreate'
+  | 'Recreated';
+
+export function isInPhase(event: ChangeEvent, ...phases: readonly Phase[]): boolean {
+  return event.kind === 'progress' && phases.some((one) => one === event.text);
+}
 
 /** What a call waits for after it has stored its change. With this, another manager can do the waiting. */
 export type AwaitedChange = {

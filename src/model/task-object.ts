@@ -1,3 +1,4 @@
+import type { ErrorFact } from '../base/error-fact.ts';
 import type { HealthState, ImageInfo } from './container.ts';
 import type { ContainerUpdate } from './services/updated-spec.ts';
 import type { ObjectBase } from './object-base.ts';
@@ -42,6 +43,7 @@ export type ObjectError = {
   readonly code: string;
   readonly message: string;
   readonly hint: string | null;
+  readonly fact?: ErrorFact | undefined;
 };
 
 export type TaskStatus = {

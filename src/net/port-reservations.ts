@@ -191,6 +191,7 @@ function inUse(
   return new AppError({
     code: 'NET_PORT_IN_USE',
     message: `port ${hostPort}/${protocol} on ${formatIp(hostIp)} is in use${user}`,
+    fact: { kind: 'port-in-use', address: formatIp(hostIp), port: `${hostPort}/${protocol}`, user },
     hint: `stop the program that uses it (${search}), or publish another port`,
   });
 }

@@ -4,6 +4,7 @@ import { envFileError, parseDotenv, parseRawEnv } from './dotenv/parse.ts';
 import type { DotenvResult } from './dotenv/parse.ts';
 import type { Lookup } from './interpolate/template.ts';
 import type { Loaded } from './input.ts';
+import type { Finding } from './report.ts';
 import { selectServices } from './select.ts';
 import { countText, peek, textOfFile } from './session.ts';
 import type { Session } from './session.ts';
@@ -122,14 +123,10 @@ function readEnvFile(
     );
   const provided = peek(session, path);
   if (provided === undefined) return undefined;
-  if (provided.kind === 'missing')
-    return envFile.required === false
-      ? undefined
-      : refuse(
-          'SPEC_FILE_NOT_FOUND',
-          `the env file ${path} does not exist`,
-          hintForMissing(session, path),
-        );
+  if (provided.kind === 'missing') {
+    if (envFile.required !== false) report.error({ ...missingFile(session, path), ...place });
+    return undefined;
+  }
   if (provided.kind !== 'file')
     return refuse('SPEC_ENV_FILE', `the env file ${path} ${whyUnread(provided).reason}`);
   const format = envFile.format ?? '';
@@ -149,10 +146,23 @@ function readEnvFile(
   return read.values;
 }
 
-function hintForMissing({ input: { workingDir, projectName } }: Session, path: string): string {
-  if (path !== `${workingDir}/.env`) return 'create it, or set `required: false`';
+function missingFile({ input: { workingDir, projectName } }: Session, path: string): Finding {
+  const missing = {
+    code: 'SPEC_FILE_NOT_FOUND',
+    message: `the env file ${path} does not exist`,
+  } as const;
+  if (path !== `${workingDir}/.env`)
+    return {
+      ...missing,
+      hint: 'create it, or set `required: false`',
+      fact: { kind: 'env-file-missing', path },
+    };
   const command = `flotilla env set ${projectName?.isExplicit === true ? projectName.name : 'APP'} --env-file FILE`;
-  return `create it, set \`required: false\`, or store its variables: ${command}`;
+  return {
+    ...missing,
+    hint: `create it, set \`required: false\`, or store its variables: ${command}`,
+    fact: { kind: 'dotenv-missing', path },
+  };
 }
 
 /** Keeps the order of keys if `environment` is new. */

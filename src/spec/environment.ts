@@ -37,6 +37,7 @@ export function unsetVariable(
     severity: 'warning',
     code: 'SPEC_VARIABLE_UNSET',
     message: `variable ${name} is not set; using an empty string`,
+    fact: { kind: 'variable-unset', name },
     file,
     line,
     column: 1,

@@ -156,6 +156,7 @@ function validate(model: Dict, report: Report): void {
       code: error.code,
       message: error.message,
       hint: error.hint,
+      fact: error.fact,
       ...position,
       path: error.path.join('.'),
     });

@@ -237,6 +237,7 @@ function typed(
         code: one.code,
         message: one.message,
         hint: one.hint,
+        fact: one.fact,
         ...locate(one.path),
         path: pathInFile(model, one.path).join('.'),
       });
@@ -245,6 +246,7 @@ function typed(
         code: one.code,
         message: one.message,
         hint: one.hint,
+        fact: one.fact,
         ...locate(one.path),
         path: pathInFile(model, one.path).join('.'),
       });

@@ -21,11 +21,12 @@ export function projectNameOf(session: Session): string {
   if (given?.isExplicit === true) {
     if (normalizeName(given.name) !== given.name) {
       const proposal = normalizeName(given.name);
+      const rule =
+        'must consist of lowercase letters, digits, - and _, and begin with a letter or a digit';
       report.error({
         code: 'SPEC_BAD_NAME',
-        message:
-          `the project name \`${given.name}\` must consist of lowercase letters, digits, - and _, ` +
-          'and begin with a letter or a digit',
+        message: `the project name \`${given.name}\` ${rule}`,
+        fact: { kind: 'bad-project-name', name: given.name, rule },
         hint: proposal === '' ? undefined : `use \`${proposal}\``,
       });
     }

@@ -5,7 +5,7 @@ import { limits } from '../base/limits.ts';
 import type { Origins, Position } from './source/origins.ts';
 import type { Dict, List } from './source/values.ts';
 
-export type Finding = Pick<Diagnostic, 'code' | 'message'> & {
+export type Finding = Pick<Diagnostic, 'code' | 'message' | 'fact'> & {
   readonly hint?: string | undefined;
   readonly file?: string | undefined;
   readonly line?: number;
@@ -153,6 +153,7 @@ export class Report {
       code: finding.code,
       message,
       ...(hint === undefined ? {} : { hint }),
+      ...(finding.fact && message === finding.message && { fact: finding.fact }),
       ...(file === undefined ? {} : { file }),
       line,
       column,

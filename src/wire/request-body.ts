@@ -17,7 +17,12 @@ export async function readJsonBody(body: AsyncIterable<Uint8Array>): Promise<unk
   try {
     value = JSON.parse(content.toString('utf8'));
   } catch (cause) {
-    throw new AppError({ code: 'WIRE_BAD_JSON', message: 'the request is not JSON', cause });
+    throw new AppError({
+      code: 'WIRE_BAD_JSON',
+      message: 'the request is not JSON',
+      fact: { kind: 'bad-json' },
+      cause,
+    });
   }
   // Checking a large message takes as long again, so timers get a turn in between.
   if (content.length > largeBytes) await setTimeout(1);

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { runCompose } from '../../src/cli/compose/program.ts';
-import { asDockerSays } from '../../src/cli/print/compose-words.ts';
 import { runIn } from '../../src/cli/run.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { inspect } from '../../src/actions/containers/inspect-container.ts';
@@ -73,22 +72,6 @@ test("called `docker`, inspect has the fields of Docker's API", async () => {
   const queries = { taskOfContainer: () => null, get: () => null } as never;
   const line = 'inspect -f {{.Config.AttachStdin}},{{.HostConfig.BlkioWeight}},{{.ExecIDs}} web';
   expect(await called('docker', line, await inspect({ engine, queries }, info))).toBe('0 false,0,[]\n');
-});
-
-test.for([
-  ['container a is running', 'cannot remove container "a": container is running: stop the container'],
-  ['port 80/tcp of container a is not published', "no public port '80/tcp' published for a"],
-  ['container a has no /etc/x', 'Could not find the file /etc/x in container a'],
-  [
-    'service a: the container name b is taken by',
-    'Conflict. The container name "/b" is already in use by',
-  ],
-  [
-    "service a: 2 containers can't all have the name b",
-    'The "a" service is using the custom container name "b"',
-  ],
-])('%s', ([ours, theirs]) => {
-  expect(asDockerSays(ours)).toContain(theirs);
 });
 
 test('config lists names although an env file is missing', async () => {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { inPageWords } from '../../src/ui/data/hints.ts';
+import { notPermitted } from '../../src/actions/confine/refusal.ts';
+import { pageHintOf } from '../../src/ui/data/hints.ts';
 import { pastedVariables } from '../../src/ui/data/pasted-variables.ts';
 import { styledText } from '../../src/ui/data/styled-text.ts';
 import { withRoute } from '../../src/ui/pages/editor/add-route.ts';
@@ -15,62 +16,15 @@ test.for([
   expect([shown.text, shown.styles.map((one) => `${one.from} ${one.classes}`)]).toEqual([text, styles]);
 });
 
-test.for([
-  ['or run `flotilla compose -p shop rollback 12`', 'or roll back to revision 12 in the tab History'],
-  ['run `flotilla backup run nightly` again', 'press “Run” on the page Backups again'],
-  [
-    'to deploy again: flotilla git sync shop',
-    'to deploy again: press “Deploy again” in the tab Repository',
-  ],
-  [
-    'correct what `flotilla git logs shop` shows; if that needs no push, run `flotilla git sync shop`',
-    'correct what the output of the run shows; if that needs no push, press “Deploy again” in the tab Repository',
-  ],
-  [
-    'to see the output: flotilla compose -p shop logs --previous',
-    'to see the output: choose “Replaced containers” in the tab Logs',
-  ],
-  [
-    'on n1, `flotilla system df` shows what uses the space, and `flotilla image prune` frees some',
-    'press “Free up space” on the page Images, or remove unused volumes',
-  ],
-  [
-    "ask an admin to run: flotilla permit add shop 'label=a.*'",
-    'an admin can add `label=a.*` in the tab Permits',
-  ],
-  [
-    'ask an admin to run: flotilla permit add shop_git-preview port=80',
-    'an admin can add `port=80` for the previews in the tab Permits',
-  ],
-  [
-    '(to run it: flotilla compose -p shop start migrate)',
-    '(to run it: press “Start” on the page of migrate)',
-  ],
-  [
-    'flotilla git update shop --file a.yaml --file b.yaml',
-    'set “Compose files” to “a.yaml, b.yaml” under “Settings”',
-  ],
-  [
-    'if lost: flotilla service scale a_db=0 && flotilla node demote n && flotilla node rm --force n && ' +
-      'flotilla compose -p a restore',
-    'if lost: scale a_db to 0, then remove n on the page Cluster, then restore a in its tab Backups',
-  ],
-  [
-    'flotilla store status && flotilla volume promote a',
-    'flotilla store status && flotilla volume promote a',
-  ],
-  ['add --to ADDRESS', 'fill in “To”'],
-  ['flotilla store status', 'flotilla store status'],
-])('the hint %j reads %j', ([hint, shown]) => expect(inPageWords(hint)).toBe(shown));
-
-test.for([
-  'to leave the data as it is: flotilla compose -p shop restore --give-up',
-  'to get the data back, run `flotilla compose -p shop restore --snapshot 47e02a4c`',
-  'flotilla service rollback shop_web',
-  'flotilla git update shop --test-egress',
-])('the hint %j stays, because no control does the same', (hint) =>
-  expect(inPageWords(hint)).toBe(hint),
-);
+test('the page names its own control for a hint with a fact, and shows any other hint as it is', () => {
+  const refusal = notPermitted('shop', { kind: 'capability', value: 'SYS_NICE' }, 'cap_add');
+  expect(pageHintOf(refusal)).toBe('an admin can add `capability=SYS_NICE` in the tab Permits');
+  const hint = 'to leave the data as it is: flotilla compose -p shop restore --give-up';
+  expect(pageHintOf({ message: '', hint })).toBe(hint);
+  expect(pageHintOf({ message: '', hint, fact: { kind: 'wrong-input', input: '--give-up' } })).toBe(
+    hint,
+  );
+});
 
 test('pasted variables are read like a .env file', () => {
   const text = `\ufeff# Ours\r\nexport A="it's"\r\nB=\${A}! # why\nC='pa$word'\nD=\${E:-none}`;

@@ -1,4 +1,5 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { isErrorFact } from '../../base/error-fact.ts';
 import { isRecord } from '../../base/record.ts';
 import { hideChanges } from './hidden-values.ts';
 import type { Scope } from './scope.ts';
@@ -45,7 +46,18 @@ export function withoutOthers(value: unknown, scope: Scope, isSentence: boolean 
       : withoutOthers(value[key], scope, sentenceKeys.has(key));
     if (one !== value[key]) shown = { ...shown, [key]: one };
   }
-  return shown;
+  return shown['message'] === value['message'] ? shown : withScreenedFact(shown, scope);
+}
+
+/** A fact repeats parts of its message, so it must not have a name that the message has lost. */
+function withScreenedFact({ fact, ...rest }: Readonly<Record<string, unknown>>, scope: Scope): unknown {
+  if (!isErrorFact(fact)) return rest;
+  const { kind, ...given } = fact;
+  const fields = Object.entries<string>(given).map(
+    ([key, one]) => [key, sentenceWithoutOthers(one, scope)] as const,
+  );
+  const isSafe = fields.every(([, one]) => String(rest['message']).includes(one));
+  return isSafe ? { ...rest, fact: { kind, ...Object.fromEntries(fields) } } : rest;
 }
 
 export function errorWithoutOthers(error: unknown, scope: Scope): unknown {

@@ -9,12 +9,12 @@ import type { Missing } from './reach.ts';
 export function refuseMissing(projectName: string, missing: readonly Missing[]): void {
   const distinct = new Map(missing.map((one) => [`${one.path} ${permitText(one)}`, one]));
   const reasons = [...distinct.values()].map((one): Diagnostic => {
-    const { code, message, hint = '' } = notPermitted(projectName, one, one.path);
-    return { severity: 'error', code, message, hint, line: 0, column: 0, path: one.path };
+    const { code, message, hint = '', fact } = notPermitted(projectName, one, one.path);
+    return { severity: 'error', code, message, hint, fact, line: 0, column: 0, path: one.path };
   });
   if (reasons.length === 0) return;
-  const { message, hint, at } = refusalOf(reasons);
-  throw new AppError({ code: 'DAEMON_NOT_PERMITTED', message, hint, reasons, ...(at && { at }) });
+  const { message, hint, fact, at } = refusalOf(reasons);
+  throw new AppError({ code: 'DAEMON_NOT_PERMITTED', message, hint, fact, reasons, ...(at && { at }) });
 }
 
 /** `subject`: what needs the permit. */
@@ -28,10 +28,12 @@ export function notPermitted(
   const text = permitText(permit);
   const word = /^[\w=./:,@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
   const advice = adviceFor(permit, homeProjectOf(projectName));
+  const otherWay = advice === null ? '' : `${advice}, or `;
   return new AppError({
     code: 'DAEMON_NOT_PERMITTED',
     message: `${subject}: a deployer of ${project} may not ${actionOf(permit)}`,
-    hint: `${advice === null ? '' : `${advice}, or `}ask an admin to run: flotilla permit add ${project} ${word}`,
+    hint: `${otherWay}ask an admin to run: flotilla permit add ${project} ${word}`,
+    fact: { kind: 'permit-missing', permit: text, advice: otherWay },
     ...(at && { at }),
   });
 }

@@ -94,6 +94,7 @@ async function remove(
     throw new AppError({
       code: 'ENGINE_CONTAINER_RUNNING',
       message: `container ${container.name} is running`,
+      fact: { kind: 'container-running', name: container.name },
       hint: 'stop it first, or: flotilla rm -f',
     });
   }

@@ -1,5 +1,6 @@
 import { createContainer } from '../../api/runs.ts';
 import { AppError } from '../../base/app-error.ts';
+import { noSuch } from '../../base/error-fact.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { projectLabel, serviceLabel } from '../../model/services/compose-labels.ts';
 import type { Deployment, StandaloneContainer } from '../../model/deployment.ts';
@@ -59,7 +60,7 @@ export const createContainerAction: Action = managerAction(
 async function check(context: ManagerContext, { name, service }: StandaloneContainer): Promise<void> {
   const { engine, queries } = context;
   if ((await engine.images.get(service.image ?? '')) === null)
-    throw new AppError({ code: 'DAEMON_IMAGE_NOT_FOUND', message: `no such image: ${service.image}` });
+    throw new AppError({ code: 'DAEMON_IMAGE_NOT_FOUND', ...noSuch('image', service.image ?? '') });
   if (name !== null) checkFreeName(context, name);
   const projectName = service.labels?.[projectLabel] ?? '';
   if (queries.all('node').length > 1 && queries.services(projectName).length > 0)

@@ -31,7 +31,7 @@ export function noteStart(engine: Engine, id: string, error: AppError | null): v
     exitCode:
       error.code !== 'ENGINE_COMMAND_NOT_FOUND'
         ? exitCode || 128
-        : error.message.includes("can't be executed")
+        : error.fact?.kind === 'not-executable'
           ? 126
           : 127,
     message: error.message,

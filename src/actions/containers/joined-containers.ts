@@ -5,6 +5,7 @@ import type { Service } from '../../model/project.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { taskNamed } from './summaries.ts';
 import { AppError } from '../../base/app-error.ts';
+import { noSuch } from '../../base/error-fact.ts';
 import { defaultNetwork } from '../../model/standalone.ts';
 
 type Named = readonly [name: string, service: Service];
@@ -34,7 +35,7 @@ export function missingContainers(
         {
           severity: 'error',
           code: 'DAEMON_CONTAINER_NOT_FOUND',
-          message: `no such container: ${reference}`,
+          ...noSuch('container', reference),
           hint: 'flotilla ps -a lists all containers',
           line: 0,
           column: 0,

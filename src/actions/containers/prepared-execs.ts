@@ -9,6 +9,7 @@ import {
 } from '../../api/sessions.ts';
 import { AppError } from '../../base/app-error.ts';
 import { derived } from '../../base/derived.ts';
+import { noSuch } from '../../base/error-fact.ts';
 import { randomHexId } from '../../base/ids.ts';
 import { limits } from '../../base/limits.ts';
 import { requireRunning } from '../../engine/container/require-running.ts';
@@ -44,7 +45,11 @@ export const preparedExecActions: readonly Action[] = [
     const container = findContainer(context.engine, name);
     requireRunning(container);
     if (!body.argv[0])
-      throw new AppError({ code: 'DAEMON_BAD_REQUEST', message: 'no command to execute was specified' });
+      throw new AppError({
+        code: 'DAEMON_BAD_REQUEST',
+        message: 'no command to execute was specified',
+        fact: { kind: 'no-exec-command' },
+      });
     if (body.user !== undefined) await checkUser(context.engine, container.id, body.user);
     return { id: prepare(context, container.id, body).id };
   }),
@@ -187,7 +192,7 @@ function remember({ engine, clock }: Context, exec: Exec): void {
 function find({ engine }: Context, id: string): Exec {
   const exec = execsOf(engine).get(id);
   if (exec !== undefined) return exec;
-  throw new AppError({ code: 'DAEMON_EXEC_NOT_FOUND', message: `no such exec instance: ${id}` });
+  throw new AppError({ code: 'DAEMON_EXEC_NOT_FOUND', ...noSuch('exec instance', id) });
 }
 
 function requireUnused({ id, state }: Exec): void {

@@ -30,7 +30,7 @@ export function requireContainer(
     if (parts.manager !== null || !isAppError(error)) throw error;
     const hint =
       'flotilla ps -a lists the containers of this worker; those of other nodes need FLOTILLA_ACCESS_TOKEN';
-    throw new AppError({ code: error.code, message: error.message, hint });
+    throw new AppError({ ...error.toJSON(), hint });
   }
 }
 

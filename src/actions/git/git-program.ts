@@ -3,6 +3,7 @@ import { gitSettings } from '../../engine/build/fetch-git.ts';
 import { takeLogin } from '../../engine/build/git-login.ts';
 import { run, type RunResult } from '../../os/spawn.ts';
 import type { GitSettings } from '../../api/git.ts';
+import { wrongInput } from '../../base/error-fact.ts';
 
 export type GitAccess = {
   readonly settings: Pick<GitSettings, 'url' | 'token' | 'username'>;
@@ -55,6 +56,7 @@ export class FetchError extends AppError {
     super({
       code: 'DAEMON_GIT_FAILED',
       message: `${subject} can't be fetched: ${said}`,
+      fact: isDenied ? wrongInput('--token-file') : undefined,
       hint: isDenied
         ? 'a private repository needs --token-file, or an ssh URL and its deploy key'
         : undefined,

@@ -187,6 +187,7 @@ async function pullOne(
     throw new AppError({
       code: 'DAEMON_IMAGE_NOT_FOUND',
       message: `no such image: ${reference}${other}, and its pull policy is never`,
+      fact: { kind: 'not-pulled' },
       hint: `flotilla pull ${reference}`,
     });
   }

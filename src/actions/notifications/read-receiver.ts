@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { ReceiverRequest } from '../../api/notifications.ts';
 import { AppError } from '../../base/app-error.ts';
+import { wrongInput } from '../../base/error-fact.ts';
 import { pemContentsOf } from '../../base/pem.ts';
 import type { Receiver, ReceiverType } from '../../model/problems/notifications.ts';
 
@@ -34,7 +35,11 @@ export function readReceiver(name: string, request: ReceiverRequest): Receiver {
   if (type === 'ntfy' && !/\/[\w-]{1,64}$/.test(url.pathname))
     throw refusal('the URL does not end with a topic', 'write it as https://ntfy.sh/TOPIC');
   if (type === 'heartbeat' && (projects.length > 0 || withReleases || request.severity !== undefined))
-    throw refusal('a heartbeat gets no messages', 'leave out --app, --severity and --releases');
+    throw refusal(
+      'a heartbeat gets no messages',
+      'leave out --app, --severity and --releases',
+      '--severity',
+    );
   if (projects.length > listLengthMax || to.length > listLengthMax)
     throw refusal(
       `a receiver has at most ${listLengthMax} applications and addresses`,
@@ -45,6 +50,7 @@ export function readReceiver(name: string, request: ReceiverRequest): Receiver {
     throw refusal(
       `${JSON.stringify(wrong)} is not the name of an application`,
       'give --app once for each',
+      '--app',
     );
   const receiver = { type, url: url.href, projects, severity, withReleases };
   if (type === 'email')
@@ -109,12 +115,13 @@ function readMail(
     throw refusal(
       'the URL of a mail server ends with its port',
       'give the addresses with --to and --from',
+      '--to',
     );
   const { to } = given;
-  if (to.length === 0) throw refusal('e-mail needs an address to go to', 'add --to ADDRESS');
+  if (to.length === 0) throw refusal('e-mail needs an address to go to', 'add --to ADDRESS', '--to');
   const user = loginOf(url)?.user ?? '';
   const from = given.from ?? (isAddress(user) ? user : undefined);
-  if (from === undefined) throw refusal('e-mail needs a sender', 'add --from ADDRESS');
+  if (from === undefined) throw refusal('e-mail needs a sender', 'add --from ADDRESS', '--from');
   const wrong = [from, ...to].find((one) => !isAddress(one));
   if (wrong !== undefined)
     throw refusal(`${JSON.stringify(wrong)} is not an e-mail address`, 'write each as name@example.com');
@@ -141,6 +148,6 @@ function isAddress(text: string): boolean {
   return /^[\w.+'=-]{1,64}@[a-z\d][a-z\d.-]{0,252}$/i.test(text);
 }
 
-function refusal(message: string, hint: string): AppError {
-  return new AppError({ code: 'DAEMON_NOTIFY_REFUSED', message, hint });
+function refusal(message: string, hint: string, flag?: string): AppError {
+  return new AppError({ code: 'DAEMON_NOTIFY_REFUSED', message, hint, fact: wrongInput(flag) });
 }

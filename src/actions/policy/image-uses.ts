@@ -89,6 +89,7 @@ export async function namesOf(
     throw new AppError({
       code: 'DAEMON_IMAGE_NOT_FOUND',
       message: `no such image: ${use.reference}; the manager needs it to tell which policy applies`,
+      fact: { kind: 'not-pulled' },
       hint: 'use the name of the image instead of its ID',
     });
   return names.length === 0 ? [{ name: use.reference, repository: '' }] : names;

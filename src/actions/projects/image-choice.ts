@@ -201,6 +201,7 @@ export class ImageChoice {
       throw new AppError({
         code: 'DAEMON_IMAGE_NOT_FOUND',
         message: `no such image: ${name.reference}, and its pull policy is never`,
+        fact: { kind: 'not-pulled' },
         hint: `build, pull or load it on a manager: flotilla pull ${name.reference}`,
       });
     const pin = await this.#lookups.inRegistry(name, { deployed: pulling[0]?.pin ?? null, others });

@@ -160,6 +160,7 @@ function missingFile(need: Extract<Need, { kind: 'mount' | 'device' }>): AppErro
     return new AppError({
       code: 'ENGINE_MOUNT_SOURCE',
       message: `${source} does not exist, so it can't be mounted on ${need.target}`,
+      fact: { kind: 'mount-source-missing', path: source },
       hint: `create it first: mkdir -p ${source}`,
     });
   return new AppError({

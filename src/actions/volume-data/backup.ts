@@ -196,11 +196,14 @@ export function checkInput({
   if (unknown !== undefined)
     throw backupFailure(`${unknown} is not passed to restic`, 'see docs/backup.md');
   if (place === '')
-    throw backupFailure('no repository was given', 'set RESTIC_REPOSITORY, or use --repo');
+    throw backupFailure('no repository was given', 'set RESTIC_REPOSITORY, or use --repo', {
+      flag: '--repo',
+    });
   if (password === '')
     throw backupFailure(
       'no password was given',
       'set RESTIC_PASSWORD_FILE or RESTIC_PASSWORD, or use --password-file',
+      { flag: '--password-file' },
     );
   if (!isLocalRepository(place) && !/^(?!local:)[a-z0-9]+:/.test(place))
     throw backupFailure(
@@ -209,5 +212,7 @@ export function checkInput({
     );
   if (command?.trim() === '') throw backupFailure('the command is empty', 'give a shell command');
   if (container !== undefined && command === undefined)
-    throw backupFailure('a container was given without a command', 'add --dump or --load');
+    throw backupFailure('a container was given without a command', 'add --dump or --load', {
+      flag: '--dump',
+    });
 }

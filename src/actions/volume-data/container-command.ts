@@ -1,5 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { AppError } from '../../base/app-error.ts';
+import { wrongInput } from '../../base/error-fact.ts';
 import type { Engine, ExecOptions, ExecSession } from '../../engine/engine.ts';
 import type { ContainerInfo } from '../../model/container.ts';
 import { writeChunk } from '../../os/backpressure.ts';
@@ -31,7 +32,7 @@ export function containerFor(
     `the command needs one running container with volume ${name}; there are: ` +
       (running.map((one) => one.name).join(', ') || 'none'),
     running.length === 0 ? 'start its service first' : 'choose one with --container',
-    { isTemporary: user === undefined },
+    { isTemporary: user === undefined, ...(running.length > 0 && { flag: '--container' }) },
   );
 }
 
@@ -178,6 +179,16 @@ async function endOfFile(path: string): Promise<string> {
   return text;
 }
 
-export function backupFailure(message: string, hint?: string, { isTemporary = false } = {}): AppError {
-  return new AppError({ code: 'ENGINE_VOLUME_BACKUP', message, hint, isTemporary });
+export function backupFailure(
+  message: string,
+  hint?: string,
+  { isTemporary, flag }: { readonly isTemporary?: boolean; readonly flag?: string } = {},
+): AppError {
+  return new AppError({
+    code: 'ENGINE_VOLUME_BACKUP',
+    message,
+    hint,
+    isTemporary,
+    fact: wrongInput(flag),
+  });
 }

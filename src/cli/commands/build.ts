@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { AppError } from '../../base/app-error.ts';
 import { parseImageName } from '../../base/image-reference.ts';
 import { parseExtraHosts } from '../../spec/short/extra-hosts.ts';
 import {
@@ -67,7 +68,7 @@ async function* lazyStdin(context: CliContext): AsyncGenerator<Uint8Array, void,
 /** Before the build, which can take minutes. */
 function refuseInvalidName(reference: string): void {
   const name = parseImageName(reference);
-  if (!name.ok) throw usage(name.message);
+  if (!name.ok) throw new AppError({ ...usage(name.message).toJSON(), fact: name.fact });
 }
 
 function declare(command: Command): Command {

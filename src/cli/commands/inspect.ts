@@ -3,6 +3,7 @@ import { inspectImage } from '../../api/images.ts';
 import { inspectNetwork } from '../../api/networks.ts';
 import { inspectVolume } from '../../api/volumes.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { noSuch } from '../../base/error-fact.ts';
 import type { Shape } from '../../base/shape.ts';
 import { versionMax } from '../../docker/versions.ts';
 import { text, wordOf } from '../compose/options.ts';
@@ -151,7 +152,7 @@ async function inspectAll(
         context.err,
         new AppError({
           code: 'CLI_NO_SUCH_OBJECT',
-          message: `no such ${wanted.length === 1 ? wanted[0] : 'object'}: ${name}`,
+          ...noSuch(wanted.length === 1 ? `${wanted[0]}` : 'object', name),
         }),
         { isColoured: false, isCalledDocker: context.isCalledDocker === true },
       );

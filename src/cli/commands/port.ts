@@ -40,6 +40,7 @@ export function publishedText(
   throw new AppError({
     code: 'CLI_NO_PORT',
     message: `port ${wanted} of container ${name} is not published`,
+    fact: { kind: 'port-unpublished', container: name, port: wanted },
     hint:
       published.length === 0
         ? 'publish it with `flotilla run -p`'

@@ -63,8 +63,8 @@ function withExitCode(definition: Definition): Definition {
 }
 
 /** There is no compose file, so neither a service nor a path such as `services.web.ports[0]` is printed. */
-function withoutPlace({ code, message, hint, cause }: AppError): AppError {
-  return new AppError({ code, message: withoutServiceName(message), hint, cause });
+function withoutPlace({ code, message, hint, fact, cause }: AppError): AppError {
+  return new AppError({ code, message: withoutServiceName(message), hint, fact, cause });
 }
 
 type Stream = 'stdin' | 'stdout' | 'stderr';

@@ -1,7 +1,7 @@
 import { listContainers } from '../../api/containers.ts';
 import { restartProject, startProject, stopProject } from '../../api/projects.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import type { ChangeEvent } from '../../model/progress.ts';
+import { type ChangeEvent, isInPhase } from '../../model/progress.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { printModes, progressPrinter } from '../print/modes.ts';
 import type { ProgressPrinter } from '../print/progress.ts';
@@ -86,8 +86,9 @@ function printerFor(verb: string, printer: ProgressPrinter): ProgressPrinter {
     ...printer,
     event: (event) => {
       if (event.kind !== 'progress') printer.event(event);
-      else if (verb === 'kill') printer.event({ ...event, text: event.text.replace(/^Stopp/, 'Kill') });
-      else if (verb !== 'start' || event.text !== 'Running') printer.event(event);
+      else if (verb === 'kill' && isInPhase(event, 'Stopping', 'Stopped'))
+        printer.event({ ...event, text: isInPhase(event, 'Stopped') ? 'Killed' : 'Killing' });
+      else if (verb !== 'start' || !isInPhase(event, 'Running')) printer.event(event);
     },
   };
 }

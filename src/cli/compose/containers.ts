@@ -69,6 +69,7 @@ export function chosenFrom(
   throw new AppError({
     code: 'CLI_NO_CONTAINER',
     message: `service "${service}" has no container${index === null ? '' : ` #${index}`}`,
+    fact: index === null ? { kind: 'no-container', service } : undefined,
     hint: 'flotilla compose ps -a',
   });
 }

@@ -2,6 +2,7 @@ import { Command, CommanderError, Option } from 'commander';
 import { AppError } from '../../base/app-error.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { addConfigCommand } from '../compose-config-flags.ts';
+import { unknownFlagIn } from '../define-command.ts';
 import type { Definition } from '../define-command.ts';
 import { collectText as collect } from '../filters.ts';
 import { acceptValues } from '../switches.ts';
@@ -54,14 +55,15 @@ export async function runCompose(
       code: 'CLI_USAGE',
       message: error.message.replace(/^error: /, ''),
       hint: usageHint(program, args, error),
+      fact: unknownFlagIn(error),
     });
   }
 }
 
 /** Says where an option of `compose` itself belongs if it was given after the subcommand. */
-function usageHint(program: Command, args: readonly string[], { message }: CommanderError): string {
+function usageHint(program: Command, args: readonly string[], error: CommanderError): string {
   const command = commandOf(program, args);
-  const flag = /unknown option '([^'=]*)/.exec(message)?.[1];
+  const flag = unknownFlagIn(error)?.flag;
   const option = program.options.find(
     (one) => flag !== undefined && [one.short, one.long].includes(flag),
   );

@@ -1,7 +1,7 @@
 import { isUp } from '../../model/container.ts';
 import { type ContainerSummary, removeContainer } from '../../api/containers.ts';
 import { removeServices } from '../../api/projects.ts';
-import type { ChangeEvent } from '../../model/progress.ts';
+import { type ChangeEvent, isInPhase } from '../../model/progress.ts';
 import { projectLabel } from '../../model/services/compose-labels.ts';
 import type { CliContext } from '../context.ts';
 import { confirm } from '../prompt.ts';
@@ -44,7 +44,7 @@ export async function rm(
     const body = { services: named, stop, volumes, ...dryRunOf(flags) };
     if (named.length === 0) return yield { kind: 'done' };
     for await (const event of client.events(removeServices, { project: project.name, body }, signal))
-      if (stop || event.kind !== 'progress' || !event.text.startsWith('Stopp')) yield event;
+      if (stop || !isInPhase(event, 'Stopping', 'Stopped')) yield event;
   }
   await runChange({ context, printer: progressPrinter(context, modes, 'remove'), call: removals });
 }

@@ -53,7 +53,7 @@ export function printError(
     return;
   }
   const location = error.at === undefined ? '' : `${plainText(placeText(error.at))}: `;
-  const message = options.isCalledDocker === true ? asDockerSays(error.message) : error.message;
+  const message = options.isCalledDocker === true ? asDockerSays(error) : error.message;
   err.write(`${location}${red('error')} ${error.code}: ${plainText(message)}\n`);
   if (error.hint !== undefined) err.write(`  hint: ${plainText(error.hint)}\n`);
 }

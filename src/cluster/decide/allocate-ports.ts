@@ -162,6 +162,7 @@ function choosePort(context: PortContext): TaskPort | ObjectError | null {
     ? {
         code: 'CLUSTER_PORT_IN_USE',
         message: `${task.containerName}: port ${text} is published by ${holder}`,
+        fact: { kind: 'port-published' },
         hint: 'publish another port, or stop the container that uses it',
       }
     : {

@@ -150,6 +150,7 @@ export function overlapError(
   return {
     code: 'CLUSTER_SUBNET_OVERLAP',
     message: `network ${name}: the subnet ${formatCidr(subnet)} overlaps ${theirs} of network ${rival.name}`,
+    fact: { kind: 'subnet-overlaps' },
     hint: 'choose another subnet, or omit it to get a free one',
   };
 }

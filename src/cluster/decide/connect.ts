@@ -94,6 +94,7 @@ export function decideConnect(view: View, wanted: Connection): Change[] {
       code: isErrorCode(given.code) ? given.code : 'CLUSTER_CANNOT_CONNECT',
       message: given.message,
       hint: given.hint ?? undefined,
+      fact: given.fact,
     });
   const names = [
     task.containerName,

@@ -24,6 +24,7 @@ export function decideRename(view: View, containerId: string, to: string): Chang
     throw new AppError({
       code: 'CLUSTER_NAME_INVALID',
       message: `Invalid container name (${to})`,
+      fact: { kind: 'bad-container-name' },
       hint: 'use letters, digits, "_", "." and "-", starting with a letter or digit',
     });
   const holder = tasks.find((one) => one.containerName === to);

@@ -79,8 +79,8 @@ function makeNetwork(
   const [change] = allocateSubnet(view, wanted);
   const made = change?.kind === 'put' && change.object.kind === 'network' ? change.object : wanted;
   if (made.error !== null) {
-    const { message, hint } = made.error;
-    throw new AppError({ code: 'CLUSTER_POOL_EXHAUSTED', message, hint: hint ?? undefined });
+    const { message, hint, fact } = made.error;
+    throw new AppError({ code: 'CLUSTER_POOL_EXHAUSTED', message, hint: hint ?? undefined, fact });
   }
   return { changes: [put(made)], object: made };
 }
@@ -95,6 +95,7 @@ function checkName(
       problem({
         code: 'CLUSTER_NAME_IN_USE',
         message: `the network name ${name} is reserved`,
+        fact: { kind: 'network-reserved', name },
         hint: 'choose another name',
         path,
       }),
@@ -115,6 +116,7 @@ function checkName(
     problem({
       code: 'CLUSTER_NAME_IN_USE',
       message: `network ${name} already exists${owner}`,
+      fact: { kind: 'network-exists', name, owner },
       hint: `choose another name, or remove it first: flotilla network rm ${name}`,
       path,
     }),

@@ -152,11 +152,12 @@ function checkPool(input: PoolInput): Diagnostic[] {
       !cidrOverlaps(taken, subnet)
     )
       continue;
-    const { message, hint } = overlapError(key, subnet, other);
+    const { message, hint, fact } = overlapError(key, subnet, other);
     found.push(
       problem({
         code: 'CLUSTER_SUBNET_OVERLAP',
         message,
+        fact,
         ...(hint === null ? {} : { hint }),
         path: `${path}.subnet`,
       }),
@@ -211,6 +212,7 @@ function checkAddresses(
             problem({
               code: 'CLUSTER_ADDRESS_INVALID',
               message: `service ${name}: ${text} is not an address`,
+              fact: { kind: 'bad-value', key: 'ipv4_address', value: text, reason: '' },
               hint: 'write it as 10.20.0.5',
               path,
             }),

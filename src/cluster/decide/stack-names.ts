@@ -37,6 +37,7 @@ export function checkNames(
         problem({
           code: 'CLUSTER_SCALE_REFUSED',
           message: `service ${name}: ${replicas} containers can't all have the name ${containerName}`,
+          fact: { kind: 'name-shared', service: name, name: containerName },
           hint: 'remove container_name, or run one container',
           path,
         }),
@@ -108,6 +109,7 @@ function nameTaken(
     problem({
       code: 'CLUSTER_NAME_IN_USE',
       message: `${subject}the container name ${containerName} is taken by ${taker}`,
+      fact: { kind: 'name-taken', name: containerName, taker },
       hint,
       path,
     }),

@@ -37,7 +37,7 @@ export type StackContext = {
 };
 
 export function problem(
-  fields: Pick<Diagnostic, 'code' | 'message' | 'path'> & {
+  fields: Pick<Diagnostic, 'code' | 'message' | 'fact' | 'path'> & {
     readonly hint?: string;
     readonly severity?: 'error' | 'warning';
   },

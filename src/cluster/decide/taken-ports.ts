@@ -44,6 +44,7 @@ export function checkTakenPorts(
         problem({
           code: 'CLUSTER_PORT_IN_USE',
           message: `port ${port.hostPort}/${port.protocol} is published by ${ownerText(holder)}`,
+          fact: { kind: 'port-published' },
           hint: `publish another port, or stop what has this one: ${endCommand(holder, 'stop')}`,
           path: `services.${name}.ports[${index}]`,
         }),

@@ -84,11 +84,11 @@ async function* loadCheckout(
     return yield* loadProject(source, { services, contents: { withDependencies: true } });
   } catch (error) {
     if (!isAppError(error) || error.reasons.length === 0) throw error;
-    const reworded = (hint: string): string =>
-      hint
-        .replace(/^set (\S+) in the environment or in \.env$/, `flotilla env set ${owner} $1=VALUE`)
-        .replace(/^.*(store its variables: flotilla env set) \S+/, `$1 ${owner}`);
-    throw withHints(error, reworded);
+    const set = `flotilla env set ${owner}`;
+    throw withHints(error, (hint, fact) => {
+      if (fact?.kind === 'variable-required') return `${set} ${fact.name}=VALUE`;
+      return fact?.kind === 'dotenv-missing' ? `store its variables: ${set} --env-file FILE` : hint;
+    });
   }
 }
 

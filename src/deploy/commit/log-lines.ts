@@ -1,5 +1,6 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import type { ErrorFact } from '../../base/error-fact.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { DeployEvent } from '../events.ts';
 
@@ -43,11 +44,18 @@ export function placeLines(error: unknown): readonly string[] {
 }
 
 /** For hints that were written for a command in a shell, and don't work for a run. */
-export function withHints(error: AppError, reword: (hint: string) => string): AppError {
+export function withHints(
+  error: AppError,
+  reword: (hint: string, fact: ErrorFact | undefined) => string,
+): AppError {
   const reasons = error.reasons.map((one) =>
-    one.hint === undefined ? one : { ...one, hint: reword(one.hint) },
+    one.hint === undefined ? one : { ...one, hint: reword(one.hint, one.fact) },
   );
-  return new AppError({ ...error.toJSON(), hint: error.hint && reword(error.hint), reasons });
+  return new AppError({
+    ...error.toJSON(),
+    hint: error.hint && reword(error.hint, error.fact),
+    reasons,
+  });
 }
 
 /** Makes the paths of the checkout relative, except in hints, whose commands need them whole. */

@@ -3,6 +3,7 @@ import { isImageIdText, parseImageName } from '../../base/image-reference.ts';
 import type { StandaloneContainer } from '../../model/deployment.ts';
 import type { Healthcheck, Service } from '../../model/project.ts';
 import { requestKey } from '../../model/standalone.ts';
+import { dockerWordsOf } from '../error-words.ts';
 import { badRequest } from '../errors.ts';
 import type { Query } from '../query.ts';
 import type { Settings } from '../settings.ts';
@@ -31,7 +32,7 @@ export function readCreate(config: Settings, query: Query): CreateRequest {
   if (image === undefined)
     throw badRequest('config cannot be empty in order to create a container', 'Image is missing');
   const name = parseImageName(image);
-  if (!name.ok && !isImageIdText(image)) throw badRequest(name.message);
+  if (!name.ok && !isImageIdText(image)) throw badRequest(dockerWordsOf(name));
   const host = config.object('HostConfig');
   checkCreate(config, host);
   const { mounts, volumes } = readMounts(config, host);

@@ -14,7 +14,7 @@ export function nameOf(repository: string, tag: string | undefined): ImageRefere
   const parse = (text: string): ImageReference => {
     const name = parseImageName(text);
     if (name.ok) return name.value;
-    throw new AppError({ code: 'ENGINE_IMAGE_NAME', message: name.message });
+    throw new AppError({ code: 'ENGINE_IMAGE_NAME', message: name.message, fact: name.fact });
   };
   const name = parse(repository);
   if (tag === undefined) return name;

@@ -16,9 +16,9 @@ export function layerLines(event: ChangeEvent): readonly object[] {
 /** Programs tell a missing image from other failures by these words. */
 export function pullFailure(error: unknown, name: ImageReference): unknown {
   if (!isAppError(error, 'ENGINE_PULL_NOT_FOUND')) return error;
-  const { code, message, hint } = error;
-  const words = `no such image: manifest for ${familiarText(name)} not found: manifest unknown`;
-  return new AppError({ code, message: `${words}: ${message}`, hint });
+  const { code, message } = error;
+  const words = `No such image: manifest for ${familiarText(name)} not found: manifest unknown`;
+  return new AppError({ code, message: `${words}: ${message}` });
 }
 
 /** Returns a function that translates the events of one build. */
@@ -65,10 +65,9 @@ function eventLines(event: BuildProgress, references: readonly string[]): readon
 }
 
 /** Programs recognize a failed RUN by these words, and the command `docker` exits with the code. */
-export function failedRunLine({ code, message }: AppError): object | null {
-  const [, command, exitCode] =
-    /^process "(.*)" did not complete successfully: exit code: (\d+)$/s.exec(message) ?? [];
-  if (code !== 'ENGINE_BUILD_RUN' || exitCode === undefined) return null;
+export function failedRunLine({ fact }: AppError): object | null {
+  if (fact?.kind !== 'run-failed') return null;
+  const { command, exitCode } = fact;
   const error = `The command '${command}' returned a non-zero code: ${exitCode}`;
   return { errorDetail: { code: Number(exitCode), message: error }, error };
 }

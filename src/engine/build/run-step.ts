@@ -75,6 +75,7 @@ export async function makeRun(options: RunOptions, signal: AbortSignal): Promise
       throw new AppError({
         code: 'ENGINE_BUILD_RUN',
         message: `process "${step.argv.join(' ')}" did not complete successfully: exit code: ${exitCode}`,
+        fact: { kind: 'run-failed', command: step.argv.join(' '), exitCode: String(exitCode) },
         hint: await shortageOf(options, id),
       });
     const { layer, dir } = store.newLayer();

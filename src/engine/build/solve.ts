@@ -101,11 +101,12 @@ export class Solver {
       return await work();
     } catch (error) {
       if (!isAppError(error) || error.at !== undefined) throw error;
-      const { code, message, hint } = error;
+      const { code, message, hint, fact } = error;
       throw new AppError({
         code,
         message,
         hint,
+        fact,
         at: { kind: 'file', file: this.#options.request.plan.file, line: step.line, column: 1 },
         cause: error,
       });

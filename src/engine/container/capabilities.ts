@@ -107,6 +107,7 @@ function normalize(name: string, known: readonly string[]): string {
   throw new AppError({
     code: 'ENGINE_CONTAINER_SPEC',
     message: `"${name}" is not a capability of this kernel`,
+    fact: { kind: 'bad-value', key: 'cap_add', value: name, reason: '' },
     hint: 'capabilities(7) lists them; write them as NET_ADMIN or CAP_NET_ADMIN',
   });
 }

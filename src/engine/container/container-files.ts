@@ -121,6 +121,7 @@ function notFound({ spec }: ManagedContainer, path: string): AppError {
   return new AppError({
     code: 'ENGINE_PATH_MISSING',
     message: `container ${spec.name} has no ${path}`,
+    fact: { kind: 'path-missing', container: spec.name, path },
     hint: `flotilla exec ${spec.name} ls shows what is there`,
   });
 }

@@ -140,6 +140,7 @@ export class NodeContainers implements Containers {
         throw new AppError({
           code: 'ENGINE_CONTAINER_RUNNING',
           message: `container ${container.spec.name} is running`,
+          fact: { kind: 'container-running', name: container.spec.name },
           hint: 'stop it first, or force the removal',
         });
       this.#runs.unwatch(container);

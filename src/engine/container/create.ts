@@ -117,6 +117,7 @@ export function checkContainerName(
     throw new AppError({
       code,
       message: `Invalid container name (${name})`,
+      fact: { kind: 'bad-container-name' },
       hint: 'use letters, digits, "_", "." and "-", starting with a letter or digit',
     });
 }

@@ -137,6 +137,7 @@ function notRun(
       error: new AppError({
         code: 'ENGINE_COMMAND_NOT_FOUND',
         message: `container ${container}: there is no program ${command} in the image`,
+        fact: { kind: 'program-missing', container, program: argv[0] ?? '', image: '' },
         hint: hintFor(argv[0] ?? ''),
       }),
     };
@@ -147,6 +148,7 @@ function notRun(
       error: new AppError({
         code: 'ENGINE_COMMAND_NOT_FOUND',
         message: `container ${container}: ${command} can't be executed: ${words}`,
+        fact: { kind: 'not-executable' },
         hint: "it must be an executable for this machine's architecture",
       }),
     };

@@ -172,6 +172,12 @@ function launchError(container: ManagedContainer, runtime: string, why: string):
         `container ${container.spec.name}: ${JSON.stringify(command)} is not in the image ` +
         `${container.spec.image}`,
       hint: 'check the command and the entrypoint',
+      fact: {
+        kind: 'program-missing',
+        container: container.spec.name,
+        program: command,
+        image: container.spec.image,
+      },
       cause: text,
     });
   }
@@ -184,6 +190,7 @@ function launchError(container: ManagedContainer, runtime: string, why: string):
     return new AppError({
       code: 'ENGINE_COMMAND_NOT_FOUND',
       message: `container ${container.spec.name}: ${JSON.stringify(command)} can't be executed: ${text}`,
+      fact: { kind: 'not-executable' },
       hint: 'check the command and the entrypoint: it must be an executable file',
       cause: text,
     });
@@ -191,6 +198,7 @@ function launchError(container: ManagedContainer, runtime: string, why: string):
   return new AppError({
     code: 'ENGINE_RUNTIME_FAILED',
     message: `container ${container.spec.name}: ${runtime} refused: ${text}`,
+    fact: text.includes('cpuset.cpus') ? { kind: 'cpus-missing' } : undefined,
   });
 }
 

@@ -8,6 +8,7 @@ export function requireRunning({ name, state }: Pick<ContainerInfo, 'name' | 'st
     throw new AppError({
       code: 'ENGINE_CONTAINER_PAUSED',
       message: `container ${name} is paused`,
+      fact: { kind: 'container-paused', name },
       hint: `flotilla unpause ${name}`,
     });
   if (state !== 'running') throw notRunning(name);

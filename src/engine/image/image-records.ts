@@ -102,6 +102,7 @@ export function canonicalTag(target: string): string {
     throw new AppError({
       code: 'ENGINE_IMAGE_NAME',
       message: name.ok ? `a tag can't name a digest: ${target}` : name.message,
+      fact: name.ok ? undefined : name.fact,
     });
   return referenceText({ ...name.value, tag: name.value.tag ?? 'latest' });
 }
@@ -116,6 +117,7 @@ export function imageMissing(text: string): AppError {
   return new AppError({
     code: 'ENGINE_IMAGE_MISSING',
     message: `the image ${text} is not on this node`,
+    fact: { kind: 'image-missing', name: text },
     hint: `flotilla pull ${text}`,
   });
 }

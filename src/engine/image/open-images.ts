@@ -179,6 +179,7 @@ async function removeImage(
     throw new AppError({
       code: 'ENGINE_IMAGE_MISSING',
       message: `the image ${text} is not on this node`,
+      fact: { kind: 'image-missing', name: text },
       hint: 'flotilla images lists the local images',
     });
   const removal = planRemoval(index.state(), image, text, {

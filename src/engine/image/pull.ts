@@ -31,6 +31,7 @@ export function readPullReference(text: string): ImageReference {
     throw new AppError({
       code: 'ENGINE_IMAGE_NAME',
       message: parsed.message,
+      fact: parsed.fact,
       hint: 'write it as name:tag, registry/name:tag or name@sha256:…',
     });
   return parsed.value;

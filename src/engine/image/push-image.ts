@@ -191,6 +191,7 @@ function readPushReference(text: string): ImageReference & { readonly tag: strin
     throw new AppError({
       code: 'ENGINE_IMAGE_NAME',
       message: name.message,
+      fact: name.fact,
       hint: 'write it as registry/name:tag',
     });
   if (name.value.digest !== undefined)

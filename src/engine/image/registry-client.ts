@@ -206,6 +206,7 @@ function statusError(
     return new AppError({
       code: 'ENGINE_PULL_NOT_FOUND',
       message: `${host} has no ${subjectOf(repository, what)}`,
+      fact: what.startsWith('manifests/') ? { kind: 'manifest-missing' } : undefined,
     });
   if (status === 429)
     return new AppError({
@@ -257,6 +258,10 @@ function worst(failures: readonly AppError[], reference: ImageReference): AppErr
   return new AppError({
     code: first.code,
     message: `${familiarText(reference)} can't be pulled: ${all}`,
+    fact:
+      failures[0]?.fact?.kind === 'manifest-missing'
+        ? { kind: 'not-in-registry', name: familiarText(reference), reason: all }
+        : undefined,
     hint: first.hint ?? 'check the name and the tag',
     cause: first,
   });

@@ -49,6 +49,7 @@ export function planRemoval(
     throw new AppError({
       code: 'ENGINE_IMAGE_IN_USE',
       message: `the image ${text} is used by ${users}${more}`,
+      fact: { kind: 'image-in-use', name: text, users: `${users}${more}` },
       hint: 'remove these containers first',
     });
   }

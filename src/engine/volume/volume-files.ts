@@ -64,6 +64,7 @@ export function checkVolumeName(name: string): void {
     throw new AppError({
       code: 'ENGINE_VOLUME_NAME',
       message: `${JSON.stringify(name)} is not a valid volume name`,
+      fact: { kind: 'bad-volume-name', name },
       hint: name.includes('/')
         ? 'to mount a directory, begin its path with ./ or /'
         : 'use letters, digits, "_", "." and "-", starting with a letter or digit',

@@ -63,6 +63,7 @@ export function supportDiagnostics(findings: readonly SupportFinding[]): Diagnos
           code: 'CLUSTER_KEY_REFUSED',
           message: `${nameOf(path)}${verdict.isInvalid === true ? '' : ' is not supported'}: ${verdict.reason}`,
           hint: verdict.hint,
+          ...(verdict.fact && { fact: verdict.fact }),
         };
       case 'bound':
         return {

@@ -1,5 +1,6 @@
 import {
   unsupported,
+  namingBadValue,
   noted,
   oneOf,
   handledBy,
@@ -141,14 +142,14 @@ const networking: readonly KeyRow[] = [
   ...noted('the name allows only one replica', 'container_name'),
   ...supported('dns_opt', 'dns_search', 'extra_hosts', 'dns'),
   ...restricted(hostNameRule, 'hostname', 'domainname'),
-  ...restricted(extraHostRule, 'extra_hosts.[]'),
+  ...restricted(namingBadValue('extra_hosts', extraHostRule), 'extra_hosts.[]'),
   ...restricted(resolverWordRule, 'dns_opt.[]', 'dns_search.[]'),
   ...restricted(addressRule, 'dns.[]'),
   ...noted('the alias is visible to the whole network', 'links'),
   ...restricted(networkNameRule, 'links.[]', 'networks.*.aliases.[]'),
   ...handledBy('containers on the same network can always reach each other on every port', 'expose'),
   ...restricted(networkModeRule, 'network_mode'),
-  ...restricted(macRule, 'mac_address', 'networks.*.mac_address'),
+  ...restricted(namingBadValue('mac_address', macRule), 'mac_address', 'networks.*.mac_address'),
   ...supported(
     'networks',
     'networks.*.aliases',
@@ -300,7 +301,7 @@ const process: readonly KeyRow[] = [
     'user',
   ),
   ...restricted(workingDirRule, 'working_dir'),
-  ...restricted(signalRule, 'stop_signal'),
+  ...restricted(namingBadValue('stop_signal', signalRule), 'stop_signal'),
   ...restricted(annotationRule, 'annotations'),
   ...restricted(
     oneOf(
@@ -337,10 +338,13 @@ const process: readonly KeyRow[] = [
   ...restricted(logDriverRule, 'logging.driver'),
   ...restricted(logOptionsRule, 'logging.options'),
   ...restricted(
-    oneOf(
-      ['runc', 'crun', 'io.containerd.runc.v2', 'nvidia'],
-      'containers run with runc or crun',
-      'use runc or crun, or remove the key',
+    namingBadValue(
+      'runtime',
+      oneOf(
+        ['runc', 'crun', 'io.containerd.runc.v2', 'nvidia'],
+        'containers run with runc or crun',
+        'use runc or crun, or remove the key',
+      ),
     ),
     'runtime',
   ),

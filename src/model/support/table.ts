@@ -1,3 +1,4 @@
+import type { ErrorFact } from '../../base/error-fact.ts';
 import type { Project, Service } from '../project.ts';
 
 /** Where an application can run. */
@@ -21,6 +22,7 @@ export type Verdict =
   | {
       readonly kind: 'refused';
       readonly reason: string;
+      readonly fact?: ErrorFact | undefined;
       readonly hint: string;
       /** Whether the value has no meaning anywhere, as opposed to one that is not supported. */
       readonly isInvalid?: boolean;
@@ -120,6 +122,17 @@ export function oneOf(words: readonly string[], reason: string, hint: string): V
     check: (value) =>
       words.includes(String(value)) ? honoured : refused(`${shown(value)}: ${reason}`, hint),
   };
+}
+
+/** Adds the fact to a refusal for which Docker has words of its own. */
+export function withBadValue(verdict: Verdict, key: string, value: unknown): Verdict {
+  if (verdict.kind !== 'refused') return verdict;
+  return { ...verdict, fact: { kind: 'bad-value', key, value: String(value), reason: verdict.reason } };
+}
+
+/** The same for all refusals of a rule. */
+export function namingBadValue(key: string, { words, check }: ValueRule): ValueRule {
+  return { words, check: (value, place) => withBadValue(check(value, place), key, value) };
 }
 
 /** Values for which `fits` is true; the others are refused for the same reason. */

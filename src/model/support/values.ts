@@ -1,7 +1,16 @@
 import { isRecord } from '../../base/record.ts';
 import { ramInBytes } from '../../base/units.ts';
 import { replicasIn } from '../services/service-kinds.ts';
-import { bound, honoured, ignored, invalid, matching, refused, type ValueRule } from './table.ts';
+import {
+  bound,
+  honoured,
+  ignored,
+  invalid,
+  matching,
+  refused,
+  type ValueRule,
+  withBadValue,
+} from './table.ts';
 import { isCdiName } from '../services/device-names.ts';
 import { forwardingVerdict } from './log-values.ts';
 import { isForwardingDriver } from '../services/log-driver.ts';
@@ -80,9 +89,13 @@ export const restartRule: ValueRule = {
   check: (value) =>
     /^(no|always|unless-stopped|on-failure(:\d+)?)$/.test(String(value))
       ? honoured
-      : invalid(
-          `${String(value)} is not a restart policy`,
-          'use no, always, unless-stopped or on-failure[:count]',
+      : withBadValue(
+          invalid(
+            `${String(value)} is not a restart policy`,
+            'use no, always, unless-stopped or on-failure[:count]',
+          ),
+          'restart',
+          value,
         ),
 };
 
@@ -116,9 +129,13 @@ export const ipcRule: ValueRule = {
     const text = String(value);
     if (/^(?:none|private|shareable|host|container:.+)$/.test(text)) return honoured;
     if (!text.startsWith('service:'))
-      return refused(
-        `${text}: this IPC mode is unknown`,
-        'use none, private, shareable, host, service:NAME or container:NAME',
+      return withBadValue(
+        refused(
+          `${text}: this IPC mode is unknown`,
+          'use none, private, shareable, host, service:NAME or container:NAME',
+        ),
+        'ipc',
+        text,
       );
     const name = text.slice('service:'.length);
     const owner = project.services[name];
@@ -204,9 +221,13 @@ export const logDriverRule: ValueRule = {
   check: (value, { parent }) => {
     if (/^(?:local|json-file|none)$/.test(String(value))) return honoured;
     if (!isForwardingDriver(value))
-      return refused(
-        `${String(value)}: there is no such log driver, and plugins can't be installed`,
-        'use local, none, journald, syslog, fluentd, gelf or loki',
+      return withBadValue(
+        refused(
+          `${String(value)}: there is no such log driver, and plugins can't be installed`,
+          'use local, none, journald, syslog, fluentd, gelf or loki',
+        ),
+        'logging.driver',
+        value,
       );
     // If there are options, a problem is reported there.
     const options = isRecord(parent) ? parent['options'] : null;
@@ -243,9 +264,10 @@ export const logOptionsRule: ValueRule = {
       if (name === 'max-file' && !/^[1-9]\d{0,5}$/.test(String(text)))
         return refused(`max-file ${String(text)} is not a valid number`, 'write it as "3"');
       if (!logOptions.includes(name))
-        return refused(
-          `the option ${name} is unknown`,
-          'use max-size and max-file, or remove the option',
+        return withBadValue(
+          refused(`the option ${name} is unknown`, 'use max-size and max-file, or remove the option'),
+          'logging.options',
+          name,
         );
       if (name === 'mode' && String(text) !== 'blocking')
         idle.push('output is always written to the log before the program continues');

@@ -1,6 +1,7 @@
 import { AppError } from '../../base/app-error.ts';
 import type { Clock } from '../../base/clock.ts';
 import { nanosToMs, parseDuration } from '../../base/duration.ts';
+import { wrongInput } from '../../base/error-fact.ts';
 import { isRecord, parseJson } from '../../base/record.ts';
 import { closeFd } from '../fd-ops.ts';
 import { memoryFile } from '../memory-file.ts';
@@ -130,10 +131,12 @@ export function reasonIn(stderr: string): string {
 }
 
 export function resticFailure(repository: Repository, text: string): AppError {
+  const [, hint, input] = hints.find(([pattern]) => pattern.test(text)) ?? [];
   return new AppError({
     code: 'ENGINE_VOLUME_BACKUP',
     message: withoutSecrets(repository, text),
-    hint: hints.find(([pattern]) => pattern.test(text))?.[1],
+    hint,
+    fact: wrongInput(input),
     isTemporary: temporary.test(text) && !refused.test(text),
   });
 }
@@ -148,8 +151,12 @@ const temporary = new RegExp(
 /** Restic also repeats requests that a server refuses for good. */
 const refused = /wrong password|x509:|unauthorized|forbidden|denied|signature|access key/i;
 
-const hints: readonly (readonly [RegExp, string])[] = [
-  [/x509:/, "set RESTIC_CACERT to the file with the certificate of the repository's authority"],
+const hints: readonly (readonly [said: RegExp, hint: string, input?: string])[] = [
+  [
+    /x509:/,
+    "set RESTIC_CACERT to the file with the certificate of the repository's authority",
+    'RESTIC_CACERT',
+  ],
   [
     /already locked/,
     'try again later: the lock of a process that has ended on another machine expires after 30 minutes',
@@ -158,6 +165,7 @@ const hints: readonly (readonly [RegExp, string])[] = [
   [
     /Is there a repository|does not exist/,
     'a path is one on the node with the data; a backup with `--init` creates the repository',
+    '--init',
   ],
 ];
 

@@ -125,6 +125,7 @@ function inUse({ hostIp, hostPort, protocol }: HostPort, by: string): AppError {
   return new AppError({
     code: 'NET_PORT_IN_USE',
     message: `port ${hostPort}/${protocol} on ${hostIp} is in use${by}`,
+    fact: { kind: 'port-in-use', address: hostIp, port: `${hostPort}/${protocol}`, user: by },
     hint: `stop the program that uses it (${search}), or use another port`,
   });
 }

@@ -1,8 +1,10 @@
 import { type Duplex, duplexPair } from 'node:stream';
 import type { Serve } from '../../actions/node.ts';
+import type { AppError } from '../../base/app-error.ts';
 import type { DetachKeys } from '../../base/detach-keys.ts';
+import { errorFromEnvelope } from '../../base/error-envelope.ts';
 import { limits } from '../../base/limits.ts';
-import { isRecord, parseJson, recordIn, textIn } from '../../base/record.ts';
+import { isRecord, parseJson } from '../../base/record.ts';
 import { dockerWordsOf } from '../../docker/error-words.ts';
 import { multiplexed, type Stream } from '../../docker/containers/output.ts';
 import { type Backpressure, pipeChunks, writeChunk } from '../../os/backpressure.ts';
@@ -50,7 +52,7 @@ export async function bridgeSession(serve: Serve, client: Duplex, bridge: Bridge
     else if (type === frameTypes.window && (room += decodeWindow(payload)) > 0) client.resume();
     else if (type === frameTypes.exit) {
       const failure = failureIn(payload);
-      if (failure !== '')
+      if (failure !== null)
         print(
           'stdout',
           Buffer.from(
@@ -96,7 +98,7 @@ export async function bridgeSession(serve: Serve, client: Duplex, bridge: Bridge
 }
 
 /** Why the process could not be started; '' if it was. */
-function failureIn(payload: Uint8Array): string {
+function failureIn(payload: Uint8Array): AppError | null {
   const end = parseJson(Buffer.from(payload).toString());
-  return textIn((isRecord(end) ? recordIn(end, 'error') : null) ?? {}, 'message');
+  return isRecord(end) && isRecord(end['error']) ? errorFromEnvelope(end) : null;
 }

@@ -3,6 +3,7 @@ import { limits } from '../../base/limits.ts';
 import { canaryProblems } from '../../model/services/canary.ts';
 import type { Project, Service } from '../../model/project.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import type { ErrorFact } from '../../base/error-fact.ts';
 import { hasTriggers, replicasIn } from '../../model/services/service-kinds.ts';
 import { standbyProblem } from '../../model/standby/policy.ts';
 import { workloadProblems } from './own-keys.ts';
@@ -16,9 +17,17 @@ export type Contradiction = {
   readonly message: string;
   readonly code: Diagnostic['code'];
   readonly hint?: string;
+  readonly fact?: ErrorFact | undefined;
 };
 type Services = Project['services'];
-type Add = (path: readonly string[], message: string, hint?: string, code?: Diagnostic['code']) => void;
+/** A message about a service, with the fact for the name of that service. */
+type Statement = { readonly text: string; readonly factOf: (service: string) => ErrorFact };
+type Add = (
+  path: readonly string[],
+  message: string | Statement,
+  hint?: string,
+  code?: Diagnostic['code'],
+) => void;
 
 /**
  * Finds what prevents a project from running: undefined references, conflicting keys, cycles. In: enabled and
@@ -32,7 +41,8 @@ export function findContradictions(project: Project, disabled: Services): Contra
     const add: Add = (path, message, hint, code = 'SPEC_CONFLICT') => {
       found.push({
         path: ['services', name, ...path],
-        message: `${hasTriggers(service) ? 'job' : 'service'} \`${name}\`: ${message}`,
+        message: `${hasTriggers(service) ? 'job' : 'service'} \`${name}\`: ${typeof message === 'string' ? message : message.text}`,
+        ...(typeof message !== 'string' && { fact: message.factOf(name) }),
         code,
         ...(hint === undefined ? {} : { hint }),
       });
@@ -85,16 +95,42 @@ export function findContradictions(project: Project, disabled: Services): Contra
       path: ['services', first, 'depends_on', second],
       message,
       code: 'GRAPH_CYCLE',
+      fact: {
+        kind: 'dependency-cycle',
+        cycle: cycle.length === 1 ? `${first} -> ${first}` : cycleText(cycle),
+      },
       hint: 'remove one of these dependencies: none of the services could start first',
     });
   }
   return found;
 }
 
+function undefinedName(type: string, name: string): Statement {
+  return {
+    text: `the ${type} \`${name}\` is not defined`,
+    factOf: (service) => ({ kind: 'undefined-name', service, type, name }),
+  };
+}
+
+/** `reason` is empty if the file has no such service. */
+function missingDependency(name: string, reason: string): Statement {
+  return {
+    text: `it depends on ${reason === '' ? 'an undefined service ' : ''}\`${name}\`${reason}`,
+    factOf: (service) => ({ kind: 'undefined-dependency', service, name, reason }),
+  };
+}
+
 function checkSource(project: Project, service: Service, add: Add): void {
   const { build } = service;
   if (build === undefined && service.image === undefined && service.provider === undefined)
-    add([], 'it has neither `image` nor `build`', 'add `image:` or `build:`');
+    add(
+      [],
+      {
+        text: 'it has neither `image` nor `build`',
+        factOf: (name) => ({ kind: 'no-image', service: name }),
+      },
+      'add `image:` or `build:`',
+    );
   if (build === undefined) return;
   if (build.dockerfile !== undefined && build.dockerfile_inline !== undefined)
     add(['build', 'dockerfile_inline'], '`dockerfile` and `dockerfile_inline` cannot be used together');
@@ -127,7 +163,7 @@ function checkSource(project: Project, service: Service, add: Add): void {
     if (!has(project.secrets, secret.source))
       add(
         ['build', 'secrets', String(index)],
-        `the build secret \`${secret.source ?? ''}\` is not defined`,
+        undefinedName('build secret', secret.source ?? ''),
         undefinedHint('secrets', secret.source, project.secrets),
         'SPEC_UNDEFINED',
       );
@@ -141,7 +177,7 @@ function checkReferences(project: Project, service: Service, disabled: Services,
     if (!has(project.networks, name))
       add(
         ['networks', name],
-        `the network \`${name}\` is not defined`,
+        undefinedName('network', name),
         undefinedHint('networks', name, project.networks),
         'SPEC_UNDEFINED',
       );
@@ -153,15 +189,17 @@ function checkReferences(project: Project, service: Service, disabled: Services,
     if (profiles !== undefined)
       add(
         ['depends_on', name],
-        `it depends on \`${name}\`, which is disabled: none of its profiles is active ` +
-          `(${profiles.join(', ')})`,
+        missingDependency(
+          name,
+          `, which is disabled: none of its profiles is active (${profiles.join(', ')})`,
+        ),
         `use --profile ${profiles[0] ?? ''}, or set \`required: false\``,
         'SPEC_UNDEFINED',
       );
     else
       add(
         ['depends_on', name],
-        `it depends on an undefined service \`${name}\``,
+        missingDependency(name, ''),
         suggestion(name, Object.keys(project.services)),
         'SPEC_UNDEFINED',
       );
@@ -185,7 +223,7 @@ function checkReferences(project: Project, service: Service, disabled: Services,
     if (mount.type === 'volume' && mount.source !== undefined && !has(project.volumes, mount.source))
       add(
         ['volumes', String(index)],
-        `the volume \`${mount.source}\` is not defined`,
+        undefinedName('volume', mount.source),
         undefinedHint('volumes', mount.source, project.volumes),
         'SPEC_UNDEFINED',
       );
@@ -195,7 +233,7 @@ function checkReferences(project: Project, service: Service, disabled: Services,
       if (!has(project[kind], reference.source))
         add(
           [kind, String(index)],
-          `the ${kind.slice(0, -1)} \`${reference.source ?? ''}\` is not defined`,
+          undefinedName(kind.slice(0, -1), reference.source ?? ''),
           undefinedHint(kind, reference.source, project[kind]),
           'SPEC_UNDEFINED',
         );
@@ -205,7 +243,7 @@ function checkReferences(project: Project, service: Service, disabled: Services,
     if (!has(project.models, name))
       add(
         ['models', name],
-        `the model \`${name}\` is not defined`,
+        undefinedName('model', name),
         undefinedHint('models', name, project.models),
         'SPEC_UNDEFINED',
       );

@@ -138,6 +138,7 @@ function substitute(
       report.warn({
         code: 'SPEC_VARIABLE_UNSET',
         message: `variable ${name} is not set; using an empty string`,
+        fact: { kind: 'variable-unset', name },
         ...at,
         path: path.join('.'),
       });
@@ -150,6 +151,7 @@ function substitute(
       code: 'SPEC_VARIABLE_REQUIRED',
       message: result.error.message,
       hint: `set ${result.error.name ?? 'it'} in the environment or in .env`,
+      fact: { kind: 'variable-required', name: result.error.name ?? 'NAME' },
       ...at,
       path: path.join('.'),
     });

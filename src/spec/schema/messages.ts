@@ -146,6 +146,7 @@ export function unknownKey(finding: KeyFinding & { readonly value: unknown }): S
     keyword: 'additionalProperties',
     code: 'SPEC_UNKNOWN_KEY',
     message: `\`${key}\` is not a known key ${where}`,
+    ...(path.length > 0 && { fact: { kind: 'unknown-key', key, path: pathText(path) } }),
     hint: unknownKeyHint(finding),
   };
 }

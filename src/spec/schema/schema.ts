@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../base/error-codes.ts';
+import type { ErrorFact } from '../../base/error-fact.ts';
 import { isRecord } from '../../base/record.ts';
 
 export type ModelPath = readonly (string | number)[];
@@ -8,6 +9,7 @@ export type SchemaError = {
   readonly path: ModelPath;
   /** Whether the key itself is invalid, or its value. */
   readonly on: 'key' | 'value';
+  readonly fact?: ErrorFact | undefined;
   readonly keyword:
     | 'additionalProperties'
     | 'type'

@@ -1,10 +1,12 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
+import type { ErrorFact } from '../../base/error-fact.ts';
 
 /** An error as the page shows it. */
 export type Problem = {
   readonly code?: string;
   readonly message: string;
   readonly hint?: string | null | undefined;
+  readonly fact?: ErrorFact | undefined;
   readonly reasons?: readonly Problem[];
 };
 

@@ -1,6 +1,6 @@
 import { Check, CircleAlert, Copy, Info, TriangleAlert } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
-import { inPageWords } from '../data/hints.ts';
+import { pageHintOf } from '../data/hints.ts';
 import type { Problem } from '../data/problem.ts';
 
 const icons = { bad: CircleAlert, warn: TriangleAlert, info: Info, good: Check };
@@ -32,13 +32,15 @@ export function ProblemNote({
   const reasons = (problem.reasons ?? []).filter((one) => one.message !== problem.message);
   return (
     <Note tone="bad">
-      {[problem, ...reasons].map(({ message, hint }, index) => (
-        <p key={index}>
-          <strong>{sentence(inPageWords(message.split('\n', 1)[0] ?? ''))}</strong>
-          {message.includes('\n') && <samp>{message.slice(message.indexOf('\n') + 1)}</samp>}
-          {hint && <small>{withCode(inPageWords(hint))}</small>}
-        </p>
-      ))}
+      {[problem, ...reasons]
+        .map((one) => ({ ...one, hint: pageHintOf(one) }))
+        .map(({ message, hint }, index) => (
+          <p key={index}>
+            <strong>{sentence(message.split('\n', 1)[0] ?? '')}</strong>
+            {message.includes('\n') && <samp>{message.slice(message.indexOf('\n') + 1)}</samp>}
+            {hint && <small>{withCode(hint)}</small>}
+          </p>
+        ))}
       {children && <div className="actions">{children}</div>}
     </Note>
   );

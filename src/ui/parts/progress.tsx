@@ -4,7 +4,6 @@ import { listedSize } from '../../base/units.ts';
 import { type Change, changes, dismissChange } from '../data/changes.ts';
 import type { Status } from '../data/status.ts';
 import { useStore } from '../data/store.ts';
-import { inPageWords } from '../data/hints.ts';
 import { Badge } from './marks.tsx';
 import { Note, ProblemNote, withCode } from './notes.tsx';
 
@@ -47,7 +46,7 @@ export function Progress({
               <span className="muted">
                 {text} {status === 'working' && currentBytes !== undefined && listedSize(currentBytes)}
               </span>
-              {details && <small>{inPageWords(details)}</small>}
+              {details && <small>{details}</small>}
             </li>
           ))}
           {steps.length > shown.length && <li className="muted">{steps.length - shown.length} more</li>}
@@ -55,7 +54,7 @@ export function Progress({
       )}
       {warnings.map((warning, index) => (
         <Note key={index} tone="warn">
-          {withCode(inPageWords(warning))}
+          {withCode(warning)}
         </Note>
       ))}
       {problem !== null && <ProblemNote problem={problem} />}

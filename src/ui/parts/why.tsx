@@ -2,7 +2,6 @@ import type { ReactNode } from 'react';
 import { explainServices } from '../../api/projects.ts';
 import { hideSecrets } from '../../base/hide-secrets.ts';
 import { briefOf, paragraphsOf } from '../data/explanation.ts';
-import { inPageWords } from '../data/hints.ts';
 import { useQuery } from '../data/query.ts';
 import type { Service } from '../data/status.ts';
 import { withCode } from './notes.tsx';
@@ -28,7 +27,7 @@ export function Why({
           <ul className="why">
             {shown.map(({ text, output }, index) => (
               <li key={index}>
-                {withCode(inPageWords(hideSecrets(text)))}
+                {withCode(hideSecrets(text))}
                 {output.length > 0 && <pre>{output.join('\n')}</pre>}
               </li>
             ))}

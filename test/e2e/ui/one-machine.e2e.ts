@@ -370,7 +370,7 @@ test('the routes show when certificates expire, and why an order has failed', as
   await page.goto('/routes');
   await see(page, 'internal, expires in 89 days');
   await see(page, 'acme, failed');
-  await see(page, 'press “Renew” on the page Routes');
+  await see(page, 'flotilla ingress renew site.test');
   await look('routes-with-certificates');
   await press(page, 'Renew site.test');
   await page

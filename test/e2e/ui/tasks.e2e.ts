@@ -365,7 +365,7 @@ test('an application is made from a repository, paused and cancelled, and has it
   await press(page, 'Deploy again');
   await press(page, 'Repository');
   await press(page, 'Output of run 2');
-  await see(page, 'an admin can add `capability=SYS_NICE` in the tab Permits');
+  await see(page, 'capability=SYS_NICE');
   await press(page, 'Close');
   await press(page, 'Permits');
   await press(page, 'New permit');

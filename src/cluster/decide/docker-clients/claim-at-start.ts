@@ -65,10 +65,11 @@ function claimAddresses(
   return { ...attachment, ...given };
 }
 
-function errorOf({ code, message, hint }: ObjectError): AppError {
+function errorOf({ code, message, hint, fact }: ObjectError): AppError {
   return new AppError({
     code: isErrorCode(code) ? code : 'CLUSTER_TASK_FAILED',
     message,
     hint: hint ?? undefined,
+    fact,
   });
 }

@@ -1,4 +1,5 @@
 import { AppError } from '../../../base/app-error.ts';
+import { noSuch } from '../../../base/error-fact.ts';
 import { volumesSourcesOf } from '../../../model/services/borrowed.ts';
 import { type DataGroup, isOldCopy } from '../../../model/data/data-hold.ts';
 import type { NodeData } from '../../../model/data/data-record.ts';
@@ -116,7 +117,7 @@ export function findVolume(view: View, name: string): VolumeObject {
   if (volume !== undefined) return volume;
   throw new AppError({
     code: 'CLUSTER_VOLUME_NOT_FOUND',
-    message: `no such volume: ${name}`,
+    ...noSuch('volume', name),
     hint: 'flotilla node inspect --pretty NODE lists the data of a node',
   });
 }

@@ -57,6 +57,7 @@ export function repositoryOf(form: FormData): Repository {
 
 /** For a call without a repository: null if no schedule has supplied one. */
 export function nullWithoutSchedule(error: unknown): null {
-  if (isAppError(error) && error.message.startsWith('no repository was given')) return null;
+  if (isAppError(error) && error.fact?.kind === 'wrong-input' && error.fact.input === '--repo')
+    return null;
   throw error;
 }

@@ -4,7 +4,7 @@ import { Link } from 'wouter';
 import type { RegistryLogin } from '../../../api/image-transfers.ts';
 import { readSource } from '../../../api/sources.ts';
 import { client } from '../../data/client.ts';
-import { inPageWords } from '../../data/hints.ts';
+import { pageHintOf } from '../../data/hints.ts';
 import { problemOf } from '../../data/problem.ts';
 import type { Result } from '../../data/query.ts';
 import { DialogButton, fieldOf } from '../../parts/dialog.tsx';
@@ -253,7 +253,7 @@ function Findings(props: {
           </button>
         )}{' '}
         {withCode(finding.message)}
-        {finding.hint !== undefined && <small>{withCode(inPageWords(finding.hint))}</small>}
+        {finding.hint !== undefined && <small>{withCode(pageHintOf(finding) ?? '')}</small>}
       </p>
     </Note>
   ));

@@ -1,7 +1,6 @@
 import { type ReactNode, useEffect, useState } from 'react';
 import { readGitLog } from '../../../api/git.ts';
 import { client } from '../../data/client.ts';
-import { inPageWords } from '../../data/hints.ts';
 import { type Problem, problemOf } from '../../data/problem.ts';
 import { styledText } from '../../data/styled-text.ts';
 import { DialogButton } from '../../parts/dialog.tsx';
@@ -27,7 +26,8 @@ function Output({ project, run }: Props): ReactNode {
     const closed = new AbortController();
     const follow = async (): Promise<void> => {
       for await (const event of client.events(readGitLog, { project, run, follow: true }, closed.signal))
-        if (event.kind === 'line') setLines((last) => [...last.slice(-linesMax), shownLine(event.text)]);
+        if (event.kind === 'line')
+          setLines((last) => [...last.slice(-linesMax), styledText(event.text).text]);
     };
     follow().catch((error: unknown) => setProblem(problemOf(error)));
     return () => closed.abort();
@@ -39,11 +39,5 @@ function Output({ project, run }: Props): ReactNode {
       </pre>
       {problem !== null && <ProblemNote problem={problem} />}
     </>
-  );
-}
-
-function shownLine(line: string): string {
-  return styledText(line).text.replace(/(?<=^ *hint: ).*|flotilla git update .*/, (hint) =>
-    inPageWords(hint),
   );
 }

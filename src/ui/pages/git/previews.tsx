@@ -2,7 +2,6 @@ import { GitBranch } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { type GitPreview, type GitSource, listGitPreviews } from '../../../api/git.ts';
-import { inPageWords } from '../../data/hints.ts';
 import { useQuery } from '../../data/query.ts';
 import { useCan } from '../../data/session.ts';
 import { Badge, Ports } from '../../parts/marks.tsx';
@@ -75,9 +74,7 @@ function Preview({ preview }: { readonly preview: GitPreview }): ReactNode {
           <Ports urls={urls} ports={[]} />
         </div>
       )}
-      {lastRun?.message !== undefined && (
-        <p className="muted">{withCode(inPageWords(lastRun.message))}</p>
-      )}
+      {lastRun?.message !== undefined && <p className="muted">{withCode(lastRun.message)}</p>}
     </article>
   );
 }

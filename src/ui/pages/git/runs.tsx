@@ -3,7 +3,6 @@ import * as api from '../../../api/git.ts';
 import { type GitRun, isFinished } from '../../../model/git.ts';
 import { startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
-import { inPageWords } from '../../data/hints.ts';
 import { useQuery } from '../../data/query.ts';
 import { useCan } from '../../data/session.ts';
 import { useStore } from '../../data/store.ts';
@@ -69,7 +68,7 @@ function summaryOf({ number, commit, subject, message }: GitRun): ReactNode {
   return (
     <>
       #{number} <span className="mono">{commit?.slice(0, 7)}</span> {subject}
-      {message !== undefined && <small>{withCode(inPageWords(message.split('\n', 1)[0] ?? ''))}</small>}
+      {message !== undefined && <small>{withCode(message.split('\n', 1)[0] ?? '')}</small>}
     </>
   );
 }

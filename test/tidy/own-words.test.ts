@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { sourceFiles } from './rooms.ts';
+
+// A rule that looks for words in one of our own messages breaks unnoticed when somebody rewords that message.
+// Use the code of the error, or give it a fact (src/base/error-fact.ts).
+
+const sentence = String.raw`(?:message|hint|fix|messageOf\(\w+\))`;
+const search = new RegExp(
+  String.raw`\b${sentence}\s*\??\.(?:startsWith|endsWith|includes|replace|replaceAll|match|matchAll)\((?!'\\n')|` +
+    String.raw`\.(?:test|exec)\([\w.?]*\b${sentence}\)`,
+);
+
+/** These files read the messages of libraries, of other programs, or of released versions, which don't change. */
+const ofOthers = [
+  'actions/notifications/mail.ts',
+  'cli/commands/stack.ts',
+  'cli/compose/program.ts',
+  'cli/define-command.ts',
+  'cli/program.ts',
+  'deploy/older-leader.ts',
+  'manager/etcd/connection.ts',
+  'os/pack-folder.ts',
+  'os/programs/restic.ts',
+  'spec/source/read-yaml.ts',
+  'spec/source/yaml-errors.ts',
+];
+
+/** These files still look for our own words, mostly to shorten a message. The list never grows. */
+const ofOurs = [
+  'actions/git/fetch-commit.ts',
+  'cli/commands/doctor/doctor-network.ts',
+  'cli/explain.ts',
+  'cluster/decide/why.ts',
+  'cluster/problems/services.ts',
+  'daemon/settings/setting.ts',
+  'deploy/commit/run-test.ts',
+  'deploy/one-off.ts',
+  'docker/error-words.ts',
+  'engine/image/image-archive.ts',
+  'manager/etcd/errors.ts',
+  'net/kernel-features.ts',
+  'spec/source/build-model.ts',
+];
+
+test('no new code searches the text of a message, a hint or a fix', () => {
+  const found = sourceFiles().flatMap(({ path, text }) => (search.test(text) ? path : []));
+  expect(found.sort()).toEqual([...ofOthers, ...ofOurs].sort());
+});
