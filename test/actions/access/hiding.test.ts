@@ -73,6 +73,19 @@ test.for([
   expect(withoutOthers({ message: `use ${named}` }, scope)).toEqual({ message: `use ${shown}` });
 });
 
+test('a fact has no name that its message hides', () => {
+  const shown = (message, fact) => withoutOthers({ message, fact }, scope).fact;
+  const taker = `a container of ${ownerText(owners[1])}`;
+  expect(shown(`the name a is taken by ${taker}`, { kind: 'name-taken', name: 'a', taker })).toEqual({
+    kind: 'name-taken',
+    name: 'a',
+    taker: 'a container of another application',
+  });
+  expect(
+    shown('it is in use by bank-vault-1', { kind: 'port-in-use', user: ' by bank-vault-1' }),
+  ).toBeUndefined();
+});
+
 test('the first word of a command is hidden, because the image may have an entrypoint', () => {
   const command = ['postgres://app:password@db/app'];
   expect(hideInService({ command, pre_start: [{ command }] })).toEqual({

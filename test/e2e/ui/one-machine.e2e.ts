@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
@@ -237,8 +237,11 @@ test('a failed backup is on the overview until it is dealt with', async () => {
   await world.run(['backup', 'run', 'state']);
   await page.getByRole('article', { name: 'Backup state' }).getByText('Backup failed').waitFor();
   await look('overview-backup');
-  await world.ok(['backup', 'rm', 'state']);
+  rmSync(dir);
+  mkdirSync(dir);
+  await press(page, 'Run the backup');
   await see(page, 'Nothing needs attention');
+  await world.ok(['backup', 'rm', 'state']);
 });
 
 test("the editor only writes a user's file if asked, and if that has not changed", async () => {
