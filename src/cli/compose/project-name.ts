@@ -4,7 +4,7 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import { checkServiceNames, findFiles, type FoundFiles } from '../../deploy/load-project.ts';
 import { invalidProject } from '../../deploy/project-error.ts';
 import { findProject, runLoader } from '../../deploy/read-project.ts';
-import type { LoadedNames } from '../../spec/input.ts';
+import type { LoadedNames, LoadFailed } from '../../spec/input.ts';
 import { load, loadNames } from '../../spec/load.ts';
 import { dropUnused } from '../../spec/select.ts';
 import type { ApiClient, CliContext } from '../context.ts';
@@ -28,7 +28,7 @@ export type ProjectName = {
 export async function projectNameOf(context: CliContext, flags: ComposeFlags): Promise<ProjectName> {
   const explicit = nameWithoutFiles(context, flags);
   if (explicit !== null) return { name: explicit, serviceNames: null };
-  return namesIn(context, findFiles(context, flags));
+  return namesIn(context, await filesOf(context, flags));
 }
 
 /** The application that `down` removes, and what belongs to it. */
@@ -55,7 +55,7 @@ export async function removedProjectOf(
 ): Promise<RemovedProject> {
   const explicit = nameWithoutFiles(context, flags);
   if (explicit !== null) return { name: explicit, serviceNames: null, resources: null };
-  const files = findFiles(context, flags);
+  const files = await filesOf(context, flags);
   const { found, reader } = files;
   const result = runLoader(reader, ({ provided, links }) =>
     load({
@@ -101,10 +101,35 @@ function nameWithoutFiles(context: CliContext, flags: ComposeFlags): string | nu
   return findProject(context, flags).input.files.length === 0 ? fromEnvironment : null;
 }
 
-async function namesIn(context: CliContext, { found, reader }: FoundFiles): Promise<ProjectName> {
+type NamedFiles = FoundFiles & { readonly names: LoadedNames | LoadFailed };
+
+/** Only files with errors are read again with the stored variables, which saves the other commands a call. */
+async function filesOf(context: CliContext, flags: ComposeFlags): Promise<NamedFiles> {
+  const plain = withNames(findFiles(context, flags));
+  // Standard input can only be read once.
+  if (flags.file?.includes('-') === true || plain.names.kind === 'failed' || !plain.names.hasErrors)
+    return plain;
+  const { variables } = await (
+    await import('../stored-source.ts')
+  ).withStored(context, { ...flags, env: context.env, cwd: context.cwd });
+  const { projectName } = plain.names;
+  return withNames(
+    findFiles(
+      { env: context.env, cwd: context.cwd, variables },
+      { ...flags, projectName },
+      plain.reader,
+    ),
+  );
+}
+
+function withNames({ found, reader }: FoundFiles): NamedFiles {
   const names = runLoader(reader, ({ provided, links }) =>
     loadNames({ ...found.input, provided, links }),
   );
+  return { found, reader, names };
+}
+
+async function namesIn(context: CliContext, { names, reader }: NamedFiles): Promise<ProjectName> {
   if (names.kind === 'failed') return refuse(context, invalidProject(names.diagnostics, reader));
   const warning: Diagnostic = {
     severity: 'warning',

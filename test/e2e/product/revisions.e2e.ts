@@ -84,6 +84,14 @@ test("a deployer's revision is edited, run and deployed again without its direct
   expect(await edit((old) => old.replace('"1"', '"2"'))).toContain('CLI_BUILD_CHANGED');
 }, 180_000);
 
+test('commands on a deployed application know its required variables', async () => {
+  const cwd = world.project({ 'compose.yaml': 'name: needy\nservices: {a: {image: "${IMAGE:?}"}}' });
+  expect((await world.ok(['compose', 'ps'], { cwd })).stderr).toContain('the compose file has errors');
+  await ok('env set needy IMAGE=busybox');
+  for (const line of ['compose ps', 'compose down -v'])
+    expect((await world.ok(line.split(' '), { cwd })).stderr).not.toContain('error');
+});
+
 test('it gets no more than the permits from an admin, and a viewer reads nothing of it', async () => {
   expect(await edit((old) => `${old}    privileged: true\n`)).toContain('DAEMON_NOT_PERMITTED');
   for (const line of [
