@@ -137,7 +137,9 @@ export function legoProblem(output: string, hidden: readonly string[], nowMs: nu
     .replace(/\s+/g, ' ')
     .trim();
   const [, type, detail = text] = /urn:ietf:params:acme:error:(\w+)(?: ::)? (.*)/.exec(text) ?? [];
-  const kind = type ?? (/unrecognized DNS provider/.test(text) ? 'legoProvider' : 'lego');
+  // The secret was checked at the deployment. So if lego misses credentials, it does not know their newer names.
+  const isTooOld = /unrecognized DNS provider|some credentials information are missing/.test(text);
+  const kind = type ?? (isTooOld ? 'legoProvider' : 'lego');
   // Source: letsencrypt.org/docs/rate-limits. lego does not print the header Retry-After.
   const atMs = Date.parse(/retry after (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC)/.exec(text)?.[1] ?? '');
   const notBeforeMs =

@@ -199,6 +199,10 @@ describe('lego', () => {
     ],
     ['2026/01/02 10:00:01 unrecognized DNS provider: cloudflare\n', { kind: 'legoProvider' }],
     [
+      '2026/01/02 10:00:01 hetzner: some credentials information are missing: HETZNER_API_KEY\n',
+      { kind: 'legoProvider' },
+    ],
+    [
       '2026-01-02T10:00:01.000000000Z ERROR Error error="acme: error: 429 :: urn:ietf:params:acme:error:rateLimited :: too many, retry after 1970-01-02 00:00:00 UTC"\n',
       { kind: 'rateLimited', notBeforeMs: dayMs },
     ],
