@@ -28,6 +28,9 @@ type Options = Partial<Pick<Pipe, 'input'>> & {
 const stall = { ms: 90_000, bytes: 32 * 1024, checkMs: 5_000 } as const;
 /** Restic doubles its wait after each failure of a request, and would go on for 15 minutes. */
 const retryWaitMsMax = 30_000;
+/** Restic 0.18 also repeats a request after these answers of S3, which are final. */
+const wrongKey = /access key id you provided|signature we calculated does not match/i;
+const missingBucket = /specified bucket does not exist/i;
 /** A process that waits for a dead network mount can't be killed. */
 const endMsMax = 5_000;
 
@@ -67,9 +70,11 @@ export async function restic(
       onMessage: (line) => {
         const wait = parseDuration(/returned error, retrying after (\S+):/.exec(line)?.[1] ?? '');
         if (!wait.ok || signal.aborted) return;
-        if (nanosToMs(wait.value) < retryWaitMsMax)
+        const reason = line.replace(/, retrying after \S+:/, ':');
+        if (wrongKey.test(line) || missingBucket.test(line)) giveUp(reason);
+        else if (nanosToMs(wait.value) < retryWaitMsMax)
           repository.warn(withoutSecrets(repository, `restic: ${line}`));
-        else giveUp(`the repository keeps failing: ${line.replace(/, retrying after \S+:/, ':')}`);
+        else giveUp(`the repository keeps failing: ${reason}`);
       },
     });
     const { code, stderr } = await Promise.race([running, abandoned.promise]);
@@ -152,6 +157,11 @@ const temporary = new RegExp(
 const refused = /wrong password|x509:|unauthorized|forbidden|denied|signature|access key/i;
 
 const hints: readonly (readonly [said: RegExp, hint: string, input?: string])[] = [
+  [wrongKey, 'check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'],
+  [
+    /Permission denied \(|Host key verification failed/,
+    "root needs the SSH key and the server's host key on each manager, and on each node with data",
+  ],
   [
     /x509:/,
     "set RESTIC_CACERT to the file with the certificate of the repository's authority",

@@ -13,6 +13,20 @@ import { condaPrefix, hasMicromamba, needDebian } from '../programs.ts';
 // Debian 12's restic and a recent one, against a REST server with its own certificate that can misbehave.
 const timeout = 120_000;
 
+const s3Errors = {
+  's3-key': [
+    403,
+    'InvalidAccessKeyId',
+    'The AWS Access Key Id you provided does not exist in our records.',
+  ],
+  's3-new': [404, 'NoSuchBucket', 'The specified bucket does not exist'],
+};
+
+function refuseAsS3(bucket, response) {
+  const [status, code, message] = s3Errors[bucket];
+  response.writeHead(status).end(`<Error><Code>${code}</Code><Message>${message}</Message></Error>`);
+}
+
 describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version) => {
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-restic-'));
   const source = { dir, name: 'data' };
@@ -26,6 +40,7 @@ describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version)
   async function serve(request, response) {
     const [[path], { method }] = [request.url.split('?'), request];
     const body = Buffer.concat(await request.toArray().catch(() => []));
+    if (path.startsWith('/s3-')) return refuseAsS3(path.split('/')[1], response);
     if (method === 'POST' || method === 'DELETE') {
       if (mode === 'read-only') return response.writeHead(403).end();
       if (mode !== 'well' && path.startsWith('/data/'))
@@ -108,6 +123,28 @@ describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version)
       expect(await restic.listSnapshots(repository, 'test')).toEqual([]);
     },
   );
+
+  test.for([
+    ['s3-key', 'AWS_ACCESS_KEY_ID'],
+    ['s3-new', '--init'],
+  ])('does not repeat the final answer of bucket %s', async ([bucket, hint]) => {
+    const variables = {
+      ...repository.variables,
+      RESTIC_REPOSITORY: `s3:https://127.0.0.1:${server.address().port}/${bucket}`,
+      AWS_ACCESS_KEY_ID: 'the-id',
+      AWS_SECRET_ACCESS_KEY: 'the-secret',
+    };
+    const warnings: string[] = [];
+    const opening = restic.openRepository(
+      { ...repository, variables, warn: (one) => warnings.push(one) },
+      false,
+    );
+    await expect(opening).rejects.toMatchObject({
+      hint: expect.stringContaining(hint),
+      isTemporary: false,
+    });
+    expect(warnings).toEqual([]);
+  });
 
   test('reports repeated requests at once, and gives up when nothing moves', { timeout }, async () => {
     mode = 'fails';
