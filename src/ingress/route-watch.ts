@@ -75,9 +75,11 @@ export class RouteWatch {
       const counted = rows === null || this.#rows === null ? [] : countedBetween(this.#rows, rows);
       this.#rows = rows ?? this.#rows;
       this.#slots = [byRoute(counted), ...this.#slots].slice(0, slotsMax);
-      this.#readAfter(slotMs);
     };
-    const cancel = this.#clock.after(ms, () => void read(), true);
+    const again = (): void => {
+      if (this.#cancel === cancel) this.#readAfter(slotMs);
+    };
+    const cancel = this.#clock.after(ms, () => void read().finally(again), true);
     this.#cancel = cancel;
   }
 }
