@@ -70,8 +70,9 @@ export function decideOutbox(
     notices: notices.slice(0, noticesMax),
     omitted: Math.max(0, notices.length - noticesMax),
   };
+  const { revisions: _, ...rest } = outbox;
   return {
-    ...(outbox.failure === undefined ? {} : { failure: outbox.failure }),
+    ...rest,
     ...(releases === null ? {} : { revisions: releases.revisions }),
     told: [...told.values()],
     messages: notices.length === 0 ? outbox.messages : [...outbox.messages, message],

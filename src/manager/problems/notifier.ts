@@ -78,9 +78,8 @@ export function notifier(parts: NotifierParts, { wake }: Term): Controller[] {
       sightings = sightingsAfter(sightings, problems, watchedMs);
       for (const name of outboxesOf(store.view()).keys())
         await update(parts, name, (outbox, { view, receiver, id }) => {
-          const { revisions: _, ...rest } = outbox;
           const round = { view, problems, nowMs, watchedMs, sightings };
-          return { ...rest, ...decideOutbox(round, { name, receiver, outbox, id }) };
+          return decideOutbox(round, { name, receiver, outbox, id });
         });
       if (failedRounds > 0) wake();
       failedRounds = 0;
