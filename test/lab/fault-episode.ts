@@ -74,6 +74,14 @@ export class EpisodeRun {
     const lasting = lastFirst.filter(({ seconds }) => seconds === null);
     if (lasting.length === 0) return;
     await this.#until((now) => Date.now() > activeMs + noticeMs && !isUndecided(now), faultMsMax);
+    // In a pair, the operator repairs the node first, as `status` lists it first.
+    if (lastFirst.length > 1 && this.#offeredFix() !== undefined) {
+      for (const one of lasting.splice(0, lasting.length - 1)) await this.#end(one);
+      await this.#until(
+        ({ samples }) => samples.at(-1)?.problems?.every((one) => one.projectName !== null) === true,
+        limits.recoveryMs,
+      );
+    }
     await this.#attempt('fix', () => this.#runFix());
     this.#record({ endedMs: Date.now() });
     for (const one of lasting) await this.#end(one);
@@ -96,22 +104,29 @@ export class EpisodeRun {
     }
   }
 
-  async #runFix(): Promise<void> {
+  /** The first command that `status` offers for the fault. */
+  #offeredFix(): { readonly problemId: string; readonly command: string } | undefined {
     const now = this.#timeline();
-    for (const problem of this.#samples.at(-1)?.problems ?? []) {
-      const { node, commands } = rules.commandsOf(problem.fix);
-      if (commands.length === 0 || !rules.namesCulprit(now, problem)) continue;
-      const machine = this.#site.lab.machines.find(({ name }) => name === node) ?? this.#operatorNode();
-      const command = commands.join(' && ');
-      // The operator has a terminal, and confirms what the command asks.
-      const options = { cwd: this.#site.shop.dir, input: 'y\n', timeoutMs: 180_000 };
-      const run = await timeCommand(command, () =>
-        runProcess(() => machine.start(['script', '-qec', command, '/dev/null'], options), options),
-      );
-      this.#record({ fix: { ...run, problemId: problem.id } });
-      await this.#until((one) => rules.hasFixHelped(one, Date.now()), limits.fixMs);
-      return;
-    }
+    return this.#samples
+      .at(-1)
+      ?.problems?.flatMap((problem) =>
+        rules.namesCulprit(now, problem)
+          ? (problem.actions ?? []).map(({ command }) => ({ problemId: problem.id, command }))
+          : [],
+      )[0];
+  }
+
+  async #runFix(): Promise<void> {
+    const offered = this.#offeredFix();
+    if (offered === undefined) return;
+    const [{ command, problemId }, machine] = [offered, this.#operatorNode()];
+    // The operator has a terminal, and confirms what the command asks.
+    const options = { cwd: this.#site.shop.dir, input: 'y\n', timeoutMs: 180_000 };
+    const run = await timeCommand(command, () =>
+      runProcess(() => machine.start(['script', '-qec', command, '/dev/null'], options), options),
+    );
+    this.#record({ fix: { ...run, problemId } });
+    await this.#until((one) => rules.hasFixHelped(one, Date.now()), limits.fixMs);
   }
 
   /** The operator deploys as soon as `status` is green. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { commandsOf, judge } from './fault-rules.ts';
+import { judge } from './fault-rules.ts';
 import type { Problem, Timeline } from './fault-timeline.ts';
 
 // All times in this file are seconds. The fault lasts from 0 to 100, and the observations end at 150.
@@ -176,22 +176,3 @@ rule('quiet', { isHarmless: true, notices: [] }, [
   ['the heartbeat stops', { heartbeatsMs: [-20_000, 40_000] }, 'broken'],
   ['a fault may cause an alarm', { isHarmless: false, notices: [notice(50)] }, 'unused'],
 ]);
-
-test.for([
-  ['`flotilla compose restart web`', null, ['flotilla compose restart web']],
-  ['flotilla compose restart web', null, ['flotilla compose restart web']],
-  [
-    'on node2, `flotilla system df` shows why, and `flotilla image prune` frees some',
-    'node2',
-    ['flotilla image prune'],
-  ],
-  ['run `flotilla a; flotilla b`; or `flotilla c`', null, ['flotilla a; flotilla b']],
-  ['correct what `flotilla why shop_web` shows, and deploy again', null, []],
-  ['start node1 again; to give it up: `flotilla node rm --force node1`', null, []],
-  ['if it is lost: `flotilla node rm --force node1`', null, []],
-  ['remove the cause, and try again: `flotilla backup run nightly`', null, []],
-  ['`flotilla notify add ops URL`', null, []],
-  ['`sudo apt-get install -y systemd-timesyncd`', null, []],
-] as const)('the commands of the fix "%s"', ([fix, node, commands]) => {
-  expect(commandsOf(fix)).toEqual({ node, commands });
-});

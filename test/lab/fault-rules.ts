@@ -200,18 +200,3 @@ export function hasOpenAlarm({ notices }: Timeline, atMs: number): boolean {
   );
   return [...lastEvents.values()].includes('problem');
 }
-
-/**
- * The commands that a reader of a fix would run without further thought, and the node that it names for them.
- * That leaves out alternatives after a semicolon, advice with a condition, placeholders, and commands that only show.
- */
-export function commandsOf(fix: string): { readonly node: string | null; readonly commands: string[] } {
-  const [advice = ''] = fix.split(/;(?=(?:[^`]*`[^`]*`)*[^`]*$)/);
-  const words = advice.replaceAll(/`[^`]*`/g, '');
-  const quoted = advice.startsWith('flotilla ') ? `\`${advice}\`` : advice;
-  const commands = [...quoted.matchAll(/`(?:sudo )?(flotilla [^`]+)`(?! (?:shows|names|lists))/g)]
-    .map(([, command = '']) => command)
-    .filter((command) => !/ [A-Z]{2,}( |$)/.test(command));
-  const hasCondition = /\b(if|when|once)\b|, and (then|try again)\b/.test(words);
-  return { node: /\bon (node\d+)\b/.exec(words)?.[1] ?? null, commands: hasCondition ? [] : commands };
-}

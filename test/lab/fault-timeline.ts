@@ -20,6 +20,8 @@ export type Problem = {
   readonly serviceName?: string;
   readonly cause: string;
   readonly fix: string;
+  /** Missing in version 0.3.0. */
+  readonly actions?: readonly { readonly command: string }[];
 };
 
 /** A run of `flotilla status`. `problems` is null if it has printed no list. */
