@@ -1,11 +1,12 @@
 import type { Operation } from '../api/operation.ts';
 import { AppError } from '../base/app-error.ts';
+import { explainRefusal } from '../model/problems/refusals.ts';
 import type { NodeIdentity } from '../trust/certificate.ts';
 import { isOutOfDate } from '../wire/node-tls.ts';
 import type { Caller } from './caller.ts';
 import type { NodeParts } from './context.ts';
 
-type Parts = Pick<NodeParts, 'queries' | 'clock'>;
+type Parts = Pick<NodeParts, 'queries' | 'clock' | 'manager'>;
 
 /**
  * Refuses a call that its node may not make; access/user-calls.ts checks the rights of users.
@@ -21,12 +22,20 @@ export function admitCaller(parts: Parts, operation: Operation, caller: Caller):
     case 'managers':
       return requireManager(parts, caller);
     case 'nodes':
+      noteWrongDates(parts, caller);
       return void provenNode(caller);
     case 'returningNodes':
       return void returningNode(caller, parts.clock.nowMs());
     case 'anyone':
       if (caller.peer === null) throw notAdmitted('this operation is only served to other machines');
   }
+}
+
+/** Only the dates of such a certificate are wrong: the cluster's CA has signed it. */
+function noteWrongDates({ manager }: Parts, { peer }: Caller): void {
+  if (peer?.identity == null || peer.problem === null || !isOutOfDate(peer.problem)) return;
+  const reason = peer.problem === 'CERT_HAS_EXPIRED' ? 'expired' : 'early';
+  manager?.gate.noteRefusal({ nodeId: peer.identity.nodeId, address: peer.address, reason });
 }
 
 /** Another manager needs no token. A worker's certificate permits nothing: only its user's token does. */
@@ -67,7 +76,7 @@ export function returningNode(caller: Caller, nowMs: number): NodeIdentity {
   throw new AppError({
     code: 'DAEMON_NOT_ADMITTED',
     message: 'the certificate of this node expired more than 90 days ago, and can no longer be renewed',
-    hint: 'on that node: flotilla swarm leave --force, then join again',
+    hint: explainRefusal('expired').fix,
   });
 }
 

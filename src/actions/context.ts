@@ -86,6 +86,7 @@ export type ManagerParts = Pick<
   | 'noteHeartbeat'
   | 'noteStop'
   | 'noteShutdown'
+  | 'gate'
 > & {
   readonly store: ManagerStore;
   readonly samples: Manager['samples'];

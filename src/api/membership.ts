@@ -32,7 +32,10 @@ export const clusterCa = operation({
   summary:
     "The certificate of the cluster's CA, and the current time. A joining node compares the certificate " +
     'with its token before it trusts it',
-  response: message(object({ certificate: text, nowMs: number })),
+  /** `leaderAddresses`: if another manager leads, its advertised address, and then its others. */
+  response: message(
+    object({ certificate: text, nowMs: number, leaderAddresses: optional(listOf(text)) }),
+  ),
 });
 
 const storeInvitation = named(
@@ -87,9 +90,14 @@ export const admitNode = operation({
       ...joining,
       /** The subnets that it reaches by other routes: networks of the cluster must not overlap with them. */
       hostSubnets: optional(listOf(text)),
+      /** The IP address at which it has reached the leader. */
+      leaderAddress: optional(text),
+      /** A manager answers connections with this word. `isChosen`: its user has given the address. */
+      callBack: optional(object({ word: text, isChosen: flag })),
     }),
   ),
-  response: message(object(admitted)),
+  /** `address`: the one that it should advertise. */
+  response: message(object({ ...admitted, address: optional(text) })),
 });
 
 export const readmitNode = operation({
@@ -99,7 +107,8 @@ export const readmitNode = operation({
   callers: 'anyone',
   runsOn: 'leader',
   summary:
-    'After a restore, admit a node of this cluster that has a join token. It keeps its ID and its containers',
+    'After a restore, or if its certificate has expired, admit a node of this cluster that has a join token. ' +
+    'It keeps its ID and its containers',
   newKeys: 'dropped',
   body: message(
     object({

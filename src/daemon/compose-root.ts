@@ -85,11 +85,12 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const member = await openMember({
     ...{ rootDir: config.rootDir, unlockKey: options.key.current, clock, random, log, restart },
     onFatal: options.onFatal,
+    bootId: machine.bootId,
   });
-  const { membership, listener, store, takeRole } = member;
+  const { membership, listener, store, takeRole, onCopy } = member;
   // NOTE: both directories are locked now, so no other daemon is using them.
   keepRunFilesInMemory(options, machine);
-  const { net, isolated } = openNet(config, log);
+  const { net, isolated } = openNet(config, log, { isCopy: membership?.now.copyBootId !== undefined });
   const [engine, nodeId, hostSubnets, overlay] = await Promise.all([
     openEngine(engineOptions({ ...options, clock, random }, machine, isolated)),
     membership?.now.identity.nodeId ?? nodeIdOf(config.rootDir, random),
@@ -123,7 +124,15 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     paths: net.paths,
     acceptUi: (socket) => web.acceptPublished(socket),
   });
-  const session = sessionOf(manager, membership, { clock, random, log, callServer, store, takeRole });
+  const session = sessionOf(manager, membership, {
+    clock,
+    random,
+    log,
+    callServer,
+    store,
+    takeRole,
+    onCopy,
+  });
   const starting = Agent.start({
     engine,
     net,
@@ -229,8 +238,12 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   };
 }
 
-async function vacate({ membership, store }: OwnMember, agent: Agent, log: Log): Promise<void> {
-  if (membership === null) return;
+async function vacate(
+  { membership, store, isLeaving }: OwnMember,
+  agent: Agent,
+  log: Log,
+): Promise<void> {
+  if (membership === null || isLeaving()) return;
   const clock = realClock;
   const announce = (isStopping: boolean): Promise<number> =>
     tellShutdown({ membership: membership.now, store, clock }, isStopping);

@@ -1,3 +1,4 @@
+import { lookup } from 'node:dns/promises';
 import { createAudit } from '../actions/access/audit.ts';
 import type { NodeParts } from '../actions/context.ts';
 import type { Agent } from '../agent/agent.ts';
@@ -127,7 +128,9 @@ function withEvents(
 
 /** A collision is a problem from the start, although routes and webhooks only take their ports once they are used. */
 function vitalsOf({ rootDir, collisions }: DaemonConfig, clock: Clock): Vitals {
-  const vitals = createVitals(clock, createUsageMeter(rootDir));
+  const vitals = createVitals(clock, createUsageMeter(rootDir), async (host) =>
+    (await lookup(host, { all: true })).map((one) => one.address),
+  );
   for (const { keys, message } of collisions) vitals.noteListener(keys.join(' or '), message);
   return vitals;
 }

@@ -43,13 +43,28 @@ export function openNodeStore(options: NodeStoreOptions): Promise<ManagerStore> 
       isSmall: true,
     });
   const security = peerSecurity(cluster.membership);
+  // `swarm set-address` doesn't say which of the given addresses belongs to which manager.
+  const otherAddresses = (address: string): readonly string[] => {
+    const { otherAddresses: known = {}, managers } = cluster.membership.now;
+    const isListed = managers.includes(address);
+    return [
+      ...managers.filter((one) => !isListed || known[one] === undefined),
+      ...(known[address] ?? []),
+    ];
+  };
   return openStore({
     ...rest,
     dir,
     limits: clusterLimits,
     address: now.advertiseAddress,
     begin: now.store === null ? { kind: 'first' } : { kind: 'join', identity: now.store },
-    connect: wsPeers({ listen: cluster.listener, security, clock: rest.clock, log: rest.log }),
+    connect: wsPeers({
+      listen: cluster.listener,
+      otherAddresses,
+      security,
+      clock: rest.clock,
+      log: rest.log,
+    }),
     isSmall: false,
   });
 }

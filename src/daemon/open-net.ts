@@ -4,7 +4,7 @@ import type { Proxy, ProxyOptions } from '../ingress/proxy.ts';
 import { instanceOf } from '../membership/identity.ts';
 import { nodeKeyFile } from '../membership/membership.ts';
 import { defaultPools, reservePools } from '../model/address-pools.ts';
-import { createNet } from '../net/create-net.ts';
+import { createNet, type NetOptions } from '../net/create-net.ts';
 import { withHostPorts } from '../net/forwarded-net.ts';
 import { withIsolatedNetworks } from '../net/isolated-networks.ts';
 import { checkNetwork, type NetworkCheck } from '../net/self-check.ts';
@@ -15,10 +15,15 @@ import { realRandom } from '../os/real-random.ts';
 import type { DaemonConfig } from './config.ts';
 import { hostPortsOf } from './host-ports.ts';
 
-export function openNet(config: DaemonConfig, log: Log): ReturnType<typeof withIsolatedNetworks> {
+export function openNet(
+  config: DaemonConfig,
+  log: Log,
+  more: Pick<NetOptions, 'isCopy'> = {},
+): ReturnType<typeof withIsolatedNetworks> {
   const pools = config.addressPools.length === 0 ? defaultPools : config.addressPools;
   const parts = withIsolatedNetworks(
     createNet({
+      ...more,
       instanceId: instanceOf(config.rootDir),
       runRoot: config.runDir,
       keyFile: nodeKeyFile(config.rootDir),

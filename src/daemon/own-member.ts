@@ -5,6 +5,7 @@ import { lockDataDir } from '../os/data-dir-lock.ts';
 import { checkListen, ClusterListener } from '../server/cluster-listener.ts';
 import type { EtcdLink, MemberOptions } from '../membership/etcd-link.ts';
 import { hasLostStore, OwnMembership, removeFormerStores, usesEtcd } from '../membership/membership.ts';
+import { checkOwnPlace } from '../membership/own-place.ts';
 import { roleChange } from '../membership/role.ts';
 import { writeNodeId } from '../membership/identity.ts';
 
@@ -25,6 +26,8 @@ export type OwnMember = {
   readonly takeRole: () => Promise<boolean>;
   /** From now on, it is no error that the others have removed this node. */
   readonly expectRemoval: () => void;
+  /** Another machine is this node: the daemon restarts without its store and its tunnels. */
+  readonly onCopy: () => void;
   readonly isLeaving: () => boolean;
 };
 
@@ -32,16 +35,16 @@ export type OwnMember = {
  * A manager whose store is gone must not create another one: it would vote without its log, or lead an empty cluster.
  * It works like a worker until it is demoted; the only manager continues as a single machine.
  */
-async function openMembership({
-  rootDir,
-  unlockKey,
-  log,
-}: MemberOptions): Promise<{ readonly membership: OwnMembership | null; readonly isWorker: boolean }> {
+async function openMembership(
+  { rootDir, unlockKey, log, clock }: MemberOptions,
+  bootId: string,
+): Promise<{ readonly membership: OwnMembership | null; readonly isWorker: boolean }> {
   const membership = await OwnMembership.open(rootDir, unlockKey);
   if (membership === null) return { membership, isWorker: false };
   await removeFormerStores(rootDir, membership.now);
-  const { identity, managers, advertiseAddress } = membership.now;
-  if (identity.role === 'worker') return { membership, isWorker: true };
+  await checkOwnPlace(membership, bootId, clock);
+  const { identity, managers, advertiseAddress, copyBootId } = membership.now;
+  if (identity.role === 'worker' || copyBootId !== undefined) return { membership, isWorker: true };
   if (!(await hasLostStore(rootDir, membership.now))) return { membership, isWorker: false };
   const isAlone = managers.every((one) => one === advertiseAddress);
   log.error('cluster.store-missing', {
@@ -56,9 +59,12 @@ async function openMembership({
   return { membership: null, isWorker: false };
 }
 
-export async function openMember(options: MemberOptions): Promise<OwnMember> {
+export async function openMember({
+  bootId,
+  ...options
+}: MemberOptions & { readonly bootId: string }): Promise<OwnMember> {
   const { rootDir, unlockKey, clock, random, log, restart } = options;
-  const { membership, isWorker } = await openMembership(options);
+  const { membership, isWorker } = await openMembership(options, bootId);
   const takeRole =
     membership === null
       ? () => Promise.resolve(false)
@@ -105,7 +111,16 @@ export async function openMember(options: MemberOptions): Promise<OwnMember> {
     closeStore: etcd?.close ?? store?.close ?? lockDataDir(`${rootDir}/store`),
     takeRole,
     expectRemoval: () => void (isLeaving = true),
-    isLeaving: () => isLeaving,
+    onCopy: () => {
+      if (membership === null || membership.now.copyBootId !== undefined) return;
+      membership
+        .update({ copyBootId: bootId })
+        .then(restart, (error: unknown) =>
+          log.error('cluster.copy-not-noted', { error: String(error) }),
+        );
+    },
+    // A copy must not announce its stop in the name of the original.
+    isLeaving: () => isLeaving || membership?.now.copyBootId !== undefined,
   };
 }
 

@@ -9,6 +9,7 @@ import { decideReturn, type ReturningNode } from '../cluster/decide/restore.ts';
 import { allOf, get, type View } from '../cluster/state/view.ts';
 import type { ClusterTrust } from '../model/cluster-trust.ts';
 import type { ClusterTuning } from '../model/cluster-tuning.ts';
+import { seenAt } from '../model/node-addresses.ts';
 import type { ClusterObject } from '../model/objects.ts';
 import type { Change } from '../model/transaction.ts';
 import {
@@ -48,7 +49,9 @@ type AdmissionRequest = {
   /** The client's address. */
   readonly origin: string;
   /** Called once the token has been accepted; throws if the node can't join for another reason. */
-  readonly check?: (role: NodeRole) => void;
+  readonly check?: (role: NodeRole) => void | Promise<void>;
+  /** The manager that the client has reached, and at which address. */
+  readonly joined?: { readonly nodeId: string; readonly address: string };
 };
 
 type AdmissionOptions = {
@@ -267,7 +270,7 @@ export class Admission {
     const { planner, store } = this.#options;
     const role = this.#roleFor(request);
     checkPublicKey(request.publicKey);
-    request.check?.(role);
+    await request.check?.(role);
     const { result: nodeId } = await planner.submit((view, idGenerator) => {
       const id = idGenerator.id();
       const node = {
@@ -275,7 +278,10 @@ export class Admission {
         hostname: request.hostname,
         ...(role === 'manager' ? { memberId: id } : {}),
       };
-      return { changes: [put(node), useToken(view, request.tokenId)], result: id };
+      return {
+        changes: [put(node), useToken(view, request.tokenId), ...noteJoinAddress(view, request)],
+        result: id,
+      };
     });
     const { clusterId } = store.cluster();
     const identity = { clusterId, role, nodeId, memberId: role === 'manager' ? nodeId : null };
@@ -287,7 +293,7 @@ export class Admission {
     const { planner, store } = this.#options;
     const role = this.#roleFor(request);
     checkPublicKey(request.publicKey);
-    request.check?.(role);
+    await request.check?.(role);
     const { clusterId, incarnation } = store.cluster();
     const { result: memberId } = await planner.submit((view, idGenerator) => {
       const id = role === 'manager' ? idGenerator.id() : null;
@@ -396,6 +402,13 @@ export function certifiedBy(
   const ca = { certificate: caCertificate, privateKey: new Secret(caKey) };
   const certificate = issueCertificate({ ...node, ca, lifetimeMs: certificateMs });
   return [certificate, ...formerCas.map((one) => one.crossCertificate)].join('');
+}
+
+/** A manager behind NAT has no other way to learn its public address. */
+function noteJoinAddress(view: View, { joined }: AdmissionRequest): Change[] {
+  const node = get(view, 'node', joined?.nodeId ?? '');
+  if (joined === undefined || node === undefined || node.address === joined.address) return [];
+  return [patch<'node'>(node, { seenAddresses: seenAt(node, joined.address) })];
 }
 
 function useToken(view: View, tokenId: string): Change {

@@ -80,6 +80,10 @@ export class AgentSession {
     return this.#options.facts.nodeId;
   }
 
+  get bootId(): string {
+    return this.#options.facts.bootId;
+  }
+
   report({ nodeId: _, tasks, removedVolumes, ...news }: AgentReport): void {
     for (const { taskId, status } of tasks) this.#statuses.set(taskId, status);
     for (const id of removedVolumes) this.#removedVolumes.add(id);

@@ -1,9 +1,9 @@
-import { parseIp } from '../base/cidr.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { get } from '../cluster/state/view.ts';
+import type { RefusalReason } from '../model/problems/refusals.ts';
 import { noSamples, type SampleRequest, type Samples } from '../model/samples.ts';
-import type { AgentMessage, ManagerEnd, ManagerMessage, NodeFacts } from '../wire/session.ts';
+import type { AgentMessage, ManagerEnd, ManagerMessage } from '../wire/session.ts';
 import { AgentSession } from './agent-session.ts';
 import { Confirmations } from './confirmations.ts';
 import { Drains } from './drains.ts';
@@ -13,6 +13,7 @@ import type { Planner } from './planner.ts';
 import { Publisher } from './publisher.ts';
 import { type AskNodes, Responses } from './responses.ts';
 import { Sampler } from './sampler.ts';
+import { SessionGate } from './session-gate.ts';
 import type { ClusterStore } from './store/store.ts';
 
 type DispatchOptions = {
@@ -22,8 +23,11 @@ type DispatchOptions = {
   readonly log: Log;
 };
 
+const earlyMessagesMax = 16;
+
 /** The sessions of the agents, one for each node: they receive assignments and send reports. */
 export class Dispatch {
+  readonly gate: SessionGate;
   readonly #options: DispatchOptions;
   readonly #sessions = new Map<string, AgentSession>();
   /** The last contact with nodes outside of their current sessions, monotonic. */
@@ -39,6 +43,7 @@ export class Dispatch {
 
   constructor(options: DispatchOptions) {
     this.#options = options;
+    this.gate = new SessionGate({ ...options, sessionOf: (nodeId) => this.#sessions.get(nodeId) });
     this.#outbox = new Outbox(options);
     this.#publisher = new Publisher({
       view: options.store.view,
@@ -93,22 +98,32 @@ export class Dispatch {
    */
   connect(end: ManagerEnd): void {
     let session: AgentSession | null = null;
+    /** The messages since the introduction, while the gate decides. */
+    let early: Exclude<AgentMessage, { readonly kind: 'hello' }>[] | null = null;
+    let isOver = false;
+    const refuse = (reason: RefusalReason): void => {
+      isOver = true;
+      this.gate.refuse(end, reason);
+    };
     end.onMessage((message) => {
-      if (message.kind === 'hello') {
-        const refusal =
-          session === null ? this.#refusalOf(end, message.facts) : 'it has already introduced itself';
-        if (refusal !== null) {
-          this.#options.log.warn('manager.node-refused', {
-            node: message.facts.nodeId,
-            reason: refusal,
-          });
-          end.close();
-          return;
-        }
-        session = this.#open(end, message);
-      } else if (session !== null) this.#receive(session, message);
+      if (isOver) return;
+      if (message.kind !== 'hello') {
+        if (session !== null) this.#receive(session, message);
+        else if (early !== null && early.push(message) > earlyMessagesMax) end.close();
+        return;
+      }
+      if (early !== null) return refuse('invalid');
+      early = [];
+      this.gate.decide(end, message.facts, (reason) => {
+        if (isOver) return;
+        if (reason !== null) return refuse(reason);
+        end.admit?.();
+        session = this.#open(end, { ...message, facts: this.gate.withAddresses(end, message.facts) });
+        for (const one of early?.splice(0) ?? []) this.#receive(session, one);
+      });
     });
     end.onClose(() => {
+      isOver = true;
       if (session === null || this.#sessions.get(session.nodeId) !== session) return;
       this.#contactMs.set(session.nodeId, this.#heardMsOf(session));
       this.#sessions.delete(session.nodeId);
@@ -210,19 +225,6 @@ export class Dispatch {
     const node = get(this.#options.store.view(), 'node', peer.nodeId);
     return node?.isAwaited === true || (peer.role === 'manager' && node?.role === 'manager');
   };
-
-  /** Why a node's session is rejected; null if it isn't. */
-  #refusalOf({ peer }: ManagerEnd, { nodeId, address, bootId }: NodeFacts): string | null {
-    if (peer === null) return null;
-    // NOTE: all other nodes configure their networks with it, and reject the whole state if it is invalid.
-    if (address !== undefined && parseIp(address) === null) return 'its address is not an IP address';
-    if (peer.nodeId !== nodeId) return `it has the certificate of ${peer.nodeId}`;
-    const node = get(this.#options.store.view(), 'node', nodeId);
-    if (node === undefined) return 'it is not part of the cluster';
-    return node.copyBootIds?.includes(bootId) === true
-      ? 'it uses a copy of the data directory of another machine'
-      : null;
-  }
 
   #heardMs(): ReadonlyMap<string, number> {
     const heard = new Map(this.#contactMs);

@@ -38,6 +38,7 @@ export type Manager = {
   /** For `--dry-run` and `--plan`. */
   readonly dryRun: (images: ReadonlyMap<string, TaskImage>, signal?: AbortSignal) => DryRun;
   readonly connectAgent: (end: ManagerEnd) => void;
+  readonly gate: Pick<Dispatch['gate'], 'noteRefusal' | 'refusals'>;
   readonly needsHeld: Dispatch['needsHeld'];
   readonly noteHeartbeat: Dispatch['noteHeartbeat'];
   /** Gives a node whose daemon is stopping time to come back. */
@@ -111,6 +112,7 @@ export function createManager(options: ManagerOptions): Manager {
     holds: async () => (await import('./holds.ts')).createHolds({ store, planner, clock }),
     dryRun: (images, signal) => createDryRun({ store, clock, images, signal }),
     connectAgent: (end) => dispatch.connect(end),
+    gate: dispatch.gate,
     needsHeld: dispatch.needsHeld,
     noteHeartbeat: dispatch.noteHeartbeat,
     noteStop: (nodeId) =>

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { AppError } from '../base/app-error.ts';
 import { wrongInput } from '../base/error-fact.ts';
 import { defaultPorts } from '../base/ports.ts';
-import type { HostAddress } from '../os/host-addresses.ts';
+import { type HostAddress, hostAddresses } from '../os/host-addresses.ts';
 import { type NodeAddress, parseNodeAddress } from '../wire/node-tls.ts';
 
 /** The same as Swarm's. */
@@ -22,12 +22,13 @@ export function clusterAddresses(
   known: readonly HostAddress[],
   usual: string | null,
 ): ClusterAddresses {
-  const listen = resolved(given.listen ?? '0.0.0.0', clusterPort, known);
+  const everywhere = known.some((one) => isIP(one.address) === 6) ? '::' : '0.0.0.0';
+  const listen = resolved(given.listen ?? everywhere, clusterPort, known);
   if (given.advertise !== undefined)
     return { listen, advertise: resolved(given.advertise, listen.port, known) };
   if (!isWildcard(listen)) return { listen, advertise: listen };
   if (usual !== null) return { listen, advertise: { host: usual, port: listen.port } };
-  const [only, ...others] = known;
+  const [only, ...others] = hostAddresses(known);
   if (only !== undefined && others.length === 0)
     return { listen, advertise: { host: only.address, port: listen.port } };
   throw new AppError({
@@ -35,7 +36,7 @@ export function clusterAddresses(
     message:
       only === undefined
         ? 'this machine has no address that others can reach'
-        : `this machine has several addresses: ${known.map((one) => `${one.address} (${one.link})`).join(', ')}`,
+        : `this machine has several addresses: ${[only, ...others].map((one) => `${one.address} (${one.link})`).join(', ')}`,
     hint: 'choose the one that the other nodes can reach: --advertise-addr ADDRESS',
     fact: wrongInput('--advertise-addr'),
   });
@@ -47,17 +48,27 @@ export function isWildcard({ host }: NodeAddress): boolean {
 }
 
 /**
- * The address that this machine would use to connect to another one; nothing is sent. Errors:
+ * The IP addresses of both ends of a connection to another machine; nothing is sent to it. Errors:
  * WIRE_NO_MANAGER.
  */
-export async function addressTowards({ host, port }: NodeAddress): Promise<string> {
-  const socket = createSocket(isIP(host) === 6 ? 'udp6' : 'udp4');
+export async function addressesTowards(
+  to: NodeAddress,
+): Promise<{ readonly own: string; readonly other: string }> {
+  if (isIP(to.host) !== 0) return endsOf(to, isIP(to.host) === 6 ? 'udp6' : 'udp4');
+  return endsOf(to, 'udp4').catch(() => endsOf(to, 'udp6'));
+}
+
+async function endsOf(
+  { host, port }: NodeAddress,
+  type: 'udp4' | 'udp6',
+): ReturnType<typeof addressesTowards> {
+  const socket = createSocket(type);
   try {
     await new Promise<void>((resolve, reject) => {
       socket.once('error', reject);
       socket.connect(port, host, (error?: Error) => (error === undefined ? resolve() : reject(error)));
     });
-    return socket.address().address;
+    return { own: socket.address().address, other: socket.remoteAddress().address };
   } catch (cause) {
     throw new AppError({
       code: 'WIRE_NO_MANAGER',
@@ -84,7 +95,7 @@ export function managerAddress(text: string): NodeAddress {
 /** In: an address or an interface, and the port if it has none. Errors: DAEMON_ADDRESS_UNCLEAR. */
 export function resolved(text: string, port: number, known: readonly HostAddress[]): NodeAddress {
   const parsed = parseNodeAddress(text, port);
-  const ofLink = known.filter((one) => one.link === parsed?.host);
+  const ofLink = hostAddresses(known.filter((one) => one.link === parsed?.host));
   const host = ofLink.length === 0 ? parsed?.host : ofLink[0]?.address;
   if (parsed !== null && host !== undefined && ofLink.length < 2 && isIP(host) !== 0)
     return { host, port: parsed.port };

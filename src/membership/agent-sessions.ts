@@ -8,14 +8,14 @@ import type { SwitchedConnection } from '../wire/http-client.ts';
 import { managerEnd, type RemoteAgent } from '../wire/manager-end.ts';
 import type { KnownManagers } from '../wire/session-shape.ts';
 import { caRotation } from './ca-rotation.ts';
-import { managersOf } from './leader.ts';
+import { managersOf, otherManagerAddresses } from './leader.ts';
 import type { NodeCalls } from './node-calls.ts';
 import { SessionTurns } from './session-turns.ts';
 
 /** The connections that nodes open to the leader. */
 export type AgentSessions = {
   /** Serves the session of a node's agent. */
-  readonly open: (peer: NodeIdentity, connection: SwitchedConnection) => void;
+  readonly open: (peer: NodeIdentity, connection: SwitchedConnection, address?: string) => void;
   readonly answerCall: NodeCalls['answer'];
 };
 
@@ -44,6 +44,7 @@ export function agentSessions({
   const rotate = caRotation({ manager, sessions, isLeader, nodeId, log });
   const knownManagers = (): KnownManagers => ({
     managers: managersOf(store),
+    otherAddresses: otherManagerAddresses(store, queries.all('node')),
     formerManagers: admission.formerManagers(store.addresses().map((one) => one.id)),
   });
   let known = '';
@@ -68,7 +69,7 @@ export function agentSessions({
     announceManagers();
   });
   return {
-    open: (peer, connection) => {
+    open: (peer, connection, address) => {
       let leave = (): void => undefined;
       const end = managerEnd({
         connection,
@@ -80,14 +81,25 @@ export function agentSessions({
       // NOTE: a change of the store's members is no commit, but a node with a new role connects again.
       announceManagers();
       end.tellManagers({ ...knownManagers(), needsHeld: manager.needsHeld(peer) });
-      sessions.add(end);
-      calls.add(end);
+      const greeting = known;
       end.onClose(() => {
         sessions.delete(end);
         leave();
       });
       manager.connectAgent({
         ...end,
+        address,
+        admit: () => {
+          calls.add(end);
+          sessions.add(end);
+          if (known !== greeting) end.tellManagers(knownManagers());
+          check(end);
+          rotate();
+        },
+        refuse: (reason) => {
+          leave();
+          end.refuse?.(reason);
+        },
         onMessage: (listener) =>
           end.onMessage((message) => {
             // Only the list of what it holds is large.
@@ -99,8 +111,6 @@ export function agentSessions({
           if (message.kind === 'update' || message.kind === 'assignment') turns.end(peer.nodeId);
         },
       });
-      check(end);
-      rotate();
     },
     answerCall: (...answer) => calls.answer(...answer),
   };

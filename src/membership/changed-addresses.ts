@@ -20,22 +20,27 @@ export function changedAddresses(
   const next = resolved(given.advertiseAddress ?? now.advertiseAddress, former.port, known);
   const advertiseAddress = addressText(next);
   const isFollowing = listen.host === former.host && known.some((one) => one.address === next.host);
+  const needsIpv6 = listen.host === '0.0.0.0' && next.host.includes(':');
   const managers = [
     ...given.managers.map((one) => addressText(managerAddress(one))),
     ...now.managers.map((one) => (one === now.advertiseAddress ? advertiseAddress : one)),
   ];
   return {
     advertiseAddress,
-    listenAddress: isFollowing ? addressText({ ...listen, host: next.host }) : now.listenAddress,
+    listenAddress: addressText({
+      ...listen,
+      host: isFollowing ? next.host : needsIpv6 ? '::' : listen.host,
+    }),
     managers: [...new Set(managers)],
   };
 }
 
-/** The other managers would have to agree to the new address, and can't reach this one to do that. */
-export function oneOfSeveralManagers(hostname: string): AppError {
+/** Up to version 0.3, a manager only looks for the others at the addresses in its log. */
+export function besideOlderManagers(hostname: string): AppError {
   return new AppError({
     code: 'DAEMON_IS_MANAGER',
-    message: "the addresses of a manager can't be changed while there are other managers",
+    message:
+      "the addresses of a manager can't be changed while another manager runs a version before 0.4",
     hint:
       `on another manager: flotilla node demote ${hostname}; then run this command again, ` +
       `and flotilla node promote ${hostname}`,

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { createClient } from '../api/client.ts';
 import { admitNode, clusterCa } from '../api/membership.ts';
 import { AppError } from '../base/app-error.ts';
@@ -5,11 +6,12 @@ import type { Clock } from '../base/clock.ts';
 import { featureLevelOwn } from '../manager/store/store-state.ts';
 import { caOf, createKeyPair } from '../trust/certificate.ts';
 import { type JoinToken, parseToken } from '../trust/join-token.ts';
-import { nodeTransport } from '../wire/node-tls.ts';
-import { managerAddress } from './addresses.ts';
+import { addressText, nodeTransport } from '../wire/node-tls.ts';
+import { addressesTowards, managerAddress } from './addresses.ts';
 import { askLeader } from './ask-leader.ts';
 import { managerClient } from './managers.ts';
 import { accessIn, type Membership, ownStores } from './membership.ts';
+import { reachManager } from './reach-manager.ts';
 
 /** Certificates are valid from an hour before now: this leaves some of it for the transfer. */
 const clockMsMax = 50 * 60_000;
@@ -21,6 +23,8 @@ export type JoinOptions = {
   readonly hostname: string;
   readonly listenAddress: string;
   readonly advertiseAddress: string;
+  /** The user has given the advertised address. */
+  readonly isChosen?: boolean;
   readonly hostSubnets: readonly string[];
   readonly clock: Clock;
 };
@@ -29,17 +33,67 @@ export type JoinOptions = {
  * Requests admission from a manager. The token's secret is only sent after the manager has proven that it
  * holds the key in the token.
  * Errors: TRUST_BAD_TOKEN, WIRE_NO_MANAGER, WIRE_NOT_TRUSTED, DAEMON_CLOCKS_DIFFER, MANAGER_JOIN_REFUSED,
- * DAEMON_SUBNET_OVERLAP.
+ * DAEMON_SUBNET_OVERLAP, DAEMON_NODE_UNREACHABLE.
  */
 export async function askToJoin(options: JoinOptions): Promise<Membership> {
   const token = parseToken(options.token);
-  const ask = (address: string): Promise<Membership> => askManager(address, token, options);
-  return askLeader({ managers: () => options.managers, clock: options.clock, ask, nextIf: 'lost' });
+  const word = randomUUID();
+  using _ =
+    token.role === 'manager'
+      ? await (await import('./call-back.ts')).awaitCallBack(options.listenAddress, word)
+      : null;
+  return await askWithToken(token, options, (manager) =>
+    askManager(manager, { ...options, token, word }),
+  );
 }
 
-async function askManager(address: string, token: JoinToken, options: JoinOptions): Promise<Membership> {
-  const { listenAddress, advertiseAddress, hostname, hostSubnets, clock } = options;
-  const { certificate: ca, clusterId } = await caAt(address, token, clock);
+type ProvenManager = {
+  readonly address: string;
+  /** That of its CA. */
+  readonly certificate: string;
+  readonly clusterId: string;
+};
+
+/** Asks the leader, after it has shown the CA of the token. Other managers say where it may answer. */
+export function askWithToken<T>(
+  token: JoinToken,
+  { managers, clock }: Pick<JoinOptions, 'managers' | 'clock'>,
+  use: (manager: ProvenManager) => Promise<T>,
+): Promise<T> {
+  let leaderAddresses: readonly string[] = [];
+  const ask = async (address: string): Promise<T> => {
+    const manager = await reachManager({
+      addresses: leaderAddresses[0] === address ? leaderAddresses : [address],
+      clock,
+      ask: (one, signal) => caAt(one, token, { clock, signal }),
+    });
+    ({ leaderAddresses } = manager);
+    return use(manager);
+  };
+  return askLeader({ managers: () => managers, clock, ask, nextIf: 'lost' });
+}
+
+/** The leader may advertise an address that this node can't reach, so the node keeps the one that has worked. */
+export function managersAfterJoin(
+  managers: readonly string[],
+  used: string,
+): Pick<Membership, 'managers' | 'otherAddresses'> {
+  return { managers, otherAddresses: { [managers[0] ?? '']: [addressText(managerAddress(used))] } };
+}
+
+async function askManager(
+  { address, certificate: ca, clusterId }: ProvenManager,
+  options: Omit<JoinOptions, 'token'> & { readonly token: JoinToken; readonly word: string },
+): Promise<Membership> {
+  const {
+    listenAddress,
+    advertiseAddress,
+    hostname,
+    hostSubnets,
+    token,
+    word,
+    isChosen = false,
+  } = options;
   const { publicKey, privateKey } = createKeyPair();
   const client = managerClient(address, { clusterId, credentials: { ca } });
   const admitted = await client.call(admitNode, {
@@ -52,6 +106,8 @@ async function askManager(address: string, token: JoinToken, options: JoinOption
       featureLevel: featureLevelOwn,
       stores: ownStores,
       hostSubnets,
+      leaderAddress: (await addressesTowards(managerAddress(address))).other,
+      callBack: { word, isChosen },
     },
   });
   return {
@@ -63,30 +119,32 @@ async function askManager(address: string, token: JoinToken, options: JoinOption
     },
     credentials: { certificate: admitted.certificate, privateKey, ca },
     listenAddress,
-    advertiseAddress,
-    managers: admitted.managers,
+    advertiseAddress: admitted.address ?? advertiseAddress,
+    ...managersAfterJoin(admitted.managers, address),
     store: admitted.store,
     ...accessIn(admitted),
   };
 }
 
-type CertificateAuthority = { readonly certificate: string; readonly clusterId: string };
-
 /**
  * NOTE: the server is not authenticated yet; nothing in its response is used before the token has confirmed
  * it.
  */
-export async function caAt(
+async function caAt(
   address: string,
   token: JoinToken,
-  clock: Clock,
-): Promise<CertificateAuthority> {
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+): Promise<ProvenManager & { readonly leaderAddresses: readonly string[] }> {
   const unverified = nodeTransport({
     address: managerAddress(address),
     credentials: {},
     refusal: () => null,
   });
-  const { certificate, nowMs } = await createClient(unverified).call(clusterCa, {});
+  const {
+    certificate,
+    nowMs,
+    leaderAddresses = [],
+  } = await createClient(unverified).call(clusterCa, {}, signal);
   const found = caOf(certificate, token.caDigest);
   if (found === null)
     throw new AppError({
@@ -103,5 +161,5 @@ export async function caAt(
         `${aheadMs > 0 ? 'ahead of' : 'behind'} that of the manager at ${address}`,
       hint: 'synchronize both clocks: timedatectl set-ntp true',
     });
-  return found;
+  return { ...found, address, leaderAddresses };
 }

@@ -3,6 +3,10 @@ import type { Clock } from '../base/clock.ts';
 import { waitUntil } from '../base/wait-until.ts';
 import type { MemberCall } from '../manager/store/member-messages.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
+import { otherAddressesOf } from '../model/node-addresses.ts';
+import type { NodeObject } from '../model/objects.ts';
+import { addressText, parseNodeAddress } from '../wire/node-tls.ts';
+import { clusterPort } from './addresses.ts';
 import { noLeader } from './ask-leader.ts';
 
 /** The addresses of the managers, the leader's first. */
@@ -12,6 +16,21 @@ export function managersOf(store: Pick<ManagerStore, 'leadership' | 'addresses'>
   return members
     .toSorted((a, b) => Number(b.id === leaderId) - Number(a.id === leaderId))
     .map((one) => one.address);
+}
+
+/** Where else the managers may answer, by their advertised addresses. */
+export function otherManagerAddresses(
+  store: Pick<ManagerStore, 'addresses'>,
+  nodes: readonly NodeObject[],
+): Record<string, string[]> {
+  return Object.fromEntries(
+    store.addresses().flatMap(({ id, address }) => {
+      const node = nodes.find((one) => one.memberId === id);
+      const port = parseNodeAddress(address, clusterPort)?.port;
+      if (node === undefined || port === undefined) return [];
+      return [[address, otherAddressesOf(node).map((host) => addressText({ host, port }))]];
+    }),
+  );
 }
 
 /** The leader's address; null if this manager is the leader, or if there is none. */

@@ -14,6 +14,7 @@ import { managerAddress } from './addresses.ts';
 import { askLeader } from './ask-leader.ts';
 import type { Membership, OwnMembership } from './membership.ts';
 import { namingOutdated } from './peer-version.ts';
+import { reachManager } from './reach-manager.ts';
 
 const dialMsMax = 5_000;
 
@@ -24,6 +25,7 @@ type ManagerTrust = {
   /** As in `Membership`. */
   readonly advertiseAddress?: string;
   readonly loopbackAddress?: string | undefined;
+  readonly detours?: ReadonlyMap<string, string> | undefined;
   /** As in `nodeTransport`. */
   readonly abandon?: AbortSignal;
 };
@@ -37,6 +39,7 @@ export function managerTrust(membership: Membership): ManagerTrust {
     formerManagers,
     advertiseAddress,
     loopbackAddress,
+    detours: membership.detours,
   };
 }
 
@@ -51,7 +54,9 @@ export function managerTransport(
 ): HttpTransport<Duplex> {
   const transport = nodeTransport({
     address: managerAddress(
-      address === own.advertiseAddress ? (own.loopbackAddress ?? address) : address,
+      (address === own.advertiseAddress ? own.loopbackAddress : undefined) ??
+        own.detours?.get(address) ??
+        address,
     ),
     credentials,
     abandon,
@@ -141,8 +146,8 @@ export async function dialLeader(
   signal: AbortSignal,
 ): Promise<SwitchedConnection<Duplex> & { readonly address: string }> {
   const dial = async (address: string, ended: AbortSignal) => {
-    const transport = managerTransport(address, managerTrust(membership));
-    const connection = await withinTime({ clock, signal: ended, ms: dialMsMax }, (limit) =>
+    const transport = managerTransport(address, { ...managerTrust(membership), detours: undefined });
+    return withinTime({ clock, signal: ended, ms: dialMsMax }, (limit) =>
       createClient(overWebSocket(transport))
         .connect(openSession, {}, limit)
         .catch((error: unknown) => {
@@ -151,9 +156,23 @@ export async function dialLeader(
           return createClient(transport).connect(openVersion01Session, {}, limit);
         }),
     );
+  };
+  const { detours, otherAddresses, advertiseAddress, loopbackAddress } = membership;
+  const ask = async (address: string, ended: AbortSignal) => {
+    const others =
+      address === advertiseAddress && loopbackAddress !== undefined
+        ? []
+        : (otherAddresses?.[address] ?? []);
+    const connection = await reachManager({
+      addresses: [detours?.get(address) ?? address, address, ...others],
+      clock,
+      signal: ended,
+      ask: dial,
+      onAnswer: (used) => detours?.set(address, used),
+    });
     return { ...connection, address };
   };
-  return askLeader({ managers: () => membership.managers, clock, signal, ask: dial, nextIf: 'slow' });
+  return askLeader({ managers: () => membership.managers, clock, signal, ask, nextIf: 'slow' });
 }
 
 /** Opens the connection that the leader has requested for a call to this node. */

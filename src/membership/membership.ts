@@ -5,6 +5,7 @@ import {
   integer,
   listOf,
   literal,
+  mapOf,
   nullable,
   object,
   oneOf,
@@ -46,6 +47,14 @@ export type Membership = {
   readonly loopbackAddress?: string;
   /** The last known addresses of managers. */
   readonly managers: readonly string[];
+  /** Where else each of them may answer. */
+  readonly otherAddresses?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** The one of those at which a manager has last answered. Not saved. */
+  readonly detours?: Map<string, string>;
+  /** The advertised address when an interface last had it. Behind NAT, none ever has. */
+  readonly heldAddress?: string | undefined;
+  /** During this boot, another machine is this node. This one then has no store and no tunnels. */
+  readonly copyBootId?: string | undefined;
   /** IDs of nodes that are not trusted as managers any more, although their certificates may be valid. */
   readonly formerManagers?: readonly string[] | undefined;
   /**
@@ -79,6 +88,9 @@ const shape = object({
   listenAddress: text,
   advertiseAddress: text,
   managers: listOf(text),
+  otherAddresses: optional(mapOf(listOf(text))),
+  heldAddress: optional(text),
+  copyBootId: optional(text),
   formerManagers: optional(listOf(text)),
   store: nullable(identityShape),
   storeAccess: optional(text),
@@ -95,6 +107,10 @@ export type KeyLocks = readonly (Secret | null)[];
 
 /** The current membership and its file. */
 export class OwnMembership {
+  /** Why this node has no session with the leader; null if it has one. `refusal`: the leader's reason. */
+  sessionProblem: { readonly message: string; readonly refusal?: string } | null = {
+    message: 'no manager has answered yet',
+  };
   readonly #rootDir: string;
   readonly #listeners: ((now: Membership) => void)[] = [];
   #now: Membership;
@@ -104,7 +120,7 @@ export class OwnMembership {
 
   private constructor(rootDir: string, now: Membership, locks: KeyLocks) {
     this.#rootDir = rootDir;
-    this.#now = now;
+    this.#now = { ...now, detours: new Map() };
     this.#locks = locks;
   }
 
@@ -280,7 +296,7 @@ function damaged(rootDir: string, reason: string): AppError {
 /** The daemon uses it from its next start. */
 export async function writeMembership(
   rootDir: string,
-  { identity, credentials, loopbackAddress: _, ...rest }: Membership,
+  { identity, credentials, loopbackAddress: _, detours: _detours, ...rest }: Membership,
   locks: KeyLocks = [null],
 ): Promise<void> {
   const { certificate, ca, privateKey } = credentials;

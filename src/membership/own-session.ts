@@ -5,6 +5,8 @@ import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import type { Manager } from '../manager/manager.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
+import { explainRefusal } from '../model/problems/refusals.ts';
+import { allHostAddresses } from '../os/host-addresses.ts';
 import { type HeartbeatTargets, startHeartbeatThread } from '../wire/heartbeat-thread.ts';
 import type { ApiServer } from '../wire/http-server.ts';
 import { parseNodeAddress, tlsOptionsOf } from '../wire/node-tls.ts';
@@ -23,6 +25,8 @@ type SessionParts = {
   /** null on a worker. */
   readonly store: ManagerStore | null;
   readonly takeRole: () => Promise<boolean>;
+  /** The leader has said that another machine is this node. */
+  readonly onCopy?: () => void;
 };
 
 /** On a laptop, the agent's session is with the manager in this process; in a cluster, with the leader. */
@@ -52,7 +56,28 @@ function leaderSession(membership: OwnMembership, parts: SessionParts): AgentLin
       connectedTo = address;
       return connection;
     },
-    onManagers: (known) => void membership.update(known),
+    hostAddresses: () => allHostAddresses().map((one) => one.address),
+    onManagers: (known) => {
+      const [leader = ''] = known.managers;
+      const { detours } = membership.now;
+      const used = detours?.get(connectedTo ?? '') ?? leader;
+      // Only this node may know the address that leads to the leader, such as the name by which it has joined.
+      const isOwnWay = !known.managers.includes(used);
+      const others = [...new Set([used, ...(known.otherAddresses?.[leader] ?? [])])];
+      if (isOwnWay) detours?.set(leader, used);
+      void membership.update({
+        ...known,
+        otherAddresses: { ...known.otherAddresses, ...(isOwnWay && { [leader]: others }) },
+      });
+    },
+    onProblem: (message) => {
+      membership.sessionProblem = message === null ? null : { ...membership.sessionProblem, message };
+    },
+    onRefused: (refusal) => {
+      parts.log.warn('session.refused', explainRefusal(refusal));
+      membership.sessionProblem = { message: 'the leader refuses it', refusal };
+      if (refusal === 'copy') parts.onCopy?.();
+    },
     onCall: (callId) => void answerCall(membership, callId, parts),
     onRole: () =>
       void parts.takeRole().catch((error: unknown) => {
@@ -68,10 +93,18 @@ function leaderSession(membership: OwnMembership, parts: SessionParts): AgentLin
   return link;
 }
 
-function heartbeatTargets({ managers, advertiseAddress, credentials }: Membership): HeartbeatTargets {
+function heartbeatTargets({
+  managers,
+  advertiseAddress,
+  credentials,
+  detours,
+  copyBootId,
+}: Membership): HeartbeatTargets {
   return {
     managers: managers.flatMap((one) =>
-      one === advertiseAddress ? [] : (parseNodeAddress(one, clusterPort) ?? []),
+      one === advertiseAddress || copyBootId !== undefined
+        ? []
+        : (parseNodeAddress(detours?.get(one) ?? one, clusterPort) ?? []),
     ),
     path: sendHeartbeat.path,
     tls: tlsOptionsOf(credentials),

@@ -4,13 +4,13 @@ import type { Authority } from '../model/assignment.ts';
 import { featureLevelOwn } from '../manager/store/store-state.ts';
 import { createKeyPair } from '../trust/certificate.ts';
 import { parseToken } from '../trust/join-token.ts';
-import { caAt, type JoinOptions } from './join.ts';
-import { askLeader } from './ask-leader.ts';
+import { askWithToken, type JoinOptions, managersAfterJoin } from './join.ts';
 import { managerClient } from './managers.ts';
 import { accessIn, type Membership, ownStores } from './membership.ts';
+import { lostAddressOf } from './own-place.ts';
 
 /**
- * Asks the manager of a restored cluster to take this node back, with its ID and its containers. The token does what
+ * Asks the leader to take this node back, with its ID and its containers. The token does what
  * certificates may not be able to: they may have expired, or be from a CA that is newer than the backup.
  * Out: null if the join is only repeated: the node is a member with this role and these addresses.
  * Errors: DAEMON_IN_CLUSTER if the token is for another cluster; those of `askToJoin` and `decideReturn`.
@@ -20,7 +20,7 @@ export async function askToReturn(
   follows: Authority | null,
   options: Omit<JoinOptions, 'hostSubnets'>,
 ): Promise<Membership | null> {
-  const { hostname, listenAddress, advertiseAddress, clock } = options;
+  const { hostname, listenAddress, advertiseAddress } = options;
   const token = parseToken(options.token);
   const { nodeId, clusterId } = now.identity;
   const { incarnation = 0, revision = 0 } = follows ?? {};
@@ -29,10 +29,9 @@ export async function askToReturn(
   const isRepeated =
     hasJoined &&
     token.role === now.identity.role &&
-    advertiseAddress === now.advertiseAddress &&
-    listenAddress === now.listenAddress;
-  const ask = async (address: string) => {
-    const ca = await caAt(address, token, clock);
+    (lostAddressOf(now) !== null ||
+      (advertiseAddress === now.advertiseAddress && listenAddress === now.listenAddress));
+  const admitted = await askWithToken(token, options, async ({ address, ...ca }) => {
     if (ca.clusterId !== clusterId) throw inCluster();
     const credentials = { ...now.credentials, ca: ca.certificate };
     const asked = managerClient(address, { clusterId, credentials }).call(readmitNode, {
@@ -48,12 +47,13 @@ export async function askToReturn(
         follows: { incarnation, revision },
       },
     });
-    return asked.catch((error: unknown) => {
-      if (isRepeated && isAppError(error, 'DAEMON_IN_CLUSTER')) return null;
-      throw error;
-    });
-  };
-  const admitted = await askLeader({ managers: () => options.managers, clock, ask, nextIf: 'lost' });
+    return asked
+      .then((answer) => ({ ...answer, address }))
+      .catch((error: unknown) => {
+        if (isRepeated && isAppError(error, 'DAEMON_IN_CLUSTER')) return null;
+        throw error;
+      });
+  });
   if (admitted === null) return null;
   const { role, certificate, ca, managers, store } = admitted;
   return {
@@ -61,7 +61,7 @@ export async function askToReturn(
     credentials: { certificate, privateKey, ca },
     listenAddress,
     advertiseAddress,
-    managers,
+    ...managersAfterJoin(managers, admitted.address),
     store,
     ...accessIn(admitted),
     formerManagers: [],

@@ -145,7 +145,13 @@ function addressesOf(formerManagers: readonly string[]): Addresses | null {
   const same = known.find(({ host }) => here.some((one) => one.address === host));
   if (same === undefined && here.length !== 1) return null;
   const port = (same ?? known[0])?.port;
-  const given = { advertise: same?.host, listen: port === undefined ? undefined : `0.0.0.0:${port}` };
+  const given = {
+    advertise: same?.host,
+    listen:
+      port === undefined
+        ? undefined
+        : addressText({ host: here[0]?.address.includes(':') === true ? '::' : '0.0.0.0', port }),
+  };
   const { listen, advertise } = clusterAddresses(given, here, null);
   return { listenAddress: addressText(listen), advertiseAddress: addressText(advertise) };
 }

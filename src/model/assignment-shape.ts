@@ -342,6 +342,7 @@ const clusterNode: Shape<ClusterNode> = struct<ClusterNode>({
   hostname: text,
   number: integer,
   address: text,
+  otherAddresses: optional(texts),
   publicKey: nullable(text),
   acceptsDirect: optional(flag),
 });

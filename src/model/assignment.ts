@@ -49,6 +49,7 @@ export type ClusterNode = OverlaySupport & {
   readonly number: number;
   /** The address at which other nodes reach it. */
   readonly address: string;
+  readonly otherAddresses?: readonly string[];
 };
 
 export type RemoteTask = {

@@ -58,6 +58,8 @@ export type OverlayPeer = {
   readonly nodeNumber: number;
   /** The address at which other nodes reach it, IPv4 or IPv6. */
   readonly ip: string;
+  /** These are tried if it doesn't answer there. */
+  readonly otherIps?: readonly string[];
   /** Its WireGuard key, in base64; null: it has none, so encrypted networks don't reach it. */
   readonly publicKey: string | null;
   /** Packets within an encrypted network are sent to it through WireGuard alone, without VXLAN. */

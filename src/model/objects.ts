@@ -83,6 +83,10 @@ export type NodeObject = ObjectBase<'node'> & {
   readonly portProblems?: readonly PortProblem[];
   /** The address for other nodes; null on a laptop. */
   readonly address: string | null;
+  /** The addresses of its interfaces; absent up to version 0.3. */
+  readonly hostAddresses?: readonly string[];
+  /** Further addresses from which the leader has seen it, or by which a node has joined it; the newest first. */
+  readonly seenAddresses?: readonly string[];
   /** Identifies the CAs that it trusts; missing on a laptop. */
   readonly trustDigest?: string;
   /** Labels from the daemon's configuration; `engine.labels.*` in a constraint. */

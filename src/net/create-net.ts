@@ -44,6 +44,7 @@ import type { Changes, KernelPart, NetParts, DesiredState, Reconciled } from './
 import { createSpareNamespace, type SpareNamespace } from './spare-namespace.ts';
 import { createMemberIndex } from './stale-flows.ts';
 import { badState, problemsOf, severalErrors } from './state-errors.ts';
+import { missingWayOut } from './way-out.ts';
 
 export type NetOptions = {
   /**
@@ -60,6 +61,8 @@ export type NetOptions = {
   readonly pools?: readonly AddressPool[];
   /** Lets other links forward packets, even if forwarding was off until we needed it. */
   readonly ipForwardNoDrop?: boolean;
+  /** Another machine has this node's key. This one gets no tunnels, or the peers would send it that one's packets. */
+  readonly isCopy?: boolean;
   /** 53, except in tests. */
   readonly upstreamPort?: number;
 };
@@ -225,7 +228,7 @@ export function createNet(options: NetOptions): Net {
     setMacvlanLinks: async (endpointId, links) =>
       (await import('./macvlan.ts')).setMacvlanLinks(pathOf(endpointId), links),
     listNamespaces: () => promised(() => listNetworkNamespaces(folder)),
-    apply: (state) => queue(() => apply(state)),
+    apply: (state) => queue(() => apply(options.isCopy === true ? withoutPeers(state) : state)),
     paths,
     checkPortsFree: async (list) => {
       await inheritPorts();
@@ -242,6 +245,7 @@ export function createNet(options: NetOptions): Net {
         if (!filter.isUntouched()) await repair();
         const networks = force.checked.networks.filter((one) => question.networkIds.includes(one.id));
         return [
+          ...missingWayOut(networks),
           ...hiddenRoutes(links.foreignRoutes(), networks, pools),
           ...(await traffic.run(force.checked, question)),
         ];
@@ -336,6 +340,10 @@ function createParts(
     pathOf,
     pace,
   };
+}
+
+function withoutPeers(state: NodeNetworkState): NodeNetworkState {
+  return state.overlay === undefined ? state : { ...state, overlay: { ...state.overlay, peers: [] } };
 }
 
 function hasTraffic({ networks, overlay }: CheckedState): boolean {

@@ -19,7 +19,7 @@ export type TrafficQuestion = {
 };
 
 export type TrafficProblem = {
-  readonly code: 'NET_TRAFFIC_BLOCKED' | 'NET_PORT_CLOSED' | 'NET_ROUTE_HIDDEN';
+  readonly code: 'NET_TRAFFIC_BLOCKED' | 'NET_PORT_CLOSED' | 'NET_ROUTE_HIDDEN' | 'NET_NO_WAY_OUT';
   readonly message: string;
   /** To paste into a shell. */
   readonly commands: readonly string[];

@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
+import { kernelHasIpv6 } from '../os/sysctl.ts';
 import { codeOf } from '../wire/http-client.ts';
 import { type ApiServer, createApiServer, type Route } from '../wire/http-server.ts';
 import { createNodeServer, type NodeAddress } from '../wire/node-tls.ts';
@@ -42,7 +43,8 @@ export class ClusterListener implements PeerListener {
   static async open(membership: OwnMembership, clock: Clock, log: Log): Promise<ClusterListener> {
     const listener = new ClusterListener(membership, log);
     const { listenAddress } = membership.now;
-    const address = managerAddress(listenAddress);
+    const given = managerAddress(listenAddress);
+    const address = given.host === '::' && !kernelHasIpv6() ? { ...given, host: '0.0.0.0' } : given;
     try {
       await listener.#api.listen(address);
     } catch (error) {

@@ -25,6 +25,9 @@ export type RemoteAgent = ManagerEnd & {
   readonly askForCall: (callId: string) => void;
 };
 
+/** A refused node gets the time to read why, and doesn't return at once. */
+const refusedMs = 2_000;
+
 /** A message with an unexpected format ends the session; one of an unknown kind is ignored. */
 export function managerEnd(options: {
   readonly connection: SwitchedConnection<Duplex>;
@@ -72,6 +75,10 @@ export function managerEnd(options: {
       message.kind === 'update' ? channel.sendParts(updateText(message.update)) : channel.send(message),
     unsentBytes: channel.unsentBytes,
     tellManagers: (known) => channel.send({ kind: 'managers', ...known }),
+    refuse: (reason) => {
+      channel.send({ kind: 'refused', reason });
+      closers.push(options.clock.after(refusedMs, channel.close, true));
+    },
     tellRole: () => channel.send({ kind: 'role' }),
     askForCall: (callId) => channel.send({ kind: 'call', callId }),
     // NOTE: nothing is read before this turn of the event loop has ended.

@@ -1,6 +1,7 @@
 import { constants, X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { createServer, type Server } from 'node:https';
+import { isIPv6 } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect, type PeerCertificate, TLSSocket } from 'node:tls';
 import { AppError } from '../base/app-error.ts';
@@ -66,7 +67,8 @@ function serverOptionsOf(credentials: NodeCredentials) {
 }
 
 function remoteEndOf({ socket }: IncomingMessage, ca: string): RemoteEnd {
-  const address = socket.remoteAddress ?? '';
+  // A server on `::` sees its IPv4 clients at mapped addresses.
+  const address = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '');
   if (!(socket instanceof TLSSocket)) return { address, certificate: null };
   const { subject, valid_to: validTo } = socket.getPeerCertificate();
   // NOTE: contrary to its type, this is an empty object for a client without a certificate.
@@ -195,8 +197,9 @@ export function addressText({ host, port }: NodeAddress): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** In: `10.0.0.1`, `node1:2377`, `[2001:db8::1]:2377`. Null if it is invalid. */
+/** In: `10.0.0.1`, `node1:2377`, `2001:db8::1`, `[2001:db8::1]:2377`. Null if it is invalid. */
 export function parseNodeAddress(text: string, defaultPort: number): NodeAddress | null {
+  if (isIPv6(text) && !text.includes('%')) return { host: text, port: defaultPort };
   const [, bracketed, plain, digits] =
     /^(?:\[([0-9a-f:.]+)\]|([^:\s/[\]]+))(?::(\d{1,5}))?$/i.exec(text) ?? [];
   const host = bracketed ?? plain;

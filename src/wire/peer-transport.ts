@@ -25,6 +25,8 @@ export type PeerTransportOptions = {
   /** Where the others reach this member. Each connection tells it to `onIntroduced` at the other end. */
   readonly address?: string;
   readonly onIntroduced?: (member: string, address: string) => void;
+  /** What to try if a member doesn't answer at its address. Its certificate tells whether it was found. */
+  readonly otherAddresses?: (address: string) => readonly string[];
   /** Cluster and incarnation: connections from others are rejected. */
   readonly clusterKey: string;
   /** An address for a server of its own, or a server that passes on the connections for `peerPath`. */
@@ -52,12 +54,21 @@ const backoffMs = { first: 50, most: 2000 };
 /** Heartbeats without a response; on the other lanes, heartbeats wait behind earlier messages. */
 const silentMax: Readonly<Record<PeerLane, number>> = { beat: 4, log: 10, bulk: 15 };
 
+type Peer = {
+  readonly address: string;
+  /** Where the member has last answered. */
+  reachedAt: string;
+  readonly lanes: ReadonlyMap<PeerLane, Outgoing>;
+};
+
 type Outgoing = {
   socket: WebSocket | null;
   /** Whether the member has proved who it is. */
   isOpen: boolean;
   queued: Uint8Array[];
   isFlushPlanned: boolean;
+  /** Attempts since the connection was last open. */
+  attempts: number;
   retryMs: number;
   cancelRetry: () => void;
 };
@@ -189,10 +200,7 @@ function acceptInto(incoming: Set<WebSocket>, options: PeerTransportOptions): Up
 
 class Dialler {
   readonly #options: PeerTransportOptions;
-  readonly #peers: Map<
-    string,
-    { readonly address: string; readonly lanes: ReadonlyMap<PeerLane, Outgoing> }
-  > = new Map();
+  readonly #peers: Map<string, Peer> = new Map();
   #isClosed = false;
 
   constructor(options: PeerTransportOptions) {
@@ -215,12 +223,13 @@ class Dialler {
             isOpen: false,
             queued: [],
             isFlushPlanned: false,
+            attempts: 0,
             retryMs: backoffMs.first,
             cancelRetry: () => undefined,
           },
         ]),
       );
-      this.#peers.set(member, { address, lanes });
+      this.#peers.set(member, { address, reachedAt: address, lanes });
       for (const lane of ['beat', 'log'] as const) this.#dial(member, lane);
     }
   }
@@ -259,13 +268,29 @@ class Dialler {
     this.#peers.clear();
   }
 
+  /** Every second attempt goes where the member has last answered, because it usually returns there. */
+  #addressFor({ address, reachedAt }: Peer, attempt: number): string {
+    if (attempt % 2 === 1) return reachedAt;
+    const taken = [
+      this.#options.address,
+      ...Array.from(this.#peers.values(), (one) =>
+        one.lanes.get('beat')?.isOpen === true ? one.reachedAt : '',
+      ),
+    ];
+    const others = [...new Set([address, ...(this.#options.otherAddresses?.(address) ?? [])])].filter(
+      (one) => one !== reachedAt && !taken.includes(one) && URL.canParse(`ws://${one}`),
+    );
+    return others[(attempt / 2 - 1) % others.length] ?? reachedAt;
+  }
+
   #dial(member: string, lane: PeerLane): void {
     const peer = this.#peers.get(member);
     const outgoing = peer?.lanes.get(lane);
     if (peer === undefined || outgoing === undefined || outgoing.socket !== null || this.#isClosed)
       return;
     const { security, clusterKey, memberId, address = '', clock, onLost } = this.#options;
-    const socket = new WebSocket(`${security === null ? 'ws' : 'wss'}://${peer.address}${peerPath}`, {
+    const target = this.#addressFor(peer, (outgoing.attempts += 1));
+    const socket = new WebSocket(`${security === null ? 'ws' : 'wss'}://${target}${peerPath}`, {
       perMessageDeflate: false,
       maxPayload: 1024,
       handshakeTimeout: 2000,
@@ -287,11 +312,13 @@ class Dialler {
       // NOTE: a certificate of this cluster is not sufficient: it must belong to the member that we connected
       // to.
       if (security !== null && !(raw instanceof TLSSocket && security.memberOf(raw) === member)) {
-        this.#options.log.warn('peer.other-member', { dialled: member, address: peer.address });
+        this.#options.log.warn('peer.other-member', { dialled: member, address: target });
         socket.terminate();
         return;
       }
       outgoing.isOpen = true;
+      outgoing.attempts = 0;
+      peer.reachedAt = target;
       endWhenSilent(
         socket,
         { clock, everyMs: this.#options.heartbeatMs ?? heartbeatMs, silentMax: silentMax[lane] },

@@ -19,6 +19,10 @@ type SessionLinkOptions = {
   readonly onCall: (callId: string) => void;
   /** The node was promoted or demoted. */
   readonly onRole: () => void;
+  readonly onRefused?: (reason: string) => void;
+  /** Why the node has no session; null once it has one. */
+  readonly onProblem?: (problem: string | null) => void;
+  readonly hostAddresses?: () => readonly string[];
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -46,7 +50,12 @@ export class AgentLink implements AgentEnd {
   }
 
   readonly send = (message: AgentMessage): void => {
-    if (this.#isGreeted) this.#channel?.send(message);
+    if (!this.#isGreeted) return;
+    this.#channel?.send(
+      message.kind === 'hello'
+        ? { ...message, facts: { ...message.facts, hostAddresses: this.#options.hostAddresses?.() } }
+        : message,
+    );
   };
 
   readonly onMessage = (listener: (message: ManagerMessage) => void): void => {
@@ -96,12 +105,14 @@ export class AgentLink implements AgentEnd {
         onMessage: (value) => this.#receive(value),
         onClose: (reason) => {
           log.warn('session.lost', { reason });
+          this.#options.onProblem?.(reason);
           this.#retry();
         },
       });
       log.info('session.open', { isWebSocket: connection.framing !== undefined });
     } catch (error) {
       log.warn('session.not-opened', { error: String(error) });
+      this.#options.onProblem?.(error instanceof Error ? error.message : String(error));
       this.#retry(clock.monotonicMs() - beganMs);
     }
   }
@@ -129,13 +140,17 @@ export class AgentLink implements AgentEnd {
     }
     this.#backoffMs = backoffMs.first;
     if (message.value.kind === 'managers') {
-      const { managers, formerManagers, needsHeld = true } = message.value;
-      this.#options.onManagers({ managers, formerManagers });
+      const { managers, formerManagers, otherAddresses, needsHeld = true } = message.value;
+      this.#options.onManagers({ managers, formerManagers, otherAddresses });
       if (this.#isGreeted) return;
       this.#isGreeted = true;
       this.#opened({ needsHeld });
     } else if (message.value.kind === 'call') this.#options.onCall(message.value.callId);
     else if (message.value.kind === 'role') this.#options.onRole();
-    else this.#listener(message.value);
+    else if (message.value.kind === 'refused') this.#options.onRefused?.(message.value.reason);
+    else {
+      this.#options.onProblem?.(null);
+      this.#listener(message.value);
+    }
   }
 }

@@ -38,6 +38,7 @@ const facts: Shape<NodeFacts> = struct<NodeFacts>({
   bootId: text,
   hostSubnets: listOf(text),
   address: optional(text),
+  hostAddresses: optional(listOf(text)),
   trustDigest: optional(text),
   overlay: optional(overlaySupportShape),
 });
@@ -102,6 +103,8 @@ export type KnownManagers = {
   readonly managers: readonly string[];
   /** IDs of nodes that are no longer trusted as managers; absent from earlier versions. */
   readonly formerManagers?: readonly string[] | undefined;
+  /** Where else each of `managers` may answer; absent up to version 0.3. */
+  readonly otherAddresses?: Readonly<Record<string, readonly string[]>> | undefined;
 };
 
 /** The first message of a session. `needsHeld`: as in `Greeting`; missing: true. */
@@ -112,6 +115,7 @@ export type LinkMessage =
   | ManagerMessage
   | ({ readonly kind: 'managers' } & ManagersNews)
   | { readonly kind: 'role' }
+  | { readonly kind: 'refused'; readonly reason: string }
   | { readonly kind: 'call'; readonly callId: string };
 
 export const linkMessageShape: Shape<LinkMessage> = variants('kind', {
@@ -119,9 +123,11 @@ export const linkMessageShape: Shape<LinkMessage> = variants('kind', {
     kind: oneOf('managers'),
     managers: listOf(text),
     formerManagers: optional(listOf(text)),
+    otherAddresses: optional(mapOf(listOf(text))),
     needsHeld: optional(flag),
   }),
   role: object({ kind: oneOf('role') }),
+  refused: object({ kind: oneOf('refused'), reason: text }),
   call: object({ kind: oneOf('call'), callId: text }),
   update: object({ kind: oneOf('update'), update: assignmentUpdateShape }),
   assignment: object({ kind: oneOf('assignment'), assignment: assignmentShape }),

@@ -9,6 +9,7 @@ import type {
 import type { SectionVersions } from '../model/directory/sections.ts';
 import type { OverlaySupport } from '../model/node-network.ts';
 import type { NodeSample } from '../model/samples.ts';
+import type { RefusalReason } from '../model/problems/refusals.ts';
 
 /** What a node reports about itself when its session begins. */
 export type NodeFacts = {
@@ -23,6 +24,8 @@ export type NodeFacts = {
   readonly hostSubnets: readonly string[];
   /** The address that other nodes use for it; absent on a laptop. */
   readonly address?: string;
+  /** The addresses of its interfaces. The link to the leader adds them, because they change. */
+  readonly hostAddresses?: readonly string[];
   /** Identifies the CAs that it trusts; missing on a laptop. */
   readonly trustDigest?: string;
   /** As in its reports: with this, networks can span a new node as soon as it is ready. */
@@ -104,6 +107,12 @@ export type AgentEnd = SessionEnd<AgentMessage, ManagerMessage> & {
 export type ManagerEnd = SessionEnd<ManagerMessage, AgentMessage> & {
   /** The authenticated node of the other side; null if both are in one process. */
   readonly peer: { readonly nodeId: string; readonly role: 'manager' | 'worker' } | null;
+  /** The address that the connection comes from. */
+  readonly address?: string | undefined;
+  /** The manager has accepted the node's introduction. */
+  readonly admit?: () => void;
+  /** Tells the node why it is not accepted, and ends the session. */
+  readonly refuse?: (reason: RefusalReason) => void;
   /** Asks the node to respond now. Calls back when something arrives from it; never if the session ends. */
   readonly probe: (onResponse: () => void) => void;
   /** What has been sent, but is still in this process; missing if both ends are in it. */

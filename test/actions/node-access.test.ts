@@ -102,7 +102,12 @@ const requests: Readonly<Record<string, unknown>> = {
 };
 
 const named = Object.values(operations).flatMap((group) => Object.entries(group));
-const manager = { records: recordsWithTokens, store: { cluster: () => ({}) }, splits: null };
+const manager = {
+  records: recordsWithTokens,
+  store: { cluster: () => ({}) },
+  splits: null,
+  gate: { noteRefusal: () => undefined },
+};
 const links = { requireLeadership: async () => undefined };
 /** Only these actions decide who may call them. */
 const actions = allActions.all.map((one) =>

@@ -284,9 +284,38 @@ describe('nodes', () => {
       { alarms: ['disk-full', 'even-voters: 4', 'keys: not finished'] },
       ['critical store-alarm', 'warning store-alarm'],
     ],
+    [
+      { refusals: [{ nodeId: node.nodeId, address: '192.0.2.9', reason: 'copy' }] },
+      ['critical node-refused'],
+    ],
+    [{ refusals: [{ nodeId: node.nodeId, address: '192.0.2.9', reason: 'expired' }] }, []],
+    [
+      { refusals: [{ nodeId: 'gone', address: '192.0.2.9', reason: 'removed' }] },
+      ['warning node-refused'],
+    ],
+    [{ lostAddress: { address: '192.0.2.1', present: [] } }, []],
     [{ narrowPaths: [{ hostname: 'other', mtu: 1388 }] }, ['warning network-mtu']],
   ])('the report %j gives the problems %j', ([fields, expected]) => {
     expect(kinds(deployed(), reported(fields))).toEqual(expected);
+  });
+
+  test('a lost node is shown with the DNS records that lead to it, or with the reason for its refusal', () => {
+    const world = deployed();
+    const lost = {
+      id: 'lost',
+      hostname: 'lost',
+      status: 'down',
+      address: '10.0.0.2',
+      seenAddresses: ['192.0.2.2'],
+    };
+    world.decide((view) => [put({ ...view.tables.node.get(node.nodeId), version: 0, ...lost })]);
+    const hostRecords = new Map([
+      ['shop.test', ['192.0.2.1', '192.0.2.2']],
+      ['other.test', ['192.0.2.1']],
+    ]);
+    expect(problemsOf(world, { hostRecords })[0].fix).toContain(': shop.test A 192.0.2.2; ');
+    const refusals = [{ nodeId: 'lost', address: '192.0.2.2', reason: 'expired' }];
+    expect(kinds(world, reported({ refusals }))).toEqual(['critical node-refused']);
   });
 
   test('a silent node is a problem, unless it has only just connected', () => {

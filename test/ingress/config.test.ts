@@ -153,7 +153,7 @@ test.for([
   [{}, [false, true]],
   [{ state: 'running' }, [true, false]],
   [{ weight: 0 }, [true, true]],
-])(
+] as const)(
   'an unreachable server only leaves the rotation if the other one, %j, gets requests',
   ([other, expected]) => {
     const first = { taskId: 'a', ip: '10.1.0.2', port: 80, weight: 1, state: 'serving' };

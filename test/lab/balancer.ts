@@ -9,13 +9,14 @@ import type { Machine } from './machine.ts';
 export function startBalancer(
   on: Machine,
   nodes: readonly Machine[],
+  addressOf = (node: Machine): string => node.address,
 ): { readonly healthy: () => string[] } {
   const listener = (port: number, check: string): string => `
 listen port${port}
   bind ${on.address}:${port}
   option httpchk GET /.well-known/flotilla/health
   default-server send-proxy-v2 check check-send-proxy inter 2s fall 3 rise 1 ${check}
-${nodes.map((one) => `  server ${one.name} ${one.address}:${port}\n`).join('')}`;
+${nodes.map((one) => `  server ${one.name} ${addressOf(one)}:${port}\n`).join('')}`;
   const file = join(on.dir, 'balancer.cfg');
   writeFileSync(
     file,

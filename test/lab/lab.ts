@@ -16,8 +16,15 @@ export type Lab = {
   readonly loseLarge: (name: string, aboveBytes: number) => void;
   /** Delays all packets from and to this machine, until `heal`. */
   readonly delay: (name: string, delayMs: number) => Promise<void>;
-  /** Moves a machine behind a router that translates its address (NAT). Each router has a number. */
-  readonly moveBehind: (name: string, router: number) => Promise<void>;
+  /**
+   * Moves a machine behind a router that translates its address (NAT). Each router has a number.
+   * `isForwarding`: all ports of the router lead to the machine, as in a cloud.
+   */
+  readonly moveBehind: (
+    name: string,
+    router: number,
+    options?: { isForwarding: boolean },
+  ) => Promise<void>;
   /** Lets the machines reach a port on this host's loopback. Returns its address for them, as host:port. */
   readonly relay: (port: number) => string;
   /** A network namespace outside the machines, which reaches each of them also when they are isolated. */
@@ -97,8 +104,8 @@ export async function openLab(options: {
       lan.setFaults([...lan.faults, ...holes]);
     },
     delay: (name, delayMs) => lan.delay(name, delayMs),
-    moveBehind: async (name, router) => {
-      await lan.addRouter(router);
+    moveBehind: async (name, router, { isForwarding } = { isForwarding: false }) => {
+      await lan.addRouter(router, isForwarding);
       machines.find((one) => one.name === name)?.replug((pid) => lan.plugBehind(router, name, pid));
     },
     relay: (port) => lan.relay(port),

@@ -62,7 +62,7 @@ export class Switch {
   }
 
   /** A router like those at home: it has an address on the bridge, and machines behind it share that. */
-  async addRouter(number: number): Promise<void> {
+  async addRouter(number: number, isForwarding = false): Promise<void> {
     if (this.#routers.has(number)) return;
     const router = await startSpace(['--net'], 'sysctl -qw net.ipv4.ip_forward=1; ip link set lo up');
     this.#routers.set(number, router);
@@ -86,8 +86,10 @@ export class Switch {
       `ip address add ${routerAddressOf(number)}/24 dev wan
        ip link set wan up
        ip route add default via ${addressOf(switchNumber)}
-       nft 'table ip nat { chain out { type nat hook postrouting priority 100; oifname wan masquerade random; }; }'`,
+       nft 'table ip nat { chain out { type nat hook postrouting priority 100; oifname wan masquerade ${isForwarding ? '' : 'random'}; }; }'`,
     );
+    const inward = `type nat hook prerouting priority -100; iifname wan dnat to 192.168.${100 + number}.10`;
+    if (isForwarding) runIn(router.netPath, `nft 'table ip nat { chain in { ${inward}; }; }'`);
   }
 
   /** Its link `eth0` leads to the router, with a private address. */
@@ -99,7 +101,8 @@ export class Switch {
     runIn(inMachine, 'ip link delete eth0 2>/dev/null || true; ip link set lo up');
     runIn(
       router.netPath,
-      `ip link add ${name} type veth peer name eth0 netns ${machinePid}
+      `ip link delete ${name} 2>/dev/null || true
+       ip link add ${name} type veth peer name eth0 netns ${machinePid}
        ip address replace ${home}.1/24 dev ${name}
        ip link set ${name} up`,
     );

@@ -342,3 +342,24 @@ describe('a session', () => {
     expect(allOf(store.view(), 'service').map((two) => two.name)).toEqual(['own']);
   });
 });
+
+describe('a machine with another boot ID', () => {
+  test('does not displace a session that answers, and stays out while the original reconnects', async () => {
+    const one = await setup('a');
+    const original = await one.connect('a');
+    const copy = await one.connect('a', undefined, { bootId: 'copy' });
+    await one.elapse(2_000);
+    expect([original.isClosed(), copy.isClosed(), copy.messages]).toEqual([false, true, []]);
+    original.close();
+    expect((await one.connect('a', undefined, { bootId: 'copy' })).isClosed()).toBe(true);
+    expect(get(one.store.view(), 'node', 'a')?.bootId).toBe(node.bootId);
+  });
+
+  test('is the rebooted node if the session has fallen silent', async () => {
+    const one = await setup('a');
+    (await one.connect('a')).cut();
+    await one.connect('a', undefined, { bootId: 'next' });
+    await one.elapse(3_100);
+    expect(get(one.store.view(), 'node', 'a')).toMatchObject({ bootId: 'next', status: 'ready' });
+  });
+});

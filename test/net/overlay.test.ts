@@ -199,10 +199,9 @@ describe('the WireGuard peers', () => {
     expect(peersToGreetLater(overlay, now)).toEqual(['key1']);
   });
 
-  test('get another address if the cluster has one, or if they have been silent', () => {
+  test('get another address if the cluster has one', () => {
     const moved = peersAt('192.0.2.99');
     expect(plan({ peers: moved })).toEqual({ set: [moved[0]], remove: [] });
-    expect(plan({ now: roamed, epochS: epochS + 600 })?.set).toEqual(peers);
   });
 
   test('are removed with their node', () => {

@@ -17,6 +17,7 @@ function watched(peerCount = 1) {
   const peers = Array.from({ length: peerCount }, (_, index) => ({
     nodeNumber: index + 2,
     publicKey: 'key',
+    ip: { family: 4, value: 1n },
     otherIps: [],
   }));
   let [fire, replies] = [() => undefined, new Map()];

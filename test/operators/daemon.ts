@@ -95,6 +95,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
   const queries = manager?.queries ?? queriesOf(() => agent.objects);
   const identity = { clusterId: 'cluster', nodeId, role: 'manager', memberId: nodeId } as const;
   const membership = only<OwnMembership>({
+    sessionProblem: null,
     now: only<Membership>({ identity, managers: [], advertiseAddress: address }),
   });
   // The step that demotes a manager changes the members itself.

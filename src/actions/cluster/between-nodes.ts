@@ -28,28 +28,44 @@ import type { ManagerContext } from '../context.ts';
 import { copyFromAnyNode } from '../images/node-images.ts';
 import { networkOverlaps } from '../networks/network-overlaps.ts';
 import { callHere } from '../../membership/leader-calls.ts';
-import { changeMembers, managersOf } from '../../membership/leader.ts';
+import {
+  changeMembers,
+  managersOf,
+  otherManagerAddresses,
+  remoteLeaderOf,
+} from '../../membership/leader.ts';
 import { notAdmitted, provenNode, returningNode } from '../admit-caller.ts';
 
 /** What managers do for other nodes. */
 export const betweenNodeActions: readonly Action[] = [
-  managerAction(clusterCa, async ({ admission, clock }) => ({
-    certificate: admission.caCertificate(),
-    nowMs: clock.nowMs(),
-  })),
+  managerAction(clusterCa, async ({ admission, clock, store, queries }) => {
+    const leader = remoteLeaderOf(store);
+    const others = otherManagerAddresses(store, queries.all('node'));
+    return {
+      certificate: admission.caCertificate(),
+      nowMs: clock.nowMs(),
+      ...(leader !== null && { leaderAddresses: [leader, ...(others[leader] ?? [])] }),
+    };
+  }),
   managerAction(admitNode, async (context, { body }, { peer }) => {
     const { hostname, hostSubnets = [] } = body;
+    let { address } = body;
+    const origin = peer?.address ?? '';
     const admitted = await context.admission.admit({
       ...body,
       secret: new Secret(body.secret),
-      origin: peer?.address ?? '',
-      check: (role) => {
+      origin,
+      joined: { nodeId: context.nodeId, address: body.leaderAddress ?? '' },
+      check: async (role) => {
         requireStore(context, { ...body, role });
         refuseOverlaps(context.queries.all('network'), { hostname, hostSubnets });
+        if (role !== 'manager' || body.callBack === undefined) return;
+        const { callBack } = await import('../../membership/call-back.ts');
+        address = await callBack({ ...body.callBack, address, origin }, context.clock);
       },
     });
-    if (admitted.identity.role === 'manager') await removeFailedJoins(context, body);
-    return welcome(context, admitted, body);
+    if (admitted.identity.role === 'manager') await removeFailedJoins(context, { hostname, address });
+    return { ...(await welcome(context, admitted, { ...body, address })), address };
   }),
   managerAction(readmitNode, async (context, { body }, { peer }) => {
     const { admission, store } = context;
@@ -58,6 +74,7 @@ export const betweenNodeActions: readonly Action[] = [
       secret: new Secret(body.secret),
       origin: peer?.address ?? '',
       isProven: peer?.problem === null && peer.identity?.nodeId === body.nodeId,
+      hasExpired: peer?.problem === 'CERT_HAS_EXPIRED' && peer.identity?.nodeId === body.nodeId,
       check: (role) => requireStore(context, { ...body, role }),
     });
     const ca = admission.trustedCas();
@@ -105,7 +122,8 @@ export const betweenNodeActions: readonly Action[] = [
   ...[openSession, openVersion01Session].map((operation) =>
     managerAction(operation, async ({ sessions }, _, caller): Promise<Serve> => {
       const peer = provenNode(caller);
-      return async (socket, head, framing) => sessions?.open(peer, { socket, head, framing });
+      return async (socket, head, framing) =>
+        sessions?.open(peer, { socket, head, framing }, caller.peer?.address);
     }),
   ),
   managerAction(sendHeartbeat, async ({ noteHeartbeat }, _, caller) => {

@@ -13,12 +13,12 @@ import { AppError } from '../../base/app-error.ts';
 import { parseCidr } from '../../base/cidr.ts';
 import type { Clock } from '../../base/clock.ts';
 import { clusterLimits } from '../../manager/store/store-limits.ts';
-import { hostAddresses } from '../../os/host-addresses.ts';
+import { allHostAddresses } from '../../os/host-addresses.ts';
 import { createKeyPair } from '../../trust/certificate.ts';
 import { removeNodeKeys } from '../../net/overlay/node-keys.ts';
 import { addressText } from '../../wire/node-tls.ts';
-import { addressTowards, clusterAddresses, managerAddress } from '../../membership/addresses.ts';
-import { changedAddresses, oneOfSeveralManagers } from '../../membership/changed-addresses.ts';
+import { addressesTowards, clusterAddresses, managerAddress } from '../../membership/addresses.ts';
+import { changedAddresses, besideOlderManagers } from '../../membership/changed-addresses.ts';
 import { askToJoin } from '../../membership/join.ts';
 import { changeMembers } from '../../membership/leader.ts';
 import {
@@ -38,9 +38,11 @@ import {
 } from '../context.ts';
 import { containersToLose, refuseToJoin, refuseToLose } from './own-containers.ts';
 import { askToReturn, inCluster } from '../../membership/rejoin.ts';
+import { explainNoSession, lostAddressOf } from '../../membership/own-place.ts';
+import { parseToken } from '../../trust/join-token.ts';
 
 export const swarmActions: readonly Action[] = [
-  action(swarmStatus, async ({ membership, manager, facts, queries, daemon, etcd }) => ({
+  action(swarmStatus, async ({ membership, manager, facts, queries, daemon, etcd, clock }) => ({
     state: membership === null ? ('inactive' as const) : ('active' as const),
     nodeId: facts.nodeId,
     clusterId: membership?.now.identity.clusterId ?? null,
@@ -49,6 +51,7 @@ export const swarmActions: readonly Action[] = [
     address: membership?.now.advertiseAddress ?? null,
     ...(membership === null ? {} : { isReady: daemon.isIntroduced() && !waitsForVote(manager) }),
     ...(membership === null || manager === null ? {} : { heartbeatMs: queries.heartbeatMs() }),
+    ...(membership === null ? {} : { noSession: explainNoSession(membership, clock.nowMs()) }),
     ...(etcd === undefined ? {} : etcdStatus(etcd)),
   })),
   action(initSwarm, async (context, { body }, caller) => {
@@ -81,13 +84,23 @@ export const swarmActions: readonly Action[] = [
     const { membership, facts, daemon } = context;
     const { hostname } = facts;
     const { token, managers } = body;
+    const usual = async (): Promise<string> =>
+      (await addressesTowards(managerAddress(managers[0] ?? ''))).own;
     if (membership !== null) {
+      const kept =
+        lostAddressOf(membership.now) === null
+          ? membership.now
+          : changedAddresses(
+              membership.now,
+              { advertiseAddress: await usual(), managers: [] },
+              allHostAddresses(),
+            );
       const asking = {
         token,
         managers,
         hostname,
         clock: context.clock,
-        ...keptAddresses(body, membership.now),
+        ...keptAddresses(body, kept),
       };
       const returned = await askToReturn(membership.now, daemon.follows(), asking);
       if (returned !== null) await membership.update(returned);
@@ -97,14 +110,15 @@ export const swarmActions: readonly Action[] = [
       return { nodeId: facts.nodeId, role: membership.now.identity.role };
     }
     refuseToJoin(context.queries);
-    const usual = await addressTowards(managerAddress(managers[0] ?? ''));
-    const addresses = addressesOf(body, usual);
+    const addresses = addressesOf(body, await usual());
+    if (parseToken(token).role === 'manager') await daemon.checkListen(addresses.listenAddress);
     const made = await askToJoin({
       token,
       managers,
       hostname,
       hostSubnets: await context.net.hostSubnets(),
       clock: context.clock,
+      isChosen: body.advertiseAddress !== undefined,
       ...addresses,
     });
     await writeMembership(daemon.rootDir, made);
@@ -130,7 +144,9 @@ export const swarmActions: readonly Action[] = [
     }
     if (manager !== null) await leaveManagers(manager, context.clock);
     await daemon.removeTasks();
-    await own.remove({ withStore: manager !== null && own.now.store === null });
+    // The copy of a manager has not opened its store, and must not run the cluster's applications alone afterwards.
+    const isManagerCopy = own.now.identity.role === 'manager' && own.now.copyBootId !== undefined;
+    await own.remove({ withStore: (manager !== null || isManagerCopy) && own.now.store === null });
     await removeNodeKeys(nodeKeyFile(daemon.rootDir));
     restartAfter(caller, daemon);
     return null;
@@ -138,8 +154,14 @@ export const swarmActions: readonly Action[] = [
   action(setSwarmAddress, async (context, { body }, caller) => {
     const { membership, facts, daemon } = context;
     const own = required(membership);
-    if (hasOtherManagers(context, own.now)) throw oneOfSeveralManagers(facts.hostname);
-    await own.update(changedAddresses(own.now, body, hostAddresses()));
+    const isBesideOlder = context.queries
+      .all('node')
+      .some(
+        (one) =>
+          one.role === 'manager' && one.id !== facts.nodeId && /^0\.[123]\./.test(one.daemonVersion),
+      );
+    if (isBesideOlder && hasOtherManagers(context, own.now)) throw besideOlderManagers(facts.hostname);
+    await own.update(changedAddresses(own.now, body, allHostAddresses()));
     restartAfter(caller, daemon);
     return { address: own.now.advertiseAddress };
   }),
@@ -323,7 +345,7 @@ function addressesOf(
 ): Pick<Membership, 'listenAddress' | 'advertiseAddress'> {
   const { listen, advertise } = clusterAddresses(
     { advertise: body.advertiseAddress, listen: body.listenAddress },
-    hostAddresses(),
+    allHostAddresses(),
     usual,
   );
   return { listenAddress: addressText(listen), advertiseAddress: addressText(advertise) };

@@ -1,4 +1,6 @@
 import { getNodeReport, getStatus, silenceApplication, silenceNode } from '../../api/status.ts';
+import { lostAddressOf } from '../../membership/own-place.ts';
+import { hostAddresses } from '../../os/host-addresses.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import { largestUsers } from './largest-users.ts';
 
@@ -14,8 +16,9 @@ export const problemActions: readonly Action[] = [
     (await import('./silences.ts')).silence(context, { type: 'node', name, ...body }),
   ),
   action(getNodeReport, async (context) => {
-    const { vitals, net, manager, clock } = context;
+    const { vitals, net, manager, membership, clock } = context;
     const usage = await vitals.usage();
+    const lost = membership && lostAddressOf(membership.now);
     return {
       usage,
       ...(await largestUsers(context, usage)),
@@ -23,6 +26,10 @@ export const problemActions: readonly Action[] = [
       closedListeners: vitals.closedListeners(),
       silentNodes: net.status().silentNodes ?? [],
       narrowPaths: net.paths.narrowPaths(),
+      refusals: manager?.gate.refusals() ?? [],
+      ...(lost && {
+        lostAddress: { address: lost, present: hostAddresses().map((one) => one.address) },
+      }),
       alarms: manager?.store.status().alarms ?? [],
     };
   }),

@@ -9,6 +9,7 @@ import type { ClusterProblem } from '../../model/problems/problem.ts';
 import type { ManagerContext } from '../context.ts';
 import { sourceRecords } from '../git/records.ts';
 import { type AskedProxy, askProxies, problemsOf } from '../ingress/proxies.ts';
+import { hostRecords } from './host-records.ts';
 
 type Answers = {
   readonly reports: ReadonlyMap<string, ReceivedReport>;
@@ -17,6 +18,7 @@ type Answers = {
 export type Survey = Answers & { readonly problems: readonly ClusterProblem[] };
 
 type Memory = {
+  addressesOf?: ReturnType<typeof hostRecords>;
   problems: readonly ClusterProblem[];
   round: { readonly basis: string; readonly answers: Promise<Answers>; untilMs: number } | null;
 };
@@ -33,7 +35,14 @@ export async function survey(context: ManagerContext): Promise<Survey> {
   const memory = memoryOf(store);
   const answers = await recentAnswers(context, memory);
   const hasRepositories = queries.records(sourceRecords).length > 0;
+  const routes = queries.all('node').some((one) => one.status === 'down')
+    ? queries.routed().flatMap((one) => one.routes)
+    : [];
+  memory.addressesOf ??= hostRecords(clock, (host) => context.vitals.resolve(host));
   const facts = {
+    hostRecords: await memory.addressesOf(
+      routes.flatMap((one) => [one.host, ...(one.redirectFrom ?? [])]),
+    ),
     pollErrors: hasRepositories
       ? (await daemon.git.runner()).lastingProblems()
       : new Map<string, string>(),

@@ -22,6 +22,8 @@ export const netCodes = {
     "The host's firewall drops packets of containers. The warning has the rules to add.",
   NET_PORT_CLOSED: "The host's firewall drops connections from other machines to a published port.",
   NET_ROUTE_HIDDEN: 'Routes of a VPN cover all address pools, so a network takes some of its addresses.',
+  NET_NO_WAY_OUT:
+    "The host has only IPv6, so containers on a network without IPv6 can't reach the outside.",
   NET_KERNEL_FEATURE: 'The kernel lacks a part of nftables that container networks need.',
   NET_NO_SUBNET: 'No subnet is left for a container that does not belong to an application.',
 } as const;

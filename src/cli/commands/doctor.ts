@@ -13,7 +13,7 @@ import { localDaemon } from '../../os/rootless/own-daemon.ts';
 import { rootlessChecks } from '../../os/rootless/requirements.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
-import { clusterChecks, etcdChecks } from './doctor/doctor-cluster.ts';
+import { clusterChecks, etcdChecks, sessionChecks } from './doctor/doctor-cluster.ts';
 import { macChecks } from './doctor/doctor-mac.ts';
 import { configurationChecks, packetChecks } from './doctor/doctor-network.ts';
 
@@ -99,7 +99,7 @@ async function daemonChecks(client: ApiClient): Promise<readonly Check[]> {
   return [
     ...(await subnetChecks(client)),
     ...repairChecks(network),
-    ...((await clusterChecks(client)) ?? workerChecks(network)),
+    ...((await clusterChecks(client)) ?? [...(await sessionChecks(client)), ...workerChecks(network)]),
     ...(await etcdChecks(client)),
   ];
 }

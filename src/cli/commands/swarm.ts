@@ -145,13 +145,26 @@ const setAddressCommand = defineCommand('swarm set-address', runSetAddress, (com
     .option(...addressFlags.advertise),
 );
 
+const leaderMsMax = 15_000;
+
 async function runSetAddress({ args: managers, options }: Parsed, context: CliContext): Promise<void> {
   if (managers.length === 0 && text(options['advertiseAddr']) === null)
     throw usage('specify what has changed: --advertise-addr, or the address of a manager');
   const client = await context.daemon();
   const body = { managers: [...managers], ...addressesOf(options) };
   const { address } = await client.call(setSwarmAddress, { body });
-  await untilReady(client, realClock);
+  const { role, managers: known } = await client.call(swarmStatus, {});
+  // If several managers have moved, the first one finds no leader before the others have been told.
+  const needsOthers = role === 'manager' && known.length > 1;
+  try {
+    await untilReady(client, realClock, needsOthers ? leaderMsMax : undefined);
+  } catch (error) {
+    if (!needsOthers || !isAppError(error, 'DAEMON_NOT_READY')) throw error;
+    return context.out.write(
+      `This node has the address ${address}, but has not found a leader yet. On each other manager, run:\n\n` +
+        `    flotilla swarm set-address --advertise-addr ITS_ADDRESS ${address}\n`,
+    );
+  }
   context.out.write(`This node is connected to the swarm, and has the address ${address}.\n`);
 }
 

@@ -20,6 +20,8 @@ export type NodeIntroduction = Pick<
   | 'daemonVersion'
   | 'bootId'
   | 'hostSubnets'
+  | 'hostAddresses'
+  | 'seenAddresses'
 > & { readonly nodeId: string; readonly address?: string; readonly trustDigest?: string };
 
 /** A node that has joined but not connected yet. */
@@ -148,7 +150,7 @@ function plainFact(said: string): string {
   return said.slice(0, factLengthMax).replace(/\p{C}/gu, '');
 }
 
-const bootIdsMax = 10;
+export const bootIdsMax = 10;
 
 /**
  * A machine never has an earlier boot ID again. So if one returns, the machine that connected in between uses a copy of

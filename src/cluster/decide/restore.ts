@@ -109,6 +109,8 @@ export type ReturningNode = {
   readonly follows: { readonly incarnation: number; readonly revision: number };
   /** Whether it has a valid certificate for this ID. It has none if the CA was replaced after the backup. */
   readonly isProven: boolean;
+  /** It has a certificate for this ID whose only fault is its age. */
+  readonly hasExpired?: boolean;
 };
 
 /**
@@ -118,7 +120,7 @@ export type ReturningNode = {
  */
 export function decideReturn(
   view: View,
-  { nodeId, hostname, follows, isProven }: ReturningNode,
+  { nodeId, hostname, follows, isProven, hasExpired = false }: ReturningNode,
   { memberId, incarnation }: { readonly memberId: string | null; readonly incarnation: number },
 ): Change[] {
   const [cluster] = allOf(view, 'cluster');
@@ -128,8 +130,8 @@ export function decideReturn(
   const node = get(view, 'node', nodeId);
   if (node !== undefined) {
     const hasMoved = restore !== undefined || follows.incarnation !== incarnation;
-    if (node.role === 'worker' && (isProven ? hasMoved : isRecent && node.isAwaited === true))
-      return [patch<'node'>(node, role)];
+    const isMissed = (isRecent && node.isAwaited === true) || (hasExpired && node.status !== 'ready');
+    if (node.role === 'worker' && (isProven ? hasMoved : isMissed)) return [patch<'node'>(node, role)];
     throw new AppError({
       code: 'DAEMON_IN_CLUSTER',
       message: 'this node is already part of this swarm',

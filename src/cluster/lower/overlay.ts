@@ -21,11 +21,12 @@ export function lowerPeers(
   singles: readonly SingleAddress[],
 ): OverlayPeer[] {
   const byNode = Map.groupBy(singles, (one) => one.nodeId);
-  return others.map(({ id, hostname, number, address, publicKey, acceptsDirect }) => ({
+  return others.map(({ id, hostname, number, address, otherAddresses, publicKey, acceptsDirect }) => ({
     nodeId: id,
     hostname,
     nodeNumber: number,
     ip: address,
+    ...(otherAddresses && { otherIps: otherAddresses }),
     publicKey,
     ...(acceptsDirect === true ? { isDirect: true } : {}),
     subnets: subnetsOf(id, networks, byNode.get(id) ?? []),

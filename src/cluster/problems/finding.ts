@@ -23,6 +23,8 @@ export type Facts = Now & {
   }[];
   /** By application: why the leader keeps failing to poll its repository. */
   readonly pollErrors: ReadonlyMap<string, string>;
+  /** The addresses that DNS has for the hosts of routes; only while a node is down. */
+  readonly hostRecords?: ReadonlyMap<string, readonly string[]>;
   readonly hasQuorum: boolean;
   /** The members of the store that don't answer the leader. */
   readonly silentMembers: readonly {

@@ -1,4 +1,5 @@
 import { humanDuration } from '../../base/units.ts';
+import { otherAddressesOf } from '../../model/node-addresses.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import { takenPortFix } from '../../model/problems/network-fixes.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
@@ -22,7 +23,8 @@ export function reportsOf({ view, reports }: Facts): (readonly [NodeObject, Rece
   });
 }
 
-export function* lostNodes({ view }: Facts): Iterable<Finding> {
+export function* lostNodes(facts: Facts): Iterable<Finding> {
+  const { view } = facts;
   for (const node of allOf(view, 'node')) {
     if (node.status === 'ready') continue;
     const { hostname, address, status, availability, role } = node;
@@ -40,10 +42,29 @@ export function* lostNodes({ view }: Facts): Iterable<Finding> {
       sinceMs: node.lastContactMs ?? node.updatedMs,
       cause: `${hostname} (${address ?? 'no address'}) ${state}`,
       fix:
+        deadRecordsAdvice(facts, node) +
         'check that it is up, that its daemon is running, and that it reaches port 2377/tcp of the managers; ' +
         lossAdvice(view, node),
     };
   }
+}
+
+const shownRecordsMax = 10;
+
+/** Names the DNS records that still send visitors to a lost node. Only admins see a fix of `node-down`. */
+function deadRecordsAdvice({ view, hostRecords }: Facts, node: NodeObject): string {
+  const addressesOf = (one: NodeObject): (string | null)[] => [one.address, ...otherAddressesOf(one)];
+  // Nodes behind one router share its address.
+  const living = allOf(view, 'node').flatMap((one) => (one.status === 'ready' ? addressesOf(one) : []));
+  const dead = addressesOf(node).filter((one) => !living.includes(one));
+  const records = [...(hostRecords ?? [])].flatMap(([host, ips]) =>
+    ips
+      .filter((ip) => dead.includes(ip))
+      .map((ip) => `${host} ${ip.includes(':') ? 'AAAA' : 'A'} ${ip}`),
+  );
+  if (records.length === 0) return '';
+  const more = records.length > shownRecordsMax ? ` and ${records.length - shownRecordsMax} more` : '';
+  return `DNS still sends visitors to it, so remove or change these records until it is back: ${records.slice(0, shownRecordsMax).join(', ')}${more}; `;
 }
 
 const clockOffsetMsMax = 10_000;

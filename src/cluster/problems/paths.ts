@@ -5,6 +5,8 @@ import { allOf } from '../state/view.ts';
 import { nodeSubject, reportsOf } from './nodes.ts';
 
 export function* silentNetworks(facts: Facts): Iterable<Finding> {
+  // Without a leader, nobody records which nodes are down.
+  if (!facts.hasQuorum) return;
   const reports = reportsOf(facts).filter(([node]) => isSettled(node, facts.nowMs));
   for (const node of allOf(facts.view, 'node').filter((one) => isSettled(one, facts.nowMs))) {
     const from = reports.filter(([, one]) => one.silentNodes.some((name) => isNamedBy(node, name)));

@@ -6,6 +6,7 @@ import { recordOf } from '../state/records.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { withCauses } from './causes.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
+import { lostAddresses, refusedNodes } from './members.ts';
 import { closedListeners, lostNodes, takenPorts, wrongClocks } from './nodes.ts';
 import { narrowPaths, silentNetworks } from './paths.ts';
 import { failingReceivers } from './receivers.ts';
@@ -31,6 +32,8 @@ const finders: readonly Finder[] = [
   silentManagers,
   storeAlarms,
   lostNodes,
+  refusedNodes,
+  lostAddresses,
   silentNetworks,
   narrowPaths,
   fillingDisks,

@@ -17,18 +17,22 @@ import { isSuccessor } from '../lower/rotation.ts';
 import { hasEnded } from '../state/node-use.ts';
 import { get, type View } from '../state/view.ts';
 import { shutdownOf } from '../../model/node-availability.ts';
+import { otherAddressesOf } from '../../model/node-addresses.ts';
 
 /** null if networks don't span it. */
-export function clusterNodeOf({
-  id,
-  hostname,
-  number,
-  address,
-  overlay,
-}: NodeObject): ClusterNode | null {
+export function clusterNodeOf(node: NodeObject): ClusterNode | null {
+  const { id, hostname, number, address, overlay } = node;
+  const otherAddresses = otherAddressesOf(node);
   return number === undefined || address === null || overlay === undefined
     ? null
-    : { id, hostname, number, address, ...overlay };
+    : {
+        id,
+        hostname,
+        number,
+        address,
+        ...overlay,
+        ...(otherAddresses.length > 0 && { otherAddresses }),
+      };
 }
 
 /** All that other nodes may have to know about a container; null if there is nothing. */

@@ -8,7 +8,7 @@ import type { ClusterStore } from '../store/store.ts';
 /** Adds what this manager's store knows to the other facts, and finds the problems. */
 export function problemsOfStore(
   store: Pick<ClusterStore, 'view' | 'status' | 'isConnected'>,
-  facts: Pick<Facts, 'nowMs' | 'reports' | 'histories' | 'proxyErrors' | 'pollErrors'>,
+  facts: Pick<Facts, 'nowMs' | 'reports' | 'histories' | 'proxyErrors' | 'pollErrors' | 'hostRecords'>,
   before: readonly ClusterProblem[],
 ): ClusterProblem[] {
   const view = store.view();

@@ -22,6 +22,7 @@ export type ConnectPeers = (self: {
 /** Connects peers over WebSocket, with TLS if `security` is set. */
 export function wsPeers(options: {
   readonly listen: PeerTransportOptions['listen'];
+  readonly otherAddresses?: (address: string) => readonly string[];
   readonly security: PeerSecurity | null;
   readonly clock: Clock;
   readonly log: Log;

@@ -4,6 +4,8 @@ export const problemKinds = [
   'manager-unreachable',
   'store-alarm',
   'node-down',
+  'node-refused',
+  'address-lost',
   'network-silent',
   'network-mtu',
   'disk-filling',

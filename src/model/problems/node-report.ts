@@ -37,6 +37,10 @@ export const nodeReportShape = object({
   silentNodes: listOf(text),
   /** The nodes to which it sends smaller packets, because large ones vanish. */
   narrowPaths: optional(listOf(object({ hostname: text, mtu: number }))),
+  /** The machines that this manager is turning away. */
+  refusals: optional(listOf(object({ nodeId: text, address: text, reason: text }))),
+  /** The advertised address that it no longer has, and those that it has instead. */
+  lostAddress: optional(object({ address: text, present: listOf(text) })),
   /** Those of its store; a worker has none. */
   alarms: listOf(text),
   /** While its disk is filling: the largest user, if it has a notable part in that. */

@@ -1,4 +1,4 @@
-import { parseCidr } from '../../base/cidr.ts';
+import { parseCidr, parseIp } from '../../base/cidr.ts';
 import type { Cidr, Ip } from '../../base/cidr.ts';
 import { derived } from '../../base/derived.ts';
 import type {
@@ -25,6 +25,7 @@ export type CheckedPeer = {
   readonly hostname: string;
   readonly nodeNumber: number;
   readonly ip: Ip;
+  readonly otherIps: readonly Ip[];
   readonly publicKey: string | null;
   readonly isDirect: boolean;
   readonly subnets: readonly CheckedSubnet[];
@@ -94,6 +95,7 @@ function checkPeer(peer: OverlayPeer): CheckedPeer {
     hostname: peer.hostname,
     nodeNumber: peer.nodeNumber,
     ip: checkIp(peer.ip, what),
+    otherIps: (peer.otherIps ?? []).flatMap((one) => parseIp(one) ?? []),
     publicKey: peer.publicKey,
     isDirect: peer.isDirect === true,
     subnets: peer.subnets.map(({ networkId, subnet, isEncrypted }) => {

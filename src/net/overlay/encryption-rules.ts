@@ -33,8 +33,8 @@ export function buildWireguardPeers(
 
 /**
  * The difference between a WireGuard link and the desired peers. WireGuard follows a peer that changes its
- * address, or whose NAT changes its port. So a peer's endpoint is only set if the peer is new, if the cluster has
- * another address for it than before, or if it has been silent.
+ * address, or whose NAT changes its port. So a peer's endpoint is only set if the peer is new, or if the cluster has
+ * another address for it than before. endpoint-rules.ts looks for peers that are silent.
  * In: the peers that were set last; null after a restart. Out: null if nothing has to change.
  */
 export function planWireguard(options: {
@@ -43,9 +43,8 @@ export function planWireguard(options: {
   readonly before: readonly WireguardPeer[] | null;
   readonly port: number;
   readonly key: { readonly privateKey: string; readonly publicKey: string };
-  readonly epochS: number;
 }): WireguardChange | null {
-  const { now, peers, before, port, key, epochS } = options;
+  const { now, peers, before, port, key } = options;
   const there = new Map(now.peers.map((one) => [one.publicKey, one]));
   const wanted = new Set(peers.map((one) => one.publicKey));
   const setBefore = new Map(before?.map((one) => [one.publicKey, factsText(one.endpoint)]));
@@ -54,12 +53,10 @@ export function planWireguard(options: {
     if (known === undefined) return [peer];
     const endpoint = factsText(peer.endpoint);
     const isMoved = setBefore.has(peer.publicKey) && setBefore.get(peer.publicKey) !== endpoint;
-    const isSilent = epochS - known.lastHandshakeS > sessionS;
-    const hasEndpoint = !isMoved && (factsText(known.endpoint) === endpoint || !isSilent);
     const isSame =
       known.keepaliveS === peer.keepaliveS && addressesOf([peer]).isSubsetOf(addressesOf([known]));
-    if (hasEndpoint && isSame) return [];
-    return [hasEndpoint ? { ...peer, endpoint: null } : peer];
+    if (!isMoved && isSame) return [];
+    return [isMoved ? peer : { ...peer, endpoint: null }];
   });
   const remove = [...there.keys()].filter((one) => !wanted.has(one));
   const isConfigured = now.publicKey === key.publicKey && now.port === port;

@@ -45,6 +45,8 @@ export type Encryption = {
   readonly forgetOwnAddress: () => Promise<void>;
   /** The peers as WireGuard has them now, by their keys; none if it doesn't answer. */
   readonly peers: () => Promise<ReadonlyMap<string, WireguardState['peers'][number]>>;
+  /** Sends the packets for these peers elsewhere, until a packet of theirs comes from another address. */
+  readonly setEndpoints: (peers: readonly WireguardPeer[]) => Promise<void>;
   /** The next `set` compares everything, not only what it is given. */
   readonly recheck: () => void;
   readonly close: () => void;
@@ -95,14 +97,12 @@ export function createEncryption(
         keys: new Set([...(waiting?.keys ?? []), ...later]),
         sinceMs: options.clock.monotonicMs(),
       };
-    const epochS = options.clock.nowMs() / 1000;
     const change = planWireguard({
       now,
       peers: peers.map((one) => (waiting?.keys.has(one.publicKey) ? { ...one, keepaliveS: 0 } : one)),
       before,
       port: overlay.ports.encrypted,
       key: await keys.use(overlay.publicKey),
-      epochS,
     });
     if (change !== null) await link.change(change);
     const surplus = surplusAllowedIps(now, peers);
@@ -166,6 +166,14 @@ export function createEncryption(
         if (!isAppError(error)) throw error;
         return new Map();
       }
+    },
+    setEndpoints: async (peers) => {
+      const there = findLink(socket, linkName);
+      // A peer may have been removed since it was read, or its subnets may have gone to another one.
+      const set = peers
+        .filter(({ publicKey }) => before?.some((one) => one.publicKey === publicKey))
+        .map((one) => ({ ...one, allowedIps: [] }));
+      if (there !== null) await linkOf(there).change({ set, remove: [] });
     },
     recheck: () => (checked = null),
     close: () => socket.close(),

@@ -34,8 +34,12 @@ export function createNodePaths(
   let loaded: { readonly watch: PathWatch; readonly filter: ReachableState } | null = null;
   let peers: readonly CheckedPeer[] = [];
   const listeners: (() => void)[] = [];
-  const kernelMtuOf: NodePaths['mtuOf'] = ({ ip }, { ports }) =>
-    mtus.mtuOf({ ip, port: ports.encrypted });
+  const kernelMtuOf: NodePaths['mtuOf'] = (peer, { ports }) => {
+    const ip = loaded?.watch.ipOf(peer) ?? peer.ip;
+    // The routes leave room for the headers of the advertised address's family.
+    const moreBytes = Math.max(0, wireguardBytes[ip.family] - wireguardBytes[peer.ip.family]);
+    return mtus.mtuOf({ ip, port: ports.encrypted }) - moreBytes;
+  };
   const limitOf = (peer: CheckedPeer): number =>
     (loaded?.watch.pathOf(peer).limitBytes ?? Infinity) + wireguardBytes[peer.ip.family];
   const load = async (): Promise<typeof loaded> => ({

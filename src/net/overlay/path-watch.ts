@@ -1,10 +1,15 @@
+import { formatIp, type Ip } from '../../base/cidr.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { flag, integer, listOf, nullable, object, pair, parseJsonText } from '../../base/shape.ts';
 import { type EchoSocket, openEchoSocket } from '../../os/sockets/echo-socket.ts';
 import { readTextSync, replaceVolatileSync } from '../../os/sync-files.ts';
+import type { WireguardPeer } from '../../os/wireguard.ts';
 import type { CheckedOverlay, CheckedPeer } from './checked-overlay.ts';
+import { sessionS } from './encryption-rules.ts';
 import type { Encryption } from './encryption.ts';
+import { type EndpointSearch, searchEndpoint } from './endpoint-rules.ts';
+import { factsText } from './facts-text.ts';
 import {
   afterRound,
   isSilent,
@@ -20,9 +25,9 @@ export type PathWatchOptions = {
   readonly linkName: string;
   /** Keeps the results for the next daemon, which would otherwise use a broken path again. */
   readonly file: string;
-  readonly encryption: Pick<Encryption, 'peers'>;
+  readonly encryption: Pick<Encryption, 'peers' | 'setEndpoints'>;
   readonly fullBytesOf: (peer: CheckedPeer, overlay: CheckedOverlay) => number;
-  /** A path has broken or recovered, or has another limit. */
+  /** A path has broken or recovered, or has another limit or address. */
   readonly onChange: () => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -30,6 +35,8 @@ export type PathWatchOptions = {
 };
 
 const roundMs = 1000;
+/** How often WireGuard is asked for the addresses of peers that answer. */
+const roundsPerLook = 10;
 const savedShape = listOf(
   pair(integer, object({ answersProbes: flag, isBroken: flag, limitBytes: nullable(integer) })),
 );
@@ -40,6 +47,7 @@ export class PathWatch {
   /** By node number. */
   #paths: Map<number, Path>;
   #saved: string;
+  readonly #searches = new Map<number, EndpointSearch>();
   #overlay: CheckedOverlay | null = null;
   #socket: EchoSocket | null = null;
   #asked: readonly CheckedPeer[] = [];
@@ -64,6 +72,11 @@ export class PathWatch {
 
   readonly pathOf = ({ nodeNumber }: Pick<CheckedPeer, 'nodeNumber'>): Path =>
     this.#paths.get(nodeNumber) ?? newPath;
+
+  /** Which of a peer's addresses the tunnel uses. */
+  ipOf({ nodeNumber, ip, otherIps }: CheckedPeer): Ip {
+    return otherIps.find((one) => one.value === this.#searches.get(nodeNumber)?.home.ip.value) ?? ip;
+  }
 
   silentPeers(): CheckedPeer[] {
     return this.#peers().filter((one) => isSilent(this.pathOf(one)));
@@ -93,42 +106,80 @@ export class PathWatch {
 
   async #run({ isStalled }: { readonly isStalled: boolean }): Promise<void> {
     const { encryption, clock, fullBytesOf, linkName, openSocket = openEchoSocket } = this.#options;
-    const needsHandshakes = this.#asked.some((one) => this.pathOf(one).misses >= roundsToDecide - 1);
-    const tunnels = needsHandshakes ? await encryption.peers() : null;
+    const needsTunnels =
+      this.#round % roundsPerLook === 2 ||
+      this.#asked.some((one) => this.pathOf(one).misses >= roundsToDecide - 1);
+    const tunnels = needsTunnels ? await encryption.peers() : null;
     const overlay = this.#overlay;
     if (overlay === null) return;
     const socket = (this.#socket ??= openSocket(linkName));
     const replies = socket.replies();
-    const before = new Map(this.#paths);
+    const before = new Map(this.#asked.map((one) => [one, factsText(this.#resultOf(one))]));
+    const moved: WireguardPeer[] = [];
     for (const peer of this.#asked) {
       const answerBytes = replies.get(nodeIp(peer.nodeNumber, overlay.ports).value) ?? 0;
       // Whatever has held up this process may also have held up `wireguard-go`, or the whole machine.
       if (isStalled && answerBytes === 0) continue;
-      const handshakeS = tunnels?.get(peer.publicKey ?? '')?.lastHandshakeS ?? 0;
+      const tunnel = tunnels?.get(peer.publicKey ?? '');
+      const handshakeS = tunnel?.lastHandshakeS ?? 0;
       const handshakeAgeS = handshakeS === 0 ? Infinity : clock.nowMs() / 1000 - handshakeS;
       const round = { answerBytes, handshakeAgeS, fullBytes: fullBytesOf(peer, overlay) };
       this.#paths.set(peer.nodeNumber, afterRound(this.pathOf(peer), round));
+      if (tunnel !== undefined)
+        moved.push(
+          ...this.#search(peer, tunnel, {
+            port: overlay.ports.encrypted,
+            hasSession: handshakeAgeS <= sessionS,
+          }),
+        );
     }
+    this.#announce(before);
+    if (moved.length > 0) await encryption.setEndpoints(moved);
+    if (this.#overlay !== null) this.#ask(socket, this.#overlay);
+    this.#save();
+  }
+
+  /** Out: the peer for WireGuard, if it needs another endpoint. */
+  #search(
+    peer: CheckedPeer,
+    tunnel: WireguardPeer,
+    { port, hasSession }: { readonly port: number; readonly hasSession: boolean },
+  ): WireguardPeer[] {
+    const { endpoint } = tunnel;
+    if (endpoint === null) return [];
+    const search = searchEndpoint(this.#searches.get(peer.nodeNumber), {
+      path: this.pathOf(peer),
+      endpoint,
+      hasSession,
+      advertised: { ip: peer.ip, port },
+      others: peer.otherIps.map((ip) => ({ ip, port })),
+    });
+    this.#searches.set(peer.nodeNumber, search);
+    return factsText(search.current) === factsText(endpoint)
+      ? []
+      : [{ ...tunnel, endpoint: search.current }];
+  }
+
+  #ask(socket: EchoSocket, overlay: CheckedOverlay): void {
+    const { fullBytesOf } = this.#options;
     // A new peer waits for one round, or both nodes would begin a handshake at once (see `peersToGreetLater`).
-    const known = this.#peers().filter((one) => before.has(one.nodeNumber));
+    const known = this.#peers().filter((one) => this.#paths.has(one.nodeNumber));
     this.#paths = new Map(this.#peers().map((one) => [one.nodeNumber, this.pathOf(one)]));
     this.#asked = socket.attach() ? peersOfRound(known, (this.#round += 1), this.pathOf) : [];
     for (const peer of this.#asked)
       for (const sizeBytes of probeSizes(this.pathOf(peer), fullBytesOf(peer, overlay)))
         socket.send(nodeIp(peer.nodeNumber, overlay.ports), sizeBytes);
-    this.#announce(overlay, before);
-    this.#save();
   }
 
-  #announce({ peers }: CheckedOverlay, before: ReadonlyMap<number, Path>): void {
-    const changes = peers.flatMap((peer) => {
-      const [{ isBroken, limitBytes }, former] = [
-        this.pathOf(peer),
-        before.get(peer.nodeNumber) ?? newPath,
-      ];
-      const isSame = isBroken === former.isBroken && limitBytes === former.limitBytes;
-      return isSame ? [] : { node: peer.hostname, isBroken, limitBytes };
-    });
+  #resultOf(peer: CheckedPeer): Readonly<Record<string, unknown>> {
+    const { isBroken, limitBytes } = this.pathOf(peer);
+    return { node: peer.hostname, address: formatIp(this.ipOf(peer)), isBroken, limitBytes };
+  }
+
+  #announce(before: ReadonlyMap<CheckedPeer, string>): void {
+    const changes = [...before].flatMap(([peer, text]) =>
+      factsText(this.#resultOf(peer)) === text ? [] : [this.#resultOf(peer)],
+    );
     for (const change of changes) this.#options.log.info('net.path-changed', change);
     if (changes.length > 0) this.#options.onChange();
   }

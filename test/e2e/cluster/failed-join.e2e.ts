@@ -26,9 +26,14 @@ async function roles(): Promise<string[]> {
   return members.map((one: { role: string }) => one.role).sort();
 }
 
-async function joinWithClosedPort(): Promise<void> {
+function closePort(condition = ''): void {
   second.shell(`nft 'add table inet closed; add chain inet closed in { type filter hook input priority 0; };
-    add rule inet closed in iifname eth0 tcp dport 2377 drop'`);
+    add rule inet closed in iifname eth0 tcp dport 2377 ${condition} drop'`);
+}
+
+/** The leader's check before the join passes, but no handshake of TLS does. */
+async function joinWithClosedPort(): Promise<void> {
+  closePort('meta length gt 200');
   await beginJoin(first, second);
   await expect.poll(nodes, patiently).toContain('node2 Ready Unreachable');
 }
@@ -47,10 +52,14 @@ async function removeSecond(): Promise<void> {
   await first.ok(['node', 'rm', 'node2']);
 }
 
-test('a manager whose port is closed gets no vote, and the status names that port', async () => {
+test('a manager whose port is closed is refused; if it closes later, the status names that port', async () => {
   await second.ok(['secret', 'create', 'own', '-'], { input: 'text' });
   await fillLog(first);
   await first.ok(['swarm', 'init']);
+  closePort();
+  await expect(admit(first, second, 'manager')).rejects.toThrow('sudo ufw allow 2377');
+  expect(await nodes()).toBe('node1 Ready Leader\n');
+  openPort();
   await joinWithClosedPort();
   await first.ok(['env', 'set', 'shop', 'A=kept']);
   expect(await roles()).toEqual(['learner', 'voter']);

@@ -68,7 +68,6 @@ test('a container runs on the node with the fewest, even if only another one has
 }, 60_000);
 
 test('a machine with a copy of the files of another one is noticed and rejected', async () => {
-  // Until it is noticed, the node may have the host name of the copy.
   const id = (await first?.ok(['node', 'inspect', '-f', '{{.ID}}', 'node3']))?.trim() ?? '';
   const [from, to] = [third, copy].map((one) => join(one?.dir ?? '', 'root'));
   rmSync(to ?? '', { recursive: true, force: true });
@@ -82,5 +81,10 @@ test('a machine with a copy of the files of another one is noticed and rejected'
     (text) => text.includes('copy of its data directory'),
   );
   expect(message).toMatch(/State:\s+Ready/);
+  await eventually(
+    async () => (await first?.run(['status']))?.stdout ?? '',
+    (text) => text.includes(`refuse the machine at ${copy?.address} as node3`),
+    60_000,
+  );
   expect(await placeOf('device')).toBe('node3 Running');
 });

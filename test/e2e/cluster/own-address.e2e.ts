@@ -89,14 +89,16 @@ test('a manager and its worker are told their new addresses, and so is one of th
     (status) => status.match(/voter/g)?.length === 3,
   );
   move(worker, '198.18.0.122');
-  const setAddress = ['swarm', 'set-address', '--advertise-addr', 'eth0'];
-  expect((await worker.run(setAddress)).stderr).toContain('flotilla node demote node2');
-  await manager.ok(['node', 'demote', worker.name]);
   await eventually(
-    () => worker.run(setAddress),
-    ({ code }) => code === 0,
+    () => third.run(['status']),
+    ({ stdout }) => stdout.includes('set-address --advertise-addr 198.18.0.122'),
+    60_000,
   );
-  await manager.ok(['node', 'promote', worker.name]);
+  await worker.ok(['swarm', 'set-address', '--advertise-addr', 'eth0']);
+  await eventually(
+    () => third.ok(['store', 'members']),
+    (members) => members.includes('198.18.0.122'),
+  );
   await managersAre('Ready Reachable\n'.repeat(3));
   await isConnected();
 }, 180_000);

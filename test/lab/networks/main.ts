@@ -1,12 +1,22 @@
 import assert from 'node:assert/strict';
 import { openLab } from '../lab.ts';
+import { joinBehindNat, joinOverIpv6, moveManagers } from './addresses.ts';
 import { breakPaths } from './paths.ts';
+import { bootSnapshots, returnAfterMonths } from './refusals.ts';
 import { print } from './shop.ts';
+import { upgradeAndReboot } from './upgrade.ts';
 
-// `make lab-networks`: each story gets new machines. In: a registry on this host's loopback, and names of stories.
-const [mirror = '', only = ''] = process.argv.slice(2);
+// `make lab-networks`: each story gets new machines. In: a registry on this host's loopback, names of stories,
+// and libfaketime.
+const [mirror = '', only = '', clockLibrary = ''] = process.argv.slice(2);
 const stories = {
   paths: { nodes: 3, play: breakPaths },
+  nat: { nodes: 3, play: joinBehindNat },
+  ipv6: { nodes: 3, play: joinOverIpv6 },
+  moves: { nodes: 3, play: moveManagers },
+  snapshots: { nodes: 3, play: bootSnapshots },
+  expired: { nodes: 2, play: returnAfterMonths, clockLibrary },
+  upgrade: { nodes: 4, play: upgradeAndReboot },
 };
 
 for (const name of only === '' ? Object.keys(stories) : only.split(',')) {

@@ -17,6 +17,14 @@ export async function flotilla(on: Machine, line: string, expectedCode = 0): Pro
   return stdout + stderr;
 }
 
+export async function joinLine(
+  manager: Machine,
+  role: string,
+  address = manager.address,
+): Promise<string> {
+  return `swarm join --token ${(await manager.ok(['swarm', 'join-token', '-q', role])).trim()} ${address}`;
+}
+
 /** Repeats a command until it prints this. */
 export async function untilShown(on: Machine, line: string, pattern: RegExp): Promise<string> {
   const run = () => on.run(line.split(' ')).then(({ stdout, stderr }) => stdout + stderr);

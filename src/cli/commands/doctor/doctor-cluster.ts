@@ -1,8 +1,10 @@
 import { getStatus } from '../../../api/status.ts';
 import { storeStatus } from '../../../api/store.ts';
+import { swarmStatus } from '../../../api/swarm.ts';
 import { isAppError } from '../../../base/app-error.ts';
 import { causeText, type ClusterProblem } from '../../../model/problems/problem.ts';
 import type { Check } from '../../../os/doctor-disk.ts';
+import { realClock } from '../../../os/real-clock.ts';
 import type { ApiClient } from '../../context.ts';
 
 /** The names that these checks had in version 0.2. All others are named after the type of their subject. */
@@ -18,6 +20,21 @@ export async function clusterChecks(client: ApiClient): Promise<readonly Check[]
   } catch (error) {
     if (!isAppError(error)) throw error;
     return null;
+  }
+}
+
+/** For a node without a list of problems. A daemon that has just started gets a moment to connect. */
+export async function sessionChecks(client: ApiClient): Promise<readonly Check[]> {
+  for (let triesLeft = 20; ; triesLeft -= 1) {
+    const { noSession } = await client.call(swarmStatus, {}).catch((error: unknown) => {
+      if (!isAppError(error)) throw error;
+      return { noSession: null };
+    });
+    if (noSession == null) return [];
+    const found = `this node has no contact with the leader: ${noSession.why}`;
+    if (triesLeft === 0)
+      return [{ name: 'cluster', isOk: false, isRequired: true, found, fix: noSession.fix }];
+    await realClock.sleep(250);
   }
 }
 

@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { instanceOf } from '../../../../src/membership/identity.ts';
+import { admit } from '../../../lab/admit.ts';
 import type { Machine } from '../../../lab/machine.ts';
 import { nextCopy } from '../../../lab/standby-lab.ts';
 import { stopDaemon } from '../../releases/release.ts';
@@ -30,6 +31,31 @@ const lostLargePackets: Scene = {
     const chain = 'chain input { type filter hook input priority -10; udp length > 1380 drop; }';
     worker.shell(`echo 'table inet narrow { ${chain}; }' | nft -f -`);
     return async () => void worker.shell('nft delete table inet narrow');
+  },
+};
+
+const movedManager: Scene = {
+  kinds: ['address-lost'],
+  sideEffects: ['node-down', 'network-silent'],
+  cause: async ({ manager }) => {
+    const routes = manager.shell('ip route show default').trim();
+    const move = (address: string): string =>
+      manager.shell(
+        `ip -4 address flush dev eth0; ip address add ${address}/24 dev eth0; ip route add ${routes}`,
+      );
+    move('198.18.0.101');
+    return async () => move(manager.address);
+  },
+};
+
+const removedNode: Scene = {
+  kinds: ['node-refused'],
+  cause: async ({ manager, worker, ok }) => {
+    await ok(`node rm --force ${worker.name}`);
+    return async () => {
+      await worker.ok(['swarm', 'leave', '--force']);
+      await admit(manager, worker, 'worker');
+    };
   },
 };
 
@@ -257,6 +283,8 @@ const missedNight: Scene = {
 export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a closed port of the tunnels': [closedTunnel],
   'a path that loses large packets': [lostLargePackets],
+  'a manager with another address': [movedManager],
+  'a removed node that still runs': [removedNode],
   'a removed VPN container': [removedOwner],
   'kills for memory': [memoryKills],
   'a disk without inodes': [usedUpInodes],
