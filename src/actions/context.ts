@@ -30,6 +30,7 @@ import type { EventLog } from './events/event-log.ts';
 import type { Leader, Node, OnBehalf } from './node.ts';
 import type { Vitals } from './problems/vitals.ts';
 import type { GitRuns } from './git/run-log.ts';
+import type { WithheldTask } from '../model/problems/node-report.ts';
 
 /** The parts of this node, as the daemon has connected them. */
 export type NodeParts = {
@@ -70,6 +71,7 @@ export type NodeParts = {
   readonly sharedDirs?: readonly string[] | undefined;
   /** Updates the manager's list of subnets that this host can reach. */
   readonly refreshHost: () => Promise<void>;
+  readonly withheld: () => readonly WithheldTask[];
   /** Resolves when this node's network has applied a revision of the store. */
   readonly networkApplied: (revision: number) => Promise<void>;
 };

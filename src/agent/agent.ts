@@ -11,7 +11,7 @@ import type { HostNames } from '../os/node-facts.ts';
 import type { AgentEnd, AssignmentMessage, NodeFacts } from '../wire/session.ts';
 import { Arrivals } from './arrivals.ts';
 import { TaskDriver } from './drive-task.ts';
-import { Fence } from './fence.ts';
+import { Fence, needsLeader } from './fence.ts';
 import {
   type FollowedObjects,
   heldObjects,
@@ -33,12 +33,16 @@ import { Traffic } from './traffic.ts';
 import { createYieldQueue } from './yield-queue.ts';
 import { HostWatch } from './host-watch.ts';
 import { UnknownContainers } from './unknown-containers.ts';
+import type { WithheldTask } from '../model/problems/node-report.ts';
+import { LoneStart, type OwnStore } from './lone-start.ts';
 
 export type AgentOptions = {
   readonly engine: Engine;
   readonly net: Net;
   /** Missing: this node serves no routes. */
   readonly proxy?: Proxy;
+  /** Missing on a worker. */
+  readonly ownStore?: OwnStore | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly session: AgentEnd;
@@ -53,6 +57,8 @@ export type AgentOptions = {
 };
 
 const confirmRetryMs = 1_000;
+/** A leader that turns the node away after its hello greets it again within this time. */
+const greetingMsMax = 10_000;
 const arrivalMsMax = 5_000;
 
 /**
@@ -86,6 +92,9 @@ export class Agent {
   /** The authority of the current assignment; null before the first one. */
   #authority: Authority | null;
   #unsubscribe: () => void = () => undefined;
+  #loneStart: LoneStart | null = null;
+  /** When a leader has last opened a session, by the monotonic clock. */
+  #greetedMs = -Infinity;
   #isShuttingDown = false;
   #isConfirming = false;
   #isClosed = false;
@@ -171,6 +180,7 @@ export class Agent {
       if (event.kind === 'exited' || event.kind === 'health') agent.#resources.networkChanged();
     });
     await agent.#adopt(memory.savedAssignment);
+    if (options.session.wasRefused !== undefined) agent.#awaitLeader(options.session.wasRefused);
     options.session.onMessage((message) => {
       if (message.kind === 'update' || message.kind === 'assignment') agent.#receive(message);
       else if (message.kind === 'applied-everywhere') agent.#otherNodes.applied(message.revision);
@@ -178,6 +188,7 @@ export class Agent {
     });
     options.session.onOpen(({ needsHeld }) => {
       const facts = { ...options.facts, hostSubnets: agent.#host.subnets };
+      agent.#greetedMs = options.clock.monotonicMs();
       const held = agent.#held();
       const past = needsHeld ? { held } : { held: null, follows: held?.authority };
       options.session.send({
@@ -213,11 +224,22 @@ export class Agent {
     return this.#hasHeard;
   }
 
+  /** The tasks that should run, but wait for a leader. */
+  get withheld(): readonly WithheldTask[] {
+    const fenced = this.#followed?.tasks.filter(
+      (one) => one.task.desired === 'running' && this.#fence.apply(one).task.desired !== 'running',
+    );
+    return (
+      fenced?.map(({ task }) => ({ taskId: task.id, reason: 'data' })) ?? this.#loneStart?.withheld ?? []
+    );
+  }
+
   /** Stops driving tasks; containers and the network stay as they are. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#unsubscribe();
     this.#host.close();
+    this.#loneStart?.end();
     this.#fence.close();
     this.#traffic.close();
     for (const driver of this.#drivers.values()) driver.close();
@@ -307,6 +329,19 @@ export class Agent {
     if (followed !== null && followed.tasks.length > 0) await applied;
   }
 
+  #awaitLeader(wasRefused: () => boolean): void {
+    const { engine, clock } = this.#options;
+    this.#loneStart = new LoneStart({
+      ...this.#options,
+      containers: engine.containers,
+      memory: this.#memory,
+      ingress: this.ingress,
+      isOverruled: () => wasRefused() || clock.monotonicMs() - this.#greetedMs < greetingMsMax,
+      serve: (objects) => this.#serve(objects),
+      drive: (assigned) => this.#drive(assigned),
+    });
+  }
+
   #knownContainers(): ReadonlySet<string> {
     return new Set(
       [...this.#objects.tasks, ...[...this.#drivers.values()].map((driver) => driver.assigned)].map(
@@ -357,6 +392,7 @@ export class Agent {
     }
     const { authority } = assignment;
     this.#hasHeard = true;
+    this.#loneStart?.end();
     this.#fence.heard();
     this.ingress.takeCertificates(assignment.certificates, isFirst);
     this.#received = { authority, ...objects, sections: this.#inbox.sections };
@@ -387,13 +423,33 @@ export class Agent {
     return this.#options.engine.containers.get(task.containerId) !== null;
   }
 
+  #serve(objects: NodeObjects): void {
+    this.#objects = objects;
+    this.#resources.follow(objects);
+    this.ingress.follow(objects.routed ?? []);
+  }
+
+  /** Whether a container with data may no longer be started without a leader. */
+  #endsWriter({ tasks, nodes = [] }: NodeObjects): boolean {
+    if (nodes.length < 2) return false;
+    const { containers } = this.#options.engine;
+    const ids = new Set(tasks.flatMap(({ task }) => (needsLeader(task) ? task.id : [])));
+    return ((this.#followed ?? this.#memory.formerObjects)?.tasks ?? []).some(
+      ({ task }) =>
+        ids.has(task.id) &&
+        !needsLeader(task) &&
+        containers.get(task.containerId) !== null &&
+        containers.mounts(task.containerId).some((one) => one.kind === 'volume' || one.kind === 'bind'),
+    );
+  }
+
   #follow(followed: FollowedObjects): void {
+    // NOTE: the leader may move the data as soon as it hears of the stop, so a power cut must not undo that.
+    if (this.#endsWriter(followed)) void this.#reporter.holdUntil(this.#memory.sync());
     this.#followed = followed;
     this.#arrivals.reached(followed.authority.revision);
-    this.#objects = followed;
     this.#authority = followed.authority;
-    this.#resources.follow(followed);
-    this.ingress.follow(followed.routed ?? []);
+    this.#serve(followed);
     this.#memory.saveAssignment(followed);
     this.#fence.watch(followed.tasks);
     this.#driveAll();

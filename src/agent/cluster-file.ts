@@ -23,13 +23,20 @@ export class ClusterFile {
   readonly #path: string;
   readonly #clock: Clock;
   readonly #log: Log;
+  readonly #restMsMin: number;
   #latest: ClusterObjects = {};
   #written: ClusterObjects | null = null;
   #writing: Promise<void> | null = null;
   #endRest = (): void => undefined;
   #isEnding = false;
 
-  constructor(options: { readonly path: string; readonly clock: Clock; readonly log: Log }) {
+  constructor(options: {
+    readonly path: string;
+    readonly clock: Clock;
+    readonly log: Log;
+    readonly restMsMin?: number;
+  }) {
+    this.#restMsMin = options.restMsMin ?? 0;
     this.#path = options.path;
     this.#clock = options.clock;
     this.#log = options.log;
@@ -74,7 +81,7 @@ export class ClusterFile {
       this.#log.error('agent.memory-not-saved', { error: String(error) });
     }
     this.#written = objects;
-    await this.#rest((this.#clock.monotonicMs() - beganMs) * restShare);
+    await this.#rest(Math.max(this.#restMsMin, (this.#clock.monotonicMs() - beganMs) * restShare));
   }
 
   /** As JSON, in parts. */

@@ -17,6 +17,16 @@ type FenceParts = {
 
 const checkMs = 500;
 
+/** Whether only a leader may start it after a boot. Its data may have been moved, promoted or restored meanwhile. */
+export function needsLeader({
+  desired,
+  isSoleWriter,
+  awaitsLeader,
+  hasBackup,
+}: AssignedTask['task']): boolean {
+  return desired !== 'running' || isSoleWriter === true || awaitsLeader === true || hasBackup === true;
+}
+
 /**
  * Stops the sole writers of shared storage on a node that has lost contact with the leader, because that is going to
  * start them elsewhere. It also starts the containers that were stopped for a backup or a restore, because that

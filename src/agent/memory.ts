@@ -23,7 +23,13 @@ import {
   savedSectionShape,
   taskDesiredShape,
 } from '../model/assignment-shape.ts';
-import { ensureDir, readTextIfThere, writeFileWhole } from '../os/files.ts';
+import {
+  ensureDir,
+  readTextIfThere,
+  removeFile,
+  writeFileDurable,
+  writeFileWhole,
+} from '../os/files.ts';
 import { replaceVolatileSync } from '../os/sync-files.ts';
 import { ClusterFile, type ClusterObjects } from './cluster-file.ts';
 import { ConfigFiles, withoutContent } from './config-files.ts';
@@ -50,6 +56,8 @@ type AgentMemoryOptions = {
   secrets: SecretFile;
   configs: ConfigFiles;
   cluster: ClusterFile;
+  clusterCopy: ClusterFile;
+  objectsBeforeBoot: NodeObjects | null;
   tasks: Map<string, TaskMemory>;
   removals: readonly string[];
   assignment: FollowedObjects | null;
@@ -66,9 +74,9 @@ type AgentMemoryOptions = {
  *
  * The assignment that the agent acts on is only valid until the next reboot, so it is stored in the run
  * directory. Two parts have their own files: the content of its secrets, which is only kept in memory
- * (secret-file.ts), and what it says about other nodes (cluster-file.ts). A second copy without these parts
- * survives a reboot. The agent does not act on it, but a manager that has lost its store learns from it what
- * the node has. Large configs are beside it (config-files.ts).
+ * (secret-file.ts), and what it says about other nodes (cluster-file.ts). A second copy without secrets
+ * survives a reboot, for a node that finds no leader (lone-start.ts), and for a manager that has lost its
+ * store. Large configs are beside it (config-files.ts).
  * It also records requested removals, because a power cut may bring a removed container back.
  */
 export class AgentMemory {
@@ -78,6 +86,9 @@ export class AgentMemory {
   readonly #secrets: SecretFile;
   readonly #configs: ConfigFiles;
   readonly #cluster: ClusterFile;
+  readonly #clusterCopy: ClusterFile;
+  /** null on a laptop, and if a manager has sent an assignment since the boot. */
+  readonly objectsBeforeBoot: NodeObjects | null;
   readonly #tasks: Map<string, TaskMemory>;
   readonly savedAssignment: FollowedObjects | null;
   readonly formerObjects: FormerObjects | null;
@@ -89,6 +100,7 @@ export class AgentMemory {
   #latestAssignment: FollowedObjects | null = null;
   #writtenAssignment: FollowedObjects | null;
   #isCopyStale = false;
+  #syncWaiters: (() => void)[] = [];
   #isTasksDirty = false;
   #writing: Promise<void> | null = null;
 
@@ -99,6 +111,8 @@ export class AgentMemory {
     this.#secrets = fields.secrets;
     this.#configs = fields.configs;
     this.#cluster = fields.cluster;
+    this.#clusterCopy = fields.clusterCopy;
+    this.objectsBeforeBoot = fields.objectsBeforeBoot;
     this.#tasks = fields.tasks;
     this.#bootId = fields.bootId;
     this.#removals = new Set(fields.removals);
@@ -122,6 +136,9 @@ export class AgentMemory {
     const complete = followed === null ? null : { ...followed, ...others };
     const assignment = withSecrets(withAuthority(complete), await secrets.load(), options.log);
     const former = await read(formerShape, `${options.dir}/objects.json`);
+    const copyPath = `${options.dir}/cluster.json`;
+    const isFromBefore = assignment === null && former !== null && former.bootId !== options.bootId;
+    const othersBefore = isFromBefore ? await read(clusterShape, copyPath) : null;
     const saved = await read(tasksShape, `${options.dir}/tasks.json`);
     const isNewBoot = saved !== null && saved.bootId !== options.bootId;
     const tasks = new Map(Object.entries(saved?.tasks ?? {}));
@@ -134,6 +151,8 @@ export class AgentMemory {
       secrets,
       configs,
       cluster: new ClusterFile({ path: clusterPath, clock: options.clock, log: options.log }),
+      clusterCopy: new ClusterFile({ ...options, path: copyPath, restMsMin: copyRestMs }),
+      objectsBeforeBoot: former && othersBefore && { ...former, ...othersBefore },
       tasks,
       removals: saved?.removals ?? [],
       assignment,
@@ -200,6 +219,13 @@ export class AgentMemory {
   async flush(): Promise<void> {
     while (this.#writing !== null) await this.#writing;
     await this.#cluster.flush();
+    await this.#clusterCopy.flush();
+  }
+
+  /** Resolves when no power cut can bring back an assignment before the latest one. */
+  sync(): Promise<void> {
+    this.#schedule();
+    return new Promise((resolve) => this.#syncWaiters.push(resolve));
   }
 
   /** Secrets first: without them, the assignment would be useless. */
@@ -228,7 +254,13 @@ export class AgentMemory {
   #schedule(): void {
     this.#writing ??= this.#write().finally(() => {
       this.#writing = null;
-      if (this.#isTasksDirty || this.#pendingAssignment !== null || this.#isCopyStale) this.#schedule();
+      if (
+        this.#isTasksDirty ||
+        this.#pendingAssignment !== null ||
+        this.#isCopyStale ||
+        this.#syncWaiters.length > 0
+      )
+        this.#schedule();
     });
   }
 
@@ -241,7 +273,8 @@ export class AgentMemory {
     const isTasksDirty = this.#isTasksDirty;
     this.#isTasksDirty = false;
     // The copy is written once no newer one follows: the changes of one command come in quick succession.
-    const isCopyDue = this.#isCopyStale && assignment === null;
+    const waiters = this.#syncWaiters.splice(0);
+    const isCopyDue = waiters.length > 0 || (this.#isCopyStale && assignment === null);
     this.#isCopyStale = !isCopyDue && (this.#isCopyStale || assignment !== null);
     try {
       if (assignment !== null) await this.#writeAssignment(assignment);
@@ -257,18 +290,31 @@ export class AgentMemory {
       const latest = this.#latestAssignment;
       if (isCopyDue && latest !== null) {
         await this.#configs.save(latest.tasks);
-        await writeFileWhole(
+        await (waiters.length > 0 ? writeFileDurable : writeFileWhole)(
           `${this.#dir}/objects.json`,
           JSON.stringify({ ...ownObjects(latest), bootId: this.#bootId }),
         );
         await this.#configs.removeUnused(latest.tasks);
+        if ((latest.nodes?.length ?? 0) > 0) this.#clusterCopy.save(withoutPasswords(latest));
       }
     } catch (error) {
       // A full disk must not prevent containers from being started and stopped; the files on disk are
       // then outdated.
       this.#log.error('agent.memory-not-saved', { error: String(error) });
+      if (waiters.length > 0) await removeFile(`${this.#dir}/objects.json`).catch(() => undefined);
     }
+    for (const resolve of waiters) resolve();
   }
+}
+
+/** Spares the disk while other nodes keep changing. */
+const copyRestMs = 1_000;
+
+function withoutPasswords({ sections: _, routed = [], ...objects }: FollowedObjects): ClusterObjects {
+  return {
+    ...objects,
+    routed: routed.map((one) => (one.logins === undefined ? one : { ...one, logins: {} })),
+  };
 }
 
 const removalsMax = 1_000;

@@ -18,6 +18,7 @@ export class Reporter {
   #news: NodeNews = {};
   #isScheduled = false;
   #isOpen = false;
+  #holdCount = 0;
 
   constructor(options: {
     readonly session: Pick<AgentEnd, 'send'>;
@@ -64,6 +65,14 @@ export class Reporter {
     else this.#last.delete(taskId);
   }
 
+  /** Nothing is sent until then. */
+  async holdUntil(done: Promise<void>): Promise<void> {
+    this.#holdCount += 1;
+    await done;
+    this.#holdCount -= 1;
+    this.#schedule();
+  }
+
   #schedule(): void {
     if (this.#isScheduled || !this.#isOpen) return;
     this.#isScheduled = true;
@@ -72,6 +81,7 @@ export class Reporter {
 
   #flush(): void {
     this.#isScheduled = false;
+    if (this.#holdCount > 0) return;
     const tasks = [...this.#changed].sort().flatMap((taskId) => {
       const status = this.#last.get(taskId);
       return status === undefined ? [] : [{ taskId, status }];

@@ -141,6 +141,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     random,
     log,
     session,
+    ownStore: manager?.queries,
     facts,
     defer: (callback) => void setImmediate(callback),
     hostNames: readHostNames,

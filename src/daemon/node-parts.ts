@@ -76,6 +76,7 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     proxies: config.registries.proxies,
     lateRemovals: wiring.manager === null ? null : new LateRemovals(clock, queries, engine.containers),
     assigned,
+    withheld: () => started?.withheld ?? [],
     isSocketOfDocker: (source) => isSocketOfDocker(config, source),
     sharedDirs: config.sharedDirs,
     refreshHost: hostRefresher({ agent, queries, clock, nodeId }),

@@ -23,6 +23,7 @@ import { createDryRun, type DryRun } from './dry-run.ts';
 import { createSchedules, type Schedules } from './schedules/schedules.ts';
 import type { ClusterStore } from './store/store.ts';
 import { respreadDuty } from './respread.ts';
+import { backupMarksDuty } from './backup-marks.ts';
 
 export type Manager = {
   readonly control: Control;
@@ -70,6 +71,7 @@ export function createManager(options: ManagerOptions): Manager {
   const stopDuties = runDuties(options, [
     canaryDuty({ store, planner, clock, log, samples: dispatch.samples }),
     respreadDuty(planner, clock),
+    backupMarksDuty(planner),
   ]);
   let ownTerm: number | null = null;
   /** The commands that held data have ended with the leader that ran them, or are from a backup. */

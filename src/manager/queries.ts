@@ -75,6 +75,7 @@ import { runningMigrations } from '../cluster/decide/releases/release-outcome.ts
 import type { RevisionObject } from '../model/objects.ts';
 import { isVacated } from '../model/node-availability.ts';
 import { type Remaining, remainingOn } from '../cluster/decide/departures/remaining.ts';
+import { ingressCertificates } from '../cluster/view/ingress-certificates.ts';
 
 /**
  * Queries on the local state. The daemon may not import the functions of the room `cluster`, so it calls them
@@ -175,6 +176,7 @@ export type Queries = {
   readonly moveState: (serviceId: string, move: Parameters<typeof moveStateOf>[2]) => MoveState;
   /** The services with routes, as the proxies are told. */
   readonly routed: () => readonly RoutedService[];
+  readonly certificates: () => ReturnType<typeof ingressCertificates>;
   readonly hasProxy: (nodeId: string) => boolean;
   /** The listener gets what has changed. */
   readonly onCommit: (listener: (changes: readonly StoreEvent[]) => void) => () => void;
@@ -274,6 +276,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     remainingOn: (nodeId) => remainingOn(store.view(), nodeId),
     moveState: (serviceId, move) => moveStateOf(store.view(), serviceId, move),
     routed: () => allRouted(store.view()),
+    certificates: () => ingressCertificates(store.view()),
     hasProxy: (nodeId) => hasProxy(store.view(), nodeId),
     keptImages: () => neededImages(store.view()),
     onCommit: (listener) => store.onCommit(({ events }) => listener(events)),

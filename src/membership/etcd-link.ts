@@ -101,7 +101,7 @@ export class EtcdLink {
       new AppError({
         code: 'MANAGER_STORE_UNAVAILABLE',
         message: `this manager can't use its store: ${cause.message}`,
-        hint: `${cause.hint ?? 'see docs/etcd.md'}; containers keep running meanwhile`,
+        hint: `${cause.hint ?? 'see docs/etcd.md'}; most containers keep running meanwhile`,
         cause,
       })
     );

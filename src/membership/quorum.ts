@@ -102,8 +102,8 @@ export class Quorum {
         `reached: ${names.join(', ')}` +
         (isAccepted ? '. This change may still be made when they are back' : ''),
       hint:
-        'start them, or repair the network; containers keep running meanwhile. If they are lost for good: ' +
-        'flotilla store recover --help',
+        'start them, or repair the network; `flotilla status` lists the containers that wait for them. ' +
+        'If they are lost for good: flotilla store recover --help',
     });
   }
 }

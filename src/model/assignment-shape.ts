@@ -266,6 +266,7 @@ const task: Shape<TaskObject> = struct<TaskObject>({
   lastFailure: optional(struct({ exitCode: nullable(integer), oomKilled: flag })),
   misplacedBecause: optional(text),
   rebalanceUntilMs: optional(number),
+  hasBackup: optional(flag),
   isReinstatable: optional(flag),
   reinstatedMs: optional(number),
   displacedFrom: optional(text),

@@ -244,6 +244,8 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly isSoleWriter?: boolean;
   /** A standby copy may have taken over: after a reboot, its node only starts it when it has heard the leader. */
   readonly awaitsLeader?: boolean;
+  /** Its data could be restored on another node, so its own node doesn't start it without a leader. */
+  readonly hasBackup?: boolean;
   /** It is only stopped for a backup or a restore: its node starts it when it loses contact with the leader. */
   readonly resumesAlone?: boolean;
   /** It runs the steps of `pre_start` that run once for all containers of its version. */

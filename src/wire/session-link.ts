@@ -7,6 +7,7 @@ import type { SwitchedConnection } from './http-client.ts';
 import { type MessageChannel, openChannel } from './message-channel.ts';
 import type { AgentEnd, AgentMessage, Greeting, ManagerMessage } from './session.ts';
 import { type KnownManagers, linkMessageShape } from './session-shape.ts';
+import { isAppError } from '../base/app-error.ts';
 
 /** The manager waits longer than the agent, because only the agent can reconnect. */
 export const silentBeatsMax = { manager: 10, agent: 3 } as const;
@@ -42,6 +43,7 @@ export class AgentLink implements AgentEnd {
   #opened = (_greeting: Greeting): void => undefined;
   /** The leader speaks first, with the list of managers. */
   #isGreeted = false;
+  #wasRefused = false;
   #backoffMs = backoffMs.first;
   #cancelRetry: (() => void) | null = null;
 
@@ -71,6 +73,8 @@ export class AgentLink implements AgentEnd {
   readonly onClose = (listener: () => void): void => void this.#closers.push(listener);
 
   readonly silentMs = (): number => this.#channel?.silentMs() ?? Infinity;
+
+  readonly wasRefused = (): boolean => this.#wasRefused;
 
   readonly close = (): void => {
     if (this.#closing.signal.aborted) return;
@@ -111,6 +115,7 @@ export class AgentLink implements AgentEnd {
       });
       log.info('session.open', { isWebSocket: connection.framing !== undefined });
     } catch (error) {
+      this.#wasRefused ||= isAppError(error, 'DAEMON_NOT_ADMITTED');
       log.warn('session.not-opened', { error: String(error) });
       this.#options.onProblem?.(error instanceof Error ? error.message : String(error));
       this.#retry(clock.monotonicMs() - beganMs);

@@ -103,6 +103,8 @@ export type AgentEnd = SessionEnd<AgentMessage, ManagerMessage> & {
    * reconnect. The agent then introduces itself.
    */
   readonly onOpen: (listener: (greeting: Greeting) => void) => void;
+  /** Whether a manager has turned this node away. Missing if both ends are in one process. */
+  readonly wasRefused?: () => boolean;
 };
 export type ManagerEnd = SessionEnd<ManagerMessage, AgentMessage> & {
   /** The authenticated node of the other side; null if both are in one process. */

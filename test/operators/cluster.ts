@@ -41,7 +41,13 @@ export class Cluster {
       return 0;
     return (
       this.world.nowMs -
-      Math.max(machine.process.sinceMs, leader.machine.process.sinceMs, store.ledSinceMs)
+      Math.max(
+        machine.process.sinceMs,
+        leader.machine.process.sinceMs,
+        store.ledSinceMs,
+        machine.onlineMs,
+        leader.machine.onlineMs,
+      )
     );
   }
 
@@ -83,7 +89,7 @@ export class Cluster {
 
   /** Starts the daemon of a machine that has none. */
   start(machine: Machine): void {
-    const process = new Process(this.world);
+    const process = new Process(this.world, machine.outage);
     machine.process = process;
     if (this.store.leader === machine) this.store.lead(this.store.members.size === 1 ? machine : null);
     void startDaemon(this, machine).then((daemon) => this.daemons.set(process, daemon));

@@ -83,6 +83,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     log,
     facts,
     session,
+    ownStore: manager?.queries,
     defer: (callback) => void clock.after(0, callback),
     hostNames: () => ({
       hostResolvConf: 'nameserver 192.0.2.53\n',
@@ -128,6 +129,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     links: cluster.isSwarm ? linksOf(cluster, machine) : null,
     vitals: createVitals(clock, async () => idleUsage),
     lateRemovals: manager && new LateRemovals(clock, queries, engine.containers),
+    withheld: () => agent.withheld,
     assigned: () => agent.objects,
     audit: only({ isOn: () => false, note: () => undefined }),
     refreshHost: async () => undefined,
@@ -186,7 +188,7 @@ function leaderSession(cluster: Cluster, machine: Machine, store: ClusterStore |
     dial: async () => {
       await process.clock.sleep(5);
       const { leader } = cluster;
-      if (leader === null) throw new Error('no leader responds');
+      if (leader === null || !machine.canConnect(leader.machine)) throw new Error('no leader responds');
       const { manager, log } = leader.daemon;
       const [near, far] = process.connect(leader.machine.process);
       const peer =
@@ -232,7 +234,9 @@ function linksOf(cluster: Cluster, machine: Machine): Links {
 function nodeTransport(cluster: Cluster, from: Machine, nodeId: string): HttpTransport {
   return async (request) => {
     await from.process.clock.sleep(2);
-    const machine = [...cluster.machines].find((one) => one.nodeId === nodeId && one.isRunning);
+    const machine = [...cluster.machines].find(
+      (one) => one.nodeId === nodeId && one.isRunning && from.canConnect(one),
+    );
     const daemon = machine && cluster.daemons.get(machine.process);
     if (machine === undefined || daemon === undefined)
       throw new AppError({

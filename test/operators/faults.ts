@@ -64,3 +64,41 @@ export function restartDaemon(operator: Operator): Promise<void> {
     operator.cluster.restart(machine);
   });
 }
+
+/** The machine's packets are lost for this long: all of them, or those in one direction. */
+export function cutOff({ world, random }: Operator, { name, outage }: Machine, ms: number): void {
+  const verb = pick(random, ['sends', 'receives', 'sends and receives'] as const);
+  world.note(`${name} ${verb} nothing for ${ms} ms`);
+  world.count(verb === 'sends and receives' ? 'partitions' : 'one-way partitions');
+  if (verb !== 'sends') outage.inUntilMs = Math.max(outage.inUntilMs, world.nowMs + ms);
+  if (verb !== 'receives') outage.outUntilMs = Math.max(outage.outUntilMs, world.nowMs + ms);
+}
+
+export function blip(operator: Operator): Promise<void> {
+  const ms = pick(operator.random, [2_000, 3_600, 4_000, 5_000, 15_000]);
+  return strike(operator, (machine) => cutOff(operator, machine, ms));
+}
+
+/** Turns a machine on, which then finds no leader for longer than it waits for one. */
+export async function bootCutOff(operator: Operator, machine: Machine): Promise<void> {
+  const { world, cluster } = operator;
+  cutOff(operator, machine, 36_000);
+  world.note(`${machine.name} is turned on`);
+  cluster.start(machine);
+  await world.pass(35_000);
+  world.count('boots without a leader');
+  if (machine.runningContainers.length > 0) world.count('boots without a leader that run containers');
+}
+
+/** One machine boots alone. Either the others are off, or they go on without it. */
+export async function bootAlone(operator: Operator): Promise<void> {
+  const { world, cluster, random } = operator;
+  const machine = pick(random, [...cluster.machines]);
+  const others = random.float() < 0.5 ? [...cluster.machines].filter((one) => one !== machine) : [];
+  for (const one of [machine, ...others]) {
+    world.note(`${one.name} loses its power`);
+    one.cutPower();
+  }
+  await bootCutOff(operator, machine);
+  for (const one of others) turnOn(operator, one, 0);
+}

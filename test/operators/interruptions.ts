@@ -4,7 +4,7 @@ import { restoreRecords } from '../../src/model/backups/records.ts';
 import type { Service } from './application.ts';
 import type { Outcome } from './command.ts';
 import { repository } from './fake-restic.ts';
-import { reboot, restartDaemon, stall, untilBack } from './faults.ts';
+import { blip, reboot, restartDaemon, stall, untilBack } from './faults.ts';
 import type { Container } from './machine.ts';
 import { flotilla, lacksWorker, type Operator } from './operator.ts';
 import { readyMs } from './oracle.ts';
@@ -21,6 +21,7 @@ const faults = [
   reboot,
   restartDaemon,
   stall,
+  blip,
 ] as const;
 
 /**
@@ -34,7 +35,7 @@ export async function interrupted(
   {
     onLine,
     afterwards,
-  }: { readonly onLine?: (line: string) => void; readonly afterwards?: () => void } = {},
+  }: { readonly onLine?: (line: string) => void; readonly afterwards?: () => unknown } = {},
 ): Promise<Outcome> {
   const { world, cluster, random } = operator;
   const fault = pick(random, faults);
@@ -51,7 +52,7 @@ export async function interrupted(
   });
   world.scheduler.cancel(failure);
   repository.isFailing = false;
-  afterwards?.();
+  await afterwards?.();
   await untilBack(operator, readyMs + 2_000);
   // What a node had begun may go on after its command has ended.
   await world.pass(3_000);

@@ -8,12 +8,13 @@ import { contentOf, includesAll } from './volume-backups.ts';
 
 /**
  * After `node rm --force`, restores each volume for which services wait, or gives it up. Until then, no container
- * starts on it, however the restore ends.
+ * starts on it, however the restore ends. Out: whether one was restored.
  */
-export async function settleLostVolumes(operator: Operator): Promise<void> {
+export async function settleLostVolumes(operator: Operator): Promise<boolean> {
   const { world, cluster, app, random } = operator;
   const lost = (): string[] =>
     allOf(cluster.store.log.view(), 'volume').flatMap((one) => (awaitsRestore(one) ? one.name : []));
+  let isRestored = false;
   for (const name of lost()) {
     const service = app.servers.find((one) => name === `app_${one.name}${one.path}`);
     const last = repository.snapshots.findLast(
@@ -29,6 +30,7 @@ export async function settleLostVolumes(operator: Operator): Promise<void> {
             'restore',
             `services no longer wait for ${name}, which lacks files of snapshot ${last.id}`,
           );
+        isRestored = true;
         continue;
       }
     }
@@ -40,4 +42,5 @@ export async function settleLostVolumes(operator: Operator): Promise<void> {
         );
     await flotilla(operator, `volume rm ${name}`);
   }
+  return isRestored;
 }

@@ -5,7 +5,7 @@ import { createFakeNet, type FakeNet } from '../fakes/fake-net.ts';
 import { machinesByName, torn } from './directories.ts';
 import { fakeExec } from './fake-exec.ts';
 import { type Entry, removeTree } from './memory-files.ts';
-import { epochMs, Process } from './process.ts';
+import { epochMs, type Outage, Process } from './process.ts';
 import type { Registry } from './registry.ts';
 import { fakeTransfers } from './transfers.ts';
 import { pick, type World } from './world.ts';
@@ -48,6 +48,7 @@ export class Machine {
   readonly copies: Map<string, Set<Entry>> = new Map();
   /** The daemon's process. */
   process: Process;
+  readonly outage: Outage = { inUntilMs: 0, outUntilMs: 0 };
   bootCount = 1;
   /** When its containers have last lost their power. */
   cutMs: number = -Infinity;
@@ -81,6 +82,19 @@ export class Machine {
 
   get isRunning(): boolean {
     return this.process.state === 'running';
+  }
+
+  /** When its network works again in both directions, or has last begun to. */
+  get onlineMs(): number {
+    return Math.max(this.outage.inUntilMs, this.outage.outUntilMs);
+  }
+
+  get isOnline(): boolean {
+    return this.onlineMs <= this.#world.nowMs;
+  }
+
+  canConnect(other: Machine): boolean {
+    return other === this || (this.isOnline && other.isOnline);
   }
 
   get runningContainers(): readonly Container[] {

@@ -25,7 +25,15 @@ export async function writeFileWhole(path: string, content: string | readonly st
   replaceFileSync(path, content);
 }
 
-export { replaceFileSync as replaceVolatileSync, writeFileWhole as writeFileDurable };
+export { replaceFileSync as replaceVolatileSync };
+
+/** What a power cut could not take back, by path. */
+export const syncedFiles: Map<string, string> = new Map();
+
+export async function writeFileDurable(path: string, content: string): Promise<void> {
+  replaceFileSync(path, content);
+  syncedFiles.set(path, content);
+}
 
 export async function readTextIfThere(path: string): Promise<string | null> {
   return files.get(path) ?? null;

@@ -28,6 +28,8 @@ export type Knowledge = {
 export class Oracle implements Witness {
   readonly #world: World;
   readonly #writes = new Map<string, Write>();
+  /** By the name and the epoch of a volume: the containers that have started on it. */
+  readonly #writers = new Map<string, readonly Container[]>();
   readonly #finishes = new Map<string, Finish>();
   readonly #images = new Map<string, Container>();
   /** What the operator has given up. Containers on nodes that don't know yet may still write there. */
@@ -51,6 +53,7 @@ export class Oracle implements Witness {
         into,
         entry: { name: `${container.id}-${nowMs}`, modifiedMs: epochMs + nowMs },
       };
+      if (into.kind === 'volume') this.#checkWriters(container, into.source);
       if (this.#isGivenUp(write)) continue;
       const key = `${container.service} ${container.slot} ${into.target} ${into.source}`;
       const last = this.#writes.get(key);
@@ -171,6 +174,21 @@ export class Oracle implements Witness {
         `${name} should run ${replicas} × version ${version}, but runs: ${found || 'nothing'}`,
       );
     }
+  }
+
+  #checkWriters(container: Container, volume: string): void {
+    const key = `${volume} ${container.epoch}`;
+    const running = (this.#writers.get(key) ?? []).filter(({ id, machine }) =>
+      machine.runningContainers.some((one) => one.id === id),
+    );
+    this.#writers.set(key, [...running, container]);
+    this.#world.count('checks of writers');
+    const other = running.find((one) => one.machine !== container.machine);
+    if (other !== undefined)
+      this.#world.fail(
+        'two writers',
+        `${container.machine.name} starts a writer of volume ${volume} while ${other.machine.name} runs one`,
+      );
   }
 
   #checkData(container: Container, { by, into, entry }: Write, entries: ReadonlySet<Entry>): void {

@@ -7,6 +7,9 @@ const latencyMs = 1;
 
 type Task = { readonly run: () => void; readonly isTimer: boolean };
 
+/** Until when a machine's packets are lost, in each direction. TCP delivers their content afterwards. */
+export type Outage = { inUntilMs: number; outUntilMs: number };
+
 /** An event loop on virtual time, which can stall and be killed. Its code only runs from its timers and events. */
 export class Process {
   readonly clock: Clock;
@@ -19,7 +22,10 @@ export class Process {
   /** The time that its monotonic clock has not counted. */
   #suspendedMs = 0;
 
-  constructor(world: World) {
+  readonly #outage: Outage;
+
+  constructor(world: World, outage: Outage = { inUntilMs: 0, outUntilMs: 0 }) {
+    this.#outage = outage;
     this.#world = world;
     this.sinceMs = world.nowMs;
     this.clock = {
@@ -69,8 +75,10 @@ export class Process {
   }
 
   #socket(other: Process, peer: () => Duplex): Duplex {
-    const send = (run: () => void): void =>
-      void this.#world.scheduler.after(latencyMs, () => other.handle(run));
+    const send = (run: () => void): void => {
+      const openMs = other === this ? 0 : Math.max(this.#outage.outUntilMs, other.#outage.inUntilMs);
+      this.#world.scheduler.at(Math.max(this.#world.nowMs, openMs) + latencyMs, () => other.handle(run));
+    };
     const close = (): void => send(() => peer().destroy());
     const socket = new Duplex({
       read: () => undefined,

@@ -34,7 +34,11 @@ export class SharedStore {
   }
 
   get hasQuorum(): boolean {
-    return [...this.members].filter((one) => one.isRunning).length > this.members.size / 2;
+    return [...this.members].filter((one) => this.#votes(one)).length > this.members.size / 2;
+  }
+
+  #votes(member: Machine): boolean {
+    return member.isRunning && (member.isOnline || this.members.size === 1);
   }
 
   /** Call this regularly. */
@@ -42,10 +46,10 @@ export class SharedStore {
     const { nowMs, random } = this.#world;
     const { leader } = this;
     const isMember = leader !== null && this.members.has(leader);
-    if (isMember && leader.isRunning && this.hasQuorum) this.#ledMs = nowMs;
+    if (isMember && this.#votes(leader) && this.hasQuorum) this.#ledMs = nowMs;
     else this.ledSinceMs = nowMs;
     if (nowMs - this.#ledMs < electionMs) return;
-    const running = [...this.members].filter((one) => one.isRunning);
+    const running = [...this.members].filter((one) => this.#votes(one));
     if (this.hasQuorum || leader !== null) this.lead(this.hasQuorum ? pick(random, running) : null);
   }
 
@@ -93,7 +97,7 @@ export class SharedStore {
       cluster: () => ({ clusterId: 'cluster', incarnation: this.incarnation }),
       propose: async (changes, { fence = this.#term, ...options } = {}) => {
         do await process.clock.sleep(this.hasQuorum ? commitMs : 100);
-        while (this.leader === machine && !this.hasQuorum);
+        while (this.leader === machine && !(this.hasQuorum && this.#votes(machine)));
         if (this.leader !== machine || fence !== this.#term)
           throw new AppError({ code: 'MANAGER_NOT_LEADER', message: 'another term has begun' });
         const outcome = await this.log.propose(changes, options);

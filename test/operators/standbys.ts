@@ -1,6 +1,6 @@
 import { copyOf, standbyNamed } from '../../src/cluster/decide/standby/groups.ts';
 import { failoverDelayMs } from '../../src/model/standby/policy.ts';
-import { reboot, restartDaemon, stall, turnOn, untilBack } from './faults.ts';
+import { bootCutOff, cutOff, reboot, restartDaemon, stall, turnOn, untilBack } from './faults.ts';
 import { containersOf, expectRunning, interrupted, isSound } from './interruptions.ts';
 import type { Machine } from './machine.ts';
 import { deploy, type Operator } from './operator.ts';
@@ -30,7 +30,7 @@ export async function promote(operator: Operator): Promise<void> {
       // Such a copy promises nothing about the present files.
       if (line.includes('files from before that restore')) shownMs = 0;
     },
-    afterwards: () => isOff && turnOn(operator, from, 0),
+    afterwards: () => isOff && bringBack(operator, from),
   });
   const after = await contentOf(operator, name);
   takeBack();
@@ -72,10 +72,11 @@ export async function failOver(operator: Operator): Promise<void> {
     return;
   const before = await contentOf(operator, name);
   const takeBack = oracle.giveUp(({ into }) => into.source === name);
-  const hasPower = random.float() < 0.5;
-  world.note(hasPower ? `the daemon of ${from.name} dies` : `${from.name} is turned off`);
-  if (hasPower) from.process.kill({ hasPower });
-  else from.cutPower();
+  const loss = pick(random, ['daemon', 'power', 'network'] as const);
+  world.note(`${from.name} loses its ${loss}`);
+  if (loss === 'daemon') from.process.kill({ hasPower: true });
+  else if (loss === 'power') from.cutPower();
+  else cutOff(operator, from, 3 * failoverDelayMs);
   const isPromoted = (): boolean => machineWith(operator, name) !== from;
   const writes = (): boolean => containersOf(operator, service).some((one) => one.machine === from);
   // The delay begins with the last heartbeat.
@@ -89,7 +90,9 @@ export async function failOver(operator: Operator): Promise<void> {
   if (writes())
     world.fail('fence', `the copy of ${name} has taken over while ${from.name} still writes`);
   await expectRunning(operator, service, 'the failover');
-  turnOn(operator, from, 0);
+  if (loss === 'network')
+    Object.assign(from.outage, { inUntilMs: world.nowMs, outUntilMs: world.nowMs });
+  else await bringBack(operator, from);
   await world.pass(10_000, writes);
   if (writes()) world.fail('fence', `${from.name} starts its former container again`);
   await untilBack(operator, readyMs);
@@ -104,6 +107,11 @@ export async function failOver(operator: Operator): Promise<void> {
     world.fail('standby', `after the failover, ${name} lacks files from before its copy`);
   if (!includesAll(await from.volumeEntries(), before))
     world.fail('standby', `${from.name} has lost its files of ${name} in the failover`);
+}
+
+async function bringBack(operator: Operator, machine: Machine): Promise<void> {
+  if (operator.random.float() < 0.5) await bootCutOff(operator, machine);
+  else turnOn(operator, machine, 0);
 }
 
 /** The cluster has a leader without it. */

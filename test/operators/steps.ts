@@ -1,7 +1,16 @@
 import { imageOf, type Service } from './application.ts';
 import { backUpApplication, restoreApplication } from './application-backups.ts';
 import { backUp, restore } from './backups.ts';
-import { reboot, rebootAll, restartDaemon, stall, turnOn } from './faults.ts';
+import {
+  blip,
+  bootAlone,
+  bootCutOff,
+  reboot,
+  rebootAll,
+  restartDaemon,
+  stall,
+  turnOn,
+} from './faults.ts';
 import { settleLostVolumes } from './lost-volumes.ts';
 import { moveData } from './moves.ts';
 import { change, deploy, flotilla, type Operator } from './operator.ts';
@@ -46,6 +55,8 @@ export const steps: readonly Step[] = (
     [2, failOver],
     ...releaseSteps,
     [3, stall],
+    [4, blip],
+    [2, bootAlone],
     [2, reboot],
     [1, rebootAll],
     [1, restartDaemon],
@@ -222,7 +233,10 @@ async function removeNode(operator: Operator): Promise<void> {
   const outcome = await flotilla(operator, `node rm ${isForced ? '--force ' : ''}${machine.name}`);
   if (cluster.nodeOf(machine) === undefined) {
     cluster.discard(machine);
-    return settleLostVolumes(operator);
+    if (!(await settleLostVolumes(operator))) return;
+    // Its volumes were restored elsewhere, which it can't know.
+    await bootCutOff(operator, machine);
+    return machine.cutPower();
   }
   if (outcome === 'ok') world.fail('exit 0', `${machine.name} is still a node`);
   takeBack();

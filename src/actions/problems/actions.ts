@@ -30,6 +30,7 @@ export const problemActions: readonly Action[] = [
       ...(lost && {
         lostAddress: { address: lost, present: hostAddresses().map((one) => one.address) },
       }),
+      withheld: context.withheld(),
       alarms: manager?.store.status().alarms ?? [],
     };
   }),

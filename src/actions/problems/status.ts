@@ -8,6 +8,7 @@ import { isStandalone } from '../../model/standalone.ts';
 import type { ManagerContext } from '../context.ts';
 import { countedServices } from '../projects/counted-services.ts';
 import { survey } from './survey.ts';
+import { isUp } from '../../model/container.ts';
 
 /** `flotilla status`. URLs have the ports of the caller's node. Errors: CLUSTER_PROJECT_NOT_FOUND. */
 export async function describeStatus(
@@ -34,9 +35,19 @@ export async function describeStatus(
       hint: 'flotilla status lists all applications',
     });
   const ports = (proxies.find((one) => one.node.id === nodeId) ?? proxies[0])?.report;
-  const services = Map.groupBy(countedServices(queries), (one) => one.projectName);
-  const routed = Map.groupBy(queries.routed(), (one) => (one.isRemoved ? null : one.projectName));
   const hasQuorum = !problems.some((one) => one.kind === 'no-quorum');
+  // Without a leader, the store doesn't learn that a container of this node has ended.
+  const tasks = queries
+    .all('task')
+    .filter(
+      (one) =>
+        hasQuorum ||
+        one.isDone ||
+        one.nodeId !== context.nodeId ||
+        isUp(context.engine.containers.get(one.containerId) ?? { state: 'exited' }),
+    );
+  const services = Map.groupBy(countedServices(queries, tasks), (one) => one.projectName);
+  const routed = Map.groupBy(queries.routed(), (one) => (one.isRemoved ? null : one.projectName));
   const silent = queries
     .all('node')
     .filter((one) => one.status === 'ready' && !reports.has(one.id) && !isOfEarlierRelease(one));

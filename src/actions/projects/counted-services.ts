@@ -14,8 +14,11 @@ export type CountedService = ServiceSummary & {
 };
 
 /** The services of all applications, without jobs and containers of `run`. */
-export function countedServices(queries: Queries): CountedService[] {
-  const tasks = Map.groupBy(queries.all('task'), (task) => task.serviceId);
+export function countedServices(
+  queries: Queries,
+  all: readonly TaskObject[] = queries.all('task'),
+): CountedService[] {
+  const tasks = Map.groupBy(all, (task) => task.serviceId);
   return queries
     .all('service')
     .filter((one) => one.run === undefined && !hasTriggers(one.spec) && one.desired !== 'removed')

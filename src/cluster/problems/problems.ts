@@ -26,6 +26,7 @@ import { withSilences } from './silenced.ts';
 import { oldStandbyCopies } from './standby.ts';
 import { lostQuorum, silentManagers, storeAlarms } from './store.ts';
 import { withReboots } from './reboots.ts';
+import { failovers, withheldContainers } from './one-writer.ts';
 
 const finders: readonly Finder[] = [
   lostQuorum,
@@ -42,6 +43,8 @@ const finders: readonly Finder[] = [
   closedListeners,
   takenPorts,
   failingServices,
+  withheldContainers,
+  failovers,
   emptyServices,
   lostNetworks,
   failedUpdates,

@@ -118,6 +118,7 @@ function isSameDesired(a: TaskObject, b: TaskObject): boolean {
       a.removeVolumes === b.removeVolumes &&
       a.isSoleWriter === b.isSoleWriter &&
       a.awaitsLeader === b.awaitsLeader &&
+      a.hasBackup === b.hasBackup &&
       a.resumesAlone === b.resumesAlone &&
       a.attachments === b.attachments &&
       a.ports === b.ports &&

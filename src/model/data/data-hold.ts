@@ -45,6 +45,8 @@ export const copyLabels = {
   /** Only after a move: the ID of the node that got the data, and when. */
   movedTo: 'io.flotilla.moved-to',
   movedMs: 'io.flotilla.moved-at',
+  /** Only after a failover: for how long it was written to after the copy that has replaced it. */
+  lostMs: 'io.flotilla.lost-ms',
   /** Only after the move of an anonymous volume. */
   slot: 'io.flotilla.moved-slot',
 } as const;

@@ -26,6 +26,10 @@ const diskUserShape = object({
   fileCount: number,
 });
 
+/** A task that its node only runs with a leader. `paused`: the last leader had stopped it for the moment. */
+export type WithheldTask = ValueOf<typeof withheldShape>;
+const withheldShape = object({ taskId: text, reason: oneOf('data', 'secrets', 'paused') });
+
 /** What only a node itself knows. The leader asks for it when it needs it, and never stores it. */
 export type NodeReport = ValueOf<typeof nodeReportShape>;
 export const nodeReportShape = object({
@@ -43,6 +47,7 @@ export const nodeReportShape = object({
   lostAddress: optional(object({ address: text, present: listOf(text) })),
   /** Those of its store; a worker has none. */
   alarms: listOf(text),
+  withheld: optional(listOf(withheldShape)),
   /** While its disk is filling: the largest user, if it has a notable part in that. */
   diskUser: optional(diskUserShape),
   /** While it has little memory left: the container that uses the most. */

@@ -1,5 +1,5 @@
 import { AppError } from '../../../base/app-error.ts';
-import type { LeftVolume } from '../../../model/data/data-hold.ts';
+import { copyLabels, type LeftVolume } from '../../../model/data/data-hold.ts';
 import { ageMsMax, failoverDelayMs, standbyKey } from '../../../model/standby/policy.ts';
 import { ageText, standbyRecords } from '../../../model/standby/standby.ts';
 import type { Change } from '../../../model/transaction.ts';
@@ -63,12 +63,28 @@ export function decidePromotion(
   const former = group.nodeId === '' ? {} : { formerNodeId: group.nodeId };
   return [
     ...handOver(view, { group, to: copy.node }, ids),
-    ...(group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids)),
+    ...(group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids)).map((one) =>
+      withLoss(view, promotion, one),
+    ),
     ...servicesOf(view, group).flatMap((one) =>
       one.run === undefined ? [] : [patch<'service'>(one, { desired: 'removed' })],
     ),
     putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former }),
   ];
+}
+
+/** Nobody may be watching a failover, so the volume that stays behind records it for `status`. */
+function withLoss(view: View, { policy, group, copy }: Promotion, change: Change): Change {
+  const lostMs = get(view, 'node', group.nodeId)?.lastContactMs;
+  if (
+    policy.failover !== 'auto' ||
+    lostMs == null ||
+    change.kind !== 'put' ||
+    change.object.kind !== 'volume'
+  )
+    return change;
+  const labels = { ...change.object.labels, [copyLabels.lostMs]: String(lostMs - copy.timeMs) };
+  return patch<'volume'>(change.object, { labels });
 }
 
 /**

@@ -148,12 +148,15 @@ const closedStore: Scene = {
 };
 
 /** Out: the workers with the volume, and with its copy. */
-async function deployWithStandby({ lab, ok, up }: Site): Promise<readonly [Machine, Machine]> {
+async function deployWithStandby(
+  { lab, ok, up }: Site,
+  failover = 'manual',
+): Promise<readonly [Machine, Machine]> {
   const db = serviceOn(
     'node.role==worker',
     `${sleeps}, network_mode: none, restart: always, volumes: ["data:/data"]`,
   );
-  const input = `services: {db: ${db}}\nvolumes: {data: {x-standby: {every: 5s, max_pause: 1m}}}`;
+  const input = `services: {db: ${db}}\nvolumes: {data: {x-standby: {every: 5s, max_pause: 1m, failover: ${failover}}}}`;
   expect(await up('ledger', input)).toMatchObject({ code: 0 });
   const home = (await ok('service ps --format {{.Node}} ledger_db')).trim();
   const [, second, third] = lab.machines;
@@ -192,6 +195,44 @@ const lostVolumeNode: Scene = {
     await home.powerOff();
     return () => boot(home);
   },
+};
+
+/** The command saves the five minutes after which the copy would take over by itself. */
+const failover: Scene = {
+  kinds: ['failed-over'],
+  cause: async (site) => {
+    const [home] = await deployWithStandby(site, 'auto');
+    await awaitCopy(site);
+    await home.powerOff();
+    await expect.poll(() => site.ok('node ls'), patiently).toContain('Down');
+    await site.ok('volume promote --yes ledger_data');
+    await boot(home);
+    return async () => site.ok(/`flotilla (volume rm .*)`/.exec((await site.run('status')).stdout)[1]);
+  },
+};
+
+const fencedWriter: Scene = {
+  kinds: ['no-quorum', 'waits-for-leader'],
+  sideEffects: ['store-alarm', 'node-down', 'manager-unreachable', 'standby-missing'],
+  cause: async ({ worker, ok, run, up }) => {
+    const db = serviceOn(
+      'node.hostname==node1',
+      `${sleeps}, network_mode: none, volumes: ["data:/data"]`,
+    );
+    await up(
+      'fenced',
+      `services: {db: ${db}}\nvolumes: {data: {x-standby: {every: 1h, failover: auto}}}`,
+    );
+    await ok('node promote node2');
+    await expect.poll(async () => (await run('status')).stdout, patiently).toContain('two-voters');
+    await worker.powerOff();
+    return async () => {
+      await boot(worker);
+      await expect.poll(async () => (await run('node demote node2')).code, patiently).toBe(0);
+      await ok('compose -p fenced down -v');
+    };
+  },
+  during: async ({ status }) => expect((await status()).applications).toMatchObject([{ running: 0 }]),
 };
 
 const emptiedVolume: Scene = {
@@ -293,6 +334,8 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'no node for a standby copy': [noStandbyNode],
   'a lost standby copy': [lostStandbyNode],
   'a lost volume with a standby copy': [lostVolumeNode],
+  'one writer after a failover': [failover],
+  'one writer without a leader': [fencedWriter],
   'an emptied volume with a standby copy': [emptiedVolume],
   'an interrupted restore': [interruptedRestore],
   'an emptied volume with backups': [shrunkBackup],

@@ -1,0 +1,53 @@
+import { copyLabels } from '../../model/data/data-hold.ts';
+import type { WithheldTask } from '../../model/problems/node-report.ts';
+import { ageText } from '../../model/standby/standby.ts';
+import { volumeNamed } from '../decide/node-bindings.ts';
+import { allOf, get } from '../state/view.ts';
+import type { Facts, Finding } from './finding.ts';
+import { reportsOf } from './nodes.ts';
+import { aboutService } from './services.ts';
+
+const reasons: Readonly<Record<WithheldTask['reason'], string>> = {
+  data: 'another node may have taken over its data',
+  secrets: 'the node does not have its secrets',
+  paused: 'it was waiting for a dependency, a backup or a move',
+};
+
+export function* withheldContainers(facts: Facts): Iterable<Finding> {
+  const { view } = facts;
+  for (const [node, { withheld = [] }] of reportsOf(facts))
+    for (const { taskId, reason } of withheld) {
+      const task = get(view, 'task', taskId);
+      const service = get(view, 'service', task?.serviceId ?? '');
+      if (task?.nodeId === node.id && service !== undefined)
+        yield {
+          ...aboutService(view, service),
+          kind: 'waits-for-leader',
+          key: `leader-${task.slot}`,
+          severity: 'critical',
+          title: 'Waits for a leader',
+          cause: `${task.containerName} stays stopped until ${node.hostname} reaches a leader, because ${reasons[reason]}`,
+          fix: 'start the missing managers, or repair the network; if they are lost for good: `flotilla store recover --help`',
+        };
+    }
+}
+
+/** A failover is listed as long as the volume with the lost writes exists. */
+export function* failovers({ view }: Facts): Iterable<Finding> {
+  for (const { name, labels, nodeId, desired, createdMs } of allOf(view, 'volume')) {
+    const { [copyLabels.of]: original = '', [copyLabels.lostMs]: lostMs } = labels;
+    const from = get(view, 'node', nodeId ?? '')?.hostname;
+    if (lostMs === undefined || desired !== 'present' || from === undefined) continue;
+    yield {
+      kind: 'failed-over',
+      key: name,
+      severity: 'warning',
+      title: 'Failed over',
+      subject: { type: 'volume', name: original },
+      projectName: volumeNamed(view, original)?.projectName ?? undefined,
+      sinceMs: createdMs,
+      cause: `the standby copy of volume ${original} has taken over from ${from}, and lacks the last writes there (${ageText(Number(lostMs))})`,
+      fix: `volume ${name} on ${from} has these writes; once you no longer need them: \`flotilla volume rm ${name}\``,
+    };
+  }
+}
