@@ -207,6 +207,17 @@ export const answerCall = operation({
   response: connection('flotilla-calls'),
 });
 
+export const relayToLeader = operation({
+  method: 'POST',
+  path: '/v1/cluster/relay',
+  permission: 'read',
+  callers: 'nodes',
+  runsOn: 'thisManager',
+  summary:
+    "Open a connection to the leader's port, for a node that can't reach it. TLS runs from end to end",
+  response: connection('flotilla-relay'),
+});
+
 export const openSession = operation({
   method: 'GET',
   path: '/v1/cluster/session',

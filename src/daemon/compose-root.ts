@@ -19,7 +19,7 @@ import { realRandom } from '../os/real-random.ts';
 import { nativeRoutes } from '../server/native-routes.ts';
 import { trustDigestOf } from '../trust/certificate.ts';
 import { createApiServer } from '../wire/http-server.ts';
-import type { NodeFacts } from '../wire/session.ts';
+import type { AgentEnd, NodeFacts } from '../wire/session.ts';
 import { managerAddress } from '../membership/addresses.ts';
 import { followAutolock, type HeldKey } from '../membership/autolock.ts';
 import type { OwnMembership } from '../membership/membership.ts';
@@ -124,7 +124,8 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     paths: net.paths,
     acceptUi: (socket) => web.acceptPublished(socket),
   });
-  const session = sessionOf(manager, membership, {
+  const session: AgentEnd = sessionOf(manager, membership, {
+    hasSoleWriter: (): boolean => parts.assigned().tasks.some(({ task }) => task.isSoleWriter === true),
     clock,
     random,
     log,

@@ -28,6 +28,7 @@ type ManagerTrust = {
   readonly detours?: ReadonlyMap<string, string> | undefined;
   /** As in `nodeTransport`. */
   readonly abandon?: AbortSignal;
+  readonly tunnel?: Duplex;
 };
 
 /** How this node recognizes managers. */
@@ -60,6 +61,7 @@ export function managerTransport(
     ),
     credentials,
     abandon,
+    tunnel: own.tunnel,
     refusal: (subject) => {
       const identity = identityOf(subject);
       if (identity?.clusterId !== clusterId) return 'it belongs to another cluster';

@@ -16,12 +16,14 @@ import { clusterPort } from './addresses.ts';
 import { managersOf, remoteLeaderOf } from './leader.ts';
 import { dialForCall, dialLeader } from './managers.ts';
 import type { Membership, OwnMembership } from './membership.ts';
+import { type Dialled, dialOrRelay, relayForCall } from './relay.ts';
 
 type SessionParts = {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
   readonly callServer: ApiServer;
+  readonly hasSoleWriter: () => boolean;
   /** null on a worker. */
   readonly store: ManagerStore | null;
   readonly takeRole: () => Promise<boolean>;
@@ -46,16 +48,24 @@ export function sessionOf(
 function leaderSession(membership: OwnMembership, parts: SessionParts): AgentLink {
   const { store, clock } = parts;
   let connectedTo: string | null = null;
+  let callDialler = dialForCall;
   const link = new AgentLink({
     ...parts,
     dial: async (signal) => {
       const { now } = membership;
       // NOTE: the store of a new manager may not know the others yet.
       const managers = store === null ? now.managers : [...managersOf(store), ...now.managers];
-      const { address, ...connection } = await dialLeader({ ...now, managers }, clock, signal);
+      const dial = parts.hasSoleWriter() ? dialOrRelay : dialLeader;
+      const { address, isRelayed, ...connection }: Dialled = await dial(
+        { ...now, managers },
+        clock,
+        signal,
+      );
+      callDialler = isRelayed === true ? relayForCall : dialForCall;
       connectedTo = address;
       return connection;
     },
+    isCopy: membership.now.copyBootId !== undefined,
     hostAddresses: () => allHostAddresses().map((one) => one.address),
     onManagers: (known) => {
       const [leader = ''] = known.managers;
@@ -78,7 +88,7 @@ function leaderSession(membership: OwnMembership, parts: SessionParts): AgentLin
       membership.sessionProblem = { message: 'the leader refuses it', refusal };
       if (refusal === 'copy') parts.onCopy?.();
     },
-    onCall: (callId) => void answerCall(membership, callId, parts),
+    onCall: (callId) => void answerCall(callDialler(membership.now, callId, clock), parts),
     onRole: () =>
       void parts.takeRole().catch((error: unknown) => {
         parts.log.warn('cluster.role-not-changed', { error: String(error) });
@@ -113,12 +123,11 @@ function heartbeatTargets({
 
 /** Only the leader waits for this connection, and it has a timeout. */
 async function answerCall(
-  membership: OwnMembership,
-  callId: string,
-  { callServer, clock, log }: SessionParts,
+  dialling: ReturnType<typeof dialForCall>,
+  { callServer, log }: SessionParts,
 ): Promise<void> {
   try {
-    const socket = await dialForCall(membership.now, callId, clock);
+    const socket = await dialling;
     callServer.accept(socket);
     // NOTE: the connection has been paused since its upgrade.
     socket.resume();

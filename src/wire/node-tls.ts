@@ -117,6 +117,8 @@ export function nodeTransport(options: {
   readonly refusal: (subject: PeerCertificate['subject']) => string | null;
   /** Gives up connections that are not open yet, so nothing was sent. */
   readonly abandon?: AbortSignal | undefined;
+  /** A connection that leads to the node already. It serves for one call. */
+  readonly tunnel?: Duplex | undefined;
 }): HttpTransport<Duplex> {
   const { address, credentials, refusal, abandon } = options;
   const { host, port } = address;
@@ -125,6 +127,7 @@ export function nodeTransport(options: {
       const socket = connect({
         host,
         port,
+        socket: options.tunnel,
         ...tlsOptionsOf(credentials),
         rejectUnauthorized: credentials.ca !== undefined,
         checkServerIdentity: (_host, { subject }) => {

@@ -20,6 +20,8 @@ type SessionLinkOptions = {
   readonly onCall: (callId: string) => void;
   /** The node was promoted or demoted. */
   readonly onRole: () => void;
+  /** Another machine is this node, so it counts as refused from the start. */
+  readonly isCopy?: boolean;
   readonly onRefused?: (reason: string) => void;
   /** Why the node has no session; null once it has one. */
   readonly onProblem?: (problem: string | null) => void;
@@ -74,7 +76,7 @@ export class AgentLink implements AgentEnd {
 
   readonly silentMs = (): number => this.#channel?.silentMs() ?? Infinity;
 
-  readonly wasRefused = (): boolean => this.#wasRefused;
+  readonly wasRefused = (): boolean => this.#wasRefused || this.#options.isCopy === true;
 
   readonly close = (): void => {
     if (this.#closing.signal.aborted) return;

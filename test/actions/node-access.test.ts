@@ -82,6 +82,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   openSession: nodes,
   openVersion01Session: nodes,
   answerCall: nodes,
+  relayToLeader: nodes,
   sendHeartbeat: nodes,
   announceShutdown: nodes,
   announceStop: nodes,

@@ -12,6 +12,7 @@ import {
   openVersion01Session,
   provideImage,
   readmitNode,
+  relayToLeader,
   renewCertificate,
   sendHeartbeat,
   takeRole,
@@ -35,6 +36,7 @@ import {
   remoteLeaderOf,
 } from '../../membership/leader.ts';
 import { notAdmitted, provenNode, returningNode } from '../admit-caller.ts';
+import { serveRelay } from '../../membership/relay.ts';
 
 /** What managers do for other nodes. */
 export const betweenNodeActions: readonly Action[] = [
@@ -126,6 +128,11 @@ export const betweenNodeActions: readonly Action[] = [
         sessions?.open(peer, { socket, head, framing }, caller.peer?.address);
     }),
   ),
+  managerAction(relayToLeader, async ({ store, queries }, _, caller) => {
+    if (queries.get('node', provenNode(caller).nodeId) === null)
+      throw notAdmitted('this node was removed from the cluster');
+    return serveRelay(store, caller.signal);
+  }),
   managerAction(sendHeartbeat, async ({ noteHeartbeat }, _, caller) => {
     noteHeartbeat(provenNode(caller).nodeId);
     return {};

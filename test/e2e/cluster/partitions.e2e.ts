@@ -69,6 +69,44 @@ test.for(Object.entries(faults))(
   },
 );
 
+test(
+  'a database with automatic failover keeps running if only its link to the leader breaks',
+  { timeout: 180_000 },
+  async () => {
+    const nodes = await eventually(
+      async () =>
+        (
+          await lab.machines[0].run([
+            'node',
+            'ls',
+            '--format',
+            '{{.Hostname}} {{.ManagerStatus}} {{.Status}}',
+          ])
+        ).stdout,
+      (text) => text.includes('Leader') && !text.includes('Down'),
+    );
+    const leader = lab.machines.find(({ name }) => nodes.includes(`${name} Leader`));
+    const home = lab.machines.find((one) => one !== leader);
+    const input = `services: {db: {image: busybox, network_mode: none, command: [sleep, "7300"], stop_grace_period: 0s, volumes: ["data:/data"], deploy: {placement: {constraints: [node.hostname==${home.name}]}}}}
+volumes: {data: {x-standby: {every: 1h, failover: auto}}}`;
+    await leader.ok(['compose', '-p', 'bank', '-f', '-', 'up', '-d'], { input });
+    const pid = (): string => home.shell('pgrep -f "^sleep 7300"');
+    const before = pid();
+    lab.lose(leader.name, home.name, 100);
+    lab.lose(home.name, leader.name, 100);
+    // Without a leader, the node would have killed it after 15 s.
+    await new Promise((resolve) => setTimeout(resolve, 17_000));
+    await eventually(
+      () => leader.run(['exec', 'bank-db-1', 'true']),
+      ({ code }) => code === 0,
+    );
+    expect(pid()).toBe(before);
+    lab.heal();
+    await leader.ok(['compose', '-p', 'bank', 'down', '-v']);
+    await expectAll();
+  },
+);
+
 test('after all nodes were off, and came back in another order, it is the same', async () => {
   await Promise.all(lab.machines.map((one) => one.powerOff()));
   for (const index of [3, 1, 4, 2, 0]) {
