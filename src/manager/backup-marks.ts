@@ -23,8 +23,9 @@ export function backupMarksDuty(planner: Planner): Duty {
           : object.kind === 'node' || hasBackups([object]),
       ),
     due: (view) => (changedMarks(view).length === 0 ? [] : [{ key: 'all' }]),
-    run: async () =>
-      void (await planner.submit((view) => ({ changes: changedMarks(view), result: null }))),
+    run: async () => {
+      await planner.submit((view) => ({ changes: changedMarks(view), result: null }));
+    },
   };
   return { isNeeded: hasBackups, load: () => Promise.resolve([controller]) };
 }

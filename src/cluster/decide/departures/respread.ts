@@ -52,8 +52,9 @@ export function decideRespread(
   return { changes: displaced.includes(task) ? [move] : [move, settled(first)], result: true };
 }
 
-function settled({ displacedFrom: _, rebalanceUntilMs: _until, ...task }: TaskObject): Change {
-  return put(task);
+function settled(task: TaskObject): Change {
+  const { displacedFrom: _, rebalanceUntilMs: _until, ...rest } = task;
+  return put(rest);
 }
 
 /** A single container without a route may be a cache or a queue, whose clients would lose what it has in memory. */
