@@ -1,5 +1,6 @@
 import { humanDuration } from '../../../base/units.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
+import { isCrashing } from '../../../model/problems/crashing.ts';
 import { type Release, releaseStallMsMax } from '../../../model/revisions/release.ts';
 import type { ObjectError } from '../../../model/task-object.ts';
 import { get, type View } from '../../state/view.ts';
@@ -11,9 +12,11 @@ import { updatePolicyOf } from '../update-config.ts';
 import { isReady, presentUpdate } from '../update.ts';
 import { isOnTrial } from '../updates/canary.ts';
 import { evidenceText } from '../updates/update-text.ts';
+import { changedSince } from './begin-release.ts';
 import { failRelease } from './fail-release.ts';
 
 const obstaclesMax = 5;
+const crashCheckMs = 2_000;
 
 /**
  * Decides whether the open release of an application has succeeded or failed. It judges as `up --wait` does, so the
@@ -48,16 +51,33 @@ export function stepRelease(
   const errors = verdict.kind === 'failed' ? verdict.failures.map((one) => one.error) : [];
   const error = errors.find((one) => one.code !== 'CLUSTER_DEPENDENCY_FAILED') ?? errors[0];
   if (error !== undefined) return fail(error);
-  if (verdict.kind === 'reached') {
+  // A container in a crash loop runs most of the time. It either recovers, or fails the release by its restarts.
+  const isUnsteady = verdict.kind === 'reached' && hasCrashLoop(view, { graph, release, nowMs });
+  if (verdict.kind === 'reached' && !isUnsteady) {
     const provenMs = provenAtMs(view, scope);
     return provenMs > nowMs ? { changes: [], wakeAtMs: provenMs } : note({ state: 'succeeded' });
   }
   const deadlineMs = deadlineOf(graph, release, services);
-  if (deadlineMs === null || deadlineMs > nowMs) return { changes: [], wakeAtMs: deadlineMs };
+  if (deadlineMs === null || deadlineMs > nowMs)
+    return { changes: [], wakeAtMs: isUnsteady ? nowMs + crashCheckMs : deadlineMs };
   const span = humanDuration((nowMs - release.startedMs) / 1000).toLowerCase();
   const obstacles = obstaclesOf(view, scope).slice(0, obstaclesMax).join('; ');
   const message = `${projectName} is not healthy after ${span}${obstacles === '' ? '' : `: ${obstacles}`}`;
   return fail({ code: 'DAEMON_TIMEOUT', message, hint: null });
+}
+
+/** Only the services that the release changes count. */
+function hasCrashLoop(
+  view: View,
+  {
+    graph,
+    release,
+    nowMs,
+  }: { readonly graph: ProjectGraph; readonly release: Release; readonly nowMs: number },
+): boolean {
+  const previous = get(view, 'revision', release.previousId ?? '');
+  const changed = previous === undefined ? release.services : changedSince(view, previous);
+  return changed.some((name) => graph.tasks.get(name)?.some((task) => isCrashing(task, nowMs)));
 }
 
 /** The other services return at once, and don't wait until the failed one has been rolled back. */
