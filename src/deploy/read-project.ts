@@ -98,6 +98,7 @@ export function findProject(context: ReadContext, flags: ProjectFlags): ProjectF
       profiles,
       home: context.env['HOME'],
       onVariable,
+      storedVariables: valuesOf(context.variables ?? {}),
     },
     diagnostics: [...diagnostics, ...warnings],
     typedFiles: named !== undefined || (context.env['COMPOSE_FILE'] ?? '') !== '' ? files : [],

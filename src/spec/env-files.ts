@@ -79,6 +79,9 @@ function withEnvironment(
     const wanted = isUsed ? envFile : { ...envFile, required: false };
     const read = readEnvFile(session, wanted, { lookup, earlier: values }, place);
     for (const [key, value] of read ?? []) values.set(key, value);
+    if (wanted.path === `${session.input.workingDir}/.env`)
+      for (const [name, value] of Object.entries(session.input.storedVariables ?? {}))
+        values.set(name, value);
   }
   const all = new Map<string, string | null>([...values, ...own]);
   if (all.size === 0) return service;

@@ -60,6 +60,8 @@ export type LoadInput = {
   readonly environment: ReadonlyMap<string, string>;
   /** Called with the name of each variable that the files use. */
   readonly onVariable?: ((name: string) => void) | undefined;
+  /** The variables of the application. As an env file, the project's `.env` has them in place of its own values. */
+  readonly storedVariables?: Readonly<Record<string, string>>;
   /** Explicit if it comes from `-p` or COMPOSE_PROJECT_NAME; else the default for files without a name. */
   readonly projectName?: { readonly name: string; readonly isExplicit: boolean } | undefined;
   readonly profiles?: readonly string[];

@@ -9,11 +9,11 @@ export function readerOf(context: ReadContext, found: ProjectFiles, earlier?: Re
   const path = `${found.input.workingDir}/.env`;
   const answer: Reader['answer'] = (needs) => {
     reader.answer(needs);
+    if (reader.provided.has(path)) for (const name of Object.keys(values)) found.used.add(name);
     if (reader.provided.get(path)?.kind !== 'missing') return;
     // The revision keeps what was there.
     reader.data.set(path, { kind: 'missing' });
     reader.provided.set(path, { kind: 'file', content: dotenvText(values) });
-    for (const name of Object.keys(values)) found.used.add(name);
   };
   return { ...reader, answer };
 }

@@ -87,8 +87,9 @@ function layOut(
     Object.keys(source.shadowed).length > 0 ||
     names.some((one) => basename(one) !== one);
   files.set(isApart ? 'revision.env' : '.env', text);
-  if (source.readsDotenv && dotenv === undefined)
-    files.set('.env', dotenvText({ ...source.shadowed, ...source.stored }));
+  const stored = { ...source.shadowed, ...source.stored };
+  if (source.readsDotenv && (dotenv === undefined || Object.keys(stored).length > 0))
+    files.set('.env', (dotenv === undefined ? '' : `${decodeSaved(dotenv)}\n`) + dotenvText(stored));
   const absent = inPlace.filter(
     (path) =>
       isWithin(workingDir, path) && !Object.hasOwn(source.copies, path) && !Object.hasOwn(mounted, path),

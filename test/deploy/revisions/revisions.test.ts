@@ -31,6 +31,19 @@ describe('the variables of an application', () => {
     expect(shop.services()['web'].spec.environment).toEqual({ A: 'shell', B: 'file', C: 'own', D: '' });
   });
 
+  test.for(['', 'raw'])('rank above .env as an env file, with the format %j', async (format) => {
+    const shop = rig();
+    const env_file = [{ path: '.env', ...(format && { format }) }];
+    shop.state.variables = stored({ A: 'a "b" $c', NEW: 'own' });
+    await shop.up({
+      cwd: directory({ 'compose.yaml': compose({ env_file }), '.env': 'A=dotenv\nB=dotenv' }),
+    });
+    expect(shop.services()['web'].spec.environment).toEqual({ A: 'a "b" $c', B: 'dotenv', NEW: 'own' });
+    shop.state.variables = {};
+    await shop.again({});
+    expect(shop.services()['web'].spec.environment).toEqual({ A: 'dotenv', B: 'dotenv' });
+  });
+
   test('of a revision come from the shell, unless they describe that shell', async () => {
     const shop = rig();
     const names = ['DOCKER_TAG', 'SSH_PORT', 'COMPOSE_COLOR', 'USER', 'HOSTNAME'];
