@@ -36,6 +36,8 @@ export type ProjectSource = ReadContext &
     readonly revision?: OpenedRevision;
     /** The caller reads more than the loader does, such as build contexts, so a revision won't do. */
     readonly needsFiles?: boolean;
+    /** It is the revision that runs, even if the directory has compose files. */
+    readonly isOfRevision?: boolean;
     /** Services that the files have, but that are no part of the application, unless they are named. */
     readonly leftOut?: readonly string[];
     /** The leader is of an earlier release, which can't keep the source of a revision. */

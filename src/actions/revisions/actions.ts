@@ -5,7 +5,7 @@ import { type Action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import type { Context } from '../context.ts';
 import { checkProjectName } from '../projects/project-name.ts';
-import { editVariables, variablesOf } from './variables.ts';
+import { editVariables, listedVariables, variablesOf } from './variables.ts';
 
 /** What applications are made from: the sources of their revisions, and their variables. */
 export const revisionActions: readonly Action[] = [
@@ -13,14 +13,7 @@ export const revisionActions: readonly Action[] = [
     revision: revisionFor(context, { project, number: revision }, caller),
   })),
   managerAction(readVariables, async ({ queries }, input) => variablesOf(queries, input)),
-  managerAction(listVariables, async ({ queries }, input) =>
-    Object.fromEntries(
-      Object.entries(variablesOf(queries, input)).map(([name, one]) => [
-        name,
-        one.isSecret === true ? { ...one, value: '' } : one,
-      ]),
-    ),
-  ),
+  managerAction(listVariables, async ({ queries }, input) => listedVariables(queries, input)),
   managerAction(changeVariables, ({ records, queries }, { project, set, body }, { user }) => {
     checkProjectName(project);
     return records.edit((table) => {

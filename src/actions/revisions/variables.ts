@@ -9,7 +9,9 @@ import {
   previewRecords,
 } from '../../model/git-previews.ts';
 import { type Collection, collection } from '../../model/record.ts';
+import type { RevisionSource } from '../../model/revisions/revision-source.ts';
 import {
+  type ListedVariable,
   type Variable,
   type Variables,
   variables,
@@ -49,6 +51,34 @@ export function variablesOf(queries: Pick<Queries, 'record'>, place: Place): Var
     return Object.hasOwn(production, name) ? [[name, { ...one, ...production[name] }]] : [];
   });
   return Object.fromEntries(all);
+}
+
+/** Without the values of secrets. */
+export function listedVariables(queries: Queries, place: Place): Record<string, ListedVariable> {
+  const isProduction = (place.set ?? 'production') === 'production';
+  const source = isProduction ? queries.storedRevision(place.project, null)?.source : null;
+  return Object.fromEntries(
+    Object.entries(variablesOf(queries, place)).map(([name, one]) => [
+      name,
+      {
+        ...one,
+        value: one.isSecret === true ? '' : one.value,
+        notInEffect: source == null ? undefined : whyNotInEffect(source, name, one),
+      },
+    ]),
+  );
+}
+
+function whyNotInEffect(
+  { stored, shadowed, given, readsDotenv }: RevisionSource,
+  name: string,
+  { value }: Variable,
+): ListedVariable['notInEffect'] {
+  const running = given[name] ?? stored[name];
+  // These choose files and profiles, and a revision keeps the result instead.
+  if (running === value || name.startsWith('COMPOSE_')) return undefined;
+  if (shadowed[name] === value) return 'overridden';
+  return running !== undefined || readsDotenv ? 'changed' : 'unused';
 }
 
 export type VariablesEdit = Place & {

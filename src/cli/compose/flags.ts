@@ -4,6 +4,8 @@ export type ComposeFlags = Partial<Settings> & {
   readonly projectName?: string;
   /** No flag: see linked-name.ts. */
   readonly defaultName?: string;
+  /** No flag: `env apply` deploys the revision that runs, and ignores the directory and the shell. */
+  readonly isOfRevision?: boolean;
   /** No flag: set if `stack` or `service` runs this command, with the options of `stack deploy`. */
   readonly stack?: { readonly resolveImage?: 'always' | 'changed' | 'never' } | undefined;
   readonly projectDirectory?: string;

@@ -8,7 +8,12 @@ import { withStored } from '../stored-source.ts';
 
 /** The project that the flags select, with the `proxies` of Docker's configuration. */
 export function sourceOf({ cwd, env }: CliContext, flags: ComposeFlags): ProjectSource {
-  return { ...flags, cwd, env, proxyVariables: readDockerConfig(env).proxyVariables };
+  return {
+    ...flags,
+    cwd,
+    env: flags.isOfRevision === true ? {} : env,
+    proxyVariables: readDockerConfig(env).proxyVariables,
+  };
 }
 
 /** Loads it without its secrets, configs and env files, and prints its warnings and errors. */

@@ -33,7 +33,11 @@ export async function up(
   const logins = loginsIfAny(context.env);
   const asStack = {
     isStack: flags.stack !== undefined,
-    deployment: { ...options.deployment, ...flags.stack },
+    deployment: {
+      ...options.deployment,
+      ...flags.stack,
+      ...(flags.isOfRevision === true && { noRerun: true }),
+    },
   };
   const source = { ...sourceOf(context, flags), needsFiles: options.attach?.isWatching === true };
   const all =

@@ -18,6 +18,7 @@ export async function* openSource(
   onError?: (error: unknown) => Variables,
 ): Reporting<ProjectSource> {
   if (source.variables !== undefined) return source;
+  if (source.isOfRevision === true) return yield* withoutFiles(source, client);
   const found = findProject(source, source);
   if (found.input.files.length === 0) return yield* withoutFiles(source, client);
   const reader = newReader(found.typedFiles, source.fileAt);

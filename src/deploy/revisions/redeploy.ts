@@ -153,8 +153,8 @@ function hasContext({
   );
 }
 
-function withFiles({ revision }: LoadedProject['source']): string {
+function withFiles({ revision, projectName }: LoadedProject['source']): string {
   return revision?.commit === undefined
     ? "run `flotilla compose up` in the project's directory"
-    : 'make this change in the repository';
+    : `make this change in the repository; for a changed variable, run \`flotilla git sync ${projectName}\``;
 }

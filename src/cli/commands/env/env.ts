@@ -1,6 +1,12 @@
 import { type Command, Option } from 'commander';
-import { changeVariables, listVariables } from '../../../api/revisions.ts';
-import { type Variable, type VariableSet, variableSets } from '../../../model/revisions/variables.ts';
+import { changeVariables, listVariables, readRevision } from '../../../api/revisions.ts';
+import { AppError } from '../../../base/app-error.ts';
+import {
+  effectTexts,
+  type Variable,
+  type VariableSet,
+  variableSets,
+} from '../../../model/revisions/variables.ts';
 import { formatFlag, textList, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
@@ -32,10 +38,17 @@ const rm = defineCommand('env rm', runRm, (command) =>
   declare(command, 'Remove variables of an application').argument('<key...>'),
 );
 
+const apply = defineCommand('env apply', runApply, (command) =>
+  command
+    .description('Deploy the running revision with the stored variables, and undo that if it fails')
+    .argument('<app>'),
+);
+
 export const envCommand: Definition = defineGroup({
   name: 'env',
   about: 'Manage the variables of applications',
   commands: {
+    apply: async () => apply,
     ls: async () => ls,
     rm: async () => rm,
     set: async () => set,
@@ -92,15 +105,30 @@ async function change(
   await context.err.write(`${next[place.set]}\n`);
 }
 
+/** Neither the files of the current directory nor the shell's variables have a part in it. */
+async function runApply({ args: [project = ''] }: Parsed, context: CliContext): Promise<void> {
+  const { revision } = await (await context.daemon()).call(readRevision, { project });
+  if (revision === null)
+    throw new AppError({
+      code: 'CLUSTER_PROJECT_NOT_FOUND',
+      message: `${project} is not deployed`,
+      hint: 'its first deployment uses the stored variables',
+    });
+  const { up } = await import('../../compose/up.ts');
+  await up(context, { projectName: project, isOfRevision: true }, [], { atomic: true });
+}
+
 async function runLs(parsed: Parsed, context: CliContext): Promise<void> {
   const all = await (await context.daemon()).call(listVariables, placeOf(parsed));
   const columns = { Name: 'NAME', Value: 'VALUE', Note: 'NOTE' };
   const rows = Object.entries(all)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, { value, isSecret, isInherited }]) => ({
+    .map(([name, { value, isSecret, isInherited, notInEffect }]) => ({
       Name: name,
       Value: isSecret === true ? '***' : value,
-      Note: [isSecret && 'secret', isInherited && 'inherited'].filter(Boolean).join(', '),
+      Note: [isSecret && 'secret', isInherited && 'inherited', notInEffect && effectTexts[notInEffect]]
+        .filter(Boolean)
+        .join(', '),
     }));
   await context.out.write(listText(parsed.options, { columns, rows }));
 }

@@ -5,7 +5,13 @@ import type { GitSource } from '../../../api/git.ts';
 import { changeVariables, listVariables } from '../../../api/revisions.ts';
 import { compareText } from '../../../base/compare-text.ts';
 import { stateText } from '../../../model/git.ts';
-import { type Variable, type VariableSet, variableSets } from '../../../model/revisions/variables.ts';
+import {
+  effectTexts,
+  type ListedVariable,
+  type Variable,
+  type VariableSet,
+  variableSets,
+} from '../../../model/revisions/variables.ts';
 import { type Started, startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { useQuery } from '../../data/query.ts';
@@ -18,7 +24,7 @@ import { applicationPath } from '../../paths.ts';
 import { DeployAgain } from '../git/controls.tsx';
 import { PasteField, savePasted, SecretChoice } from './paste-variables.tsx';
 
-type Row = readonly [name: string, variable: Variable];
+type Row = readonly [name: string, variable: ListedVariable];
 
 type Props = { readonly project: string; readonly source: GitSource | undefined };
 
@@ -132,7 +138,15 @@ export function Variables({ project, source }: Props): ReactNode {
               keyOf={([name]) => name}
               columns={[
                 { title: 'Name', cell: ([name]) => <span className="mono">{name}</span> },
-                { title: 'Value', cell: ([, one]) => valueOf(one) },
+                {
+                  title: 'Value',
+                  cell: ([, one]) => (
+                    <>
+                      {valueOf(one)}
+                      {one.notInEffect && <small>{effectTexts[one.notInEffect]}</small>}
+                    </>
+                  ),
+                },
                 { title: 'Actions', kind: 'actions', cell: actions },
               ]}
             />
