@@ -12,6 +12,7 @@ import {
   variants,
   integer,
 } from '../base/shape.ts';
+import { deploymentResults } from '../model/revisions/deployment-record.ts';
 import { logParameters } from './log-parameters.ts';
 import { events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
@@ -90,12 +91,19 @@ export const listProjects = operation({
 export type Revision = ValueOf<typeof revision>;
 const revision = named(
   'Revision',
-  'An application as it was deployed, and what was changed then.',
+  'An application as it was deployed, and what was changed then. `subject` is that of the commit, and `run` has ' +
+    'the log of a push. `restores`: the revision that a rollback has restored.',
   object({
     number: integer,
     deployedMs: number,
     isPresent: flag,
     commit: optional(text),
+    result: optional(oneOf(...deploymentResults)),
+    user: optional(text),
+    subject: optional(text),
+    run: optional(integer),
+    restores: optional(integer),
+    failedService: optional(text),
     changes: texts,
   }),
 );

@@ -1,6 +1,7 @@
 import type { MissingFiles } from './data/data-record.ts';
 import type { FormerVersion, PinnedImage, ServiceRun, SourceFile } from './objects.ts';
 import type { Project, Service } from './project.ts';
+import type { DeploymentRequest } from './revisions/deployment-record.ts';
 import type { KeptSource, RevisionSource } from './revisions/revision-source.ts';
 
 /** What `compose up` sends to the manager: the canonical project with the contents of its files. */
@@ -77,6 +78,9 @@ export type PreparedDeployment = Deployment & {
   readonly isReturn?: boolean;
   /** The time after which an atomic deployment fails. */
   readonly releaseMsMax?: number;
+  readonly request?: DeploymentRequest | undefined;
+  /** The number of the revision that a rollback restores. */
+  readonly restores?: number;
   /**
    * The one service that it puts, and what that has to be until then: see cluster/decide/docker-
    * clients/service-put.ts.

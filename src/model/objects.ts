@@ -9,6 +9,7 @@ import type { Route } from './ingress/ingress.ts';
 import type { ObjectBase, ObjectKind } from './object-base.ts';
 import type { OverlaySupport, PortProblem } from './node-network.ts';
 import type { RecordObject } from './record.ts';
+import type { DeploymentRecord } from './revisions/deployment-record.ts';
 import type { ServiceUpdate, UpdateVersion } from './service-update.ts';
 import type { ObjectError, TaskObject } from './task-object.ts';
 import type { KeptSource } from './revisions/revision-source.ts';
@@ -264,6 +265,7 @@ export type RevisionObject = ObjectBase<'revision'> & {
   readonly configFiles: readonly string[];
   /** When it was deployed, if the update of a service then failed: this state was never reached. */
   readonly failedDeployMs?: number;
+  readonly deployment?: DeploymentRecord;
   /** The last commit that has led to this content. */
   readonly commit?: string;
   /** Says why, if a canary was rejected. */

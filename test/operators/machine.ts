@@ -199,6 +199,7 @@ export class Machine {
       void this.#world.scheduler.after(ms, () => engine.containers.get(id)?.pid === pid && run());
     const { behaviour } = labels;
     if (behaviour === 'crashes') return later(150, () => engine.exit(id, 1));
+    if (behaviour === 'crashes-late') return later(2_500, () => engine.exit(id, 1));
     if (behaviour === 'finishes')
       return later(300, () => {
         // Exit code 0 after SIGTERM doesn't mean that the work is done.

@@ -124,6 +124,57 @@ test('a normal update sends no alarm, a release only goes to those who want it, 
   expect(cluster.store.log.view().revision).toBe(revision);
 });
 
+test('the command, the history and the message have the same result of a deployment', async () => {
+  const { world, write, release, run, attempt, lines } = await watched();
+  await run('notify add team https://team/ --releases');
+  const results: string[] = [];
+  const change = async (line: string) => {
+    await world.pass(6_000);
+    const printed = await attempt(`compose ${line}`);
+    await world.pass(6_000);
+    const [{ result }] = JSON.parse(await run('compose history --format json'));
+    const message = lines('team')
+      .join()
+      .match(/(?<=release ).*?(?=,(?:release|problem|resolved)|$)/g);
+    results.push(`${printed.split('\n')[0]}; ${result}; ${message.at(-1)}`);
+    return printed;
+  };
+  const web = {
+    image: 'web:latest',
+    depends_on: { migrate: { condition: 'service_completed_successfully' } },
+  };
+  const services = { web, migrate: { image: 'migrate:latest' } };
+  write(services);
+  release(1);
+  release(1, 'migrate', 'crashes');
+  await change('up -d');
+  release(2, 'migrate', 'finishes');
+  await change('up -d --pull always');
+  // The worker is running, between two crashes, when the slow update ends.
+  release(1, 'worker', 'crashes-late');
+  const slow = { ...web, environment: { V: '2' }, deploy: { update_config: { monitor: '10s' } } };
+  write({ ...services, web: slow, worker: { image: 'worker:latest', restart: 'always' } });
+  expect(await change('up --atomic')).toContain('app-worker-1 keeps exiting');
+  write({ ...services, web: slow });
+  await change('up --atomic');
+  expect(await change('rollback')).not.toContain('undone');
+  expect(await change('rollback')).toContain(
+    'brings back revision 4, which an earlier rollback has undone',
+  );
+  expect(results).toEqual([
+    'failed; failed; revision 1 could not be deployed',
+    'ok; succeeded; revision 2 was deployed',
+    'failed; failed; revision 3 could not be deployed',
+    'ok; succeeded; revision 4 was deployed',
+    'ok; succeeded; revision 5 was deployed, as a rollback to revision 2',
+    'ok; succeeded; revision 6 was deployed, as a rollback to revision 4',
+  ]);
+  expect(await run('compose history')).toMatch(
+    /rollback to revision 4[^]*its deployment failed at service/,
+  );
+  expect(await attempt('compose --dry-run rollback 3')).toContain('revision 3 has failed before');
+});
+
 test('a lost node with fifty services is one message', async () => {
   const { world, machines, write, release, run, messages } = await watched('worker');
   await run('notify add app https://app/ --app app');

@@ -3,7 +3,7 @@ import type { ImageInfo } from '../../src/model/container.ts';
 import { emptyImage } from '../engine/plain-spec.ts';
 
 /** What the process of an image does. `migrates`: it is unhealthy for a while before it becomes healthy. */
-export type Behaviour = 'serves' | 'migrates' | 'crashes' | 'finishes';
+export type Behaviour = 'serves' | 'migrates' | 'crashes' | 'crashes-late' | 'finishes';
 
 export type Release = {
   readonly name: string;

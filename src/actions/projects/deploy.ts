@@ -72,7 +72,8 @@ export async function* up(
   },
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   if (!isDryRun && !isRestore) requireDeployable(context, given.project.name);
-  const wanted = isDryRun ? withoutRelease(given) : await storable(context, given);
+  const request = { user: caller.user?.name, goal };
+  const wanted = { ...(isDryRun ? withoutRelease(given) : await storable(context, given)), request };
   const isAtomic = wanted.options.isAtomic === true;
   const deployment = await confined(
     context,
@@ -339,10 +340,14 @@ async function* rollback(
   // After another deployment in the meantime, the previous revision is not the one that was checked.
   const latest = context.queries.rollbackDeployment(wanted);
   if (latest !== null) await confined(context, latest, caller);
-  const result = await control.rollback({ ...wanted, missingFiles });
+  const goal = isWaiting ? 'healthy' : 'started';
+  const result = await control.rollback({
+    ...wanted,
+    missingFiles,
+    request: { user: caller.user?.name, goal },
+  });
   const id = `Revision ${result.restored}`;
   yield { kind: 'progress', id, status: 'working', text: 'Restoring' };
-  const goal = isWaiting ? 'healthy' : 'started';
   for await (const event of follow(
     { ...context, control },
     caller,

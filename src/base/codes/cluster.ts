@@ -76,6 +76,8 @@ export const clusterCodes = {
   CLUSTER_UPDATE_FAILED:
     'A new version of a service failed while its containers were being replaced; the previous version ' +
     'keeps running.',
+  CLUSTER_ROLLBACK_RISK:
+    'A rollback brings back a revision that has failed or was undone, or the old value of a variable (warning).',
   CLUSTER_ROLLED_BACK:
     'The last deployment failed and was rolled back automatically, so `rollback` has nothing to restore ' +
     '(warning).',

@@ -1,6 +1,8 @@
 import { listRevisions, type Revision } from '../../api/projects.ts';
+import { originTexts, updateFailedText } from '../../model/revisions/deployment-record.ts';
 import type { CliContext } from '../context.ts';
 import { spanText } from '../print/human.ts';
+import { plainText } from '../print/plain-text.ts';
 import { formatTable } from '../print/table.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
@@ -22,7 +24,8 @@ export async function history(
 export function historyText(revisions: readonly Revision[], nowMs: number): string {
   const hasCommits = revisions.some((one) => one.commit !== undefined);
   const column = (text: string = ''): string[] => (hasCommits ? [text.slice(0, 12)] : []);
-  const rows = revisions.flatMap(({ number, deployedMs, isPresent, commit, changes }) => {
+  const rows = revisions.flatMap((revision) => {
+    const { number, deployedMs, isPresent, commit, changes } = revision;
     // Earlier revisions are removed after a while.
     const oldest = number === 1 ? 'first deployment' : 'oldest revision';
     const [first = number === revisions.at(-1)?.number ? oldest : 'no container changed', ...others] =
@@ -34,8 +37,20 @@ export function historyText(revisions: readonly Revision[], nowMs: number): stri
         ...column(commit),
         first,
       ],
-      ...others.map((change) => ['', '', ...column(), change]),
+      ...[...others, ...resultTexts(revision), ...originTexts(revision).map(plainText)].map((change) => [
+        '',
+        '',
+        ...column(),
+        change,
+      ]),
     ];
   });
   return formatTable(['REVISION', 'DEPLOYED', ...column('COMMIT'), 'CHANGES'], rows);
+}
+
+function resultTexts({ result, failedService, changes }: Revision): string[] {
+  if (result === 'running') return ['its deployment is still running'];
+  if (result === 'interrupted') return ['its deployment was interrupted by another command'];
+  if (result !== 'failed' || changes.includes(updateFailedText)) return [];
+  return [`its deployment failed${failedService === undefined ? '' : ` at service ${failedService}`}`];
 }

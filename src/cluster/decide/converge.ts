@@ -18,6 +18,7 @@ import { stableText } from './stable-text.ts';
 import { useOf } from '../state/node-use.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import { stepRelease } from './releases/step-release.ts';
+import { recordResult } from './revisions/deployment-result.ts';
 import { noneResting, type Resting, RestingServices } from './updates/resting.ts';
 
 /**
@@ -76,9 +77,16 @@ function* convergeProjects(
         ? null
         : stepRelease(draft.view, projectName, { idGenerator, nowMs: draft.nowMs });
       isChanged ||= draft.apply(release?.changes ?? []);
-      const wakes = [wakeAtMs, writers.wakeAtMs, release?.wakeAtMs ?? null].filter(
-        (one) => one !== null,
-      );
+      const result: Orchestration | null = isChanged
+        ? null
+        : recordResult(draft.view, projectName, { nowMs: draft.nowMs, resting });
+      isChanged ||= draft.apply(result?.changes ?? []);
+      const wakes = [
+        wakeAtMs,
+        writers.wakeAtMs,
+        release?.wakeAtMs ?? null,
+        result?.wakeAtMs ?? null,
+      ].filter((one) => one !== null);
       draft.wake(projectName, wakes.length === 0 ? null : Math.min(...wakes));
       yield;
     }

@@ -2,12 +2,14 @@ import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import { autoscaleOf } from '../../model/services/autoscale.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
+import { runRecords } from '../../model/git.ts';
 import type {
   DefinitionObject,
   RevisionObject,
   ServiceObject,
   ServiceVersion,
 } from '../../model/objects.ts';
+import type { DeploymentRecord } from '../../model/revisions/deployment-record.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
 import {
@@ -22,6 +24,7 @@ import { withPathsOf } from '../lower/project-files.ts';
 import { patch, put, remove, unstored, type IdGenerator } from './draft.ts';
 import { stableText } from './stable-text.ts';
 import type { KeptSource } from '../../model/revisions/revision-source.ts';
+import { recordOf } from '../state/records.ts';
 import { checkSourceSize, forgetSources, keepSource, keepTypedFiles } from './revisions/kept-source.ts';
 
 /** The number of revisions that are kept for each application. */
@@ -31,12 +34,12 @@ type Content = Pick<RevisionObject, 'workingDir' | 'configFiles' | 'services' | 
 
 /**
  * Records the state of an application after a deployment, so that a rollback can restore it. If the newest
- * revision has the same content, that revision is updated instead. In: the changes of the deployment.
+ * revision has the same content, that revision is updated instead. In: the changes of the deployment, and its services.
  */
 export function recordRevision(
   view: View,
   deployment: PreparedDeployment,
-  changes: readonly Change[],
+  { changes, deployed }: { readonly changes: readonly Change[]; readonly deployed: readonly string[] },
   idGenerator: IdGenerator,
 ): Change[] {
   const { project, workingDir, configFiles, run, source, commit: given } = deployment;
@@ -82,6 +85,7 @@ export function recordRevision(
     isRepeated &&
     commit === same.commit &&
     !hasFailed(same) &&
+    !['failed', 'interrupted'].includes(same.deployment?.result ?? '') &&
     stableText([kept ?? null, texts]) === stableText([same.kept ?? null, same.source ?? []])
   )
     return [];
@@ -94,12 +98,38 @@ export function recordRevision(
     projectName: project.name,
     number,
     ...content,
+    deployment: newRecord(view, deployment, { deployed, origin }),
     ...(originalMs === undefined ? {} : { originalMs }),
     ...(commit === undefined ? {} : { commit }),
     ...(kept === undefined ? {} : { kept }),
     ...(texts.length === 0 ? {} : { source: texts }),
   };
   return [...stored, ...added.map(put), put(revision)];
+}
+
+/** `origin`: the revision whose commit the new one keeps, unless the deployment has a commit. */
+function newRecord(
+  view: View,
+  { project, options, request, commit, restores }: PreparedDeployment,
+  {
+    deployed,
+    origin,
+  }: { readonly deployed: readonly string[]; readonly origin: RevisionObject | undefined },
+): DeploymentRecord {
+  const runs = commit === undefined ? [] : recordOf(view, runRecords, project.name)?.value;
+  const run = runs?.find((one) => one.commit === commit && one.state === 'running');
+  const subject = (commit === undefined ? origin?.deployment : run)?.subject;
+  const goal = options.noStart ? 'created' : (request?.goal ?? 'started');
+  return {
+    result: 'running',
+    ...(request?.user === undefined ? {} : { user: request.user }),
+    ...(subject === undefined ? {} : { subject }),
+    ...(run === undefined ? {} : { run: run.number }),
+    ...(restores === undefined ? {} : { restores }),
+    ...(options.isAtomic === true
+      ? {}
+      : { awaited: { goal, services: deployed, fromRevision: view.revision } }),
+  };
 }
 
 /** Whether it changes the revision that runs, and brings no project of its own: an edit, or `service update`. */
@@ -179,7 +209,7 @@ export function noteFailure(view: View, projectName: string, rejection: string |
     ? []
     : [
         patch<'revision'>(last, {
-          failedDeployMs: last.updatedMs,
+          failedDeployMs: deployedMsOf(last),
           ...(rejection === null ? {} : { rejection }),
         }),
       ];
@@ -190,7 +220,9 @@ export function noteRecovery(view: View, { projectName, name, specHash }: Servic
   return revisionsOfProject(view, projectName)
     .filter((one) => hasFailed(one) && versionsOf(view, one)[name]?.specHash === specHash)
     .slice(0, 1)
-    .map(({ failedDeployMs: _, ...revision }) => put(revision));
+    .map(({ failedDeployMs: _, ...revision }) =>
+      put({ ...revision, deployment: { ...revision.deployment, result: 'succeeded' } }),
+    );
 }
 
 export function hasFailed(revision: RevisionObject): boolean {
@@ -198,7 +230,7 @@ export function hasFailed(revision: RevisionObject): boolean {
 }
 
 export function deployedMsOf(revision: RevisionObject): number {
-  return revision.failedDeployMs ?? revision.updatedMs;
+  return revision.failedDeployMs ?? revision.deployment?.startedMs ?? revision.updatedMs;
 }
 
 function keyOf(serviceName: string, specHash: string): string {

@@ -4,6 +4,7 @@ import { autoscaleOf } from '../../model/services/autoscale.ts';
 import { plainDeploymentOptions, type PreparedDeployment } from '../../model/deployment.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import type { Project, Service } from '../../model/project.ts';
+import { type DeploymentRecord, updateFailedText } from '../../model/revisions/deployment-record.ts';
 import { get, revisionsOfProject, type View } from '../state/view.ts';
 import { versionChanges } from './changed-fields.ts';
 import { withoutSecrets } from './revisions/hidden-secrets.ts';
@@ -16,8 +17,10 @@ import { decideStack, type StackDecision } from './stack.ts';
 import { projectGraph } from './facts.ts';
 import { changedSince } from './releases/begin-release.ts';
 import { oneOffsOf } from './releases/one-offs.ts';
+import { resultOf } from './revisions/deployment-result.ts';
+import { rollbackWarnings } from './revisions/rollback-warnings.ts';
 
-export type Rollback = Pick<PreparedDeployment, 'missingFiles'> & {
+export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
   readonly projectName: string;
   readonly number: number | null;
 };
@@ -30,13 +33,18 @@ export type Rollback = Pick<PreparedDeployment, 'missingFiles'> & {
  */
 export function decideRollback(
   view: View,
-  { projectName, number, missingFiles = [] }: Rollback,
+  { projectName, number, missingFiles = [], request }: Rollback,
   idGenerator: IdGenerator,
 ): StackDecision & { readonly revision: RevisionObject } {
   const restored = number === null ? restoredRevision(view, projectName) : null;
   if (restored !== null) return restored;
   const revision = chosenRevision(view, projectName, number);
-  const deployment = { ...deploymentOf(view, projectName, revision), missingFiles };
+  const deployment = {
+    ...deploymentOf(view, projectName, revision),
+    missingFiles,
+    request,
+    restores: revision.number,
+  };
   const decision = decideStack(view, deployment, idGenerator);
   const changed = changedSince(view, revision);
   const warnings = (deployment.completed ?? [])
@@ -50,7 +58,11 @@ export function decideRollback(
         path: `services.${name}`,
       }),
     );
-  return { ...decision, diagnostics: [...decision.diagnostics, ...warnings], revision };
+  return {
+    ...decision,
+    diagnostics: [...decision.diagnostics, ...warnings, ...rollbackWarnings(view, revision)],
+    revision,
+  };
 }
 
 /** What `decideRollback` would deploy; null if nothing changes. Errors: the same. */
@@ -178,7 +190,7 @@ export function revisionProject(view: View, projectName: string, number: number)
   };
 }
 
-export type RevisionSummary = {
+export type RevisionSummary = Omit<DeploymentRecord, 'awaited' | 'startedMs'> & {
   readonly number: number;
   readonly deployedMs: number;
   readonly isPresent: boolean;
@@ -195,12 +207,21 @@ export function summarizeRevisions(view: View, projectName: string): RevisionSum
     number: revision.number,
     deployedMs: deployedMsOf(revision),
     isPresent: revision === present,
+    ...shownRecord(view, revision),
     ...(revision.commit === undefined ? {} : { commit: revision.commit }),
     changes: [
       ...changesBetween(view, revisions[index + 1], revision),
-      ...(hasFailed(revision) ? [revision.rejection ?? [], 'its update failed'].flat() : []),
+      ...(hasFailed(revision) ? [revision.rejection ?? [], updateFailedText].flat() : []),
     ],
   }));
+}
+
+function shownRecord(
+  view: View,
+  revision: RevisionObject,
+): Omit<DeploymentRecord, 'awaited' | 'startedMs'> {
+  const { awaited: _awaited, startedMs: _startedMs, ...shown } = revision.deployment ?? {};
+  return { ...shown, result: resultOf(view, revision) };
 }
 
 function changesBetween(

@@ -200,7 +200,15 @@ export function decideStack(
       : []),
   ];
   const isRecorded = deployment.isReturn !== true;
-  if (isRecorded) changes.push(...recordRevision(view, deployment, changes, idGenerator));
+  if (isRecorded)
+    changes.push(
+      ...recordRevision(
+        view,
+        deployment,
+        { changes, deployed: chosen.map(([name]) => name) },
+        idGenerator,
+      ),
+    );
   if (!options.removeOrphans && orphans.length > 0) diagnostics.push(orphanWarning(view, orphans));
   diagnostics.push(
     ...tiedByFiles(view, deployment, chosen),

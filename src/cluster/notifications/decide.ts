@@ -101,10 +101,13 @@ function begunProblems(
   const openNotice = (id: string | undefined): Notice | undefined =>
     told.get(id)?.endedMs === undefined ? told.get(id)?.notice : undefined;
   const ids = new Set<string | undefined>(wanted.map((one) => one.id));
-  const news = wanted.filter(({ id, kind, severity, sinceMs, causedBy }) => {
+  const news = wanted.filter(({ id, kind, severity, sinceMs, cause, causedBy }) => {
     if (ids.has(causedBy) || openNotice(causedBy) !== undefined) return false;
     const known = openNotice(id);
     if (known === undefined || (known.severity === 'warning' && severity === 'critical')) return true;
+    // Each push that fails is news, although the problem of the last one is still open.
+    if (kind === 'git-run-failed') return cause !== known.text;
+    if (kind === 'release-failed') return sinceMs > known.sinceMs;
     // The end of a flapping problem is reported late, and another fault may have begun by then.
     return kind !== known.kind && sinceMs > known.sinceMs + holdMs;
   });

@@ -1,14 +1,7 @@
 import type { RevisionObject } from '../../model/objects.ts';
 import type { Notice, Outbox, Receiver } from '../../model/problems/notifications.ts';
-import { isLeaving, neverRan } from '../decide/facts.ts';
-import { hasFailed } from '../decide/revisions.ts';
-import {
-  allOf,
-  revisionsOfProject,
-  servicesOfProject,
-  tasksOfService,
-  type View,
-} from '../state/view.ts';
+import { resultOf } from '../decide/revisions/deployment-result.ts';
+import { allOf, revisionsOfProject, type View } from '../state/view.ts';
 
 /**
  * A notice for each revision whose deployment has ended since the last round.
@@ -28,11 +21,11 @@ export function decideReleases(
     // The numbers begin again if an application was removed and deployed anew.
     const last = (known.get(name) ?? Infinity) > newest ? 0 : (known.get(name) ?? 0);
     if (before === undefined || last === newest) return [[name, newest]];
-    if (isDeploying(view, name)) return [[name, last]];
+    if (revisions.some((one) => resultOf(view, one) === 'running')) return [[name, last]];
     notices.push(
       ...revisions
         .filter((one) => one.number > last)
-        .map((one) => noticeOf(one, nowMs))
+        .map((one) => noticeOf(view, one, nowMs))
         .reverse(),
     );
     return [[name, newest]];
@@ -40,30 +33,22 @@ export function decideReleases(
   return { notices, revisions: Object.fromEntries(after) };
 }
 
-function isDeploying(view: View, projectName: string): boolean {
-  return servicesOfProject(view, projectName).some(
-    ({ id, update, run }) =>
-      update?.state === 'updating' ||
-      update?.state === 'rollback_started' ||
-      (run === undefined &&
-        tasksOfService(view, id).some(
-          (task) =>
-            !isLeaving(task) &&
-            task.desired !== 'stopped' &&
-            task.status.error === null &&
-            neverRan(task),
-        )),
-  );
-}
-
-function noticeOf(revision: RevisionObject, nowMs: number): Notice {
+function noticeOf(view: View, revision: RevisionObject, nowMs: number): Notice {
   const { projectName, number, commit } = revision;
   const source = commit === undefined ? '' : ` (commit ${commit.slice(0, 7)})`;
+  const result = resultOf(view, revision);
+  const outcome =
+    result === 'succeeded'
+      ? 'was deployed'
+      : result === 'failed'
+        ? 'could not be deployed'
+        : 'was interrupted by another command';
+  const restored = revision.deployment?.restores;
   return {
     event: 'release',
     subject: `application ${projectName}`,
     projectName,
     sinceMs: nowMs,
-    text: `revision ${number}${source} ${hasFailed(revision) ? 'could not be deployed' : 'was deployed'}`,
+    text: `revision ${number}${source} ${outcome}${restored === undefined ? '' : `, as a rollback to revision ${restored}`}`,
   };
 }

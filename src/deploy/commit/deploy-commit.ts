@@ -119,7 +119,7 @@ async function* rollOut(
 ): Reporting {
   const { client } = access;
   const newest = async (): Promise<string> =>
-    JSON.stringify((await client.call(listRevisions, { project }))[0]);
+    JSON.stringify((await client.call(listRevisions, { project }))[0], ['number', 'deployedMs']);
   const before = await newest();
   const options = { ...access, deployment: { removeOrphans: true }, build: false };
   const built = candidates.asBuilt(loaded);

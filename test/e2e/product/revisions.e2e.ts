@@ -92,6 +92,24 @@ test('commands on a deployed application know its required variables', async () 
     expect((await world.ok(line.split(' '), { cwd })).stderr).not.toContain('error');
 });
 
+test('a variable that is not in effect is marked, and one command applies it', async () => {
+  const app = '{image: busybox, command: [sleep, "600"], stop_grace_period: 0s, environment: [KEY]}';
+  const cwd = world.project({ 'compose.yaml': `name: keys\nservices: {app: ${app}}` });
+  await ok('env set keys KEY=leaked');
+  await world.ok(['compose', 'up', '-d'], { cwd });
+  await ok('env set keys KEY=rotated TYPO=1');
+  expect(await ok('env ls keys')).toMatch(/KEY .* not applied yet\nTYPO .* not used/);
+  writeFileSync(join(cwd, 'compose.yaml'), 'half an edit');
+  await world.ok(['env', 'apply', 'keys'], { cwd, env: { KEY: 'shell' } });
+  expect(await ok('compose -p keys exec -T app env')).toContain('KEY=rotated');
+  expect(await ok('env ls keys')).not.toContain('not applied');
+  const { stderr } = await world.ok('compose -p keys rollback'.split(' '));
+  expect(stderr).toMatch(/their values of revision 1 back: KEY.*flotilla env apply keys/);
+  expect(await ok('env ls keys')).toContain('not applied yet');
+  await ok('compose -p keys down');
+  expect((await world.run(['env', 'apply', 'keys'])).stderr).toContain('keys is not deployed');
+});
+
 test('it gets no more than the permits from an admin, and a viewer reads nothing of it', async () => {
   expect(await edit((old) => `${old}    privileged: true\n`)).toContain('DAEMON_NOT_PERMITTED');
   for (const line of [

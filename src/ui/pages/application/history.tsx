@@ -5,6 +5,7 @@ import { type GitSource, pauseGitSource } from '../../../api/git.ts';
 import { listRevisions, type Revision, rollbackProject } from '../../../api/projects.ts';
 import { hideSecrets } from '../../../base/hide-secrets.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
+import { originTexts, updateFailedText } from '../../../model/revisions/deployment-record.ts';
 import { startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { useQuery, useRead } from '../../data/query.ts';
@@ -15,7 +16,11 @@ import { Ago, Badge } from '../../parts/marks.tsx';
 import { Loaded, useParameter } from '../../parts/page.tsx';
 import { revisionText } from './revision-text.ts';
 
-const failure = 'its update failed';
+const badges = {
+  running: { tone: 'busy', label: 'Deploying' },
+  failed: { tone: 'bad', label: 'Update failed' },
+  interrupted: { tone: 'idle', label: 'Interrupted' },
+} as const;
 
 type Origin = { readonly source: GitSource | undefined };
 
@@ -26,8 +31,8 @@ export function History({ project, source }: { readonly project: string } & Orig
     <Loaded result={useQuery(listRevisions, { project }, { kinds: ['revision', 'service'] })}>
       {(revisions) =>
         revisions.map((revision, index) => {
-          const { number, deployedMs, isPresent } = revision;
-          const changes = revision.changes.filter((one) => one !== failure);
+          const { number, deployedMs, isPresent, result = 'succeeded' } = revision;
+          const changes = revision.changes.filter((one) => one !== updateFailedText);
           const oldest = number === 1 ? 'First deployment' : 'Oldest revision that is kept';
           const isOpen = opened === String(number);
           const present = revisions.find((one) => one.isPresent) ?? revisions[0];
@@ -39,9 +44,7 @@ export function History({ project, source }: { readonly project: string } & Orig
                   <span className="mono">{revision.commit.slice(0, 7)}</span>
                 )}
                 {isPresent && <span className="tag">Current</span>}
-                {revision.changes.includes(failure) && (
-                  <Badge status={{ tone: 'bad', label: 'Update failed' }} />
-                )}
+                {result !== 'succeeded' && <Badge status={badges[result]} />}
                 <span className="muted">
                   <Ago timeMs={deployedMs} />
                 </span>
@@ -58,7 +61,7 @@ export function History({ project, source }: { readonly project: string } & Orig
                 {changes.length === 0 && (
                   <li>{index === revisions.length - 1 ? oldest : 'No container changed'}</li>
                 )}
-                {changes.map((change) => (
+                {[...changes, ...originTexts(revision)].map((change) => (
                   <li key={change}>{hideSecrets(change)}</li>
                 ))}
               </ul>
