@@ -64,6 +64,26 @@ describe('a scheduled job', () => {
     expect([history(world), starts(world)]).toEqual([['2 succeeded', '1 succeeded'], 2]);
   });
 
+  test.for([
+    [{}, '1'],
+    [{ exits: 1 }, '1'],
+    [{ exits: 0 }, '2'],
+  ])('after a migration with %j, runs version %s', ([behaviour, expected]) => {
+    const needs = { migrate: { condition: 'service_completed_successfully', required: true } };
+    const services = (V: string, image: string) => ({
+      ...report({}, { environment: { V }, depends_on: needs }),
+      migrate: service({ image }),
+      web: service({ image: 'web', environment: { V }, depends_on: needs }),
+    });
+    const world = deployed(services('1', 'busybox'));
+    world.behaviours['migration'] = behaviour;
+    world.up(deployment(services('2', 'migration')));
+    step(world);
+    at(world, 1);
+    const runs = allOf(world.view, 'service').filter((one) => one.run !== undefined);
+    expect(runs.map((one) => one.spec.environment)).toEqual([{ V: expected }]);
+  });
+
   test('is stopped at its time limit, keeps its container, and runs again', () => {
     const world = deployed(report({}, { 'x-timeout': '90s' }), null);
     at(world, 1, 2, 2.4);

@@ -11,6 +11,7 @@ import { putRecord, recordOf, recordsOf, removeRecord } from '../state/records.t
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { jobsOfProject } from './job-deployment.ts';
 import { deadlineMs, newRun, presentRun } from './job-runs.ts';
+import { runnableVersion } from './job-version.ts';
 import { decideDue, keptRuns, type Now } from './timetable.ts';
 
 export type JobName = { readonly projectName: string; readonly name: string };
@@ -129,7 +130,7 @@ export function decideJob(view: View, of: JobName, now: JobsNow, idGenerator: Id
   const { timetable, dueMs } = decideDue(schedule, record, now);
   const next = { ...of, basis: record.basis, ...timetable };
   if (dueMs === null) return changesOf(view, state, next);
-  const run = newRun(job, idGenerator.id());
+  const run = newRun(runnableVersion(view, job), idGenerator.id());
   return [
     ...changesOf(view, state, { ...next, runs: [entryOf(run, 'schedule', dueMs), ...next.runs] }),
     put(run),
@@ -163,7 +164,7 @@ export function decideManualRun(
       message: `job ${of.name} is already ${open.state}`,
       hint: `wait for it, or cancel that run: flotilla rm -f ${open.container}`,
     });
-  const run = newRun(job, idGenerator.id());
+  const run = newRun(runnableVersion(view, job), idGenerator.id());
   const result = entryOf(run, 'manual', now.nowMs);
   return {
     changes: [...changesOf(view, state, { ...record, runs: [result, ...record.runs] }), put(run)],
