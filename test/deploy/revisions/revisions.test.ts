@@ -143,7 +143,9 @@ describe('an edit', () => {
     const shop = rig();
     await shop.push(directory(built));
     await expect(ways.editor(shop)).rejects.toMatchObject({
-      reasons: [{ code: 'CLI_BUILD_CHANGED', hint: 'make this change in the repository' }],
+      reasons: [
+        { code: 'CLI_BUILD_CHANGED', hint: expect.stringMatching(/in the repository.*git sync shop/) },
+      ],
     });
     const { warnings } = await writeProject(shop.revision(), { projectName: 'shop', dir: directory() });
     expect(warnings).toEqual([
