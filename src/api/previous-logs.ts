@@ -3,20 +3,21 @@ import { logLine } from './containers.ts';
 import { events, operation } from './operation.ts';
 import { projectLogEvent } from './projects.ts';
 
+const range = {
+  project: text,
+  service: optional(listOf(text)),
+  tail: optional(integer),
+  since: optional(number),
+  until: optional(number),
+};
+
 export const previousProjectLogs = operation({
   method: 'GET',
   path: '/v1/projects/{project}/previous-logs',
   permission: 'read',
   runsOn: 'leader',
-  summary: 'Read the last output of containers that were replaced, one container after the other',
-  parameters: {
-    project: text,
-    service: optional(listOf(text)),
-    index: optional(integer),
-    tail: optional(integer),
-    since: optional(number),
-    until: optional(number),
-  },
+  summary: 'Read the output of containers that were replaced, one container after the other',
+  parameters: { ...range, index: optional(integer) },
   response: events(projectLogEvent),
 });
 
@@ -26,7 +27,7 @@ export const previousLogsOnNode = operation({
   permission: 'read',
   callers: 'managers',
   runsOn: 'namedNode',
-  summary: 'Read the last output of the replaced containers of an application that a node has kept',
-  parameters: { node: text, project: text },
+  summary: 'Read the output of the replaced containers of an application that a node has kept',
+  parameters: { node: text, ...range },
   response: events(object({ serviceName: text, slot: integer, removedMs: number, line: logLine })),
 });

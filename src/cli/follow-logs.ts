@@ -1,4 +1,4 @@
-import { projectLogs } from '../api/projects.ts';
+import { type ProjectLogEvent, projectLogs } from '../api/projects.ts';
 import { isAppError } from '../base/app-error.ts';
 import type { ApiClient, CliContext, Output } from './context.ts';
 import { LogPrinter, type LogPrinterOptions } from './print/log-lines.ts';
@@ -18,6 +18,8 @@ export type FollowOptions = {
   readonly follow?: boolean;
   /** The output of replaced containers, in place of that of the present ones. */
   readonly isPrevious?: boolean;
+  /** The output of replaced containers comes first. */
+  readonly withPrevious?: boolean;
   readonly tail?: number | null;
   /** `now` for new output only, including that of containers that start later. */
   readonly since?: 'now' | number | null;
@@ -45,10 +47,19 @@ export async function followProject(options: FollowOptions): Promise<void> {
     index: options.index ?? undefined,
   };
   const following = { follow: options.follow !== false, attach: untilAllExited === true };
-  const events =
-    options.isPrevious === true
-      ? client.events(previousProjectLogs, range, signal)
-      : client.events(projectLogs, { ...range, ...following }, signal);
+  async function* events(): AsyncGenerator<ProjectLogEvent> {
+    if (options.isPrevious === true) return yield* client.events(previousProjectLogs, range, signal);
+    try {
+      if (options.withPrevious === true) yield* client.events(previousProjectLogs, range, signal);
+    } catch (error) {
+      // Only the leader has them, and the present containers can be read without it.
+      if (!isAppError(error)) throw error;
+      await options.context.err.write(
+        `warning: the output of replaced containers is missing: ${plainText(error.message)}\n`,
+      );
+    }
+    yield* client.events(projectLogs, { ...range, ...following }, signal);
+  }
   // Docker Compose leaves the project name out, too.
   const shortName = (name: string): string =>
     name.startsWith(`${options.projectName}-`) ? name.slice(options.projectName.length + 1) : name;
@@ -56,7 +67,7 @@ export async function followProject(options: FollowOptions): Promise<void> {
   const printer = new LogPrinter(out, err, options.printer);
   printer.expect(options.expected ?? []);
   try {
-    for await (const event of events) {
+    for await (const event of events()) {
       if (event.kind === 'containers') {
         printer.expect(event.names.map(shortName));
         continue;

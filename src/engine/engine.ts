@@ -230,12 +230,12 @@ export type Containers = {
     options: {
       readonly force: boolean;
       readonly volumes: boolean;
-      /** Keeps the end of its log for `previousLogs`, as that of this slot. */
+      /** Keeps its log for `previousLogs`, as that of this slot. */
       readonly keepsLogAs?: Omit<PreviousLog, 'lines' | 'removedMs'> | undefined;
     },
   ) => Promise<void>;
   /** The oldest first. */
-  readonly previousLogs: (projectName: string) => AsyncIterable<PreviousLog>;
+  readonly previousLogs: (projectName: string, range: LogRange) => AsyncIterable<PreviousLog>;
   readonly list: () => readonly ContainerInfo[];
   readonly get: (id: string) => ContainerInfo | null;
   /** The spec that it was created from. */
@@ -416,3 +416,5 @@ export type Volumes = {
   /** Loaded by its first use. */
   readonly transfers: () => Promise<VolumeTransfers>;
 };
+
+export type LogRange = Pick<LogOptions, 'tailLines' | 'sinceMs' | 'untilMs'>;

@@ -139,7 +139,7 @@ export type PreviousLog = {
   readonly serviceName: string;
   readonly slot: number;
   readonly removedMs: number;
-  readonly lines: readonly LogLine[];
+  readonly lines: AsyncIterable<LogLine>;
 };
 
 /** A progress event of a pull. `id` is a layer's short digest or the image reference. */

@@ -1,66 +1,96 @@
 import { previousLogsOnNode, previousProjectLogs } from '../../api/previous-logs.ts';
+import type { ProjectLogEvent } from '../../api/projects.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { type Action, action, managerAction } from '../action.ts';
-import type { ProjectLogEvent } from '../../api/projects.ts';
+import type { Context } from '../context.ts';
 
 type KeptLine = ValueOf<typeof previousLogsOnNode.response.shape>;
+type Question = {
+  readonly node: string;
+  readonly project: string;
+  readonly service: readonly string[];
+  readonly tail: number | undefined;
+  readonly since: number;
+  readonly until: number | undefined;
+};
 
-const answerMsMax = 20_000;
+const firstLineMsMax = 20_000;
+/** A leader of version 0.3.0 names no time, and holds all lines in its memory. */
+const linesForOlderLeader = 2_000;
 
-/** `logs --previous`. */
+/** `logs --previous`, and the first part of `logs --since`. */
 export const previousLogActions: readonly Action[] = [
-  action(previousLogsOnNode, async function* ({ engine }, { project }) {
-    for await (const { serviceName, slot, removedMs, lines } of engine.containers.previousLogs(project))
-      for (const line of lines) yield { serviceName, slot, removedMs, line };
-  }),
+  action(
+    previousLogsOnNode,
+    async function* ({ engine }, { project, service = [], tail, since, until }) {
+      const tailLines = since === undefined ? linesForOlderLeader : (tail ?? null);
+      const range = { tailLines, sinceMs: since ?? null, untilMs: until ?? null };
+      for await (const { serviceName, slot, removedMs, lines } of engine.containers.previousLogs(
+        project,
+        range,
+      ))
+        if (service.length === 0 || service.includes(serviceName))
+          for await (const line of lines) yield { serviceName, slot, removedMs, line };
+    },
+  ),
   managerAction(
     previousProjectLogs,
-    async function* ({ queries, node, clock }, input, { signal }): AsyncGenerator<ProjectLogEvent> {
-      const { project, service: services = [], index, tail, since = 0, until = Infinity } = input;
+    async function* (context, input, { signal }): AsyncGenerator<ProjectLogEvent> {
+      const { project, service: services = [], index, tail, since = 0, until } = input;
       // Anything older is of an earlier application with this name.
-      const createdMs = queries.get('project', project)?.createdMs ?? Infinity;
+      const createdMs = context.queries.get('project', project)?.createdMs ?? Infinity;
+      // NOTE: the nodes and the files of version 0.3.0 give all their lines.
       const isWanted = ({ serviceName, slot, removedMs, line }: KeptLine): boolean =>
         removedMs >= createdMs &&
         (services.length === 0 || services.includes(serviceName)) &&
         slot === (index ?? slot) &&
         line.timeMs >= since &&
-        line.timeMs <= until;
-      for (const { id, hostname } of queries.all('node')) {
-        const found: KeptLine[] = [];
+        line.timeMs <= (until ?? Infinity);
+      for (const { id, hostname } of context.queries.all('node')) {
+        const question = { node: id, project, service: services, tail, since, until };
+        const held: KeptLine[] = [];
         try {
-          using late = timeout(clock, answerMsMax);
-          const events = node(id).events(
-            previousLogsOnNode,
-            { node: id, project },
-            AbortSignal.any([signal, late]),
-          );
-          for await (const one of events) if (isWanted(one)) found.push(one);
+          for await (const one of linesOnNode(context, question, signal)) {
+            if (!isWanted(one)) continue;
+            if (tail === undefined) yield eventOf(project, one);
+            else held.push(one);
+          }
         } catch (error) {
           if (signal.aborted || !isAppError(error)) throw error;
           yield { kind: 'unreachable', node: hostname };
         }
-        const containers = Map.groupBy(
-          found,
+        for (const all of Map.groupBy(
+          held,
           (one) => `${one.serviceName} ${one.slot} ${one.removedMs}`,
-        );
-        for (const all of containers.values())
-          for (const { serviceName: service, slot, line } of all.slice(
-            Math.max(0, all.length - (tail ?? Infinity)),
-          )) {
-            const { stream, time, text, isPartial } = line;
-            yield {
-              kind: 'line',
-              container: `${project}-${service}-${slot}`,
-              service,
-              stream,
-              time,
-              text,
-              isPartial,
-            };
-          }
+        ).values())
+          for (const one of all.slice(Math.max(0, all.length - (tail ?? 0))))
+            yield eventOf(project, one);
       }
     },
   ),
 ];
+
+async function* linesOnNode(
+  { node, clock }: Context,
+  question: Question,
+  given: AbortSignal,
+): AsyncGenerator<KeptLine> {
+  using late = timeout(clock, firstLineMsMax);
+  const [{ events }, signal] = [node(question.node), AbortSignal.any([given, late])];
+  try {
+    for await (const one of events(previousLogsOnNode, question, signal)) {
+      late[Symbol.dispose]();
+      yield one;
+    }
+  } catch (error) {
+    if (!isAppError(error, 'DAEMON_NODE_OUTDATED')) throw error;
+    yield* events(previousLogsOnNode, { node: question.node, project: question.project }, signal);
+  }
+}
+
+function eventOf(project: string, { serviceName: service, slot, line }: KeptLine): ProjectLogEvent {
+  const { timeMs: _, ...rest } = line;
+  return { kind: 'line', container: `${project}-${service}-${slot}`, service, ...rest };
+}

@@ -93,7 +93,7 @@ const logsCommand = defineCommand('service logs', runLogs, (command) =>
     .description('Fetch the logs of a service or task')
     .argument('<service|task>')
     .option('-f, --follow', 'Follow log output')
-    .option('--previous', 'Show the last output of containers that were replaced')
+    .option('--previous', 'Show the output of containers that were replaced')
     .option('--raw', 'Do not neatly format logs')
     .option('--since <string>', 'Show logs since a timestamp, or a time ago ("42m")')
     .option('-n, --tail <string>', 'Number of lines to show from the end of the logs', 'all')

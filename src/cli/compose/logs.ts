@@ -33,6 +33,8 @@ export async function logs(
       services: services.length > 0 ? services : attachedIn(project),
       signal: end.signal,
       isPrevious,
+      withPrevious:
+        context.isCalledDocker !== true && (options['since'] ?? options['until']) !== undefined,
       follow: options['follow'] === true,
       tail,
       since: timeFlag('--since', options['since'], context.nowMs()),

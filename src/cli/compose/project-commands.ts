@@ -258,7 +258,7 @@ export function addReading(program: Command, flags: () => ComposeFlags, context:
   program
     .command('logs [services...]')
     .description('View output from containers')
-    .option('--previous', 'Show the last output of containers that were replaced')
+    .option('--previous', 'Show the output of containers that were replaced')
     .option('-f, --follow', 'Follow log output')
     .option('--index <n>', 'Index of the container if service has multiple replicas')
     .option('--no-color', 'Produce monochrome output')

@@ -28,7 +28,7 @@ import { normalizePath } from './process.ts';
 import { removeContainer } from './remove.ts';
 import { setResources } from './set-resources.ts';
 import { encodeSpec } from './stored-spec.ts';
-import { readPreviousLogs } from '../logs/previous-logs.ts';
+import { keepPruning, readPreviousLogs } from '../logs/previous-logs.ts';
 
 /**
  * The containers of one node. Operations on the same container run one at a time, except for reading, `exec`
@@ -44,6 +44,7 @@ export class NodeContainers implements Containers {
   readonly #runs: ContainerRuns;
   readonly #endings: ExecEndings;
   readonly #freezes: Freezes;
+  readonly #stopPruning: () => void;
   readonly renewLeases: Containers['renewLeases'];
 
   private constructor(context: EngineContext, entries: Map<string, ManagedContainer>) {
@@ -52,6 +53,7 @@ export class NodeContainers implements Containers {
     this.#endings = new ExecEndings(context);
     this.#freezes = new Freezes({ endings: this.#endings, context, entries, locked: this.#locked });
     this.renewLeases = leasesOf(context, entries);
+    this.#stopPruning = keepPruning(context.layout.previousLogs, context);
     this.#runs = new ContainerRuns({
       context,
       entries,
@@ -79,6 +81,7 @@ export class NodeContainers implements Containers {
   /** Stops watching the containers and leaves them running. */
   readonly close = async (): Promise<void> => {
     this.#listeners.clear();
+    this.#stopPruning();
     await this.#runs.close();
     await this.#endings.close();
     for (const one of this.#context.runtimes.all()) one.program.close();
@@ -160,8 +163,8 @@ export class NodeContainers implements Containers {
       });
     });
 
-  readonly previousLogs: Containers['previousLogs'] = (projectName) =>
-    readPreviousLogs(this.#context.layout.previousLogs, projectName);
+  readonly previousLogs: Containers['previousLogs'] = (projectName, range) =>
+    readPreviousLogs(this.#context.layout.previousLogs, projectName, range);
 
   readonly list: Containers['list'] = () =>
     [...this.#entries.values()]

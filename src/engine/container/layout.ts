@@ -7,7 +7,7 @@ import { join } from 'node:path';
  *                             /state.json  the phase of the container and its last run; replaced atomically
  *                             /files/<n>   injected files, which are mounted into the container
  *                             /logs/       container.log, container.log.1 …
- *             /previous-logs/              the last output of replaced containers: logs/previous-logs.ts
+ *             /previous-logs/              the logs of replaced containers: logs/previous-logs.ts
  *     runRoot/boot                         the ID of the current boot
  *            /bundles/<id>/                for one run: config.json, pid, conmon.pid, ctl, wanted, started,
  *                                          frozen, lease

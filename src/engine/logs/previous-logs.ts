@@ -1,70 +1,128 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
 import type { LogLine, PreviousLog } from '../../model/container.ts';
-import { ensureDir, listDir, readTextIfThere, removeFile, writeFileWhole } from '../../os/files.ts';
+import {
+  diskSpace,
+  ensureDir,
+  listDir,
+  readTextIfThere,
+  removeTree,
+  renamePath,
+  writeFileWhole,
+} from '../../os/files.ts';
+import { statFileSync } from '../../os/sync-files.ts';
+import type { LogRange } from '../engine.ts';
 import { readLogs } from './log-reader.ts';
+import { logFiles } from './log-rotation.ts';
+import { type KeptLog, logsToRemove, serviceKeyOf } from './log-retention.ts';
 
 /*
- * The last lines of containers that were replaced, so that a failed version can be examined after its rollback. Each
- * container has one file, `TIME,PROJECT,SERVICE,SLOT,ID.json`, with a list of lines.
+ * The logs of containers that were replaced. Each has the name `TIME,PROJECT,SERVICE,SLOT,ID.FORM`. FORM is
+ *
+ * - a size in bytes: this is the container's directory of log files
+ * - `json`: a list of its last lines, which version 0.3.0 has written
+ * - `gone`: an empty file in place of the newest log of its service that has been removed
  */
 
-const linesMax = 2000;
-const charsMax = 512 * 1024;
-const perServiceMax = 20;
-const perNodeMax = 300;
-const ageMsMax = 7 * 24 * 60 * 60_000;
+type Entry = KeptLog & { readonly stem: string; readonly form: string };
 
-type Entry = Omit<PreviousLog, 'lines'> & { readonly file: string };
+const jsonBytes = 100_000;
+const goneMax = 300;
+const pruneMs = 60_000;
 
-/** Keeps the end of a log that is about to be deleted, and removes the oldest ones beyond the limits. */
+/** Takes the log at `path`, with its directory, from a container that is being removed. */
 export async function keepPreviousLog(
   dir: string,
   { path, containerId, ...of }: Omit<PreviousLog, 'lines'> & Record<'path' | 'containerId', string>,
 ): Promise<void> {
-  const source = { path, hasLog: true, hasEnded: () => true, onEnd: () => () => undefined };
-  const lines: LogLine[] = [];
-  let chars = 0;
-  for await (const line of readLogs(source, {
-    follow: false,
-    tailLines: linesMax,
-    sinceMs: null,
-    untilMs: null,
-  })) {
-    lines.push(line);
-    chars += line.text.length;
-    while (chars > charsMax) chars -= lines.shift()?.text.length ?? chars;
-  }
-  if (lines.length === 0) return;
+  const sizeBytes = logFiles(path).reduce((sum, one) => sum + (statFileSync(one)?.sizeBytes ?? 0), 0);
+  if (sizeBytes === 0) return;
   await ensureDir(dir);
   const name = [of.removedMs, of.projectName, of.serviceName, of.slot, containerId.slice(0, 12)];
-  await writeFileWhole(join(dir, `${name.map(encodeURIComponent).join()}.json`), JSON.stringify(lines));
-  const all = (await entriesOf(dir)).toReversed();
-  const byService = Map.groupBy(all, (one) => `${one.projectName},${one.serviceName}`);
-  const recent = new Set([...byService.values()].flatMap((some) => some.slice(0, perServiceMax)));
-  const kept = all
-    .filter((one) => recent.has(one) && of.removedMs - one.removedMs < ageMsMax)
-    .slice(0, perNodeMax);
-  for (const one of all) if (!kept.includes(one)) await removeFile(join(dir, one.file));
+  await renamePath(dirname(path), join(dir, `${name.map(encodeURIComponent).join()}.${sizeBytes}`));
+  await prunePreviousLogs(dir, of.removedMs);
 }
 
-/** The oldest first. */
-export async function* readPreviousLogs(dir: string, projectName: string): AsyncGenerator<PreviousLog> {
-  for (const { file, ...of } of await entriesOf(dir)) {
-    if (of.projectName !== projectName) continue;
-    const text = await readTextIfThere(join(dir, file));
-    // A power cut may have left it incomplete. NOTE: only `keepPreviousLog` writes it.
-    if (text?.startsWith('[') === true && text.endsWith('}]'))
-      yield { ...of, lines: JSON.parse(text) as LogLine[] };
+/** A disk also fills while no container is replaced. Out: ends that. */
+export function keepPruning(
+  dir: string,
+  { clock, log }: { readonly clock: Clock; readonly log: Log },
+): () => void {
+  const prune = (): void => {
+    cancel = clock.after(pruneMs, prune, true);
+    prunePreviousLogs(dir, clock.nowMs()).catch((error: unknown) =>
+      log.warn('engine.logs-not-pruned', { error: String(error) }),
+    );
+  };
+  let cancel = clock.after(pruneMs, prune, true);
+  return () => cancel();
+}
+
+export async function prunePreviousLogs(dir: string, nowMs: number): Promise<void> {
+  const { marks = [], logs = [] } = Object.groupBy(await entriesOf(dir), (one) =>
+    one.form === 'gone' ? 'marks' : 'logs',
+  );
+  if (logs.length === 0) return;
+  const removed = logsToRemove(logs, { nowMs, disk: await diskSpace(dir) });
+  const gone = [...marks, ...removed].sort((a, b) => a.removedMs - b.removedMs);
+  const newest = new Set(new Map(gone.map((one) => [serviceKeyOf(one), one])).values());
+  const marked = gone.filter((one) => newest.has(one)).slice(-goneMax);
+  for (const one of gone)
+    if (one.form !== 'gone' || !marked.includes(one))
+      await removeTree(join(dir, `${one.stem}.${one.form}`));
+  for (const one of marked)
+    if (one.form !== 'gone') await writeFileWhole(join(dir, `${one.stem}.gone`), '');
+}
+
+/** The oldest first. A log is only opened when its lines are read. */
+export async function* readPreviousLogs(
+  dir: string,
+  projectName: string,
+  range: LogRange,
+): AsyncGenerator<PreviousLog> {
+  for (const entry of await entriesOf(dir)) {
+    const { serviceName, slot, removedMs } = entry;
+    if (entry.projectName === projectName && removedMs >= (range.sinceMs ?? 0))
+      yield { projectName, serviceName, slot, removedMs, lines: linesOf(dir, entry, range) };
+  }
+}
+
+async function* linesOf(
+  dir: string,
+  { stem, form, removedMs }: Entry,
+  range: LogRange,
+): AsyncGenerator<LogLine> {
+  const path = join(dir, `${stem}.${form}`);
+  if (form === 'gone') {
+    const timeMs = Math.min(removedMs, range.untilMs ?? Infinity);
+    const text = `[flotilla: some output before ${new Date(removedMs).toISOString()} was removed for its age or size]`;
+    yield { stream: 'stderr', timeMs, time: new Date(timeMs).toISOString(), text, isPartial: false };
+  } else if (form === 'json') {
+    const text = await readTextIfThere(path);
+    // A power cut may have left it incomplete.
+    if (text?.startsWith('[') === true && text.endsWith('}]')) yield* JSON.parse(text) as LogLine[];
+  } else {
+    const ended = { hasLog: true, hasEnded: () => true, onEnd: () => () => undefined };
+    yield* readLogs({ ...ended, path: join(path, 'container.log') }, { ...range, follow: false });
   }
 }
 
 async function entriesOf(dir: string): Promise<Entry[]> {
   const entries = (await listDir(dir)).flatMap((file): Entry | [] => {
-    const [, time, projectName = '', serviceName = '', slot] =
-      /^(\d+),([\w.-]+),([\w.-]+),(\d+),\w+\.json$/.exec(file) ?? [];
-    return time === undefined
-      ? []
-      : { file, removedMs: Number(time), projectName, serviceName, slot: Number(slot) };
+    const [, stem, time, projectName = '', serviceName = '', slot, form = ''] =
+      /^((\d+),([^,]+),([^,]+),(\d+),\w+)\.(\d+|json|gone)$/.exec(file) ?? [];
+    if (stem === undefined) return [];
+    const sizeBytes = Number(form) || jsonBytes;
+    return {
+      stem,
+      form,
+      sizeBytes,
+      removedMs: Number(time),
+      projectName,
+      serviceName,
+      slot: Number(slot),
+    };
   });
   return entries.sort((a, b) => a.removedMs - b.removedMs);
 }

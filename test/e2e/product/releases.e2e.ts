@@ -68,6 +68,9 @@ services:
   const previous = await ok('compose -p half logs --previous');
   expect(previous.match(/migrated to \d/g)).toEqual(['migrated to 1', 'migrated to 2', 'migrated to 3']);
   expect(previous).toContain('| web 3');
+  const lastHour = await ok('compose -p half logs --since 1h --no-log-prefix worker');
+  expect(lastHour).toMatch(/^worker 1\nworker 2\n[^]*worker 1\n$/);
+  expect(await ok('compose -p half logs --no-log-prefix worker')).toBe('worker 1\n');
   expect(await ok('service logs --previous --raw half_worker')).toContain('worker 1\nworker 2\n');
   expect((await run('status')).stdout).toContain('the last release of half has failed');
   await ok('compose -p half down -t 0');
