@@ -19,7 +19,7 @@ export const statusRules: readonly Rule[] = [
 
 /** A detail can quote the value of a variable, or name what belongs to others. */
 function shown(problem: ClusterProblem, scope: Scope): ClusterProblem[] {
-  const { detail: _, ...brief } = problem;
+  const { detail: _detail, actions: _actions, ...brief } = problem;
   const { subject, projectName } = problem;
   // The commands that rescue the data of a node name the volumes of all applications.
   if (problem.kind === 'node-down')
