@@ -11,7 +11,7 @@ import type { HostNames } from '../os/node-facts.ts';
 import type { AgentEnd, AssignmentMessage, NodeFacts } from '../wire/session.ts';
 import { Arrivals } from './arrivals.ts';
 import { TaskDriver } from './drive-task.ts';
-import { Fence, needsLeader } from './fence.ts';
+import { Fence } from './fence.ts';
 import {
   type FollowedObjects,
   heldObjects,
@@ -34,7 +34,7 @@ import { createYieldQueue } from './yield-queue.ts';
 import { HostWatch } from './host-watch.ts';
 import { UnknownContainers } from './unknown-containers.ts';
 import type { WithheldTask } from '../model/problems/node-report.ts';
-import { LoneStart, type OwnStore } from './lone-start.ts';
+import { endsWriter, LoneStart, type OwnStore } from './lone-start.ts';
 
 export type AgentOptions = {
   readonly engine: Engine;
@@ -429,23 +429,12 @@ export class Agent {
     this.ingress.follow(objects.routed ?? []);
   }
 
-  /** Whether a container with data may no longer be started without a leader. */
-  #endsWriter({ tasks, nodes = [] }: NodeObjects): boolean {
-    if (nodes.length < 2) return false;
-    const { containers } = this.#options.engine;
-    const ids = new Set(tasks.flatMap(({ task }) => (needsLeader(task) ? task.id : [])));
-    return ((this.#followed ?? this.#memory.formerObjects)?.tasks ?? []).some(
-      ({ task }) =>
-        ids.has(task.id) &&
-        !needsLeader(task) &&
-        containers.get(task.containerId) !== null &&
-        containers.mounts(task.containerId).some((one) => one.kind === 'volume' || one.kind === 'bind'),
-    );
-  }
-
   #follow(followed: FollowedObjects): void {
     // NOTE: the leader may move the data as soon as it hears of the stop, so a power cut must not undo that.
-    if (this.#endsWriter(followed)) void this.#reporter.holdUntil(this.#memory.sync());
+    if (
+      endsWriter(this.#followed ?? this.#memory.formerObjects, followed, this.#options.engine.containers)
+    )
+      void this.#reporter.holdUntil(this.#memory.sync());
     this.#followed = followed;
     this.#arrivals.reached(followed.authority.revision);
     this.#authority = followed.authority;

@@ -121,6 +121,23 @@ export class LoneStart {
   }
 }
 
+/** Whether a container with data may no longer be started without a leader. */
+export function endsWriter(
+  before: NodeObjects | null,
+  { tasks, nodes = [] }: NodeObjects,
+  containers: Pick<Containers, 'get' | 'mounts'>,
+): boolean {
+  if (before === null || nodes.length < 2) return false;
+  const ids = new Set(tasks.flatMap(({ task }) => (needsLeader(task) ? task.id : [])));
+  return before.tasks.some(
+    ({ task }) =>
+      ids.has(task.id) &&
+      !needsLeader(task) &&
+      containers.get(task.containerId) !== null &&
+      containers.mounts(task.containerId).some((one) => one.kind === 'volume' || one.kind === 'bind'),
+  );
+}
+
 function reasonToWait({ task, spec, refs, secrets }: AssignedTask): WithheldTask['reason'] | null {
   if (needsLeader(task)) return task.desired === 'running' ? 'data' : 'paused';
   const hasAll = (spec?.secrets ?? []).every(({ source }) =>

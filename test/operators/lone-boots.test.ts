@@ -5,6 +5,8 @@ import { allActions } from '../../src/actions/all-actions.ts';
 import { asManager } from '../../src/actions/context.ts';
 import { createDispatch } from '../../src/actions/dispatch.ts';
 import { files, syncedFiles } from './memory-files.ts';
+import { putRecord } from '../../src/cluster/state/records.ts';
+import { backupRecords } from '../../src/model/schedules/schedules.ts';
 
 const healthcheck = { test: ['CMD', 'true'] };
 
@@ -118,4 +120,23 @@ test('replicas spread again once their node has been steady for five minutes', a
   }
   await world.pass(60_000, () => running().length < 4);
   expect(hosts()).toEqual(['n1', 'n1', 'n2', 'n2']);
+});
+
+test('a container whose volume has a backup waits, because that may have been restored elsewhere', async () => {
+  const { world, cluster, bootAlone, names } = await deployed('worker');
+  const plan = {
+    cron: '0 3 * * *',
+    keep: 2,
+    source: { kind: 'volume', name: 'app_data', repository: {} },
+  };
+  const { manager } = cluster.leader.daemon.parts;
+  void manager.records.write(() => ({
+    result: null,
+    changes: [
+      putRecord(backupRecords, 'nightly', { plan, markMs: cluster.store.log.view().timeMs, runs: [] }),
+    ],
+  }));
+  await world.pass(1_000);
+  await bootAlone();
+  expect(names()).toEqual(['api']);
 });

@@ -81,6 +81,17 @@ test('the oracle notices an old version on newer data, unless a rollback was ask
   expect(world.failure?.invariant).toBe('downgrade');
 });
 
+test('the oracle notices a writer of a volume while another machine still runs one', () => {
+  const { world, oracle, one, two, container, directory } = setUp();
+  const data = [{ ...directory('app_db'), kind: 'volume' }] as const;
+  oracle.started(container(two, 1), data);
+  oracle.started(container(one, 2), data);
+  expect(world.failure).toBeNull();
+  Object.defineProperty(one, 'runningContainers', { value: [container(one, 2)] });
+  oracle.started(container(two, 3), data);
+  expect(world.failure?.invariant).toBe('two writers');
+});
+
 test('the oracle notices two images in one revision', () => {
   const { world, oracle, one, two, container } = setUp();
   oracle.started(container(one, 1), []);
