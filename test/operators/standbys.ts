@@ -23,6 +23,10 @@ export async function promote(operator: Operator): Promise<void> {
     await world.pass(10_000, () => cluster.nodeOf(from)?.status === 'down');
   }
   const takeBack = oracle.giveUp(({ into }) => into.source === name);
+  const stopWatching = cluster.store.log.onCommit(() => {
+    if (cluster.nodeOf(from)?.status === 'down' && target.service.failover !== 'auto')
+      oracle.abandonWriters(from, name);
+  });
   let shownMs = Infinity;
   const outcome = await interrupted(operator, [target.service], `volume promote --yes ${name}`, {
     onLine: (line) => {
@@ -32,6 +36,7 @@ export async function promote(operator: Operator): Promise<void> {
     },
     afterwards: () => isOff && bringBack(operator, from),
   });
+  stopWatching();
   const after = await contentOf(operator, name);
   takeBack();
   const isPromoted = machineWith(operator, name) !== from;
