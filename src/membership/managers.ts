@@ -169,12 +169,27 @@ export async function dialLeader(
       addresses: [detours?.get(address) ?? address, address, ...others],
       clock,
       signal: ended,
-      ask: dial,
+      ask: (one, limit) =>
+        dial(one, limit).catch((error: unknown) => Promise.reject(unlessMistaken(error, address))),
       onAnswer: (used) => detours?.set(address, used),
     });
     return { ...connection, address };
   };
   return askLeader({ managers: () => membership.managers, clock, signal, ask, nextIf: 'slow' });
+}
+
+/** Whoever names this address as the leader's is not the manager that advertises it: addresses change hands. */
+function unlessMistaken(error: unknown, address: string): unknown {
+  const isAnother =
+    isAppError(error, 'MANAGER_NOT_LEADER') &&
+    error.at?.kind === 'object' &&
+    error.at.object === address;
+  return isAnother
+    ? new AppError({
+        code: 'WIRE_NO_MANAGER',
+        message: `another manager responds instead of the one at ${address}`,
+      })
+    : error;
 }
 
 /** Opens the connection that the leader has requested for a call to this node. */

@@ -23,30 +23,30 @@ export async function checkOwnPlace(
   const heldAddress = isHeld ? now.advertiseAddress : now.heldAddress;
   // The copy of an only manager would be its own leader, so nobody would refuse it.
   const isCopy =
-    now.copyBootId === bootId ||
-    (now.identity.role === 'manager' && !isHeld && (await isOriginalUp(now, clock)));
+    now.copyBootId === bootId || (now.identity.role === 'manager' && (await isOriginalUp(now, clock)));
   const copyBootId = isCopy ? bootId : undefined;
   if (heldAddress !== now.heldAddress || copyBootId !== now.copyBootId)
     await membership.update({ heldAddress, copyBootId });
 }
 
 async function isOriginalUp(
-  { advertiseAddress, credentials, identity }: Membership,
+  { advertiseAddress, otherAddresses, credentials, identity }: Membership,
   clock: Clock,
 ): Promise<boolean> {
   using late = timeout(clock, originalMsMax);
-  const transport = nodeTransport({
-    address: managerAddress(advertiseAddress),
-    credentials,
-    refusal: (subject) =>
-      identityOf(subject)?.nodeId === identity.nodeId ? null : 'it is another node',
-  });
-  return await createClient(transport)
-    .call(clusterCa, {}, late)
-    .then(
-      () => true,
-      () => false,
-    );
+  const calls = [advertiseAddress, ...(otherAddresses?.[advertiseAddress] ?? [])]
+    .map(managerAddress)
+    .filter(({ host }) => !hasHostAddress(host))
+    .map((address) => {
+      const transport = nodeTransport({
+        address,
+        credentials,
+        refusal: (subject) =>
+          identityOf(subject)?.nodeId === identity.nodeId ? null : 'it is another node',
+      });
+      return createClient(transport).call(clusterCa, {}, late);
+    });
+  return (await Promise.allSettled(calls)).some((one) => one.status === 'fulfilled');
 }
 
 /** The advertised address, if this machine had it and has lost it. */

@@ -183,3 +183,22 @@ test('a request without the headers of a WebSocket gets an error that names one'
   const client = managerClient(address, managerTrust(knowing()));
   await expect(client.connect(openSession, {})).rejects.toThrow(/needs a WebSocket.*Sec-WebSocket-Key/);
 });
+
+test('a node finds the leader although another manager has taken over its former address', async () => {
+  const silent = new AppError({ code: 'WIRE_NO_MANAGER', message: '' });
+  const { address: advertised } = await startManager(versions.current, silent);
+  const at = { kind: 'object', object: advertised } as const;
+  const follower = await startManager(
+    versions.current,
+    new AppError({ code: 'MANAGER_NOT_LEADER', message: '', at }),
+  );
+  const leader = await startManager(versions.current);
+  const detours = new Map([[advertised, follower.address]]);
+  const membership = {
+    ...knowing(advertised),
+    detours,
+    otherAddresses: { [advertised]: [leader.address] },
+  };
+  endOf(await dialLeader(membership, stoppedClock, new AbortController().signal), true);
+  expect(detours.get(advertised)).toBe(leader.address);
+});
