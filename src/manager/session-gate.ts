@@ -3,8 +3,8 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { patch } from '../cluster/decide/draft.ts';
 import { bootIdsMax, type NodeIntroduction } from '../cluster/decide/node-facts.ts';
-import { get } from '../cluster/state/view.ts';
-import { seenAt, usableAddresses } from '../model/node-addresses.ts';
+import { allOf, get } from '../cluster/state/view.ts';
+import { otherAddressesOf, seenAt, usableAddresses } from '../model/node-addresses.ts';
 import { explainRefusal, type Refusal, type RefusalReason } from '../model/problems/refusals.ts';
 import type { ManagerEnd, NodeFacts } from '../wire/session.ts';
 import type { AgentSession } from './agent-session.ts';
@@ -67,9 +67,20 @@ export class SessionGate {
   /** What an admitted node has said about itself, with the addresses at which others may find it. */
   withAddresses(end: ManagerEnd, facts: NodeFacts): NodeFacts & NodeIntroduction {
     if (end.address === undefined) return facts;
-    const node = get(this.#options.store.view(), 'node', facts.nodeId);
+    const view = this.#options.store.view();
+    const node = get(view, 'node', facts.nodeId);
+    // A relayed session comes from the manager that relays it.
+    const isRelayed = allOf(view, 'node').some(
+      (one) =>
+        one.role === 'manager' &&
+        one !== node &&
+        [one.address, ...otherAddressesOf(one)].includes(end.address ?? ''),
+    );
     const address = facts.address ?? null;
-    const seenAddresses = seenAt(node?.address === address ? node : { address }, end.address);
+    const seenAddresses = seenAt(
+      node?.address === address ? node : { address },
+      isRelayed ? '' : end.address,
+    );
     return { ...facts, hostAddresses: usableAddresses(facts.hostAddresses ?? []), seenAddresses };
   }
 
