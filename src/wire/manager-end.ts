@@ -25,8 +25,8 @@ export type RemoteAgent = ManagerEnd & {
   readonly askForCall: (callId: string) => void;
 };
 
-/** A refused node gets the time to read why, and doesn't return at once. */
-const refusedMs = 2_000;
+/** A refused node gets the time to read why, and then hangs up by itself. */
+const refusedMs = 1_000;
 
 /** A message with an unexpected format ends the session; one of an unknown kind is ignored. */
 export function managerEnd(options: {

@@ -136,6 +136,13 @@ export class AgentLink implements AgentEnd {
     this.#cancelRetry = this.#options.clock.after(waitMs, () => void this.#connect(), true);
   }
 
+  #leaveRefused(reason: string): void {
+    this.#wasRefused = true;
+    this.#backoffMs = backoffMs.most;
+    this.#options.onRefused?.(reason);
+    this.#channel?.close();
+  }
+
   #receive(value: unknown): void {
     const message = parseTolerant(linkMessageShape, value, 'message');
     if (message.kind === 'refused') {
@@ -154,7 +161,7 @@ export class AgentLink implements AgentEnd {
       this.#opened({ needsHeld });
     } else if (message.value.kind === 'call') this.#options.onCall(message.value.callId);
     else if (message.value.kind === 'role') this.#options.onRole();
-    else if (message.value.kind === 'refused') this.#options.onRefused?.(message.value.reason);
+    else if (message.value.kind === 'refused') this.#leaveRefused(message.value.reason);
     else {
       this.#options.onProblem?.(null);
       this.#listener(message.value);
