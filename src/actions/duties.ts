@@ -1,5 +1,6 @@
 import type { Duty } from '../manager/runner.ts';
 import { restoreRecords } from '../model/backups/records.ts';
+import { keptUntilMs } from '../model/data/data-hold.ts';
 import { receiverRecords } from '../model/problems/notifications.ts';
 import { hasRecordOf } from '../model/record.ts';
 import { backupRecords } from '../model/schedules/schedules.ts';
@@ -31,6 +32,11 @@ export function dutiesOf(
     restores: {
       isNeeded: (objects) => hasRecordOf(objects, restoreRecords),
       load: async () => [(await import('./app-backups/end-restore.ts')).abandonedRestores(context)],
+    },
+    keptVolumes: {
+      isNeeded: (objects) =>
+        objects.some((one) => one.kind === 'volume' && keptUntilMs(one) !== undefined),
+      load: async () => [(await import('./volume-data/put-back.ts')).expiredVolumes(context)],
     },
     standbys: {
       isNeeded: (objects) =>

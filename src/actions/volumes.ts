@@ -8,12 +8,13 @@ import {
 } from '../api/volumes.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import { randomHexId } from '../base/ids.ts';
+import { waitUntil } from '../base/wait-until.ts';
 import type { Engine } from '../engine/engine.ts';
 import { hasLabel } from '../model/has-label.ts';
 import { anonymousLabel, slotLabel } from '../engine/volume/local-volumes.ts';
 import type { Queries } from '../manager/queries.ts';
 import type { VolumeInfo } from '../model/container.ts';
-import { awaitsRestore } from '../model/data/data-hold.ts';
+import { awaitsRestore, copyLabels, setAsideText } from '../model/data/data-hold.ts';
 import { type NodeVolume, sharedLabel } from '../model/data/data-record.ts';
 import type { VolumeObject } from '../model/objects.ts';
 import { treeSizes } from '../os/tree-size.ts';
@@ -103,7 +104,14 @@ export const volumeActions: readonly Action[] = [
       );
       return {};
     }
-    await remove(context, name);
+    const record = recordOf(context.queries, name);
+    if (
+      record === undefined ||
+      volumes.usersOf(name).length > 0 ||
+      !context.queries.isToSetAside(record)
+    )
+      await remove(context, name);
+    else await setAside(context, record, warn);
     return {};
   }),
   managerAction(pruneVolumes, async (context, { body }) => {
@@ -183,6 +191,24 @@ async function remove(
     });
   await resources.removeVolume({ name, nodeId });
   await volumes.remove(name);
+}
+
+const setAsideMsMax = 30_000;
+
+/** The agent of the volume's node renames the files, and its report then removes the record. */
+async function setAside(
+  context: ManagerContext,
+  { id, name, nodeId }: VolumeObject,
+  warn: Caller['warn'],
+): Promise<void> {
+  const { queries, resources, store, clock } = context;
+  // No node removes the files by itself.
+  await resources.removeVolume({ name, nodeId: '' });
+  const isOver = (): boolean =>
+    queries.get('volume', id) === null || queries.get('node', nodeId ?? '')?.status !== 'ready';
+  await waitUntil(isOver, store.onCommit.bind(store), { clock, msMax: setAsideMsMax });
+  const kept = queries.all('volume').find((one) => one.labels[copyLabels.removedId] === id);
+  if (kept !== undefined) warn(`CLUSTER_VOLUME_KEPT: ${setAsideText(kept)}`);
 }
 
 /** Whether this node only has an outdated copy: the application's data is on another one. */

@@ -30,7 +30,8 @@ export class LeavingVolumes {
           ? service.projectName === volume.projectName
           : volumeIdsOf(refs, task).includes(volume.id);
       if (volume.desired === 'removed') {
-        if (!this.#removing.has(volume.id) && !tasks().some(isMounted)) void this.#remove(volume);
+        if (!this.#removing.has(volume.id) && !tasks().some(isMounted))
+          void this.#remove(volume, volumes);
       } else if (volume.labels[copyLabels.movedTo] !== undefined && !this.#renamed.has(volume.id))
         renameLeftVolume(this.#parts.volumes, volume).then(
           () => this.#renamed.add(volume.id),
@@ -39,11 +40,12 @@ export class LeavingVolumes {
     }
   }
 
-  async #remove(volume: VolumeObject): Promise<void> {
+  async #remove(volume: VolumeObject, all: readonly VolumeObject[]): Promise<void> {
     const { volumes, reporter } = this.#parts;
     this.#removing.add(volume.id);
     try {
       await renameLeftVolume(volumes, volume);
+      await setAside(volumes, volume, all);
       await volumes.remove(volume.name);
       reporter.reportVolumeRemoved(volume.id);
     } catch (error) {
@@ -67,4 +69,18 @@ export async function renameLeftVolume(volumes: Volumes, { name, labels }: Volum
   const { [copyLabels.of]: former, [copyLabels.createdMs]: createdMs } = labels;
   if (former !== undefined && createdMs !== undefined)
     await volumes.rename({ name: former, createdMs: Number(createdMs) }, { name, labels });
+}
+
+/** Renames a removed volume if the leader wants it kept. It has several such records if it was revived before. */
+async function setAside(
+  volumes: Volumes,
+  { id, name }: VolumeObject,
+  all: readonly VolumeObject[],
+): Promise<void> {
+  const [kept] = all
+    .filter((one) => one.desired === 'present' && one.labels[copyLabels.removedId] === id)
+    .sort((a, b) => b.createdMs - a.createdMs);
+  if (kept === undefined || (await volumes.get(kept.name)) !== null) return;
+  const found = await volumes.get(name);
+  if (found !== null) await volumes.rename(found, { name: kept.name, labels: kept.labels });
 }

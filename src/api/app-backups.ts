@@ -14,7 +14,7 @@ import {
   type ValueOf,
   variants,
 } from '../base/shape.ts';
-import { place } from '../model/backups/records.ts';
+import { place, readBack } from '../model/backups/records.ts';
 import { connection, events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
 import { repository, series } from './volume-data.ts';
@@ -43,7 +43,8 @@ export const backUpProject = operation({
 export type ProjectBackup = ValueOf<typeof projectBackup>;
 const projectBackup = named(
   'ProjectBackup',
-  'A complete backup of an application. `isOwn`: this installation has made it, or one that it was restored from.',
+  'A backup of an application. `isPartial`: it lacks data whose node was down. ' +
+    '`isOwn`: this installation has made it, or one that it was restored from.',
   object({
     id: text,
     timeMs: number,
@@ -51,6 +52,7 @@ const projectBackup = named(
     sizeBytes: number,
     schedule: nullable(text),
     isOwn: flag,
+    isPartial: optional(flag),
   }),
 );
 
@@ -116,7 +118,7 @@ const clusterVolume = named(
   'A volume on a node. `node`: null if no node has it yet. `sizeBytes`: null if its node has not answered, or if it ' +
     'mounts other storage. `standby`: the node and the time of its standby copy. `isRestored`: its last backup ' +
     'is the one that it was restored from. `formerBackupMs`: its files have no backup, but the files that they ' +
-    'replaced have one of this time.',
+    'replaced have one of this time. `keptUntilMs`: when these files of a removed volume are deleted.',
   object({
     name: text,
     projectName: nullable(text),
@@ -124,6 +126,7 @@ const clusterVolume = named(
     node: nullable(text),
     isInUse: flag,
     isKept: optional(flag),
+    keptUntilMs: optional(number),
     sizeBytes: nullable(number),
     lastBackupMs: nullable(number),
     isRestored: optional(flag),
@@ -177,6 +180,7 @@ const backupStep = named(
     load: object({ kind: oneOf('load'), ...staged, ...inContainer }),
     finish: object({ kind: oneOf('finish'), ...staged, inode: optional(text) }),
     measure: object({ kind: oneOf('measure') }),
+    check: object({ kind: oneOf('check'), repository, last: optional(readBack), nowMs: number }),
   }),
 );
 
@@ -195,6 +199,7 @@ export const backupStepResult = object({
   /** The name under which the former files are kept. */
   kept: optional(text),
   sizes: optional(mapOf(number)),
+  readBack: optional(readBack),
 });
 
 export const takeBackupStep = operation({

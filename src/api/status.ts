@@ -10,6 +10,7 @@ import {
   text,
   type ValueOf,
 } from '../base/shape.ts';
+import { protectionShape } from '../model/backups/protection.ts';
 import { nodeReportShape, nodeUsageShape } from '../model/problems/node-report.ts';
 import { problemShape } from '../model/problems/problem.ts';
 import { silenceDaysMax, silenceShape } from '../model/problems/silences.ts';
@@ -37,6 +38,8 @@ const clusterStatus = named(
     problems: listOf(problemShape),
     nodes: listOf(object({ id: text, hostname: text, usage: nullable(nodeUsageShape) })),
     silences: optional(listOf(silenceShape)),
+    /** Only in the status of one application. */
+    protection: optional(protectionShape),
   }),
 );
 

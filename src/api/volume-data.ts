@@ -110,6 +110,18 @@ export const restoreVolume = operation({
   response: events(changeEvent),
 });
 
+export const putVolumeBack = operation({
+  method: 'POST',
+  path: '/v1/volumes/{name}/put-back',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary:
+    'Give the files that a removal, a restore, a move or a promotion has kept back to their volume. ' +
+    'Its present files are kept under another name',
+  parameters: { name: text },
+  response: events(changeEvent),
+});
+
 const incoming = { name: text, id: text };
 const pass = oneOf('live', 'final', 'check');
 
@@ -122,6 +134,7 @@ const volumeStep = named(
     send: object({ kind: oneOf('send'), name: text, pass }),
     receive: object({ kind: oneOf('receive'), ...incoming, pass }),
     install: object({ kind: oneOf('install'), ...incoming, labels: mapOf(text), asideName: text }),
+    link: object({ kind: oneOf('link'), ...incoming, from: text }),
     discard: object({ kind: oneOf('discard'), ...incoming }),
     remove: object({ kind: oneOf('remove'), name: text }),
     open: object({ kind: oneOf('open'), repository, isToCreate: flag, isToWrite: optional(flag) }),
@@ -164,6 +177,7 @@ export const volumeStepResult = object({
   freeBytes: optional(number),
   isReplaced: optional(flag),
   losses: optional(listOf(suspectedLoss)),
+  removalFailure: optional(text),
   snapshot: optional(text),
 });
 

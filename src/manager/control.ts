@@ -13,7 +13,8 @@ import {
   type StartOptions,
   type StopOptions,
 } from '../cluster/decide/commands.ts';
-import { type IdGenerator, patch } from '../cluster/decide/draft.ts';
+import { type IdGenerator, patch, put } from '../cluster/decide/draft.ts';
+import { volumesSetAside } from '../cluster/decide/locations/set-aside.ts';
 import {
   decideRemoveNode,
   decideUpdateNode,
@@ -37,6 +38,7 @@ import { serviceRollback } from '../cluster/decide/service-change.ts';
 import { withPut } from '../cluster/decide/docker-clients/service-put.ts';
 import { decideStack, type StackDecision } from '../cluster/decide/stack.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
+import { setAsideText } from '../model/data/data-hold.ts';
 import type { PreparedDeployment } from '../model/deployment.ts';
 import type { ContainerUpdate } from '../model/services/updated-spec.ts';
 import type { Change } from '../model/transaction.ts';
@@ -227,7 +229,7 @@ export function createControl(options: {
     restart: (one) =>
       changeServices(one, (view) => starting(view, withServices(decideRestart(view, one)))),
     changeReplica: (one) => change((view) => starting(view, withServices(decideReplica(view, one)))),
-    down: (one) => change((view) => decideDownWithWarnings(view, one)),
+    down: (one) => change((view) => decideDownWithWarnings(view, one, planner.idGenerator)),
     scale: (one) =>
       changeServices({ ...one, services: Object.keys(one.replicas) }, (view) => {
         const changes = decideScale(view, one);
@@ -295,17 +297,23 @@ function begunRelease(view: View, changes: readonly Change[]): Pick<ControlRespo
   return {};
 }
 
-function decideDownWithWarnings(view: View, options: DownOptions): Decision {
+function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerator): Decision {
   const orphans = orphansLeft(view, options);
   const left = orphans.length === 0 ? [] : [orphansWarning(orphans)];
   const changes = decideDownWithGuests(view, options);
   const after = applyChanges(view, { ...view, changes }).view;
   const maintenance = maintenanceAfterDown(after, options);
-  const warnings: Warning[] = [...left, ...heldBack(after, options), ...maintenance.warnings];
+  const kept = volumesSetAside(view, changes, ids);
+  const warnings: Warning[] = [
+    ...left,
+    ...heldBack(after, options),
+    ...maintenance.warnings,
+    ...kept.map((one): Warning => ({ code: 'CLUSTER_VOLUME_KEPT', message: setAsideText(one) })),
+  ];
   const { projectName } = options;
   const isEmpty = changes.length === 0 && servicesOfProject(view, projectName).length === 0;
   return {
-    ...withServices([...changes, ...maintenance.changes]),
+    ...withServices([...changes, ...maintenance.changes, ...kept.map(put)]),
     warnings: isEmpty && warnings.length === 0 ? [nothingToRemoveWarning(projectName)] : warnings,
   };
 }

@@ -6,6 +6,7 @@ import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
 import { nodeOfRun } from '../cluster/decide/locations/run-node.ts';
+import { isToSetAside } from '../cluster/decide/locations/set-aside.ts';
 import { nodeBindingOf } from '../cluster/decide/node-bindings.ts';
 import { heartbeatMsOf } from '../cluster/decide/node-health.ts';
 import { isKeptVolume, ownerOfAnonymous } from '../cluster/decide/locations/kept-volumes.ts';
@@ -59,6 +60,7 @@ import type {
   ObjectOfKind,
   SecretObject,
   ServiceObject,
+  VolumeObject,
 } from '../model/objects.ts';
 import type { TaskObject } from '../model/task-object.ts';
 import type { ObjectKind } from '../model/object-base.ts';
@@ -105,6 +107,7 @@ export type Queries = {
   /** The same without old copies. */
   readonly currentData: (node: NodeObject) => readonly NodeData[];
   readonly isKeptVolume: (volume: NodeVolume) => boolean;
+  readonly isToSetAside: (volume: VolumeObject) => boolean;
   readonly ownerOfAnonymous: (volume: NodeVolume) => string | null;
   readonly commonWrites: (service: ServiceObject) => readonly string[];
   readonly scheduledRepositoryOf: (volumeName: string) => ReturnType<typeof scheduledRepositoryOf>;
@@ -241,6 +244,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     dataOnNode: (node) => dataOnNode(store.view(), node),
     currentData: (node) => currentData(store.view(), node),
     isKeptVolume: (volume) => isKeptVolume(store.view(), volume),
+    isToSetAside: (volume) => isToSetAside(store.view(), volume),
     ownerOfAnonymous: (volume) => ownerOfAnonymous(store.view(), volume),
     commonWrites: (service) => commonWrites(service, (id) => get(store.view(), 'volume', id)?.name),
     scheduledRepositoryOf: (volumeName) => scheduledRepositoryOf(store.view(), volumeName),

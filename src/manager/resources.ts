@@ -13,6 +13,7 @@ import {
   type WantedData,
 } from '../cluster/decide/data.ts';
 import { type IdGenerator, put } from '../cluster/decide/draft.ts';
+import { volumesSetAside } from '../cluster/decide/locations/set-aside.ts';
 import {
   decideDefaultNetwork,
   decideNetworkCreate,
@@ -85,7 +86,10 @@ export function createResources(planner: Planner, view: () => View): Resources {
       await write((now, idGenerator) => decideVolumeCreate(now, wanted, idGenerator));
     },
     removeVolume: async (volume) => {
-      await write((now) => decideVolumeRemove(now, volume));
+      await write((now, ids) => {
+        const changes = decideVolumeRemove(now, volume);
+        return [...changes, ...volumesSetAside(now, changes, ids).map(put)];
+      });
     },
     createData: async (wanted) => {
       const { result } = await planner.submit((now, idGenerator) => {

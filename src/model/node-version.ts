@@ -7,3 +7,8 @@ export type RecentKey = { readonly key: string; readonly version: '0.2' | '0.3' 
 export function isOfEarlierRelease(node: Pick<NodeObject, 'daemonVersion'> | null): boolean {
   return /^0\.[12]\./.test(node?.daemonVersion ?? '');
 }
+
+/** Before version 0.4.0, a node neither sets removed volumes aside nor reads a repository back. */
+export function isBeforeVersion4(node: Pick<NodeObject, 'daemonVersion'> | null | undefined): boolean {
+  return /^0\.[123]\./.test(node?.daemonVersion ?? '');
+}

@@ -153,6 +153,7 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
     { name: 'missing', body: { repository, node: 'missing' } },
     /^CLUSTER_NODE_NOT_FOUND/,
   ],
+  'POST /volumes/{name}/put-back': [{ name: 'missing' }, /^CLUSTER_VOLUME_NOT_FOUND/],
   'POST /volumes/{name}/move': [
     { name: 'missing', body: { node: 'missing' } },
     /^CLUSTER_NODE_NOT_FOUND/,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { dueShares, shareCount } from '../../src/model/backups/read-back.ts';
 import { decideRetention, type SizedBackup } from '../../src/model/backups/retention.ts';
 import { fc } from '../property.ts';
 
@@ -67,3 +68,39 @@ test('in any history, the last backup with the data of an empty volume stays, an
     }),
   );
 });
+
+const written = (oldest: number, newest: number) => ({
+  ...db(40e6),
+  fileCount: 900,
+  modified: { oldestMs: oldest * 1e6, newestMs: newest * 1e6 },
+});
+
+test.for([
+  ['a database at work', [written(0, 1), written(0, 2), written(0, 3)], []],
+  [
+    'a database that has started over',
+    [written(0, 1), written(0, 2), written(3, 3), written(3, 4)],
+    ['1'],
+  ],
+  ['a database that was restored since', [written(0, 1), written(2, 2), written(0, 3)], []],
+  ['sessions, after their first alarm', [written(0, 1), written(2, 3), written(4, 5)], ['0']],
+  ['a small dump that has halved', [{ ...db(5000), isDump: true }, db(2000)], ['0']],
+] as const)('the losses of %s', ([, parts, expected]) => {
+  const all = parts.map((part, index) => ({ id: String(index), parts: [part] }));
+  const { losses, expired } = decideRetention(all, { keep: 1, newestId: String(all.length - 1) });
+  expect(losses.map((one) => one.backup)).toEqual(expected);
+  for (const id of expected) expect(expired).not.toContain(id);
+});
+
+test.for([1, 23, 24, 36, 168])(
+  'a schedule that runs every %d hours reads all shares in a month',
+  (hours) => {
+    let [last, total] = [{ untilMs: 0 }, 0];
+    for (let hour = hours; hour <= 30 * 24; hour += hours) {
+      last = dueShares(last, hour * 3_600_000);
+      total += last.count;
+    }
+    expect(total).toBeGreaterThanOrEqual(shareCount);
+    expect(total).toBeLessThanOrEqual(30);
+  },
+);

@@ -5,6 +5,7 @@ import type { Machine } from './machine.ts';
 import { meetingCases } from './meetings.ts';
 import { deploy, flotilla, type Operator } from './operator.ts';
 import { readyMs } from './oracle.ts';
+import { protectionCases } from './protection-cases.ts';
 import { type Result, runSeed } from './run-seed.ts';
 import { join, type Step } from './steps.ts';
 import { machineWith } from './volume-backups.ts';
@@ -46,7 +47,11 @@ const cases: Record<string, { readonly hasStandby: boolean; readonly step: Step 
 };
 
 export async function* backupRuns(): AsyncGenerator<Result & { readonly name: string }> {
-  for (const [name, { hasStandby, step }] of Object.entries({ ...cases, ...meetingCases })) {
+  for (const [name, { hasStandby, step }] of Object.entries({
+    ...cases,
+    ...meetingCases,
+    ...protectionCases,
+  })) {
     if (!name.includes(process.env['ONLY_CASE'] ?? '')) continue;
     const db = { storage: 'volume', isOnWorkers: true, hasStandby } as const;
     const settled: Step = (operator) => untilBack(operator, readyMs + 2_000);

@@ -24,6 +24,8 @@ export const repository = {
   manifests: [] as Manifest[],
   madeCount: 0,
   uploadMs: 0,
+  isAppendOnly: false,
+  damage: null as string | null,
   isFailing: false,
 };
 
@@ -33,6 +35,8 @@ export function emptyRepository(): void {
     removed: [],
     manifests: [],
     madeCount: 0,
+    isAppendOnly: false,
+    damage: null,
     isFailing: false,
   });
 }
@@ -88,6 +92,8 @@ export async function backUp(
 export async function forget(own: Repository, ids: readonly string[]): Promise<void> {
   if (ids.length === 0) return;
   await work(own, 'removes snapshots');
+  if (repository.isAppendOnly)
+    throw new AppError({ code: 'ENGINE_VOLUME_BACKUP', message: 'Forbidden' });
   repository.removed.push(...repository.snapshots.filter(({ id }) => ids.includes(id)));
   repository.snapshots = repository.snapshots.filter(({ id }) => !ids.includes(id));
 }
@@ -105,4 +111,10 @@ export async function restoreFiles(own: Repository, id: string, dir: string): Pr
   await setDirectory(`${dir}/${name}`, new Set([torn]));
   await work(own, 'downloads a snapshot');
   await setDirectory(`${dir}/${name}`, new Set(entries));
+}
+
+export const storedBytes = leastSpaceFor;
+
+export async function findDamage(): Promise<string | null> {
+  return repository.damage;
 }

@@ -73,6 +73,8 @@ export async function treeSizes(): Promise<ReadonlyMap<string, number>> {
   return new Map();
 }
 
+export const measureTrees = treeSizes;
+
 export async function freeBytes(): Promise<number> {
   return 1e9;
 }

@@ -46,6 +46,8 @@ export function fakeTransfers(machine: Machine): VolumeTransfers {
       await machine.work('receives a volume', signal);
       copies.set(`${dirOf(incoming)}/_data`, new Set(entries));
     },
+    link: async (incoming) =>
+      void copies.set(`${dirOf(incoming)}/_data`, new Set(await machine.entriesOf(incoming.from))),
     receiveBy: (incoming, fill) => fill(dirOf(incoming)),
     install: async (incoming, aside) => {
       const { name, labels } = incoming;

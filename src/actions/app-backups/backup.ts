@@ -1,6 +1,6 @@
 import type { backUpProject, Saved } from '../../api/app-backups.ts';
 import { listVolumes } from '../../api/volumes.ts';
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError } from '../../base/app-error.ts';
 import { randomHexId } from '../../base/ids.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { ValueOf } from '../../base/shape.ts';
@@ -10,7 +10,7 @@ import type { Queries } from '../../manager/queries.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import type { Place } from '../../model/backups/records.ts';
-import { manifestTag, tagsOf } from '../../model/data/snapshots.ts';
+import { manifestTag, partialTag, tagsOf } from '../../model/data/snapshots.ts';
 import { variableSets } from '../../model/revisions/variables.ts';
 import { awaitWritable, backUp, openRepository, repositoryIdOf } from '../../os/programs/restic.ts';
 import { Reach } from '../confine/reach.ts';
@@ -22,6 +22,7 @@ import { variablesOf } from '../revisions/variables.ts';
 import { checkPause } from '../volume-data/backup.ts';
 import { type Command, holding, locked } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
+import { tidySeries } from '../volume-data/old-snapshots.ts';
 import { noteBackup, saveWithPause } from '../volume-data/pause.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
 import { removeOld } from './retention.ts';
@@ -63,7 +64,7 @@ export async function backUpApplication(command: Command, wanted: Wanted): Promi
 async function save(command: Command, wanted: Wanted): Promise<string> {
   const { context, report } = command;
   const { project, series } = wanted;
-  const { archive, data } = await openFor(command, wanted);
+  const { archive, data, missing } = await openFor(command, wanted);
   const id = randomHexId(context.random).slice(0, 16);
   const tags = tagsOf({ application: project, installation: archive.installation, set: id });
   const saving = { ...command, archive, wanted, tags };
@@ -82,6 +83,7 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
     variableSets.map((set) => [set, variablesOf(context.queries, { project, set })]),
   );
   const parts = saved.map(([part]) => part);
+  const isPartial = missing.length > 0;
   const made: Manifest = {
     version: 1,
     id,
@@ -90,6 +92,7 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
     images,
     variables,
     parts,
+    ...(isPartial && { missing }),
   };
   const sizeBytes = parts.reduce((sum, one) => sum + one.sizeBytes, 0);
   // With this, a restore can warn that the last backup is of other volumes than those before it.
@@ -105,28 +108,31 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
     ...tags,
     ...facts,
     manifestTag,
+    ...(isPartial ? [partialTag] : []),
   ]);
   const text = `${snapshot.id} (${humanSize(sizeBytes)})`;
   const details = `as snapshot ${text}`;
   report({ kind: 'progress', id: `Application ${project}`, status: 'done', text: 'Backed up', details });
   await noteBackup(
     command,
-    `application/${project}`,
+    `${isPartial ? 'partial' : 'application'}/${project}`,
     saved.map(([, one]) => one),
   );
-  if (series === undefined) return text;
-  await removeOld(command, { archive, series }, snapshot.id).catch((error: unknown) => {
-    if (!isAppError(error)) throw error;
-    throw backupFailure(`the backup was made, but the old ones could not be removed: ${error.message}`);
+  if (series !== undefined)
+    await tidySeries(command, series, () => removeOld(command, { archive, series }, snapshot.id));
+  if (!isPartial) return text;
+  throw new AppError({
+    code: 'DAEMON_NODE_UNREACHABLE',
+    message: `the backup was saved as snapshot ${text}, but lacks ${missing.join('; ')}`,
+    hint: `flotilla status ${project}`,
   });
-  return text;
 }
 
 /** Finds what would make the backup fail, before anything is paused. */
 export async function openFor(
   command: Command,
   wanted: Wanted,
-): Promise<{ readonly archive: Archive; readonly data: Data }> {
+): Promise<{ readonly archive: Archive; readonly data: Data; readonly missing: readonly string[] }> {
   const { context } = command;
   const { project, user } = wanted;
   checkPause(wanted);
@@ -144,15 +150,26 @@ export async function openFor(
         throw notPermitted(project, excess, `service ${service.name}`);
   }
   const archive = archiveOf(command, { project, given: wanted.repository, user });
-  const nodeIds = data.pieces.map((one) => one.nodeId);
-  for (const nodeId of nodeIds) requireReady(command, nodeId, project);
+  const { reached = [], down = [] } = Object.groupBy(data.pieces, (one) =>
+    command.nodeOf(one.nodeId).status === 'ready' ? 'reached' : 'down',
+  );
+  if (reached.length === 0) for (const { nodeId } of down) requireReady(command, nodeId, project);
+  const missing = [
+    ...down.map(({ kind, name, owner, nodeId }) => {
+      const what =
+        kind === 'anonymous' ? `the anonymous volumes of ${owner?.serviceName}` : `${kind} ${name}`;
+      return `${what} on ${command.nodeOf(nodeId).hostname}, which is down`;
+    }),
+    ...data.lost.map((name) => `volume ${name}, which was lost with its node`),
+  ];
+  const nodeIds = reached.map((one) => one.nodeId);
   await openRepository(archive.repository, wanted.isToCreate === true);
   await awaitWritable(archive.repository);
   await requireSameRepository(command, archive, {
     id: await repositoryIdOf(archive.repository),
     nodeIds,
   });
-  return { archive, data };
+  return { archive, data: { ...data, pieces: reached }, missing };
 }
 
 export function requireReady({ nodeOf }: Command, nodeId: string, project: string): void {
@@ -267,16 +284,17 @@ async function placesOf(
   { signal }: Saving,
   node: Node,
   pieces: readonly Piece[],
-): Promise<(readonly [Place, Pick<Part, 'kind' | 'name' | 'owner' | 'dump'>])[]> {
+): Promise<(readonly [Place, Pick<Part, 'kind' | 'name' | 'owner' | 'dump' | 'key'>])[]> {
   const volumes = (await node.call(listVolumes, {}, signal)).toSorted(
     (a, b) => a.createdMs - b.createdMs,
   );
-  return pieces.flatMap(({ kind, name, owner, dump }): Awaited<ReturnType<typeof placesOf>> => {
+  return pieces.flatMap(({ kind, name, owner, dump, key }): Awaited<ReturnType<typeof placesOf>> => {
+    if (key !== undefined && !volumes.some((one) => one.name === name)) return [];
     if (kind !== 'anonymous')
       return [
         [
           { kind, name },
-          { kind, name, owner, dump },
+          { kind, name, owner, dump, key },
         ],
       ];
     const own = volumes.filter((one) => one.labels[slotLabel] === name);

@@ -4,7 +4,14 @@ import { isLimited } from '../../model/access/user.ts';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { partText } from '../../model/backups/manifest.ts';
 import { underName } from '../../model/backups/rehearsal.ts';
-import { chooseSnapshot, factOf, manifestTag, snapshotText } from '../../model/data/snapshots.ts';
+import {
+  chooseSnapshot,
+  factOf,
+  isRelated,
+  manifestTag,
+  partialTag,
+  snapshotText,
+} from '../../model/data/snapshots.ts';
 import type { Service } from '../../model/project.ts';
 import { listSnapshots } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
@@ -32,7 +39,22 @@ export async function chooseBackup(
   const all = await archive.list();
   const manifests = all.filter(isManifest);
   const nowMs = command.context.clock.nowMs();
-  const found = chooseSnapshot(manifests, { id, installation: archive.installation, nowMs });
+  const wanted = { id, installation: archive.installation, nowMs };
+  const last = chooseSnapshot(manifests, wanted);
+  // A complete backup of another installation must not take the place of a partial one of this installation.
+  const complete = manifests.filter(
+    (one) =>
+      !one.tags.includes(partialTag) && isRelated(one, factOf(last?.snapshot ?? one, 'installation')),
+  );
+  const found =
+    last?.snapshot.tags.includes(partialTag) === true
+      ? (chooseSnapshot(complete, wanted) ?? last)
+      : last;
+  if (last !== null && found !== last)
+    warn(
+      command,
+      `backup ${snapshotText(last.snapshot)} is newer, but partial (to restore that one: --snapshot ${last.snapshot.id.slice(0, 8)})`,
+    );
   const hint = `flotilla compose -p ${from} backups`;
   if (found === null)
     throw backupFailure(
@@ -43,6 +65,7 @@ export async function chooseBackup(
   for (const one of found.warnings) warn(command, one);
   if (id === undefined) warnOfLoss(command, { kind: 'application', name: from });
   const saved = await readManifest(archive, found.snapshot);
+  for (const one of saved.missing ?? []) warn(command, `the backup is partial: it lacks ${one}`);
   // NOTE: only snapshots of this application are read, whatever the manifest says.
   const own = all.filter((one) => factOf(one, 'set') === saved.id);
   const needed = [...saved.parts, ...Object.values(saved.images)].flatMap((one) => one.snapshot ?? []);

@@ -5,6 +5,7 @@ import { timeout } from '../../base/clock.ts';
 import { compareText } from '../../base/compare-text.ts';
 import { slotLabel } from '../../engine/volume/local-volumes.ts';
 import { lastBackupRecords } from '../../model/backups/records.ts';
+import { keptUntilMs } from '../../model/data/data-hold.ts';
 import { originOf } from '../../model/data/snapshots.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { Caller } from '../caller.ts';
@@ -59,6 +60,7 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
       ...one,
       projectName: record?.projectName ?? owner?.projectName ?? null,
       node: nodes.find(({ id }) => id === nodeId)?.hostname ?? null,
+      keptUntilMs: record && keptUntilMs(record),
       lastBackupMs: backup?.timeMs ?? null,
       ...(backup?.isRestored === true ? { isRestored: true } : {}),
       ...(backup === undefined && ofName[0] !== undefined ? { formerBackupMs: ofName[0].timeMs } : {}),

@@ -7,6 +7,7 @@ import type { Serve } from '../node.ts';
 import { warningsTo } from '../volume-data/on-node.ts';
 import { repositoryOn } from '../volume-data/restic-steps.ts';
 import { servingStep } from '../volume-data/steps.ts';
+import { readBack } from './read-back.ts';
 import { fetchPart, finishPart, loadPart, swapPart } from './restore-steps.ts';
 import { saveDump, saveFiles } from './save-steps.ts';
 
@@ -29,6 +30,8 @@ async function perform(
       return saveDump(context, step, repositoryOn(context, step.repository, call));
     case 'fetch':
       return fetchPart(context, step, repositoryOn(context, step.repository, call));
+    case 'check':
+      return { readBack: await readBack(repositoryOn(context, step.repository, call), step) };
     case 'swap':
       return swapPart(context, step, signal);
     case 'load':

@@ -2,7 +2,14 @@ import type { ProjectBackup } from '../../api/app-backups.ts';
 import { parseJsonText, problemsText } from '../../base/shape.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
 import { type Manifest, manifest } from '../../model/backups/manifest.ts';
-import { factOf, installationOf, isRelated, manifestTag, tagsOf } from '../../model/data/snapshots.ts';
+import {
+  factOf,
+  installationOf,
+  isRelated,
+  manifestTag,
+  partialTag,
+  tagsOf,
+} from '../../model/data/snapshots.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { listSnapshots, readFile, type Snapshot } from '../../os/programs/restic.ts';
 import { Reach } from '../confine/reach.ts';
@@ -90,6 +97,7 @@ export async function listBackups({ list, installation }: Archive): Promise<Proj
       sizeBytes: Number(factOf(one, 'size')) || 0,
       schedule: factOf(one, 'schedule') ?? null,
       isOwn: isRelated(one, installation),
+      ...(one.tags.includes(partialTag) && { isPartial: true }),
     }));
 }
 

@@ -9,6 +9,7 @@ import { imagesOn } from '../images/node-images.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
+import { noteBackup } from '../volume-data/pause.ts';
 import { fetchSnapshot } from '../volume-data/restic-steps.ts';
 import { chooseBackup } from './choose.ts';
 import { type Archive, archiveOf } from './repository.ts';
@@ -47,6 +48,7 @@ export async function restoreApplication(
     },
   };
   await restoreFrom(command, source, caller);
+  if (backup.missing === undefined) await noteBackup(command, `proved/${from}`, []);
 }
 
 /** They get no names, which may belong to other images by now. Other nodes copy them from the leader. */

@@ -7,6 +7,7 @@ import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups
 import { usedKeys } from '../../model/confine/needs.ts';
 import { awaitsRestore, copyLabels } from '../../model/data/data-hold.ts';
 import type { ServiceObject } from '../../model/objects.ts';
+import { volumeLabelsOf } from '../../model/services/names.ts';
 import type { Caller } from '../caller.ts';
 import { up } from '../projects/deploy.ts';
 import { follow } from '../projects/follow-change.ts';
@@ -264,6 +265,16 @@ async function createExternal({
       kind: 'network',
       id: (await resources.createNetwork({ name, network: { ipam: {}, attachable: true } })).id,
     });
+  for (const { name, key } of backup.parts)
+    if (key !== undefined)
+      await resources.createVolume({
+        name,
+        driver: 'local',
+        options: {},
+        labels: volumeLabelsOf(project.name, key),
+        owner: { projectName: project.name, key },
+        nodeId: null,
+      });
   for (const name of missing('volume').filter((one) =>
     backup.parts.some((part) => part.kind === 'volume' && part.name === one),
   ))

@@ -1,9 +1,10 @@
 import { type Part, partText } from '../../model/backups/manifest.ts';
 import type { SizedPart } from '../../model/backups/retention.ts';
 import { factOf } from '../../model/data/snapshots.ts';
-import { forget } from '../../os/programs/restic.ts';
+import { keepAll } from '../../model/schedules/schedules.ts';
+import { forget, type Snapshot } from '../../os/programs/restic.ts';
 import type { Command } from '../volume-data/command.ts';
-import { forgetOld } from '../volume-data/old-snapshots.ts';
+import { asRemovalFailure, contentOf, forgetOld, type Tidied } from '../volume-data/old-snapshots.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 
 /** Removes the parts of this installation's unfinished backups, and the backups that a schedule no longer keeps. */
@@ -14,34 +15,34 @@ export async function removeOld(
     series,
   }: { readonly archive: Archive; readonly series: { readonly name: string; readonly keep: number } },
   newestId: string,
-): Promise<void> {
+): Promise<Tidied> {
   const own = (await archive.list()).filter(
     (one) => factOf(one, 'installation') === archive.installation,
   );
-  const { expired, losses } = await forgetOld(context, archive.repository, {
+  const { expired, ...tidied } = await forgetOld(context, archive.repository, {
     series,
     installation: archive.installation,
     newestId,
     snapshots: own.filter(isManifest),
-    partsOf: async (one) => (await readManifest(archive, one)).parts.map(sizedPart),
+    partsOf: async (one) => (await readManifest(archive, one)).parts.map((part) => sizedPart(part, own)),
     isPruned: own.every(isManifest),
   });
-  await (await context.schedules.backups()).noteLosses(series.name, losses);
+  if (tidied.removalFailure !== undefined || series.keep === keepAll) return tidied;
   // The manifests have gone first, so that no listed backup ever lacks a part.
   const complete = new Set(
     own.filter((one) => isManifest(one) && !expired.includes(one.id)).map((one) => factOf(one, 'set')),
   );
   const parts = own.filter((one) => !isManifest(one) && !complete.has(factOf(one, 'set')));
-  await forget(
-    archive.repository,
-    parts.map(({ id }) => id),
-  );
+  const ids = parts.map(({ id }) => id);
+  return { ...tidied, ...(await forget(archive.repository, ids).catch(asRemovalFailure)) };
 }
 
-function sizedPart(part: Part): SizedPart {
+function sizedPart(part: Part, all: readonly Snapshot[]): SizedPart {
+  const snapshot = all.find(({ id }) => id.startsWith(part.snapshot));
   const isPlainVolume = part.kind === 'volume' && part.owner === undefined && part.dump === undefined;
   return {
     ...part,
+    ...(snapshot && contentOf(snapshot)),
     volume: isPlainVolume ? part.name : undefined,
     name: partText(part).replace(/^./, (first) => first.toLowerCase()),
   };

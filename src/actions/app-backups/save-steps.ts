@@ -13,9 +13,10 @@ import { fileFacts } from '../../os/files.ts';
 import { requireProgram } from '../../os/programs/program-pipe.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { backUp } from '../../os/programs/restic.ts';
+import { measureTrees } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runDump } from '../volume-data/container-command.ts';
-import { dump, volumeOn } from '../volume-data/restic-steps.ts';
+import { dump, volumeOn, warnOfSmallDump } from '../volume-data/restic-steps.ts';
 import { whileStopped } from '../volume-data/volume-users.ts';
 
 type Step<Kind> = Extract<BackupStep, { readonly kind: Kind }>;
@@ -29,13 +30,19 @@ export async function saveFiles(
 ): Promise<BackupStepResult> {
   const { engine } = context;
   const sources = (await Promise.all(places.map((one) => sourceOf(context, one, repository)))).flat();
+  const sizes = await measureTrees(
+    sources.map((one) => one.path),
+    repository.signal,
+  );
   const upload = async (paths: readonly string[], signal: AbortSignal): Promise<Saved[]> => {
     const saved: Saved[] = [];
-    for (const [index, { path: _, ...source }] of sources.entries()) {
+    for (const [index, { path, ...source }] of sources.entries()) {
       // NOTE: as an entry of its parent, a directory keeps its own owner and mode.
       const entry = { dir: dirname(paths[index] ?? ''), name: basename(paths[index] ?? '') };
       const volume = source.place.kind === 'volume' ? source.place.name : undefined;
-      const own = [...tags, ...tagsOf({ volume, origin: source.origin }), 'files'];
+      const { fileCount, modified } = sizes.get(path) ?? {};
+      const times = modified && `${fileCount}:${modified.oldestMs}:${modified.newestMs}`;
+      const own = [...tags, ...tagsOf({ volume, origin: source.origin, times }), 'files'];
       const { id, sizeBytes } = await backUp({ ...repository, signal }, entry, own);
       saved.push({ ...source, snapshot: id, sizeBytes });
     }
@@ -91,12 +98,14 @@ export async function saveDump(
 ): Promise<BackupStepResult> {
   const { engine } = context;
   const { name, command, tags } = step;
-  const origin = originOf(await volumeOn(context, name));
+  const volume = await volumeOn(context, name);
+  const origin = originOf(volume);
   const { id, sizeBytes } = await runDump(
     { ...repository, engine, container: containerFor(engine, step), command },
     (input) =>
       backUp(repository, { name: dump, input }, [...tags, ...tagsOf({ volume: name, origin }), dump]),
   );
+  await warnOfSmallDump(repository, volume, sizeBytes);
   return {
     saved: [{ place: { kind: 'volume', name }, snapshot: id, sizeBytes, origin, isFile: false }],
   };

@@ -3,6 +3,7 @@ import type { backUpStoreToRepository } from '../../api/app-backups.ts';
 import { randomHexId } from '../../base/ids.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { installationOf, storeTag, tagsOf } from '../../model/data/snapshots.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
 import { fileFacts, readPieces, removeFile } from '../../os/files.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { awaitWritable, backUp, listSnapshots, openRepository } from '../../os/programs/restic.ts';
@@ -10,7 +11,7 @@ import type { Caller } from '../caller.ts';
 import { backUpStoreTo } from '../cluster/store.ts';
 import type { ManagerContext } from '../context.ts';
 import { checkInput } from '../volume-data/backup.ts';
-import { asOnePart, forgetOld } from '../volume-data/old-snapshots.ts';
+import { asOnePart, forgetOld, tidySeries } from '../volume-data/old-snapshots.ts';
 import { repositoryOn } from '../volume-data/restic-steps.ts';
 
 type Wanted = ValueOf<typeof backUpStoreToRepository.body.shape>;
@@ -36,14 +37,17 @@ export async function backUpStore(
     const tags = [storeTag, ...tagsOf({ installation, schedule: series?.name })];
     const { id: snapshot } = await backUp(repository, { name: storeTag, input }, tags);
     if (series !== undefined) {
-      const { losses } = await forgetOld(context, repository, {
-        series,
-        installation,
-        newestId: snapshot,
-        snapshots: await listSnapshots(repository, storeTag),
-        partsOf: asOnePart(repository, 'the store'),
-      });
-      await (await context.schedules.backups()).noteLosses(series.name, losses);
+      const report = (event: ChangeEvent): void =>
+        event.kind === 'warning' ? warn(event.message) : undefined;
+      await tidySeries({ context, signal: caller.signal, report }, series, async () =>
+        forgetOld(context, repository, {
+          series,
+          installation,
+          newestId: snapshot,
+          snapshots: await listSnapshots(repository, storeTag),
+          partsOf: asOnePart(repository, 'the store'),
+        }),
+      );
     }
     return { snapshot, clusterId, revision, sizeBytes, warnings };
   } finally {

@@ -1,5 +1,6 @@
 import type { ClusterStatus } from '../../api/status.ts';
 import { AppError } from '../../base/app-error.ts';
+import { describeProtection } from '../../manager/protection.ts';
 import { urlOf } from '../../model/ingress/routes.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
 import { problemsOfProject } from '../../model/problems/problem.ts';
@@ -77,6 +78,7 @@ export async function describeStatus(
     );
   return {
     applications,
+    ...(project !== undefined && { protection: describeProtection(context.records, project) }),
     ...(silences.length === 0 ? {} : { silences }),
     problems: project === undefined ? problems : problemsOfProject(problems, { name: project, urls }),
     nodes: queries

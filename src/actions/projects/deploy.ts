@@ -6,6 +6,7 @@ import { lockData, requireDeployable } from '../../manager/data-lock.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Plan } from '../../model/plan.ts';
 import type { ChangeEvent, Goal } from '../../model/progress.ts';
+import { standbyKey } from '../../model/standby/policy.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
@@ -148,6 +149,11 @@ export async function* up(
       if (event.kind === 'done') yield* [...((await whenKept?.()) ?? []), ...(await warnings())];
       if (event.kind === 'done' && !isDryRun) {
         if (deployment.run === undefined) yield* paused();
+        if (
+          isLocking &&
+          Object.values(deployment.project.volumes ?? {}).some((one) => standbyKey in one)
+        )
+          yield* (await import('../../manager/protection.ts')).failoverWarnings(context.records, name);
         yield* routeEvents(context, { deployment, services: startedServices(deployment) }, caller);
         if (goal === 'healthy' && !isAtomic)
           yield* awaitRoutedPorts(context, caller, { name, services, timeoutMs });

@@ -4,15 +4,13 @@ import { withoutLogins } from '../../base/shown-url.ts';
 import type { Backups } from '../../manager/schedules/backups.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
 import { scheduleProblem, scheduleText } from '../../model/schedules/cron.ts';
-import type { BackupPlan } from '../../model/schedules/schedules.ts';
+import { type BackupPlan, keepAll } from '../../model/schedules/schedules.ts';
 import { pathExists } from '../../os/files.ts';
 import type { ManagerContext } from '../context.ts';
 import { openFor as openApplication } from '../app-backups/backup.ts';
 import { openForStore } from '../app-backups/store.ts';
 import { checkInput, openFor } from '../volume-data/backup.ts';
 import { unattended } from '../volume-data/command.ts';
-
-const keepMax = 10_000;
 
 type Named = { readonly name: string; readonly plan: BackupPlan };
 
@@ -67,8 +65,11 @@ export async function checkPlan(
     );
   const problem = scheduleProblem(plan);
   if (problem !== null) throw refusal(problem.message, problem.hint);
-  if (plan.keep < 1 || plan.keep > keepMax)
-    throw refusal(`can't keep ${plan.keep} backups`, `keep 1 to ${keepMax}`);
+  if (plan.keep < 1 || plan.keep > keepAll)
+    throw refusal(
+      `can't keep ${plan.keep} backups`,
+      `keep 1 to ${keepAll}; to remove no backups: --keep all`,
+    );
   const { source } = plan;
   if (source.kind !== 'store') await openRepositoryOf(context, { source, isToCreate }, signal);
   else if (!source.dir.startsWith('/') || source.dir.includes('\0'))

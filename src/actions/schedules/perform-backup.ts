@@ -4,22 +4,29 @@ import { backupStore } from '../../api/store.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { counted, humanSize } from '../../base/units.ts';
 import { type BackupReport, clusterOfBackup } from '../../manager/store/ops/backup.ts';
-import type { SuspectedLoss } from '../../model/backups/records.ts';
+import { dueShares } from '../../model/backups/read-back.ts';
+import { type ReadBack, type SuspectedLoss, upkeepRecords } from '../../model/backups/records.ts';
 import { decideRetention, type SizedBackup } from '../../model/backups/retention.ts';
-import type { BackupPlan } from '../../model/schedules/schedules.ts';
+import { isBeforeVersion4 } from '../../model/node-version.ts';
+import { type BackupPlan, backupRecords } from '../../model/schedules/schedules.ts';
 import { fileFacts, listDir, removeFile } from '../../os/files.ts';
 import { backUpApplication } from '../app-backups/backup.ts';
+import { ask } from '../app-backups/steps.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import type { Dispatch } from '../dispatch.ts';
 import { createNode } from '../node.ts';
 import { backUp } from '../volume-data/backup.ts';
 import { type Command, unattended } from '../volume-data/command.ts';
+import { backupFailure } from '../volume-data/container-command.ts';
 
-/** One run of a schedule: the call that root would make on this node, and then the removal of old backups. */
+/** One run of a schedule: the backup, the removal of old ones, and the check of the repository. */
 export async function performBackup(
   context: ManagerContext & { readonly dispatch: Dispatch },
-  { name, plan: { source, keep } }: { readonly name: string; readonly plan: BackupPlan },
+  {
+    name,
+    plan: { source, keep, skipsReadBack = false },
+  }: { readonly name: string; readonly plan: BackupPlan },
   signal: AbortSignal,
 ): Promise<string> {
   const { nodeId, facts, clock, schedules, dispatch } = context;
@@ -41,28 +48,58 @@ export async function performBackup(
     return [`${path} on ${facts.hostname}`, ...notes].join('; ');
   }
   const series = { name, keep };
-  if (source.kind === 'store-snapshot') {
-    const made = await here.call(
-      backUpStoreToRepository,
-      { body: { repository: source.repository, series } },
-      signal,
-    );
-    return [
-      `saved as snapshot ${made.snapshot} (${humanSize(made.sizeBytes)})`,
-      ...notes,
-      ...made.warnings,
-    ].join('; ');
-  }
-  const { kind, name: subject, ...given } = source;
-  const body = { ...given, series };
   const command: Command = {
     ...(await unattended(context, signal)),
     report: (event) => (event.kind === 'warning' ? warn(event.message) : undefined),
   };
-  const made = await (kind === 'volume'
-    ? backUp(command, subject, body)
-    : backUpApplication(command, { ...body, project: subject }));
+  let made: string;
+  if (source.kind === 'store-snapshot') {
+    const body = { repository: source.repository, series };
+    const { snapshot, sizeBytes, warnings } = await here.call(backUpStoreToRepository, { body }, signal);
+    warnings.forEach(warn);
+    made = `${snapshot} (${humanSize(sizeBytes)})`;
+  } else {
+    const { kind, name: subject, ...given } = source;
+    made = await (kind === 'volume'
+      ? backUp(command, subject, { ...given, series })
+      : backUpApplication(command, { ...given, series, project: subject }));
+  }
+  const readBack = skipsReadBack ? undefined : await checkRepository(command, name, source);
+  await (await schedules.backups()).noteUpkeep(name, { readBack });
+  if (readBack?.damage !== undefined)
+    throw backupFailure(
+      `saved as snapshot ${made}, but the repository is damaged (see flotilla status): ${readBack.damage}`,
+    );
   return [`saved as snapshot ${made}`, ...notes].join('; ');
+}
+
+/** Reads back what is due. A run by hand always reads a share. */
+async function checkRepository(
+  command: Command,
+  name: string,
+  source: Exclude<BackupPlan['source'], { readonly kind: 'store' }>,
+): Promise<ReadBack | undefined> {
+  const {
+    context: { queries, clock, node: nodeOf },
+    holds,
+    signal,
+  } = command;
+  const [last, nowMs] = [queries.record(upkeepRecords, name)?.value.readBack, clock.nowMs()];
+  const run = queries.record(backupRecords, name)?.value.runs.find((one) => one.state === 'running');
+  const isDue =
+    run?.trigger === 'manual' || last?.damage !== undefined || dueShares(last, nowMs).count > 0;
+  // Only the node of a volume has to reach its repository.
+  const node = nodeOf(source.kind === 'volume' ? holds.volume(source.name).nodeId : null);
+  if (!isDue || isBeforeVersion4(queries.get('node', node.id))) return last;
+  try {
+    return (await ask(command, node, { kind: 'check', repository: source.repository, last, nowMs }))
+      .readBack;
+  } catch (error) {
+    if (!isAppError(error) || signal.aborted) throw error;
+    const message = `the repository was not read back, so the next run does that: ${error.message}`;
+    command.report({ kind: 'warning', code: error.code, message });
+    return last;
+  }
 }
 
 /** Removes the files that a schedule no longer keeps, but not those of other installations. */

@@ -5,9 +5,9 @@ import { derived } from '../../base/derived.ts';
 import { keyedLock } from '../../engine/container/keyed-lock.ts';
 import type { Engine } from '../../engine/engine.ts';
 import { Generations } from '../../engine/volume/generations.ts';
+import { roomIn } from '../../engine/volume/room.ts';
 import {
   dropStillCopy,
-  roomIn,
   stillCopyOf,
   takeStillCopy,
   writersOf,

@@ -5,7 +5,7 @@ import { slotLabel } from '../../engine/volume/local-volumes.ts';
 import type { Hold } from '../../manager/holds.ts';
 import type { Standbys, Store } from '../../manager/standby/standbys.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
-import { type StandbyCopy, standbyRecords } from '../../model/standby/standby.ts';
+import { lostWritesText, type StandbyCopy, standbyRecords } from '../../model/standby/standby.ts';
 import type { Node } from '../node.ts';
 import {
   type Command,
@@ -104,6 +104,14 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
   for (const { name } of copied)
     report({ kind: 'progress', id: `Volume ${name}`, status: 'done', text: 'Promoted', details });
   const from = context.queries.get('node', group.nodeId);
+  const lostMs = (from?.status === 'down' ? from.lastContactMs : undefined) ?? context.clock.nowMs();
+  report({
+    kind: 'progress',
+    id: 'Services',
+    status: 'done',
+    text: 'Continue',
+    details: lostWritesText({ copiedMs: copy.timeMs, lostMs }),
+  });
   if (from !== null) for (const one of left) reportCopy(promoting, from, one.copyName);
   return stored;
 }

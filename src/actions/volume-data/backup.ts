@@ -1,5 +1,5 @@
 import type { backUpVolume, VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { humanSize } from '../../base/units.ts';
 import type { DataGroup } from '../../model/data/data-hold.ts';
@@ -12,6 +12,7 @@ import { askRestic } from './ask-restic.ts';
 import { type Command, holding, locked } from './command.ts';
 import { backupFailure } from './container-command.ts';
 import { coveredPaths } from './covered-paths.ts';
+import { tidySeries } from './old-snapshots.ts';
 import { asSaved, noteBackup, type Pausing, saveWithPause, whileHeld } from './pause.ts';
 
 type Backup = ValueOf<typeof backUpVolume.body.shape>;
@@ -63,22 +64,9 @@ async function save(command: Command, name: string, wanted: Backup): Promise<str
       code: 'ENGINE_VOLUME_BACKUP',
       message: `no service mounts volume ${name}`,
     });
-  const { losses } = await askRestic(command, node, {
-    kind: 'forget',
-    name,
-    repository,
-    series,
-    newestId: snapshot,
-  }).catch((error: unknown) => {
-    if (!isAppError(error)) throw error;
-    throw backupFailure(
-      `the snapshot was made, but the old ones could not be removed: ${error.message}`,
-      'see docs/backup.md',
-    );
-  });
-  // A node before 0.4.0 doesn't look for losses.
-  if (losses !== undefined)
-    await (await command.context.schedules.backups()).noteLosses(series.name, losses);
+  await tidySeries(command, series, () =>
+    askRestic(command, node, { kind: 'forget', name, repository, series, newestId: snapshot }),
+  );
   return snapshot + size;
 }
 

@@ -1,6 +1,6 @@
 import { type Claim, type DataLock, lockData } from '../../manager/data-lock.ts';
 import type { Hold, Holds } from '../../manager/holds.ts';
-import { copyLabels } from '../../model/data/data-hold.ts';
+import { copyLabels, keptAdvice, keptName } from '../../model/data/data-hold.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -98,14 +98,12 @@ export async function restarted(
   }
 }
 
-/** `shop_db.moved-2026-03-01-k3f9x2` */
 export function copyNameOf(
   { context }: Command,
   hold: Pick<Hold, 'id'>,
   { name, verb }: { readonly name: string; readonly verb: string },
 ): string {
-  const date = new Date(context.clock.nowMs()).toISOString().slice(0, 10);
-  return `${name.slice(0, 200)}.${verb}-${date}-${hold.id.slice(-6)}`;
+  return keptName(name, { verb, nowMs: context.clock.nowMs(), id: hold.id });
 }
 
 /** Makes the files that a node has received those of a volume. What it had under that name becomes another volume. */
@@ -141,7 +139,7 @@ export function reportCopy(
   { hostname }: Pick<Node, 'hostname'>,
   name: string,
 ): void {
-  const details = `on ${hostname} with the former files. To delete them: flotilla volume rm ${name}`;
+  const details = `on ${hostname} with the former files. ${keptAdvice(name)}`;
   report({ kind: 'progress', id: `Volume ${name}`, status: 'done', text: 'Kept', details });
 }
 

@@ -243,7 +243,7 @@ async function survey({ from, to, signal }: Moving, planned: DataMove): Promise<
   const { freeBytes = 0 } = there;
   if (sizeBytes > freeBytes)
     throw refuse(
-      `has ${humanSize(freeBytes)} free, and the data needs ${humanSize(sizeBytes)}`,
+      `can spare ${humanSize(freeBytes)}, and the data needs ${humanSize(sizeBytes)}`,
       'on that node: flotilla system prune',
     );
   return volumes;

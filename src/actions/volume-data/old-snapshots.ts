@@ -1,12 +1,16 @@
+import { isAppError } from '../../base/app-error.ts';
 import { derived } from '../../base/derived.ts';
 import { counted } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { SuspectedLoss } from '../../model/backups/records.ts';
 import { decideRetention, type SizedPart } from '../../model/backups/retention.ts';
-import { factOf, ofSchedule } from '../../model/data/snapshots.ts';
+import { factOf, ofSchedule, partialTag } from '../../model/data/snapshots.ts';
+import { keepAll } from '../../model/schedules/schedules.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { forget, sizeOf, type Snapshot } from '../../os/programs/restic.ts';
+import { warn } from '../app-backups/steps.ts';
 import type { Context } from '../context.ts';
+import type { Command } from './command.ts';
 
 type Run = {
   readonly series: { readonly name: string; readonly keep: number };
@@ -17,6 +21,15 @@ type Run = {
   readonly partsOf: (snapshot: Snapshot) => Promise<readonly SizedPart[]>;
   readonly isPruned?: boolean;
 };
+
+/** A node before 0.4.0 reports neither of these. */
+export type Tidied = {
+  readonly losses?: readonly SuspectedLoss[] | undefined;
+  readonly removalFailure?: string | undefined;
+};
+
+/** A schedule that keeps all backups looks for losses in this many, because measuring takes time. */
+const comparedMax = 60;
 
 /** By schedule and snapshot. Measuring a snapshot can take a run of restic, and its result never changes. */
 const measured = derived((_engine: Engine) => new Map<string, Map<string, readonly SizedPart[]>>());
@@ -33,12 +46,15 @@ export async function forgetOld(
     partsOf,
     isPruned = true,
   }: Run,
-): Promise<{ readonly expired: readonly string[]; readonly losses: readonly SuspectedLoss[] }> {
+): Promise<Tidied & { readonly expired: readonly string[] }> {
   const all = new Map<string, readonly SizedPart[]>();
-  for (const one of ofSchedule(snapshots, { schedule, installation }))
+  for (const one of ofSchedule(snapshots, { schedule, installation }).slice(
+    keep === keepAll ? -comparedMax : 0,
+  ))
     all.set(one.id, measured(engine).get(schedule)?.get(one.id) ?? (await partsOf(one)));
   measured(engine).set(schedule, all);
-  const backups = Array.from(all, ([id, parts]) => ({ id, parts }));
+  const partial = snapshots.flatMap(({ id, tags }) => (tags.includes(partialTag) ? id : []));
+  const backups = Array.from(all, ([id, parts]) => ({ id, parts, isPartial: partial.includes(id) }));
   const { expired, kept, losses } = decideRetention(backups, { keep, newestId });
   for (const [reason, ids] of kept) {
     const shortIds = ids.map((id) => id.slice(0, 8)).join(' ');
@@ -48,13 +64,50 @@ export async function forgetOld(
       : `once that data is not needed: restic -r REPOSITORY forget --prune ${shortIds}`;
     repository.warn(`kept ${counted(ids.length, 'older snapshot')}, because ${reason} (${advice})`);
   }
-  await forget(repository, expired, { isPruned });
-  return { expired, losses: losses.map((one) => ({ ...one, backup: one.backup.slice(0, 8) })) };
+  const failure = await forget(repository, expired, { isPruned }).catch(asRemovalFailure);
+  return {
+    ...failure,
+    expired,
+    losses: losses.map((one) => ({ ...one, backup: one.backup.slice(0, 8) })),
+  };
+}
+
+export function asRemovalFailure(error: unknown): Tidied {
+  if (!isAppError(error)) throw error;
+  return { removalFailure: error.message };
+}
+
+/** Stores what `tidy` finds. The new backup counts even if no old one can be removed. */
+export async function tidySeries(
+  { context, signal, report }: Pick<Command, 'context' | 'signal' | 'report'>,
+  { name }: Run['series'],
+  tidy: () => Promise<Tidied>,
+): Promise<void> {
+  const { losses, removalFailure } = await tidy().catch(asRemovalFailure);
+  signal.throwIfAborted();
+  const backups = await context.schedules.backups();
+  if (losses !== undefined) await backups.noteLosses(name, losses);
+  await backups.noteUpkeep(name, { removalFailure });
+  if (removalFailure !== undefined)
+    warn(
+      { report },
+      `old backups could not be removed (for an append-only repository, use --keep all): ${removalFailure}`,
+    );
+}
+
+/** What the tags of a snapshot say about its content. */
+export function contentOf(snapshot: Snapshot): Pick<SizedPart, 'isDump' | 'fileCount' | 'modified'> {
+  const [fileCount = 0, oldestMs = 0, newestMs] =
+    factOf(snapshot, 'times')?.split(':').map(Number) ?? [];
+  return {
+    isDump: snapshot.tags.includes('dump'),
+    ...(newestMs !== undefined && { fileCount, modified: { oldestMs, newestMs } }),
+  };
 }
 
 /** For the snapshots of a volume or of the store. */
 export function asOnePart(repository: Repository, name: string): Run['partsOf'] {
   return async (one) => [
-    { name, origin: factOf(one, 'origin'), sizeBytes: await sizeOf(repository, one) },
+    { ...contentOf(one), name, origin: factOf(one, 'origin'), sizeBytes: await sizeOf(repository, one) },
   ];
 }

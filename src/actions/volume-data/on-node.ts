@@ -47,6 +47,9 @@ async function perform(
         ),
       };
     }
+    case 'link':
+      await transfers.link(step, signal);
+      return {};
     case 'discard':
       await transfers.discard(step);
       return {};

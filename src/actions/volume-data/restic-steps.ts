@@ -23,6 +23,7 @@ import {
   restoreFiles,
   type Snapshot,
 } from '../../os/programs/restic.ts';
+import { measureTrees } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runDump, runLoad } from './container-command.ts';
 import { asOnePart, forgetOld } from './old-snapshots.ts';
@@ -53,8 +54,12 @@ export async function takeResticStep(
   if (step.kind === 'forget') {
     const snapshots = await listSnapshots(repository, tagOf(step.name));
     const partsOf = asOnePart(repository, `volume ${step.name}`);
-    const { losses } = await forgetOld(context, repository, { ...step, snapshots, partsOf });
-    return { losses };
+    const { losses, removalFailure } = await forgetOld(context, repository, {
+      ...step,
+      snapshots,
+      partsOf,
+    });
+    return { losses, removalFailure };
   }
   await openRepository(repository, step.isToCreate);
   if (step.isToWrite === true) await awaitWritable(repository);
@@ -90,15 +95,35 @@ async function backUpVolume(
   const { name, command, series, installation } = step;
   const volume = await volumeOn(context, name);
   const tags = tagsOf({ volume: name, schedule: series?.name, installation, origin: originOf(volume) });
-  if (command !== undefined)
-    return runDump({ ...repository, engine, container: containerFor(engine, step), command }, (input) =>
-      backUp(repository, { name: dump, input }, [...tags, dump]),
+  if (command !== undefined) {
+    const made = await runDump(
+      { ...repository, engine, container: containerFor(engine, step), command },
+      (input) => backUp(repository, { name: dump, input }, [...tags, dump]),
     );
+    await warnOfSmallDump(repository, volume, made.sizeBytes);
+    return made;
+  }
   // NOTE: as an entry of its parent, the directory keeps its own owner and mode.
   const source = { dir: dirname(volume.mountpoint), name: basename(volume.mountpoint) };
   return whileStopped(engine, { name, signal: repository.signal }, (signal) =>
     backUp({ ...repository, signal }, source, [...tags, 'files']),
   );
+}
+
+/** Indexes, logs and compression explain a factor of some hundred, but not this one. */
+const smallDumpFactor = 10_000;
+
+export async function warnOfSmallDump(
+  { warn, signal }: Repository,
+  { name, mountpoint }: VolumeInfo,
+  dumpBytes: number,
+): Promise<void> {
+  const { sizeBytes = 0 } = (await measureTrees([mountpoint], signal)).get(mountpoint) ?? {};
+  if (dumpBytes * smallDumpFactor < sizeBytes)
+    warn(
+      `the dump has only ${humanSize(dumpBytes)}, and volume ${name} has ${humanSize(sizeBytes)}: ` +
+        'check that the command saves all databases',
+    );
 }
 
 /** Files wait for the step `install`. A dump is loaded once it is complete and verified. */

@@ -1,7 +1,10 @@
 import type { restoreVolume } from '../../api/volume-data.ts';
 import type { ValueOf } from '../../base/shape.ts';
+import { slotLabel } from '../../engine/volume/local-volumes.ts';
 import type { DataLock } from '../../manager/data-lock.ts';
 import type { Hold } from '../../manager/holds.ts';
+import type { Resources } from '../../manager/resources.ts';
+import type { DataGroup } from '../../model/data/data-hold.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { timeMsIn } from '../../model/data/snapshots.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -19,19 +22,27 @@ type Restore = ValueOf<typeof restoreVolume.body.shape>;
 /** Where the next files of a volume come from. */
 export type VolumeSource = {
   /** Finds what would make `fetch` fail, before anything has changed. */
-  readonly open: (command: Command, node: Node) => Promise<unknown>;
+  readonly open?: (command: Command, node: Node) => Promise<unknown>;
   /** Brings them to the node under this ID, for the step `install`. `backupMs`: they count as backed up then. */
   readonly fetch: (
     command: Command,
     node: Node,
     id: string,
   ) => Promise<{ readonly text: string; readonly backupMs?: number | undefined }>;
+  /** Follows as soon as the volume has the files. */
+  readonly close?: () => Promise<void>;
   /** With this command, `fetch` loads a dump into the running container instead. */
   readonly command?: string | undefined;
 };
 
-/** `node`: for a volume that no node has. */
-type Target = { readonly name: string; readonly node?: string | undefined };
+type Target = {
+  readonly name: string;
+  /** For a volume that no node has. */
+  readonly node?: string | undefined;
+  readonly ifNew?: Partial<Parameters<Resources['createVolume']>[0]> & { readonly nodeId: string };
+  /** An anonymous volume has no record in the store. */
+  readonly anonymous?: { readonly nodeId: string; readonly labels: VolumeObject['labels'] } | undefined;
+};
 
 /** `volume restore` */
 export function restore(
@@ -69,17 +80,18 @@ export async function restoreVolumeFrom(
       const isKnown = queries
         .all('volume')
         .some((one) => one.name === name && one.desired === 'present');
-      if (isKnown || source.command !== undefined) return replace({ ...own, lock }, target, source);
+      if (isKnown || target.anonymous !== undefined || source.command !== undefined)
+        return replace({ ...own, lock }, target, source);
       if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,254}$/.test(name))
         throw backupFailure(
           `${JSON.stringify(name)} is not a valid volume name`,
           'use letters, digits, "_", "." and "-"',
         );
-      const volume = { name, nodeId: command.nodeOf(target.node ?? 'self').id };
-      await resources.createVolume({ ...volume, driver: 'local', options: {}, labels: {} });
+      const volume = { name, nodeId: command.nodeOf(target.node ?? 'self').id, ...target.ifNew };
+      await resources.createVolume({ driver: 'local', options: {}, labels: {}, ...volume });
       return replace({ ...own, lock }, { name }, source).catch(async (error: unknown) => {
         // NOTE: this only removes the record, and fails if a service has begun to use it.
-        await resources.removeVolume(volume).catch(() => undefined);
+        await resources.removeVolume({ name, nodeId: volume.nodeId }).catch(() => undefined);
         throw error;
       });
     },
@@ -90,18 +102,18 @@ export async function restoreVolumeFrom(
 /** The containers run until the files are complete. One exchange replaces them all, so this needs no record. */
 async function replace(
   command: Command & { readonly lock: DataLock },
-  { name, node: wanted }: Target,
+  target: Target,
   source: VolumeSource,
 ): Promise<{ readonly stopped: readonly TaskObject[]; readonly revision: number }> {
-  const { context, holds, lock, report } = command;
-  const volume = holds.volume(name);
-  checkVolume(command, volume, source);
-  const node = context.node(nodeFor(command, volume, wanted));
-  await source.open(command, node);
+  const { context, lock, report } = command;
+  const { name } = target;
+  const { volume, group } = locate(command, target, source);
+  const node = context.node(group.nodeId);
+  await source.open?.(command, node);
   const event = { kind: 'progress', id: `Volume ${name}` } as const;
   const isDump = source.command !== undefined;
   const beginChange = async (): Promise<void> => {
-    await lock.become({ operation: 'restore', volumes: [name] });
+    await lock.become({ operation: 'restore', group });
     await (await context.schedules.standbys()).markOutdated([name]);
   };
   const work = async (hold: Hold): ReturnType<typeof replace> => {
@@ -114,6 +126,7 @@ async function replace(
       await install(command, hold, { node, name, labels: volume.labels });
     }
     await hold.fill();
+    await source.close?.();
     report({ ...event, status: 'done', text: 'Restored', details: `from ${text}` });
     const revision = await hold.release();
     await noteRestored(command, node, { name, backupMs });
@@ -124,8 +137,28 @@ async function replace(
   };
   // Nothing starts on a volume that is still empty.
   const isStopping = volume.nodeId === null && !isDump;
-  const held = { ...groupOf(volume, node.id), purpose: 'restored', isStopping, isInPlace: true };
+  const held = { ...group, purpose: 'restored', isStopping, isInPlace: true };
   return holding(command, held, { work, cleanUp });
+}
+
+function locate(
+  command: Command,
+  { name, node, anonymous }: Target,
+  source: VolumeSource,
+): { readonly volume: Pick<VolumeObject, 'nodeId' | 'labels'>; readonly group: DataGroup } {
+  if (anonymous !== undefined) {
+    const slot = anonymous.labels[slotLabel] ?? '';
+    const group = {
+      nodeId: anonymous.nodeId,
+      volumeIds: [],
+      slots: [slot],
+      serviceIds: slot.split('/', 1),
+    };
+    return { volume: anonymous, group };
+  }
+  const volume = command.holds.volume(name);
+  checkVolume(command, volume, source);
+  return { volume, group: groupOf(volume, nodeFor(command, volume, node)) };
 }
 
 function nodeFor({ holds, nodeOf }: Command, volume: VolumeObject, wanted: string | undefined): string {

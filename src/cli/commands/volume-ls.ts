@@ -21,12 +21,13 @@ export const volumeLsCommand: Definition = defineCommand('volume ls', runVolumeL
     .option('--all-nodes', 'List the volumes of all nodes, with size, last backup and standby copy')
     .option('-f, --filter <filter>', `Filter output: ${volumeFilters.join(', ')}`, collectText)
     .option(...formatFlag)
+    .option('--kept', 'List the files that removals, restores, moves and promotions have kept')
     .option('-q, --quiet', 'Only display volume names'),
 );
 
 async function runVolumeLs({ options }: Parsed, context: CliContext): Promise<void> {
   const filters = readFilters(options['filter'], volumeFilters);
-  if (options['allNodes'] === true)
+  if (options['allNodes'] === true || options['kept'] === true)
     return (await import('./backups/cluster-volumes.ts')).listOnAllNodes(context, filters, options);
   const client = await context.daemon();
   const found = (await client.call(listVolumes, {})).filter((one) => matchesVolume(one, filters));

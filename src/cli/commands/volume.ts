@@ -13,6 +13,7 @@ export const volumeCommand: Definition = defineGroup({
     move: async () => (await import('./backups/volume-data.ts')).volumeMoveCommand,
     promote: async () => (await import('./volume-promote.ts')).volumePromoteCommand,
     prune: async () => (await import('./prune.ts')).volumePruneCommand,
+    'put-back': async () => (await import('./backups/volume-data.ts')).volumePutBackCommand,
     restore: async () => (await import('./backups/volume-data.ts')).volumeRestoreCommand,
     rm: async () => (await import('./volume-rm.ts')).volumeRmCommand,
   },

@@ -73,7 +73,7 @@ export async function backups(
     one.id,
     `${new Date(one.timeMs).toISOString().slice(0, 19)}Z`,
     String(one.revision),
-    humanSize(one.sizeBytes),
+    humanSize(one.sizeBytes) + (one.isPartial === true ? ' (partial)' : ''),
     plainText(one.schedule ?? ''),
     one.isOwn ? 'this cluster' : 'another cluster',
   ]);

@@ -1,5 +1,6 @@
 import type { ClusterStatus } from '../../api/status.ts';
 import { counted, humanDuration } from '../../base/units.ts';
+import { type Protection, riskText } from '../../model/backups/protection.ts';
 import { causeText, type ClusterProblem, subjectText } from '../../model/problems/problem.ts';
 import { plainLine } from './plain-text.ts';
 import { formatTable } from './table.ts';
@@ -20,6 +21,7 @@ export function statusText(status: ClusterStatus, nowMs: number): string {
     usage === null && !isDown(hostname) ? hostname : [],
   );
   const notes = [
+    ...(status.protection === undefined ? [] : protectionLines(status.protection, nowMs)),
     ...(silent.length === 0
       ? []
       : [`Unknown: the disk and memory of ${silent.join(', ')}, for lack of an answer.`]),
@@ -32,6 +34,15 @@ export function statusText(status: ClusterStatus, nowMs: number): string {
     ...(problems.length === 0 ? ['No problems.\n'] : problemTexts(problems, nowMs)),
     ...(notes.length === 0 ? [] : [notes.map((line) => `${plainLine(line)}\n`).join('')]),
   ].join('\n');
+}
+
+function protectionLines({ unsaved, provedMs, risks }: Protection, nowMs: number): string[] {
+  return [
+    `Data without a scheduled backup: ${unsaved.join(', ') || 'none'}`,
+    `Last proved restore: ${provedMs === null ? 'never' : `${spanOf(nowMs - provedMs)} ago`}`,
+    `Nodes that it can't do without:${risks.length === 0 ? ' none' : ''}`,
+    ...risks.map((one) => `    ${riskText(one)}`),
+  ];
 }
 
 /** A problem counts as one with those that follow from it. */

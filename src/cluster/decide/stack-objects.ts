@@ -2,6 +2,7 @@ import { bytesFromBase64 } from '../../base/base64.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { parseImageName } from '../../base/image-reference.ts';
 import { sha256Hex } from '../../base/sha256.ts';
+import { isLeftOut, leftOutLabel } from '../../model/backups/backup-key.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { isOfStack, stackLabel } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
@@ -247,7 +248,11 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
         projectName: definition.external === true ? null : project.name,
         key,
         ...shape,
-        labels: { ...shape.labels, ...(isStack ? { [stackLabel]: project.name } : {}) },
+        labels: {
+          ...shape.labels,
+          ...(isStack ? { [stackLabel]: project.name } : {}),
+          ...(isLeftOut(definition) && { [leftOutLabel]: '' }),
+        },
         nodeId: null,
         desired: 'present',
         specHash,

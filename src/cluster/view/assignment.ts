@@ -73,9 +73,10 @@ export function leavingVolumes(view: View, nodeId: string): VolumeObject[] {
   return allOf(view, 'volume').filter((volume) => isLeavingNode(volume, nodeId));
 }
 
-/** A volume to remove that the node has, or may have; or the new name of one that a move has left there. */
+/** A volume to remove that the node has, or may have; or the new name of one that a move or a removal leaves there. */
 export function isLeavingNode({ id, desired, nodeId, labels }: VolumeObject, ofNodeId: string): boolean {
-  if (nodeId === ofNodeId && labels[copyLabels.movedTo] !== undefined) return true;
+  if (nodeId === ofNodeId && (copyLabels.movedTo in labels || copyLabels.removedId in labels))
+    return true;
   return desired === 'removed' && !isTemplate(id) && (nodeId === ofNodeId || nodeId === null);
 }
 

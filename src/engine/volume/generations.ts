@@ -8,6 +8,7 @@ import {
   runCopyScript,
   syncTree,
 } from '../../os/programs/rsync.ts';
+import { withinRoom } from './room.ts';
 import { checkVolumeName } from './volume-files.ts';
 
 type Part = { readonly generation: number; readonly name: string };
@@ -51,11 +52,8 @@ export class Generations {
     const baseDir = join(this.dir, String(base), name);
     await ensureDir(dir, 0o700);
     try {
-      await receiveGeneration(
-        { dir, base: (await pathExists(baseDir)) ? baseDir : null, pass },
-        pipe,
-        signal,
-      );
+      const target = { dir, base: (await pathExists(baseDir)) ? baseDir : null, pass };
+      await withinRoom(dir, signal, (until) => receiveGeneration(target, pipe, until));
     } catch (error) {
       // The disk may be full.
       await removeTree(join(dir, '..'));

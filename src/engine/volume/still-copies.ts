@@ -2,12 +2,13 @@ import { join } from 'node:path';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import { humanSize } from '../../base/units.ts';
-import { diskSpace, ensureDir, fileFacts, pathExists, removeTree } from '../../os/files.ts';
+import { ensureDir, fileFacts, removeTree } from '../../os/files.ts';
 import { hasReflinks } from '../../os/programs/rsync.ts';
 import type { Pause } from '../../os/standby/freeze.ts';
 import { approach, complete, filesOf, type StillCopy } from '../../os/standby/still-copy.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Engine as WholeEngine } from '../engine.ts';
+import { roomIn, withinRoom } from './room.ts';
 import { checkVolumeName } from './volume-files.ts';
 
 type Engine = Pick<WholeEngine, 'containers' | 'info'>;
@@ -22,10 +23,6 @@ type Wanted = {
   readonly pauseMsMax: number;
   readonly signal: AbortSignal;
 };
-
-/** A copy must leave this much of the disk to the programs whose data it copies. */
-const reserveShare = 0.05;
-const reserveBytesMax = 1024 ** 3;
 
 /**
  * Copies directories as they were at one moment, as if their programs had been killed then. The containers only pause
@@ -42,7 +39,7 @@ export async function takeStillCopy(
   try {
     for (const copy of copies) {
       await checkSpace(copy, signal);
-      await approach(copy, signal);
+      await withinRoom(copy.dir, signal, (until) => approach(copy, until));
     }
     return { ...(await completeAll(engine, wanted, copies)), dirs: copies.map(filesOf) };
   } catch (error) {
@@ -95,7 +92,7 @@ async function completeAll(
   try {
     return await containers.whileFrozen(ids, pauseMsMax, async (thawed) => {
       const until = AbortSignal.any([signal, thawed, started.signal]);
-      for (const copy of copies) await complete(copy, until);
+      for (const copy of copies) await withinRoom(copy.dir, until, (own) => complete(copy, own));
       until.throwIfAborted();
     });
   } finally {
@@ -105,8 +102,9 @@ async function completeAll(
 
 async function checkSpace(copy: StillCopy, signal: AbortSignal): Promise<void> {
   await ensureDir(copy.dir, 0o700);
-  const isFree = (await pathExists(filesOf(copy))) || (await hasReflinks(copy, signal));
-  const sizeBytes = isFree ? 0 : await sizeOf(copy.source);
+  const sizeBytes = (await hasReflinks(copy, signal))
+    ? 0
+    : (await sizeOf(copy.source)) - (await sizeOf(filesOf(copy)));
   const roomBytes = await roomIn(copy.dir);
   if (sizeBytes > roomBytes)
     throw copyError(
@@ -118,12 +116,6 @@ async function checkSpace(copy: StillCopy, signal: AbortSignal): Promise<void> {
 async function sizeOf(path: string): Promise<number> {
   const facts = await fileFacts(path);
   return facts?.kind === 'file' ? facts.sizeBytes : ((await treeSizes([path])).get(path) ?? 0);
-}
-
-/** What a copy may use of a disk; negative if the disk is nearly full. */
-export async function roomIn(dir: string): Promise<number> {
-  const { freeBytes, sizeBytes } = await diskSpace(dir);
-  return freeBytes - Math.min(sizeBytes * reserveShare, reserveBytesMax);
 }
 
 function copyError(message: string): AppError {

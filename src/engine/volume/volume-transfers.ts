@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import {
   ensureDir,
-  freeBytes,
   listDir,
   pathExists,
   removeTree,
@@ -13,9 +12,16 @@ import {
 import { originLabel } from '../../model/data/snapshots.ts';
 import { exchange } from '../../os/exchange.ts';
 import { type Pipe, requireProgram } from '../../os/programs/program-pipe.ts';
-import { type CopyPass, receiveTree, sendTree, syncTree } from '../../os/programs/rsync.ts';
+import {
+  type CopyPass,
+  receiveTree,
+  runCopyScript,
+  sendTree,
+  syncTree,
+} from '../../os/programs/rsync.ts';
 import { measureTrees, type TreeSize } from '../../os/tree-size.ts';
 import type { KeyedLock } from '../container/keyed-lock.ts';
+import { roomIn, withinRoom } from './room.ts';
 import { checkVolumeName, type StoredVolume, type VolumeFiles } from './volume-files.ts';
 
 /** The files that a move or a restore brings for a volume. `id` is that of the command. */
@@ -36,6 +42,8 @@ export type VolumeTransfers = {
     pipe: Pipe,
     signal: AbortSignal,
   ) => Promise<void>;
+  /** Receives the files of another volume of this node as hard links, which need no space. */
+  readonly link: (incoming: Incoming & { readonly from: string }, signal: AbortSignal) => Promise<void>;
   /** `fill` gets a directory, and creates `_data` in it, or discards the directory after using it. */
   readonly receiveBy: (
     incoming: Incoming,
@@ -87,7 +95,7 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
         ...(sizes.length === 1 ? sizes[0] : {}),
         sizeBytes: sizes.reduce((sum, one) => sum + one.sizeBytes, 0),
         fileCount: sizes.reduce((sum, one) => sum + one.fileCount, 0),
-        freeBytes: await freeBytes(root),
+        freeBytes: Math.max(0, await roomIn(root)),
       };
     },
     send: async (name, pipe, signal) => {
@@ -97,7 +105,17 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
     receive: async (incoming, pipe, signal) => {
       const dir = join(await begin(incoming), '_data');
       await ensureDir(dir, 0o755);
-      await receiveTree({ dir, pass: incoming.pass }, pipe, signal);
+      await withinRoom(dir, signal, (until) => receiveTree({ dir, pass: incoming.pass }, pipe, until));
+    },
+    link: async (incoming, signal) => {
+      checkVolumeName(incoming.from);
+      const dir = await begin(incoming);
+      await runCopyScript(
+        'cp -alT -- "$1" "$2"',
+        [files.dataOf(incoming.from), join(dir, '_data')],
+        signal,
+      );
+      await syncTree(dir, signal);
     },
     receiveBy: async (incoming, fill, signal) => {
       const dir = await begin(incoming);

@@ -9,7 +9,12 @@ import {
   removeRecord,
 } from '../../cluster/state/records.ts';
 import type { View } from '../../cluster/state/view.ts';
-import { lossRecords, type SuspectedLoss } from '../../model/backups/records.ts';
+import {
+  lossRecords,
+  type SuspectedLoss,
+  type Upkeep,
+  upkeepRecords,
+} from '../../model/backups/records.ts';
 import { scheduleText } from '../../model/schedules/cron.ts';
 import {
   type BackupPlan,
@@ -37,6 +42,7 @@ export type Backups = {
   readonly run: (name: string) => Promise<Run>;
   /** Stores what a run has found. A series of backups without a schedule has no record. */
   readonly noteLosses: (name: string, losses: readonly SuspectedLoss[]) => Promise<void>;
+  readonly noteUpkeep: (name: string, change: Upkeep) => Promise<void>;
   /** Errors: CLUSTER_BACKUP_NOT_FOUND, CLUSTER_BACKUP_REFUSED. */
   readonly acceptLoss: (name: string) => Promise<void>;
 };
@@ -91,11 +97,18 @@ export function createBackups(parts: ScheduleParts): Backups {
     remove: (name) =>
       records.write((view) => {
         find(view, name);
-        const losses =
-          recordOf(view, lossRecords, name) === null ? [] : [removeRecord(lossRecords, name)];
-        return { changes: [removeRecord(backupRecords, name), ...losses], result: undefined };
+        const stored = [backupRecords, lossRecords, upkeepRecords].filter((of) =>
+          recordOf<unknown>(view, of, name),
+        );
+        return { changes: stored.map((of) => removeRecord(of, name)), result: undefined };
       }),
     noteLosses: (name, losses) => noteLosses(parts, name, losses),
+    noteUpkeep: async (name, change) => {
+      if (recordOf(store.view(), backupRecords, name) !== null)
+        await records.edit((table) =>
+          table.put(upkeepRecords, name, { ...table.get(upkeepRecords, name), ...change }),
+        );
+    },
     acceptLoss: (name) =>
       records.write((view) => {
         find(view, name);

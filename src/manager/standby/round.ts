@@ -11,7 +11,8 @@ import { judgeCopy, type Measured } from '../../cluster/decide/standby/last-copy
 import { afterRound, requireNoRestore, standbyNode } from '../../cluster/decide/standby/rounds.ts';
 import { statusesOf } from '../../cluster/decide/standby/status.ts';
 import { putRecord, recordOf, removeRecord } from '../../cluster/state/records.ts';
-import { get } from '../../cluster/state/view.ts';
+import { allOf, get } from '../../cluster/state/view.ts';
+import { copyLabels } from '../../model/data/data-hold.ts';
 import { type CopiedVolume, type StandbyRecord, standbyRecords } from '../../model/standby/standby.ts';
 import type { ScheduleParts } from '../schedules/parts.ts';
 import type { Kept, StandbyNodes } from './parts.ts';
@@ -86,11 +87,17 @@ export async function noteFailure(
 export async function removeCopies(parts: RoundParts, id: string): Promise<void> {
   const view = parts.store.view();
   // The removal of one volume must not take the last data of the others in its copy.
-  await keepParts(
-    parts,
-    id,
-    endangeredVolumes(view, recordOf(view, standbyRecords, id)?.value ?? { nodeIds: [] }),
+  const record = recordOf(view, standbyRecords, id)?.value ?? { nodeIds: [] };
+  // Nor does it help to set a volume aside on a node that is down, or after it was emptied.
+  const setAside = allOf(view, 'volume').filter(
+    ({ labels, nodeId }) =>
+      copyLabels.removedId in labels &&
+      (record.emptied !== undefined || get(view, 'node', nodeId ?? '')?.status !== 'ready'),
   );
+  await keepParts(parts, id, [
+    ...endangeredVolumes(view, record),
+    ...setAside.map(({ labels }) => ({ name: labels[copyLabels.of] ?? '' })),
+  ]);
   // If `x-standby` returns meanwhile, the record must not name a copy that is gone.
   await update(parts, id, ({ nodeIds }) => ({ nodeIds }));
   await tidyNodes(parts, id, {});

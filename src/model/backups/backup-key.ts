@@ -4,6 +4,9 @@ import type { Extensions, Project } from '../project.ts';
 /** `x-backup` of a volume or a bind mount: `false` leaves it out, and a volume can be saved as a dump. */
 export const backupKey = 'x-backup';
 
+/** On a volume that was created with `x-backup: false`. A revision only declares the volumes that it mounts. */
+export const leftOutLabel = 'io.flotilla.no-backup';
+
 /** Shell commands for a container of `service`. */
 export type Dump = { readonly dump: string; readonly load: string; readonly service: string };
 

@@ -30,6 +30,8 @@ const part = object({
   name: text,
   /** The container whose node has it. Absent for a volume that all containers share. */
   owner: optional(object({ serviceName: text, slot: integer })),
+  /** Only for a volume that no service mounts: its key in the compose file. */
+  key: optional(text),
   snapshot,
   sizeBytes: number,
   /** Tells it from earlier and later data with this name. */
@@ -60,6 +62,8 @@ export const manifest = object({
   variables: mapOf(variables),
   external: object({ secret: data, config: data }),
   parts: listOf(part),
+  /** The data that could not be reached. Such a backup is partial. */
+  missing: optional(listOf(text)),
 });
 
 /** What a backup has of the cluster's state. */

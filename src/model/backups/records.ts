@@ -54,7 +54,8 @@ export const restoreRecords = collection('restores', restoreRecord);
 
 /**
  * By `volume/NAME` or `application/NAME`: the last backup. By `restored/NAME`: the backup that a volume was restored
- * from. `origins`: of the volumes in it, by name.
+ * from. By `partial/NAME`: the last partial backup. By `proved/NAME`: when a restore of the application last
+ * became healthy. `origins`: of the volumes in it, by name.
  */
 export const lastBackupRecords = collection(
   'last-backups',
@@ -82,3 +83,21 @@ export function openLossOf(
 ): SuspectedLoss | undefined {
   return record?.losses.find((one) => !record.accepted.includes(one.backup));
 }
+
+export type ReadBack = ValueOf<typeof readBack>;
+export const readBack = object({
+  /** The share of the repository that is read next, from 0. */
+  next: integer,
+  /** The shares that were due until this time have been read. */
+  untilMs: number,
+  /** The repository is read as a whole. */
+  isSmall: flag,
+  damage: optional(text),
+});
+
+export type Upkeep = ValueOf<typeof upkeepRecords.shape>;
+/** By schedule: the outcome of what follows a backup. */
+export const upkeepRecords = collection(
+  'backup-upkeep',
+  object({ removalFailure: optional(text), readBack: optional(readBack) }),
+);

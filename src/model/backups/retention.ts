@@ -1,11 +1,15 @@
 import { humanSize } from '../../base/units.ts';
-import { type DataSize, isEmptied } from '../data/data-loss.ts';
+import { type DataSize, hasStartedOver, isEmptied } from '../data/data-loss.ts';
 import type { SuspectedLoss } from './records.ts';
 
 /** A backup of any kind. That of a volume or of the store has one part. */
-export type SizedBackup = { readonly id: string; readonly parts: readonly SizedPart[] };
+export type SizedBackup = {
+  readonly id: string;
+  readonly parts: readonly SizedPart[];
+  readonly isPartial?: boolean;
+};
 
-export type SizedPart = {
+export type SizedPart = DataSize & {
   /** `volume shop_db`, `the store` */
   readonly name: string;
   /** The container that has this part for itself. */
@@ -13,7 +17,7 @@ export type SizedPart = {
   /** The name under which `volume restore` finds its files. */
   readonly volume?: string | undefined;
   readonly origin?: string | undefined;
-  readonly sizeBytes: number;
+  readonly isDump?: boolean;
 };
 
 export type Retention = {
@@ -23,6 +27,12 @@ export type Retention = {
   readonly kept: ReadonlyMap<string, readonly string[]>;
   /** Newest first. */
   readonly losses: readonly SuspectedLoss[];
+};
+
+type Neighbours = {
+  readonly before: SizedBackup | undefined;
+  readonly next: SizedBackup;
+  readonly newest: SizedBackup;
 };
 
 /** Up to this size, halving is no reason for an alarm: logs and caches come and go. */
@@ -44,12 +54,16 @@ export function decideRetention(
   const losses: SuspectedLoss[] = [];
   if (newest === undefined) return { expired, kept, losses };
   const older = all.filter((one) => one !== newest).toReversed();
-  for (const [index, { id, parts }] of older.entries()) {
-    const [loss, ...more] = parts.flatMap((one) => lossOf(one, newest) ?? []);
+  let completeCount = newest.isPartial === true ? 0 : 1;
+  for (const [index, { id, parts, isPartial = false }] of older.entries()) {
+    const neighbours = { before: older[index + 1], next: older[index - 1] ?? newest, newest };
+    const [loss, ...more] = parts.flatMap((one) => lossOf(one, neighbours) ?? []);
     if (loss !== undefined && losses.length < lossesMax)
       losses.push({ backup: id, ...(more.length === 0 ? loss : { cause: loss.cause }) });
-    if (index < keep - 1) continue;
-    const [reason] = parts.flatMap((one) => reasonToKeep(one, parts, newest) ?? []);
+    if (!isPartial) completeCount += 1;
+    // A partial backup pushes out no complete one.
+    if (isPartial ? index < keep - 1 : completeCount <= keep || newest.isPartial === true) continue;
+    const [reason = loss?.cause] = parts.flatMap((one) => reasonToKeep(one, parts, newest) ?? []);
     if (reason === undefined) expired.push(id);
     else kept.set(reason, [...(kept.get(reason) ?? []), id]);
   }
@@ -68,11 +82,26 @@ function reasonToKeep(part: SizedPart, parts: readonly SizedPart[], newest: Size
 }
 
 /** A part that the newest backup lacks is no loss, because somebody has removed it from the application. */
-function lossOf(part: SizedPart, newest: SizedBackup): Omit<SuspectedLoss, 'backup'> | null {
-  const now = samePartIn(newest, part) ?? part;
-  const isLost = part.sizeBytes > smallPartBytes ? isHalved(part, now) : isEmptied(part, now);
-  if (!isLost) return null;
-  const cause = `${part.name} has shrunk from ${humanSize(part.sizeBytes)} to ${humanSize(now.sizeBytes)}`;
+function lossOf(
+  part: SizedPart,
+  { before, next, newest }: Neighbours,
+): Omit<SuspectedLoss, 'backup'> | null {
+  const partIn = (backup: SizedBackup | undefined): SizedPart =>
+    (backup && samePartIn(backup, part)) ?? part;
+  const now = partIn(newest);
+  const hasShrunk =
+    part.sizeBytes > smallPartBytes || part.isDump === true
+      ? isHalved(part, now)
+      : isEmptied({ sizeBytes: part.sizeBytes }, now);
+  // Sessions and caches have only new files in every backup.
+  const isNew =
+    hasStartedOver(part, partIn(next)) &&
+    hasStartedOver(part, now) &&
+    !hasStartedOver(partIn(before), part);
+  if (!hasShrunk && !isNew) return null;
+  const cause = hasShrunk
+    ? `${part.name} has shrunk from ${humanSize(part.sizeBytes)} to ${humanSize(now.sizeBytes)}`
+    : `${part.name} has lost all its former files`;
   return part.volume === undefined ? { cause } : { cause, volume: part.volume };
 }
 

@@ -36,7 +36,7 @@ export type LeftVolume = {
   readonly slot?: string | undefined;
 };
 
-/** The labels of a volume that a move has left behind, or that a move or a restore has replaced. */
+/** The labels of a volume that a move has left behind, or that a restore or a removal has set aside. */
 export const copyLabels = {
   /** Its former name. */
   of: 'io.flotilla.copy-of',
@@ -49,7 +49,46 @@ export const copyLabels = {
   lostMs: 'io.flotilla.lost-ms',
   /** Only after the move of an anonymous volume. */
   slot: 'io.flotilla.moved-slot',
+  /** Only after a removal: the ID of the removed volume, and its `PROJECT/KEY`. */
+  removedId: 'io.flotilla.removed-id',
+  owner: 'io.flotilla.removed-from',
 } as const;
+
+/** `shop_db.moved-2026-03-01-k3f9x2` */
+export function keptName(
+  name: string,
+  { verb, nowMs, id }: { readonly verb: string; readonly nowMs: number; readonly id: string },
+): string {
+  return `${name.slice(0, 200)}.${verb}-${new Date(nowMs).toISOString().slice(0, 10)}-${id.slice(-6)}`;
+}
+
+/** When a removed volume that was set aside is deleted. Other kept volumes stay until the user removes them. */
+export function keptUntilMs({
+  labels,
+  createdMs,
+}: {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly createdMs: number;
+}): number | undefined {
+  return copyLabels.removedId in labels ? createdMs + 7 * 24 * 60 * 60_000 : undefined;
+}
+
+export function keptAdvice(name: string): string {
+  return `To get them back: flotilla volume put-back ${name}; to delete them: flotilla volume rm ${name}`;
+}
+
+export function setAsideText({
+  name,
+  labels,
+}: {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+}): string {
+  return (
+    `volume ${labels[copyLabels.of]} had backups or a standby copy, so its files are kept for a week. ` +
+    keptAdvice(name)
+  );
+}
 
 export function isOldCopy({ labels }: { readonly labels: Readonly<Record<string, string>> }): boolean {
   return labels[copyLabels.of] !== undefined;

@@ -30,7 +30,7 @@ export function isEmptied(before: DataSize, now: DataSize): boolean {
 }
 
 /** A database fills an emptied volume at once, so the only sign of the loss is that no former file is left. */
-function hasStartedOver(before: DataSize, now: DataSize): boolean {
+export function hasStartedOver(before: DataSize, now: DataSize): boolean {
   if (before.modified === undefined || now.modified === undefined) return false;
   const { oldestMs, newestMs } = before.modified;
   const isGenerated = newestMs - oldestMs < atOnceMsMax;

@@ -19,6 +19,8 @@ export type SnapshotFacts = {
   /** Of all snapshots in the backup of an application: its name, and the ID of that backup. */
   readonly application?: string | undefined;
   readonly set?: string | undefined;
+  /** `COUNT:OLDEST:NEWEST`: how many files it has, and when they were last changed. */
+  readonly times?: string | undefined;
   /** Of the manifest of such a backup. */
   readonly revision?: string | undefined;
   readonly size?: string | undefined;
@@ -36,6 +38,8 @@ const skewMsMax = 10 * 60_000;
 export const storeTag = 'store';
 /** The same for the last snapshot in the backup of an application. */
 export const manifestTag = 'manifest';
+/** On a manifest whose backup lacks data that could not be reached. */
+export const partialTag = 'partial';
 
 export function tagsOf(facts: SnapshotFacts): string[] {
   return Object.entries(facts).flatMap(([key, value]) =>

@@ -33,6 +33,8 @@ export const problemKinds = [
   'backup-overdue',
   'backup-paused',
   'backup-shrunk',
+  'backup-damaged',
+  'backup-not-removed',
   'restore-unfinished',
   'standby-missing',
   'standby-old',

@@ -70,6 +70,9 @@ const jobRecord = object({
 /** By `PROJECT/JOB`. The ID of a run is that of its service. */
 export const jobRecords = collection('jobs', jobRecord);
 
+/** As `keep`, this largest value means that nothing is ever removed. */
+export const keepAll = 10_000;
+
 const pause = { maxPauseMs: optional(number), isToStop: optional(flag) };
 
 export type BackupPlan = ValueOf<typeof backupPlan>;
@@ -77,12 +80,14 @@ export const backupPlan = named(
   'BackupPlan',
   'What is backed up, where to and when. `keep`: how many backups of this schedule are kept. `repository`: the ' +
     'variables of restic. `command`, `container`, `maxPauseMs`, `isToStop`: as for the backup of a volume. ' +
+    'With a `keep` of 10000, nothing is removed. `skipsReadBack`: the repository is not checked. ' +
     'The kind `store` writes files, and `store-snapshot` uses a repository.',
   object({
     cron: text,
     timezone: optional(text),
     keep: integer,
     skipsMissed: optional(flag),
+    skipsReadBack: optional(flag),
     source: variants('kind', {
       store: object({ kind: oneOf('store'), dir: text }),
       volume: object({

@@ -46,6 +46,8 @@ const recordShape = object({
   formerNodeId: optional(text),
   /** The volumes that have lost nearly all the data that the copy has. The copy is neither replaced nor removed. */
   emptied: optional(listOf(text)),
+  /** The last automatic promotion, until somebody accepts its loss. `from` is a host name. */
+  failover: optional(object({ timeMs: number, from: text, copiedMs: number, lostMs: number })),
   /** Why the last attempt has failed, and on the way to which node. */
   failure: optional(object({ message: text, hint: optional(text), nodeId: optional(text) })),
 });
@@ -81,4 +83,18 @@ export const standbyStatusShape = named(
 
 export function ageText(ageMs: number): string {
   return humanDuration(Math.max(0, ageMs) / 1000).toLowerCase();
+}
+
+/** `lostMs`: when the former node was last heard. */
+export function lostWritesText({
+  copiedMs,
+  lostMs,
+}: {
+  readonly copiedMs: number;
+  readonly lostMs: number;
+}): string {
+  const [from, to] = [copiedMs, Math.max(copiedMs, lostMs)].map(
+    (ms) => `${new Date(ms).toISOString().slice(0, 19)}Z`,
+  );
+  return `without the writes from ${from} until about ${to} (${ageText(lostMs - copiedMs)})`;
 }

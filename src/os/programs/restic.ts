@@ -82,13 +82,42 @@ export async function forget(
   repository: Repository,
   ids: readonly string[],
   { isPruned = true }: { readonly isPruned?: boolean } = {},
-): Promise<void> {
+): Promise<undefined> {
   if (ids.length === 0) return;
   await pastLocks(repository, () =>
     restic(repository, ['forget', '--quiet', ...(isPruned ? ['--prune'] : []), ...ids], {
       mayBeIdle: true,
     }),
   );
+  // NOTE: restic 0.18 reports a success even if the server has refused the removal.
+  const left = await restic(repository, ['list', 'snapshots', '--no-lock']);
+  if (ids.some((id) => left.includes(id)))
+    throw resticFailure(repository, 'the repository has refused to remove a snapshot');
+}
+
+/** The size of the data that all snapshots need. */
+export async function storedBytes(repository: Repository): Promise<number> {
+  return (await read(repository, statsShape, ['stats', '--mode=raw-data'])).total_size;
+}
+
+/** Checks the structure, and reads a share of the data, such as `3/28`. Returns the damage; null if there is none. */
+export async function findDamage(repository: Repository, share: string): Promise<string | null> {
+  const check = (...flags: string[]): Promise<string> =>
+    restic(repository, ['check', '--quiet', `--read-data-subset=${share}`, ...flags]);
+  try {
+    // The lock of a check keeps all backups out. So it is only taken to rule out that another process was at work.
+    await check('--no-lock').catch(() => pastLocks(repository, check));
+    return null;
+  } catch (error) {
+    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || repository.signal.aborted) throw error;
+    // Restic also repeats the requests for a file that is missing or too short.
+    if (
+      error.isTemporary &&
+      !/not exist|no such file|not found|EOF|ciphertext|not match|contains errors/i.test(error.message)
+    )
+      throw error;
+    return error.message;
+  }
 }
 
 const snapshotsShape = listOf(

@@ -9,7 +9,7 @@ import {
 } from '../../../api/schedules.ts';
 import { absolutePath } from '../../../base/absolute-path.ts';
 import { AppError } from '../../../base/app-error.ts';
-import type { BackupPlan, Run } from '../../../model/schedules/schedules.ts';
+import { type BackupPlan, keepAll, type Run } from '../../../model/schedules/schedules.ts';
 import { awaitRun } from '../../await-run.ts';
 import { formatFlag, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
@@ -32,7 +32,8 @@ const schedule = defineCommand('backup schedule', runSchedule, (command) =>
           'Minute, hour, day of the month, month and day of the week',
         )
         .option('--timezone <name>', 'Time zone of --cron (default: UTC)')
-        .option('--keep <count>', 'Number of backups to keep', '7')
+        .option('--keep <count>', 'Number of backups to keep, or "all"', '7')
+        .option('--skip-read-back', "Don't read a share of the repository back after a backup")
         .option('--skip-missed', 'Make no backup for times at which no manager was running')
         .option('--application <name>', 'Back up this application with restic')
         .option('--store <dir>', 'Back up the store as files in this directory of the leader')
@@ -88,13 +89,14 @@ export const backupCommand: Definition = defineGroup({
 });
 
 async function runSchedule({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
-  const keep = String(options['keep']);
+  const keep = String(options['keep'] === 'all' ? keepAll : options['keep']);
   if (!/^\d{1,9}$/.test(keep)) throw usage(`--keep takes a number of backups, not "${keep}"`);
   const plan: BackupPlan = {
     cron: String(options['cron']),
     ...given(options, { timezone: 'timezone' }),
     keep: Number(keep),
     skipsMissed: options['skipMissed'] === true,
+    ...(options['skipReadBack'] === true && { skipsReadBack: true }),
     source: await sourceOf(options, context),
   };
   await (
@@ -115,7 +117,7 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
   const [misplaced] = [
     ...(subject === 'volume' ? [] : among('dump', 'container')),
     ...(subject.startsWith('store') ? among('stop', 'max-pause') : []),
-    ...(subject === 'store' ? among('repo', 'password-file', 'init') : []),
+    ...(subject === 'store' ? among('repo', 'password-file', 'init', 'skip-read-back') : []),
   ];
   if (misplaced === 'dump' && subject === 'application')
     throw usage(
@@ -146,7 +148,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
     Source: one.source,
     Target: one.target,
     Schedule: one.schedule,
-    Keep: String(one.keep),
+    Keep: one.keep === keepAll ? 'all' : String(one.keep),
     ...timetableCells(one, context.nowMs()),
     ...(one.pausedMs === undefined ? {} : { Next: 'paused' }),
   }));

@@ -1,6 +1,7 @@
 import { type ClusterVolume, listClusterVolumes } from '../../../api/app-backups.ts';
 import { humanSize } from '../../../base/units.ts';
 import { matchesVolume } from '../../../docker/volumes/volumes.ts';
+import { isOldCopy } from '../../../model/data/data-hold.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 import { spanText } from '../../print/human.ts';
@@ -15,17 +16,28 @@ const columns = {
   Standby: 'STANDBY COPY',
 };
 
-/** `volume ls --all-nodes` */
+const keptColumns = { Name: 'VOLUME NAME', Node: 'NODE', Size: 'SIZE', Deleted: 'DELETED' };
+
+/** `volume ls --all-nodes` and `--kept` */
 export async function listOnAllNodes(
   context: CliContext,
   filters: Parameters<typeof matchesVolume>[1],
   options: Parsed['options'],
 ): Promise<void> {
   const all = await (await context.daemon()).call(listClusterVolumes, {});
-  const listed = all.filter((one) => matchesVolume(one, filters));
-  const rows = listed.map((one) => rowOf(one, context.nowMs()));
+  const isKept = options['kept'] === true;
+  const listed = all.filter((one) => matchesVolume(one, filters) && (!isKept || isOldCopy(one)));
+  const rows = listed.map((one) => ({
+    ...rowOf(one, context.nowMs()),
+    ...(isKept && {
+      Deleted:
+        one.keptUntilMs === undefined ? 'never' : `in ${spanText(one.keptUntilMs - context.nowMs())}`,
+    }),
+  }));
   const labels = listed.map((one) => one.labels);
-  await context.out.write(listText(options, { columns, rows, labels, key: 'Name' }));
+  await context.out.write(
+    listText(options, { columns: isKept ? keptColumns : columns, rows, labels, key: 'Name' }),
+  );
 }
 
 function rowOf(

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { backUpVolume, moveVolume, restoreVolume } from '../../../api/volume-data.ts';
+import { backUpVolume, moveVolume, putVolumeBack, restoreVolume } from '../../../api/volume-data.ts';
 import { nanosToMs, parseDuration } from '../../../base/duration.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import { isResticVariable, resticCertificates } from '../../../model/data/restic-variables.ts';
@@ -26,6 +26,19 @@ function runMove({ args: [name = '', node = ''] }: Parsed, context: CliContext):
   return followData(context, 'move', (client, signal) =>
     client.events(moveVolume, { name, body: { node } }, signal),
   );
+}
+
+export const volumePutBackCommand: Definition = defineCommand('volume put-back', runPutBack, (command) =>
+  command
+    .description('Give kept files back to their volumes, and keep the present files instead')
+    .argument('<kept-volume...>'),
+);
+
+async function runPutBack({ args }: Parsed, context: CliContext): Promise<void> {
+  for (const name of args)
+    await followData(context, 'put-back', (client, signal) =>
+      client.events(putVolumeBack, { name }, signal),
+    );
 }
 
 export function resticFlags(command: Command): Command {

@@ -3,14 +3,21 @@ import { AppError } from '../../../base/app-error.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
 import { backupKey, type Dump, dumpOf, isLeftOut } from '../../../model/backups/backup-key.ts';
 import type { Part, SavedApplication } from '../../../model/backups/manifest.ts';
-import { isOldCopy } from '../../../model/data/data-hold.ts';
+import { awaitsRestore, isOldCopy } from '../../../model/data/data-hold.ts';
 import { plainDeploymentOptions } from '../../../model/deployment.ts';
 import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
 import type { Project } from '../../../model/project.ts';
 import { furtherImagesOf } from '../../../model/services/borrowed.ts';
 import { hasTriggers } from '../../../model/services/service-kinds.ts';
 import { isTemplate } from '../../lower/templates.ts';
-import { allOf, get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
+import {
+  allOf,
+  get,
+  revisionsOfProject,
+  servicesOfProject,
+  type View,
+  volumesOfProject,
+} from '../../state/view.ts';
 import { withRunningImages } from '../docker-clients/kept-copies.ts';
 import { isGlobal } from '../neighbours.ts';
 import { versionsOf } from '../revisions.ts';
@@ -18,9 +25,10 @@ import { definitionOf, storedRevision } from '../revisions/stored-revision.ts';
 import { hasCopies, slotOf } from './groups.ts';
 import { isDeclaredShared, isLocalVolume, isOfEveryNode, writtenPaths } from './mounts.ts';
 import { locationsOf } from './record.ts';
+import { isVolumeLeftOut } from './rescue.ts';
 
 /** Data on one node. `name`: of a volume, a path, or the slot whose anonymous volumes are meant. */
-export type DataPiece = Pick<Part, 'kind' | 'name' | 'owner'> & {
+export type DataPiece = Pick<Part, 'kind' | 'name' | 'owner' | 'key'> & {
   readonly nodeId: string;
   readonly volumeId?: string;
   readonly dump?: Dump | undefined;
@@ -29,6 +37,8 @@ export type DataPiece = Pick<Part, 'kind' | 'name' | 'owner'> & {
 export type ApplicationData = SavedApplication & {
   readonly revision: number;
   readonly pieces: readonly DataPiece[];
+  /** The volumes that were lost with their nodes, and wait for a restore. */
+  readonly lost: readonly string[];
   /** What the application uses, and a backup won't have. */
   readonly lacks: readonly string[];
 };
@@ -73,7 +83,25 @@ export function applicationData(view: View, projectName: string): ApplicationDat
         : [];
     });
   const volumes = volumesOf(view, project, services);
-  const pieces = [...volumePieces(view, project, volumes), ...otherPieces(view, projectName, services)];
+  const unmounted = volumesOfProject(view, projectName).filter(
+    (one) =>
+      one.desired === 'present' &&
+      !isTemplate(one.name) &&
+      !isOldCopy(one) &&
+      one.options['type'] !== 'tmpfs' &&
+      !isVolumeLeftOut(view, one) &&
+      !volumes.some(({ volume }) => volume === one),
+  );
+  const isPlain = ({ options }: VolumeObject): boolean => Object.keys(options).length === 0;
+  const pieces = [
+    ...volumePieces(view, project, volumes),
+    ...unmounted
+      .filter(isPlain)
+      .flatMap(({ id: volumeId, name, key, nodeId }): DataPiece[] =>
+        nodeId === null ? [] : [{ kind: 'volume', name, key, volumeId, nodeId }],
+      ),
+    ...otherPieces(view, projectName, services),
+  ];
   return {
     revision: revision.number,
     deployment: {
@@ -111,7 +139,11 @@ export function applicationData(view: View, projectName: string): ApplicationDat
     ),
     external: { secret: external('secret'), config: external('config') },
     pieces,
+    lost: volumes.flatMap(({ volume }) => (awaitsRestore(volume) ? volume.name : [])),
     lacks: [
+      ...unmounted.flatMap((one) =>
+        isPlain(one) ? [] : `volume ${one.name}, which mounts other storage`,
+      ),
       ...volumes.flatMap(({ volume }) =>
         isLocalVolume(volume) ? [] : [`volume ${volume.name}, which is on shared storage`],
       ),

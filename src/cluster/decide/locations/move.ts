@@ -7,7 +7,7 @@ import {
   type LeftVolume,
 } from '../../../model/data/data-hold.ts';
 import { type DataRecord, dataText } from '../../../model/data/data-record.ts';
-import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
+import type { NodeObject, ServiceObject, VolumeObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { noUse } from '../../state/node-use.ts';
@@ -199,20 +199,25 @@ export function leftCopies(
       ...moved,
       ...(slot === undefined ? {} : { [copyLabels.slot]: slot }),
     };
-    const shape = { driver: 'local', options: {}, labels };
-    return put({
-      kind: 'volume',
-      id: ids.id(),
-      ...unstored,
-      ...shape,
-      name: copyName,
-      projectName: null,
-      key: copyName,
-      nodeId: group.nodeId,
-      desired: 'present',
-      specHash: sha256Hex(stableText(shape)),
-    });
+    return put(keptVolume({ id: ids.id(), name: copyName, labels, nodeId: group.nodeId }));
   });
+}
+
+export function keptVolume(
+  given: Pick<VolumeObject, 'id' | 'name' | 'labels' | 'nodeId'>,
+): VolumeObject {
+  const shape = { driver: 'local', options: {}, labels: given.labels };
+  const specHash = sha256Hex(stableText(shape));
+  return {
+    kind: 'volume',
+    ...unstored,
+    ...shape,
+    ...given,
+    projectName: null,
+    key: given.name,
+    desired: 'present',
+    specHash,
+  };
 }
 
 export function handOver(

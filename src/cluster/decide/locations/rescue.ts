@@ -1,5 +1,5 @@
 import { isRecord } from '../../../base/record.ts';
-import { backupKey, isLeftOut } from '../../../model/backups/backup-key.ts';
+import { backupKey, isLeftOut, leftOutLabel } from '../../../model/backups/backup-key.ts';
 import { lastBackupRecords } from '../../../model/backups/records.ts';
 import { dataText, type NodeData } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject, VolumeObject } from '../../../model/objects.ts';
@@ -265,8 +265,15 @@ function survivingMounts(view: View, nodeId: string, projectName: string): strin
   return [...new Set(texts)].sort();
 }
 
+/** Whether the last declaration of a volume has `x-backup: false`. */
+export function isVolumeLeftOut(view: View, { projectName, key, labels }: VolumeObject): boolean {
+  const declared = revisionsOfProject(view, projectName ?? '').find((one) => key in one.volumes)
+    ?.volumes[key];
+  return declared === undefined ? leftOutLabel in labels : isLeftOut(declared);
+}
+
 /** Whether `x-backup: false` keeps this data of a service out of the backups. */
-function leavesOut(view: View, service: ServiceObject, { kind, name }: NodeData): boolean {
+export function leavesOut(view: View, service: ServiceObject, { kind, name }: NodeData): boolean {
   if (kind === 'path')
     return (service.spec.volumes ?? []).some((one) => one.source === name && isLeftOut(one));
   return isLeftOut(declarationOf(view, service, name));
@@ -282,7 +289,7 @@ function declarationOf(
   return key === undefined ? undefined : revisionsOfProject(view, projectName)[0]?.volumes[key];
 }
 
-function usersOf(view: View, { kind, name, services }: NodeData): ServiceObject[] {
+export function usersOf(view: View, { kind, name, services }: NodeData): ServiceObject[] {
   if (kind !== 'volume')
     return allOf(view, 'service').filter((one) => services.includes(labelOf(view, one)));
   return allOf(view, 'volume')

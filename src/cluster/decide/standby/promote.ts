@@ -53,7 +53,11 @@ export function planPromotion(view: View, name: string): Promotion {
  */
 export function decidePromotion(
   view: View,
-  { promotion, left }: { readonly promotion: Promotion; readonly left: readonly LeftVolume[] },
+  {
+    promotion,
+    left,
+    isAuto,
+  }: { readonly isAuto: boolean; readonly promotion: Promotion; readonly left: readonly LeftVolume[] },
   ids: IdGenerator,
 ): Change[] {
   const { volume, record, copy } = promotion;
@@ -61,6 +65,14 @@ export function decidePromotion(
   const volumeIds = promotion.group.volumeIds.filter((id) => !staying.includes(id));
   const group = { ...promotion.group, volumeIds };
   const former = group.nodeId === '' ? {} : { formerNodeId: group.nodeId };
+  const from = get(view, 'node', group.nodeId);
+  const { timeMs } = view;
+  const failover = {
+    timeMs,
+    from: from?.hostname ?? '',
+    copiedMs: copy.timeMs,
+    lostMs: from?.lastContactMs ?? timeMs,
+  };
   return [
     ...handOver(view, { group, to: copy.node }, ids),
     ...(group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids)).map((one) =>
@@ -69,7 +81,11 @@ export function decidePromotion(
     ...servicesOf(view, group).flatMap((one) =>
       one.run === undefined ? [] : [patch<'service'>(one, { desired: 'removed' })],
     ),
-    putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former }),
+    putRecord(standbyRecords, volume.id, {
+      nodeIds: record.nodeIds,
+      ...former,
+      ...(isAuto && { failover }),
+    }),
   ];
 }
 

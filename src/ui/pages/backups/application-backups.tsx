@@ -12,6 +12,7 @@ import { Ago } from '../../parts/marks.tsx';
 import { Empty, Loaded } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { NewSchedule } from './new-schedule.tsx';
+import { Protection } from './protection.tsx';
 import { nullWithoutSchedule, RepositoryFields, repositoryOf } from './repository-fields.tsx';
 import { Schedules, useSchedules } from './schedules.tsx';
 import { SnapshotChoice } from './snapshot-choice.tsx';
@@ -72,6 +73,7 @@ export function ApplicationBackups({ project }: Props): ReactNode {
         {isAdmin && <NewSchedule project={project} />}
       </div>
       {isAdmin ? <WithSchedules project={project} /> : <Backups project={project} />}
+      <Protection project={project} />
     </>
   );
 }
@@ -122,7 +124,10 @@ function Backups({ project, basis = '' }: Props & { readonly basis?: string }): 
             columns={[
               { title: 'Snapshot', cell: (one) => <span className="mono">{one.id}</span> },
               { title: 'Made', cell: (one) => <Ago timeMs={one.timeMs} /> },
-              { title: 'Size', cell: (one) => listedSize(one.sizeBytes) },
+              {
+                title: 'Size',
+                cell: (one) => listedSize(one.sizeBytes) + (one.isPartial ? ' (partial)' : ''),
+              },
               { title: 'Revision', kind: 'wide', cell: (one) => one.revision },
               { title: 'Schedule', kind: 'wide', cell: (one) => one.schedule },
             ]}

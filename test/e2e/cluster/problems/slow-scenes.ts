@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { instanceOf } from '../../../../src/membership/identity.ts';
@@ -286,6 +286,71 @@ const shrunkBackup: Scene = {
   after: ({ ok }) => ok('backup rm notes'),
 };
 
+/** Makes the first backup of a new volume. Out: its repository. */
+async function firstBackup({ manager, ok }: Site, name: string, place = name): Promise<string> {
+  const env = { RESTIC_REPOSITORY: join(manager.dir, place), RESTIC_PASSWORD: 'open sesame' };
+  await ok(`run --rm -v ${name}:/v busybox cp /bin/busybox /v`);
+  await manager.ok(
+    [...`backup schedule ${name} --volume ${name} --keep 1 --init --cron`.split(' '), '0 0 29 2 *'],
+    { env },
+  );
+  await ok(`backup run ${name}`);
+  return env.RESTIC_REPOSITORY;
+}
+
+const damagedBackup: Scene = {
+  kinds: ['backup-damaged'],
+  sideEffects: ['backup-not-removed'],
+  cause: async (site) => {
+    const dir = await firstBackup(site, 'bills');
+    site.manager.shell(
+      `dd if=/dev/zero of=$(ls -S ${dir}/data/*/* | head -1) bs=4k seek=9 count=1 conv=notrunc`,
+    );
+    await expect(site.ok('backup run bills')).rejects.toThrow('damaged');
+    return () => firstBackup(site, 'bills', 'intact');
+  },
+  after: ({ ok }) => ok('backup rm bills'),
+};
+
+/** A file that is a mount point can't be removed. */
+const lastingBackup: Scene = {
+  kinds: ['backup-not-removed'],
+  cause: async (site) => {
+    const dir = join(await firstBackup(site, 'logs'), 'snapshots');
+    const file = join(dir, readdirSync(dir)[0]);
+    site.manager.shell(`mount --bind ${file} ${file}`);
+    await site.manager.ok(['backup', 'run', 'logs'], { timeoutMs: patiently.timeout });
+    return () => {
+      site.manager.shell(`umount ${file}`);
+      return site.ok('backup run logs');
+    };
+  },
+  after: ({ ok }) => ok('backup rm logs'),
+};
+
+const failover: Scene = {
+  kinds: ['standby-promoted'],
+  sideEffects: ['node-down', 'standby-missing'],
+  cause: async (site) => {
+    const db = serviceOn(
+      'node.hostname!=node1',
+      `${sleeps}, network_mode: none, volumes: ["data:/data"]`,
+    );
+    await site.up(
+      'till',
+      `services: {db: ${db}}\nvolumes: {data: {x-standby: {every: 10s, failover: auto}}}`,
+    );
+    const { node } = await nextCopy(site.manager, 'till_data');
+    const home = site.lab.machines.slice(1).find((one) => one.name !== node);
+    await home.powerOff();
+    await expect
+      .poll(() => site.ok('service ps till_db'), { ...patiently, timeout: 420_000 })
+      .toContain(node);
+    await boot(home);
+    return () => site.ok('volume accept-loss till_data');
+  },
+};
+
 async function schedule({ manager, ok }: Site, name: string, ...flags: string[]): Promise<void> {
   const dir = join(manager.dir, name);
   mkdirSync(dir);
@@ -339,6 +404,9 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'an emptied volume with a standby copy': [emptiedVolume],
   'an interrupted restore': [interruptedRestore],
   'an emptied volume with backups': [shrunkBackup],
+  'a damaged repository': [damagedBackup],
+  'a repository that removes nothing': [lastingBackup],
+  'an automatic failover': [failover],
   'a restored store': [restoredStore],
   'a missed backup': [missedNight],
 };

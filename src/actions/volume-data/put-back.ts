@@ -1,0 +1,78 @@
+import { listVolumes } from '../../api/volumes.ts';
+import { slotLabel } from '../../engine/volume/local-volumes.ts';
+import type { Controller } from '../../manager/runner.ts';
+import { copyLabels, keptUntilMs } from '../../model/data/data-hold.ts';
+import { volumeLabelsOf } from '../../model/services/names.ts';
+import { requireReady } from '../app-backups/backup.ts';
+import type { ManagerContext } from '../context.ts';
+import { type Command, never } from './command.ts';
+import { backupFailure } from './container-command.ts';
+import { restoreVolumeFrom, type VolumeSource } from './restore.ts';
+import { joinSteps, takeStep } from './steps.ts';
+
+/** `volume put-back`: a restore whose source is a kept volume. That one is only removed once its files are in place. */
+export async function putBack(command: Command, kept: string): Promise<void> {
+  const { context, holds, signal } = command;
+  const { labels, nodeId } = holds.volume(kept);
+  const name = labels[copyLabels.of];
+  if (name === undefined || nodeId === null)
+    throw backupFailure(`${kept} is not a kept volume`, 'flotilla volume ls --kept');
+  requireReady(command, nodeId, `volume ${kept}`);
+  const from = context.node(nodeId);
+  const volumes = await from.call(listVolumes, {}, signal);
+  const files = volumes.find((one) => one.name === kept);
+  if (files === undefined)
+    throw backupFailure(`${from.hostname} has no files of ${kept}`, 'flotilla volume ls --kept');
+  if (files.isInUse && files.isKept !== true)
+    throw backupFailure(`a container mounts ${kept}`, 'remove that container first');
+  const anonymous = volumes.find((one) => one.name === name && slotLabel in one.labels);
+  if (anonymous === undefined && /^[0-9a-f]{64}$/.test(name))
+    throw backupFailure(
+      `${kept} is of an anonymous volume that is no longer on ${from.hostname}`,
+      `to read its files there: flotilla run --rm -it -v ${kept}:/kept busybox`,
+    );
+  const source: VolumeSource = {
+    fetch: async (own, to, id) => {
+      if (to.id === from.id) await takeStep(to, { kind: 'link', name, id, from: kept }, own);
+      else
+        await joinSteps(
+          [
+            (io) => takeStep(from, { kind: 'send', name: kept, pass: 'final' }, io),
+            (io) => takeStep(to, { kind: 'receive', name, id, pass: 'final' }, io),
+          ],
+          own,
+        );
+      return { text: `volume ${kept}` };
+    },
+    close: async () => {
+      await takeStep(from, { kind: 'remove', name: kept }, { signal: never });
+      await context.resources.removeVolume({ name: kept, nodeId });
+    },
+  };
+  const [projectName, key = ''] = labels[copyLabels.owner]?.split('/') ?? [];
+  const owned =
+    projectName === undefined
+      ? {}
+      : { owner: { projectName, key }, labels: volumeLabelsOf(projectName, key) };
+  await restoreVolumeFrom(
+    command,
+    { name, ifNew: { nodeId, ...owned }, anonymous: anonymous && { nodeId, labels: anonymous.labels } },
+    source,
+  );
+}
+
+/** Deletes the removed volumes whose week is over. One that a container mounts stays until that has gone. */
+export function expiredVolumes({ queries, resources }: ManagerContext): Controller {
+  return {
+    name: 'kept volumes',
+    concerns: ({ events }) => events.some(({ object }) => object.kind === 'volume'),
+    due: () =>
+      queries.all('volume').flatMap((one) => {
+        const atMs = one.desired === 'present' ? keptUntilMs(one) : undefined;
+        return atMs === undefined
+          ? []
+          : { key: one.name, atMs, pauses: { firstMs: 60_000, longestMs: 3_600_000 } };
+      }),
+    run: ({ key }) => resources.removeVolume({ name: key, nodeId: '' }),
+  };
+}

@@ -1,0 +1,121 @@
+import type { Protection } from '../../../model/backups/protection.ts';
+import { lastBackupRecords } from '../../../model/backups/records.ts';
+import { dataText, type NodeData } from '../../../model/data/data-record.ts';
+import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
+import { hasEnded } from '../../state/node-use.ts';
+import { recordOf } from '../../state/records.ts';
+import {
+  allOf,
+  servicesOfProject,
+  tasksOfService,
+  type View,
+  volumesOfProject,
+} from '../../state/view.ts';
+import { isLeaving } from '../facts.ts';
+import { unmetConstraint } from '../schedule/filters.ts';
+import { standbysOf } from '../standby/groups.ts';
+import { currentData } from './node-data.ts';
+import { applicationScheduleOf, backupScheduleOf, leavesOut, usersOf } from './rescue.ts';
+
+type Risk = Pick<Protection['risks'][number], 'cause' | 'remedy'> & { readonly isLasting?: boolean };
+
+/** How well an application would survive the loss of its data, or of a node. */
+export function protectionOf(view: View, projectName: string): Protection {
+  const nodes = allOf(view, 'node');
+  const services = servicesOfProject(view, projectName).filter((one) => one.run === undefined);
+  const owned = volumesOfProject(view, projectName).map((one) => one.name);
+  const data = new Map(
+    nodes.map((node) => [
+      node,
+      currentData(view, node).filter(
+        (one) =>
+          (one.kind === 'volume' && owned.includes(one.name)) ||
+          usersOf(view, one).some((user) => services.includes(user)),
+      ),
+    ]),
+  );
+  const unsaved = [...data.values()].flat().filter((one) => !isSaved(view, projectName, one));
+  const risks = nodes.flatMap((node) => {
+    const hasStandby = standbysOf(view).some(
+      ({ volume, isDeclared }) =>
+        isDeclared && volume.projectName === projectName && volume.nodeId === node.id,
+    );
+    const alone = services.filter(({ id }) => {
+      const tasks = tasksOfService(view, id).filter((one) => !isLeaving(one) && !hasEnded(one));
+      return tasks.length > 0 && tasks.every((one) => one.nodeId === node.id);
+    });
+    return risksOn(view, node, { alone, data: data.get(node) ?? [] }).map(
+      ({ isLasting = false, ...risk }) => ({
+        ...risk,
+        node: node.hostname,
+        defeatsFailover: hasStandby && isLasting,
+      }),
+    );
+  });
+  const provedMs = recordOf(view, lastBackupRecords, `proved/${projectName}`)?.value.timeMs ?? null;
+  return { unsaved: [...new Set(unsaved.map(dataText))], provedMs, risks };
+}
+
+function isSaved(view: View, projectName: string, data: NodeData): boolean {
+  const { kind, name } = data;
+  const has = (key: string): boolean => {
+    const last = recordOf(view, lastBackupRecords, key)?.value;
+    return last !== undefined && (kind !== 'volume' || Object.hasOwn(last.origins, name));
+  };
+  if (backupScheduleOf(view, name) !== undefined && has(`volume/${name}`)) return true;
+  return (
+    applicationScheduleOf(view, projectName) !== undefined &&
+    has(`application/${projectName}`) &&
+    !usersOf(view, data).some((one) => leavesOut(view, one, data))
+  );
+}
+
+/** `alone`: the services that only run on this node. */
+function risksOn(
+  view: View,
+  node: NodeObject,
+  { alone, data }: { readonly alone: readonly ServiceObject[]; readonly data: readonly NodeData[] },
+): Risk[] {
+  const others = allOf(view, 'node').filter((one) => one !== node);
+  if (alone.length === 0) return [];
+  if (others.length === 0)
+    return [
+      { cause: 'all services are down', remedy: 'add two managers, and give the volumes x-standby' },
+    ];
+  const risks = alone.flatMap((service): Risk[] => {
+    const { id, name, spec } = service;
+    if (
+      others.every(
+        (one) => unmetConstraint(spec.deploy?.placement?.constraints ?? [], one) !== undefined,
+      )
+    )
+      return [
+        {
+          cause: `no other node may run ${name}`,
+          remedy: 'let a second node meet its constraints',
+          isLasting: true,
+        },
+      ];
+    const standby = standbysOf(view).find((one) => one.isDeclared && one.group.serviceIds.includes(id));
+    const ties = data.filter(
+      (one) => (standby === undefined || one.kind === 'path') && usersOf(view, one).includes(service),
+    );
+    if (ties.length === 0 && standby?.policy.failover === 'manual')
+      return [
+        {
+          cause: `${name} waits until you promote ${standby.volume.name}`,
+          remedy: 'set failover: auto in x-standby',
+        },
+      ];
+    return ties.map((one) => ({
+      cause: `${name} waits for ${dataText(one)}`,
+      remedy: `${one.kind === 'volume' ? 'give it' : 'use a named volume with'} x-standby, or use a tmpfs for a cache`,
+      isLasting: true,
+    }));
+  });
+  const hasQuorum =
+    node.role !== 'manager' || others.filter((one) => one.role === 'manager').length >= 2;
+  return hasQuorum
+    ? risks
+    : [...risks, { cause: 'no leader is left to replace its containers', remedy: 'run three managers' }];
+}

@@ -1,0 +1,35 @@
+import { AppError } from '../../base/app-error.ts';
+import { diskSpace } from '../../os/files.ts';
+import { realClock } from '../../os/real-clock.ts';
+
+/** A copy must leave this much of the disk to the programs whose data it copies. */
+const reserveShare = 0.05;
+const reserveBytesMax = 1024 ** 3;
+const checkMs = 50;
+
+/** What a copy may use of a disk; negative if the disk is nearly full. */
+export async function roomIn(dir: string): Promise<number> {
+  const { freeBytes, sizeBytes } = await diskSpace(dir);
+  return freeBytes - Math.min(sizeBytes * reserveShare, reserveBytesMax);
+}
+
+/** Ends a copy as soon as it reaches the reserve, since files can grow after they were measured. */
+export async function withinRoom(
+  dir: string,
+  signal: AbortSignal,
+  copy: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const ended = new AbortController();
+  const watch = async (): Promise<never> => {
+    while ((await roomIn(dir)) >= 0) await realClock.sleep(checkMs, ended.signal);
+    throw new AppError({
+      code: 'ENGINE_VOLUME_COPY',
+      message: 'the copy was ended, because it would leave too little free space on its disk',
+      hint: 'on that node: flotilla system df',
+    });
+  };
+  watch().catch((error: unknown) => ended.abort(error));
+  await copy(AbortSignal.any([signal, ended.signal]))
+    .catch((error: unknown) => Promise.reject(ended.signal.reason ?? error))
+    .finally(() => ended.abort());
+}

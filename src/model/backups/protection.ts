@@ -1,0 +1,18 @@
+import { flag, listOf, named, nullable, number, object, text, type ValueOf } from '../../base/shape.ts';
+
+export type Protection = ValueOf<typeof protectionShape>;
+export const protectionShape = named(
+  'Protection',
+  'Advice for an application. `unsaved`: its data that no schedule has backed up. `provedMs`: when a restore of it ' +
+    'last became healthy. `risks`: why the loss of a node would take a service down. `defeatsFailover`: that ' +
+    'happens although a standby copy takes over from this node.',
+  object({
+    unsaved: listOf(text),
+    provedMs: nullable(number),
+    risks: listOf(object({ node: text, cause: text, remedy: text, defeatsFailover: flag })),
+  }),
+);
+
+export function riskText({ node, cause, remedy }: Protection['risks'][number]): string {
+  return `if ${node} is lost, ${cause} (to prevent that, ${remedy})`;
+}

@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { repository } from './fake-restic.ts';
+import { turnOn } from './faults.ts';
+import { machineWith } from './volume-backups.ts';
+import { db, on, wikiCases } from './wiki.ts';
+
+const putBackIn = (text: string): string => /volume put-back [\w.-]+/.exec(text)[0];
+const onWorker = { ...db, ...on('node.role==worker') };
+
+export const protectionCases = wikiCases({
+  'an unmounted volume is saved, and belongs to the restored application': async ({
+    up,
+    run,
+    write,
+    has,
+  }) => {
+    await up(
+      { db, tool: { ...db, volumes: ['old:/old', 'cache:/cache'] } },
+      { db: {}, old: {}, cache: { 'x-backup': false } },
+    );
+    await write('wiki_old', 'a');
+    await up({ db });
+    assert.doesNotMatch(await run('compose -p wiki backup --init'), /wiki_cache/);
+    assert.doesNotMatch(await run('compose -p wiki down -v'), /put-back/);
+    await run('compose -p wiki restore');
+    await has('wiki_old', 'a');
+    await run('volume ls --all-nodes', /wiki_old +wiki /);
+  },
+  'a partial backup pushes out no complete one': async ({ operator, world, up, run, schedule }) => {
+    await up(
+      { db: { ...db, ...on('node.role==manager') }, cache: { ...onWorker, volumes: ['cache:/c'] } },
+      { db: {}, cache: {} },
+    );
+    await schedule('--keep 1');
+    await run('backup run n');
+    const machine = machineWith(operator, 'wiki_cache');
+    machine.cutPower();
+    await world.pass(10_000);
+    for (const _ of [1, 2]) await run('backup run n', /^failed[^]*was saved.*lacks volume wiki_cache/);
+    const listed = () =>
+      repository.snapshots.flatMap(({ name, tags }) =>
+        name === 'manifest' ? tags.includes('partial') : [],
+      );
+    assert.deepEqual(listed(), [false, true]);
+    turnOn(operator, machine, 0);
+    await world.pass(10_000);
+    await run('compose -p copy restore --from wiki', /^ok[^]*is newer, but partial/);
+    await run('backup run n');
+    assert.deepEqual(listed(), [false]);
+  },
+  'an append-only or damaged repository is a problem until its fix': async ({
+    world,
+    up,
+    run,
+    schedule,
+  }) => {
+    const status = (expected: RegExp) => world.pass(5_000).then(() => run('status wiki', expected));
+    await up({ db });
+    await schedule('--keep 1');
+    await status(/^ok[^]*scheduled backup: .*wiki_db[^]*restore: never/);
+    repository.isAppendOnly = true;
+    for (const _ of [1, 2]) await run('backup run n');
+    await status(/warning[^]*can't remove the old ones/);
+    await schedule('--keep all');
+    repository.damage = 'ciphertext verification failed';
+    await run('backup run n', /^failed/);
+    await status(/1 problem[^]*critical[^]*a restore may fail/);
+    repository.damage = null;
+    await run('backup run n');
+    await run('compose -p wiki restore');
+    await status(/^ok[^]*scheduled backup: none[^]*restore: .* ago/);
+  },
+  'a removed volume with a schedule can be put back, also on another node': async ({
+    up,
+    run,
+    schedule,
+    write,
+    has,
+  }) => {
+    await up({ db: onWorker });
+    await schedule();
+    await write('wiki_db', 'a');
+    await run(putBackIn(await run('compose -p wiki down -v')));
+    assert.doesNotMatch(await up({ db: onWorker }), /WARN CLUSTER_(NAME|VOLUME)/);
+    await has('wiki_db', 'a');
+    await run('compose -p wiki down');
+    const putBack = putBackIn(await run('volume rm wiki_db'));
+    await run('volume ls --kept', /wiki_db.removed.* in [67] days/);
+    await up({ db: { ...db, ...on('node.role==manager') } });
+    await write('wiki_db', 'b');
+    const undo = putBackIn(await run(putBack));
+    await has('wiki_db', 'a');
+    await run(undo);
+    await has('wiki_db', 'b');
+    await run('volume put-back wiki_db', /not a kept volume/);
+  },
+  'the standby copy outlives `down -v` while the node is down': async ({
+    operator,
+    world,
+    up,
+    run,
+    write,
+    has,
+  }) => {
+    await up({ db: onWorker }, { db: { 'x-standby': { every: '5s' } } });
+    await write('wiki_db', 'a');
+    await world.pass(15_000);
+    const machine = machineWith(operator, 'wiki_db');
+    machine.cutPower();
+    await world.pass(10_000);
+    await run('compose -p wiki down -v', /put-back/);
+    await world.pass(10_000);
+    await has(/wiki_db.standby\S+/.exec(await run('volume ls --kept'))[0], 'a');
+    turnOn(operator, machine, 0);
+  },
+  'a cache that defeats a failover is named, and so are the lost writes': async ({
+    operator,
+    world,
+    up,
+    run,
+  }) => {
+    const volumes = { db: { 'x-standby': { failover: 'auto' } } };
+    await run('node update --availability pause n3');
+    await up({ db: onWorker, cache: { ...onWorker, volumes: ['/c'] } }, volumes, {
+      expected: /not enough: if n2 is lost, cache waits for/,
+    });
+    await run('node update --availability active n3');
+    assert.doesNotMatch(await up({ db: onWorker }, volumes), /not enough/);
+    await world.pass(20_000);
+    const machine = machineWith(operator, 'wiki_db');
+    machine.cutPower();
+    await world.pass(330_000);
+    turnOn(operator, machine, 0);
+    await world.pass(30_000);
+    await run('status wiki', /taken over from n2, without the writes from \S+ until about/);
+    await run('volume accept-loss wiki_db');
+    await world.pass(5_000);
+    await run('status wiki', /^ok[^]*do without: none/);
+  },
+});
