@@ -166,6 +166,10 @@ lab-soak: build  ## Deploy and inject faults on five simulated machines, and che
 lab-backups: build  ## Cut the power of either node at each step of a backup and of a restore: [ONLY=pattern] (root)
 	CUTS=all scripts/e2e.sh test/e2e/cluster/backup-power.e2e.ts --reporter=verbose -t "$(ONLY)"
 
+.PHONY: lab-recovery
+lab-recovery: build  ## Restore the manual's databases from an S3 server on an empty machine: [ONLY=pattern] (root)
+	RECOVERY=all scripts/e2e.sh test/e2e/product/recovery.e2e.ts --reporter=verbose -t "$(ONLY)"
+
 .PHONY: lab-problems
 lab-problems: build  ## Cause each kind of problem on three simulated machines, and time the alarms: [ONLY=alarms] (root)
 	PROBLEMS=all scripts/e2e.sh test/e2e/cluster/problems --reporter=verbose -t "$(ONLY)"

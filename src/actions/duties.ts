@@ -1,5 +1,5 @@
 import type { Duty } from '../manager/runner.ts';
-import { restoreRecords } from '../model/backups/records.ts';
+import { copyRecords, restoreRecords } from '../model/backups/records.ts';
 import { keptUntilMs } from '../model/data/data-hold.ts';
 import { receiverRecords } from '../model/problems/notifications.ts';
 import { hasRecordOf } from '../model/record.ts';
@@ -32,6 +32,10 @@ export function dutiesOf(
     restores: {
       isNeeded: (objects) => hasRecordOf(objects, restoreRecords),
       load: async () => [(await import('./app-backups/end-restore.ts')).abandonedRestores(context)],
+    },
+    rehearsals: {
+      isNeeded: (objects) => hasRecordOf(objects, copyRecords),
+      load: async () => [(await import('./app-backups/rehearse.ts')).endedRehearsals(context)],
     },
     keptVolumes: {
       isNeeded: (objects) =>

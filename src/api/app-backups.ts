@@ -79,7 +79,9 @@ export const restoreProject = operation({
     'The call ends when the application is healthy. If the client disconnects before all data is in place, the ' +
     'restore is undone. `isToCancel`: restore nothing, and cancel the running restore, whose own call then ' +
     'reports the outcome. `isToGiveUp`: restore nothing, and stop trying to ' +
-    'undo or finish an earlier restore that keeps failing',
+    'undo or finish an earlier restore that keeps failing. `isDryRun`: only report what would change. ' +
+    '`isDataOnly`: keep the revision that is deployed. `loads`: other commands that read the dumps, each as ' +
+    '`COMMAND` or `VOLUME=COMMAND`. `isIsolated`: the networks of the copy are internal',
   parameters: { project: text },
   body: message(
     object({
@@ -88,8 +90,23 @@ export const restoreProject = operation({
       from: optional(text),
       isToCancel: optional(flag),
       isToGiveUp: optional(flag),
+      isDryRun: optional(flag),
+      isDataOnly: optional(flag),
+      isIsolated: optional(flag),
+      loads: optional(listOf(text)),
     }),
   ),
+  response: events(changeEvent),
+});
+
+export const recoverApplications = operation({
+  method: 'POST',
+  path: '/v1/recover-applications',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary:
+    'After the store was restored on new machines: remove the lost nodes, restore the applications and volumes ' +
+    'of the paused backup schedules, and resume these schedules',
   response: events(changeEvent),
 });
 
@@ -179,6 +196,7 @@ const backupStep = named(
     }),
     load: object({ kind: oneOf('load'), ...staged, ...inContainer }),
     finish: object({ kind: oneOf('finish'), ...staged, inode: optional(text) }),
+    run: object({ kind: oneOf('run'), containerId: text, command: text }),
     measure: object({ kind: oneOf('measure') }),
     check: object({ kind: oneOf('check'), repository, last: optional(readBack), nowMs: number }),
   }),

@@ -32,7 +32,7 @@ type Holder = {
 };
 
 /** Operations run on the leader, and end with it. Only a restore outlasts that, through its record. */
-const holdersOf = derived((_: Records) => new Map<AbortController, Holder>());
+const holdersOf = derived((_records: Records) => new Map<AbortController, Holder>());
 
 const checkMs = 50;
 /** A deployment can wait for a node or for health without end, which must not prevent backups. */

@@ -154,6 +154,7 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
     /^CLUSTER_NODE_NOT_FOUND/,
   ],
   'POST /volumes/{name}/put-back': [{ name: 'missing' }, /^CLUSTER_VOLUME_NOT_FOUND/],
+  'POST /recover-applications': [{}, /^ENGINE_VOLUME_BACKUP/],
   'POST /volumes/{name}/move': [
     { name: 'missing', body: { node: 'missing' } },
     /^CLUSTER_NODE_NOT_FOUND/,

@@ -5,6 +5,7 @@ import type { Machine } from './machine.ts';
 import { meetingCases } from './meetings.ts';
 import { deploy, flotilla, type Operator } from './operator.ts';
 import { readyMs } from './oracle.ts';
+import { planCases } from './plan-cases.ts';
 import { protectionCases } from './protection-cases.ts';
 import { type Result, runSeed } from './run-seed.ts';
 import { join, type Step } from './steps.ts';
@@ -51,6 +52,7 @@ export async function* backupRuns(): AsyncGenerator<Result & { readonly name: st
     ...cases,
     ...meetingCases,
     ...protectionCases,
+    ...planCases,
   })) {
     if (!name.includes(process.env['ONLY_CASE'] ?? '')) continue;
     const db = { storage: 'volume', isOnWorkers: true, hasStandby } as const;

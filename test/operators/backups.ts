@@ -1,4 +1,5 @@
 import { decideRestore, decideReturn, restoreWaitMsUsual } from '../../src/cluster/decide/restore.ts';
+import { pauseBackups } from '../../src/cluster/schedules/pause-backups.ts';
 import { applyChanges } from '../../src/cluster/state/apply.ts';
 import { allOf, type View } from '../../src/cluster/state/view.ts';
 import { untilBack } from './faults.ts';
@@ -22,15 +23,21 @@ export async function backUp(operator: Operator): Promise<void> {
 
 /**
  * As docs/recovery.md says: on the same machine, or on a new one after the loss of the managers or of all machines.
- * `absent`: a worker that is turned off meanwhile.
+ * `absent`: a worker that is turned off meanwhile. `recover`: all machines are lost, and this brings their data back.
  */
-export async function restore(operator: Operator, absent?: Machine): Promise<void> {
+export async function restore(
+  operator: Operator,
+  absent?: Machine,
+  recover?: () => Promise<unknown>,
+): Promise<void> {
   const { world, cluster, oracle, random, backup } = operator;
   if (backup === null) return;
   await untilBack(operator, 0);
   const former = cluster.store;
   const losses = [new Set<Machine>(), former.members, cluster.machines];
-  const lost = [...pick(random, absent === undefined ? losses : losses.slice(0, 2))];
+  const lost = [
+    ...(recover ? cluster.machines : pick(random, absent === undefined ? losses : losses.slice(0, 2))),
+  ];
   const manager = lost.length === 0 ? pick(random, [...former.members]) : cluster.newMachine();
   world.note(
     `${lost.map((one) => one.name).join(', ') || 'no machine'} lost; ${manager.name}$ flotilla store restore`,
@@ -48,7 +55,8 @@ export async function restore(operator: Operator, absent?: Machine): Promise<voi
   for (const service of operator.app.services) if (service.kind === 'step') oracle.allowRerun(service);
   operator.deployed.clear();
   const incarnation = former.incarnation + 1;
-  const view = restoredView(operator, backup, manager);
+  let view = restoredView(operator, backup, manager);
+  if (recover) view = applyChanges(view, { ...view, changes: pauseBackups(view, view.timeMs) }).view;
   cluster.store = new SharedStore(world, { view, incarnation });
   cluster.store.members.add(manager);
   cluster.store.leader = manager;
@@ -63,6 +71,7 @@ export async function restore(operator: Operator, absent?: Machine): Promise<voi
   }
   await world.pass(restoreWaitMsUsual + 500);
   oracle.giveUp((write) => lost.some((one) => one.has(write)));
+  await recover?.();
   for (const { id, hostname } of allOf(cluster.store.log.view(), 'node'))
     if (![...cluster.machines].some((one) => one.nodeId === id)) await giveUpNode(operator, hostname);
   await settleLostVolumes(operator);

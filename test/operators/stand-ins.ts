@@ -30,6 +30,8 @@ const loadedOnDemand = [
   'actions/access/enforce',
   'actions/app-backups/end-restore',
   'actions/app-backups/on-node',
+  'actions/app-backups/recover',
+  'actions/app-backups/rehearse',
   'actions/app-backups/restore-backup',
   'actions/confine/deployments',
   'actions/git/put-source',

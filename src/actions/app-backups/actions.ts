@@ -3,6 +3,7 @@ import {
   backUpStoreToRepository,
   listClusterVolumes,
   listProjectBackups,
+  recoverApplications,
   restoreProject,
   takeBackupStep,
 } from '../../api/app-backups.ts';
@@ -21,6 +22,9 @@ export const appBackupActions: readonly Action[] = [
     conduct(context, caller, async (command) =>
       (await import('./restore-backup.ts')).restoreApplication(command, { ...body, project }, caller),
     ),
+  ),
+  managerAction(recoverApplications, (context, _, caller) =>
+    conduct(context, caller, async (command) => (await import('./recover.ts')).recover(command, caller)),
   ),
   managerAction(listProjectBackups, async (context, { project, body }, { signal, user }) => {
     checkProjectName(project);

@@ -1,6 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { isLimited } from '../../model/access/user.ts';
+import { partIn } from '../../model/backups/data-alone.ts';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { partText } from '../../model/backups/manifest.ts';
 import { underName } from '../../model/backups/rehearsal.ts';
@@ -19,6 +20,7 @@ import { confined } from '../projects/deploy.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { warnOfLoss } from '../volume-data/loss-warning.ts';
+import { dataOf } from './copies.ts';
 import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 import { warn } from './steps.ts';
@@ -27,6 +29,8 @@ type Wanted = {
   readonly project: string;
   readonly from: string;
   readonly snapshot?: string | undefined;
+  readonly isDataOnly?: boolean;
+  readonly isIsolated?: boolean | undefined;
   readonly caller: Caller;
 };
 
@@ -34,7 +38,7 @@ type Wanted = {
 export async function chooseBackup(
   command: Command,
   archive: Archive,
-  { project, from, snapshot: id, caller }: Wanted,
+  { project, from, snapshot: id, caller, isDataOnly = false, isIsolated }: Wanted,
 ): Promise<{ readonly backup: Manifest; readonly text: string; readonly savedMs: number }> {
   const all = await archive.list();
   const manifests = all.filter(isManifest);
@@ -75,7 +79,11 @@ export async function chooseBackup(
       `backup ${text} is damaged: its snapshot ${missing ?? ''} is missing`,
       `choose another one: ${hint}`,
     );
-  const backup = project === from ? inPlace(command, saved) : asCopy(command, saved, project);
+  const backup = isDataOnly
+    ? dataAlone(command, saved, project)
+    : project === from
+      ? inPlace(command, saved)
+      : asCopy(command, saved, { project, isIsolated });
   if (project !== from) await confineCopy(command, saved, { project, user: caller.user });
   const { isConfined } = await confined(command.context, backup.deployment, caller);
   if (isConfined === true) confineData(command, backup);
@@ -90,14 +98,52 @@ async function namesHint({ repository }: Archive): Promise<string> {
     : `it has backups of ${names.join(', ')}; choose one with -p, or with --from to restore it under another name`;
 }
 
-function asCopy(command: Command, saved: Manifest, project: string): Manifest {
-  const { backup, dropped } = underName(saved, project);
+function asCopy(
+  command: Command,
+  saved: Manifest,
+  { project, isIsolated }: Pick<Wanted, 'project' | 'isIsolated'>,
+): Manifest {
+  const { backup, dropped } = underName(saved, project, { isIsolated });
   if (dropped.length > 0)
     warn(command, `${project} is a copy, so these settings are left out: ${dropped.join(', ')}`);
   const taken = backup.parts.find((one) => isOfOther(command, one, project));
   if (taken !== undefined)
     throw backupFailure(`volume ${taken.name} belongs to another application`, 'choose another name');
   return backup;
+}
+
+/** The saved data with the revision that is deployed. */
+function dataAlone(command: Command, saved: Manifest, project: string): Manifest {
+  const { context } = command;
+  const original = saved.deployment.project;
+  if (context.queries.services(project).length === 0)
+    throw backupFailure(
+      `${project} is not deployed, so its data has no place`,
+      `in the directory of its compose file, first run: flotilla compose -p ${project} create`,
+    );
+  const { deployment } = context.queries.applicationData(project);
+  const parts = saved.parts.flatMap((one) => {
+    const part = partIn(deployment.project, one, original);
+    const names = [part?.name ?? ''];
+    const places = { volumes: names, paths: one.kind === 'path' ? names : [] };
+    const isShared = project !== original.name && dataOf(context, original.name, places).length > 0;
+    if (part !== null && !isShared && !isOfOther(command, part, project)) return part;
+    warn(command, `${partText(one)} is not restored, because ${project} has no place of its own for it`);
+    return [];
+  });
+  if (parts.length === 0)
+    throw backupFailure(
+      `the backup has no data for ${project}`,
+      'to make a copy, choose a new name with -p',
+    );
+  return {
+    ...saved,
+    deployment,
+    parts,
+    images: {},
+    variables: {},
+    external: { secret: [], config: [] },
+  };
 }
 
 function inPlace(command: Command, saved: Manifest): Manifest {

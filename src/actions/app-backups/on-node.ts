@@ -4,6 +4,7 @@ import { repositoryIdOf } from '../../os/programs/restic.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
+import { backupFailure, runCheck } from '../volume-data/container-command.ts';
 import { warningsTo } from '../volume-data/on-node.ts';
 import { repositoryOn } from '../volume-data/restic-steps.ts';
 import { servingStep } from '../volume-data/steps.ts';
@@ -32,6 +33,12 @@ async function perform(
       return fetchPart(context, step, repositoryOn(context, step.repository, call));
     case 'check':
       return { readBack: await readBack(repositoryOn(context, step.repository, call), step) };
+    case 'run': {
+      const container = context.engine.containers.get(step.containerId);
+      if (container === null) throw backupFailure('the container for the check is gone');
+      await runCheck({ ...call, engine: context.engine, container, command: step.command });
+      return {};
+    }
     case 'swap':
       return swapPart(context, step, signal);
     case 'load':

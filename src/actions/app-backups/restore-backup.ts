@@ -1,21 +1,26 @@
 import { join } from 'node:path';
 import type { restoreProject } from '../../api/app-backups.ts';
+import { isAppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { restoreOf } from '../../manager/data-lock.ts';
 import { isLimited } from '../../model/access/user.ts';
+import { copyRecords } from '../../model/backups/records.ts';
 import { fileFacts, readPieces } from '../../os/files.ts';
 import type { Caller } from '../caller.ts';
 import { imagesOn } from '../images/node-images.ts';
 import { checkProjectName } from '../projects/project-name.ts';
+import { presentRevisionOf } from '../projects/sources.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup } from '../volume-data/pause.ts';
 import { fetchSnapshot } from '../volume-data/restic-steps.ts';
 import { chooseBackup } from './choose.ts';
+import { differingVariables, reportPlan, variablesToAdd, withLoads } from './plan.ts';
+import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
 import { giveUpRestore } from './restore-record.ts';
 import { restoreFrom, type RestoreSource, type Restoring } from './restore.ts';
-import { ask } from './steps.ts';
+import { ask, warn } from './steps.ts';
 
 type Wanted = ValueOf<typeof restoreProject.body.shape> & { readonly project: string };
 
@@ -31,10 +36,77 @@ export async function restoreApplication(
   checkProjectName(from);
   if (wanted.isToCancel === true) return restoreOf(context, project)?.abort();
   if (wanted.isToGiveUp === true) return giveUpRestore(command, project);
+  const source = await sourceOf(command, wanted, caller);
+  const isDataOnly = source.isDataOnly === true;
+  requireUndoable(command, project, source.backup);
+  reportPlan(command, source);
+  if (wanted.isDryRun === true) return;
+  if (from !== project && !isDataOnly)
+    await context.records.edit((table) => table.put(copyRecords, project, { from }));
+  await restoreFrom(command, source, caller).catch((error: unknown) => {
+    if (
+      isAppError(error) &&
+      [error, ...error.reasons].some(({ code }) => /^ENGINE_(PULL|IMAGE|REGISTRY)_/.test(code))
+    )
+      warn(
+        command,
+        `to do without the images of the backup, deploy ${project} with others, and restore with --data-only`,
+      );
+    throw error;
+  });
+  if (source.backup.missing === undefined && !isDataOnly)
+    await noteBackup(command, `proved/${from}`, []);
+  if (from === project && context.queries.applicationScheduleOf(project) === undefined)
+    warn(command, `${project} has no backup schedule (to create one: flotilla backup schedule --help)`);
+}
+
+/** Chooses the backup, and what of it is restored. This changes nothing. */
+export async function sourceOf(
+  command: Command,
+  wanted: Wanted,
+  caller: Caller,
+): Promise<RestoreSource> {
+  const { context } = command;
+  const { project, from = project, loads = [] } = wanted;
   const archive = archiveOf(command, { project: from, given: wanted.repository, user: caller.user });
-  const { backup, text, savedMs } = await chooseBackup(command, archive, { ...wanted, from, caller });
-  const source: RestoreSource = {
-    backup,
+  // An application of its own, such as staging, must not get the keys of another one.
+  const hasOwnFiles = (presentRevisionOf(context.queries, project)?.configFiles.length ?? 0) > 0;
+  const isOther =
+    from !== project && (hasOwnFiles || context.queries.record(copyRecords, project) === null);
+  const isDataOnly =
+    wanted.isDataOnly === true || (isOther && context.queries.services(project).length > 0);
+  if (wanted.isIsolated === true && (from === project || isDataOnly))
+    throw backupFailure('only a copy can be isolated', 'use --from, and a new name with -p');
+  if (isDataOnly && wanted.isDataOnly !== true)
+    warn(
+      command,
+      `${project} exists, so it keeps its revision and its variables, and only gets the data of ${from}`,
+    );
+  const { backup, text, savedMs } = await chooseBackup(command, archive, {
+    ...wanted,
+    from,
+    caller,
+    isDataOnly,
+  });
+  const differing = differingVariables(command, backup).join(', ');
+  if (differing !== '' && isOther)
+    throw backupFailure(
+      `${project} has its own values for ${differing}, and a copy would run with those of ${from}`,
+      `choose another name; or deploy ${project} first, so that it only gets the data`,
+    );
+  if (differing !== '')
+    warn(
+      command,
+      `these variables keep their present values, which differ from the backup: ${differing}. ` +
+        'The restored containers have the values of the backup until the next deployment',
+    );
+  return {
+    backup: {
+      ...backup,
+      parts: withLoads(backup.parts, loads),
+      variables: variablesToAdd(command, backup),
+    },
+    isDataOnly,
     text: `snapshot ${text}`,
     savedMs,
     backupMs: from === project ? savedMs : undefined,
@@ -47,8 +119,6 @@ export async function restoreApplication(
       );
     },
   };
-  await restoreFrom(command, source, caller);
-  if (backup.missing === undefined) await noteBackup(command, `proved/${from}`, []);
 }
 
 /** They get no names, which may belong to other images by now. Other nodes copy them from the leader. */

@@ -27,6 +27,8 @@ export type RestoreSource = {
   readonly backup: Manifest;
   /** `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z` */
   readonly text: string;
+  /** The revision in `backup` is the one that is deployed, and stays. */
+  readonly isDataOnly?: boolean;
   readonly savedMs: number;
   /** The restored volumes count as backed up at this time. */
   readonly backupMs: RestoreRecord['backupMs'];
@@ -108,7 +110,16 @@ export async function restoreFrom(
 }
 
 async function replace(restoring: Restoring): Promise<void> {
-  const { context, project, caller, backup, savedMs: chosenMs, signal, note } = restoring;
+  const {
+    context,
+    project,
+    caller,
+    backup,
+    savedMs: chosenMs,
+    signal,
+    note,
+    isDataOnly = false,
+  } = restoring;
   const { queries, control } = context;
   const early = await fetchAll(restoring, { isDeployed: false, known: [] });
   await restoring.loadImages(restoring);
@@ -131,7 +142,12 @@ async function replace(restoring: Restoring): Promise<void> {
     Object.values(refs.volumes).some((id) => awaitsRestore(queries.get('volume', id)));
   // What a deployment would reject is found while the application still runs.
   try {
-    for await (const _ of up(context, caller, deployment, { goal: 'created', dryRun: true }));
+    if (!isDataOnly)
+      for await (const _ of up(context, caller, deployment, {
+        goal: 'created',
+        dryRun: true,
+        isRestore: true,
+      }));
   } catch (error) {
     // A service with a lost volume only gets a node once the record says `changing`.
     if (!isAppError(error, 'CLUSTER_NO_NODE') || !queries.services(project).some(isWaiting)) throw error;
@@ -164,7 +180,8 @@ async function replace(restoring: Restoring): Promise<void> {
     ),
   }));
   if (services.length > 0) await control.stop({ projectName: project, services: [], stopGraceMs: null });
-  await relay(restoring, up(context, caller, deployment, { goal: 'created', isRestore: true }));
+  if (!isDataOnly)
+    await relay(restoring, up(context, caller, deployment, { goal: 'created', isRestore: true }));
   const fetched = await fetchAll(restoring, { isDeployed: true, known: early });
   await note(({ staged }) => ({
     staged: staged.map((one) => ({
@@ -292,6 +309,18 @@ async function loadDump(restoring: Restoring, { part, place, nodeId }: Fetched):
   const event = { kind: 'progress', id: partText(part) } as const;
   report({ ...event, status: 'working', text: 'Loading' });
   const container = containerOf(context.queries, { project, service, nodeId });
-  await ask(restoring, context.node(nodeId), { kind: 'load', place, suffix, command: load, container });
+  await ask(restoring, context.node(nodeId), {
+    kind: 'load',
+    place,
+    suffix,
+    command: load,
+    container,
+  }).catch((error: unknown) => {
+    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || error.hint !== undefined) throw error;
+    throw backupFailure(
+      error.message,
+      `to read the dump with another command, add: --load '${part.name}=COMMAND'`,
+    );
+  });
   report({ ...event, status: 'done', text: 'Loaded' });
 }

@@ -17,12 +17,21 @@ export function loginsFor(
     logins = [],
   }: { readonly deployment: Deployment; readonly logins?: readonly RegistryLogin[] | undefined },
 ): readonly RegistryLogin[] {
-  if (deployment.redeploy === undefined) return logins;
-  const kept = [...keptLogins(queries, deployment.project)].flatMap(([registry, json]) => {
+  return deployment.redeploy === undefined
+    ? logins
+    : loginsOfApplication({ queries }, deployment.project, logins);
+}
+
+export function loginsOfApplication(
+  { queries }: Pick<Context, 'queries'>,
+  project: Deployment['project'],
+  logins: readonly RegistryLogin[] = [],
+): readonly RegistryLogin[] {
+  const kept = [...keptLogins(queries, project)].flatMap(([registry, json]) => {
     const fields = parseJson(json);
     const parsed = parseTolerant(registryLogin, isRecord(fields) && { ...fields, registry }, 'login');
     return parsed.kind === 'parsed' ? parsed.value : [];
   });
-  const ofRepository = gitSourceOf(queries, deployment.project.name)?.settings.logins ?? [];
+  const ofRepository = gitSourceOf(queries, project.name)?.settings.logins ?? [];
   return [...new Map([...kept, ...ofRepository, ...logins].map((one) => [one.registry, one])).values()];
 }

@@ -106,6 +106,16 @@ async function openRepositoryOf(
       'this kind of schedule needs version 0.3 on all managers',
       `upgrade ${older.hostname}`,
     );
+  const service = source.kind === 'application' ? source.rehearsal?.check?.service : undefined;
+  if (
+    source.kind === 'application' &&
+    service !== undefined &&
+    !context.queries.services(source.name).some((one) => one.name === service)
+  )
+    throw refusal(
+      `${source.name} has no service ${service} to run the check`,
+      `flotilla compose -p ${source.name} ps`,
+    );
   if (source.kind === 'application')
     await openApplication(command, { ...source, project: source.name, isToCreate });
   else await openForStore(context, { ...source, isToCreate }, { signal, warn: () => undefined });

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { backUpStoreToRepository } from '../../api/app-backups.ts';
 import { backupStore } from '../../api/store.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { isAppError, messageOf } from '../../base/app-error.ts';
 import { counted, humanSize } from '../../base/units.ts';
 import { type BackupReport, clusterOfBackup } from '../../manager/store/ops/backup.ts';
 import { dueShares } from '../../model/backups/read-back.ts';
@@ -70,6 +70,22 @@ export async function performBackup(
     throw backupFailure(
       `saved as snapshot ${made}, but the repository is damaged (see flotilla status): ${readBack.damage}`,
     );
+  if (source.kind === 'application' && source.rehearsal !== undefined) {
+    const { rehearse } = await import('../app-backups/rehearse.ts');
+    const wanted = {
+      ...source.rehearsal,
+      from: source.name,
+      schedule: name,
+      repository: source.repository,
+    };
+    await rehearse(command, wanted, caller).catch((error: unknown) => {
+      // This is final, because further attempts would push out good backups with ones that don't restore.
+      throw backupFailure(
+        `saved as snapshot ${made}, but its rehearsal has failed: ${messageOf(error)}`,
+      );
+    });
+    warn('its restore was rehearsed');
+  }
   return [`saved as snapshot ${made}`, ...notes].join('; ');
 }
 

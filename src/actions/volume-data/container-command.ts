@@ -68,6 +68,19 @@ export function runDump<T>(
   });
 }
 
+/** Errors: ENGINE_VOLUME_BACKUP with the end of its output, unless the command succeeds. */
+export function runCheck(wanted: ContainerCommand): Promise<void> {
+  return inContainer({ ...wanted, command: strictly(wanted.command) }, {}, async (session) => {
+    let messages = '';
+    session.onOutput(
+      (_, chunk) =>
+        void (messages = (messages + Buffer.from(chunk).toString('utf8')).slice(-messagesLengthMax)),
+    );
+    const code = await session.exitCode;
+    checkEnd(wanted, { session, code, messages });
+  });
+}
+
 /**
  * The command reads a complete file, and has no pipe to the daemon. So its input can't end early: if the daemon dies,
  * the command finishes by itself.

@@ -29,7 +29,7 @@ export async function putBack(command: Command, kept: string): Promise<void> {
   if (anonymous === undefined && /^[0-9a-f]{64}$/.test(name))
     throw backupFailure(
       `${kept} is of an anonymous volume that is no longer on ${from.hostname}`,
-      `to read its files there: flotilla run --rm -it -v ${kept}:/kept busybox`,
+      `to read its files there: flotilla run --rm -i -t -v ${kept}:/kept busybox`,
     );
   const source: VolumeSource = {
     fetch: async (own, to, id) => {

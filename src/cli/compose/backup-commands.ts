@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { backupFlags, repositoryFlags } from '../commands/backups/flags.ts';
 import type { CliContext } from '../context.ts';
+import { collectText } from '../filters.ts';
 import type { ComposeFlags } from './flags.ts';
 
 export function addBackupCommands(
@@ -23,6 +24,13 @@ export function addBackupCommands(
     .option(
       '--from <application>',
       'Make a copy of another application, without its ports, routes and schedules',
+    )
+    .option('--isolated', 'With --from: allow the copy no outgoing traffic')
+    .option('--data-only', 'Restore only the data, into the revision that is deployed')
+    .option(
+      '--load <[volume=]command>',
+      'Read a dump with this shell command instead of the saved one',
+      collectText,
     )
     .option('--snapshot <id>', 'Backup to restore (default: the last one)')
     .option(

@@ -13,7 +13,7 @@ import { projectNameOf } from './project-name.ts';
 type Options = Readonly<Record<string, unknown>>;
 
 export async function backup(context: CliContext, flags: ComposeFlags, options: Options): Promise<void> {
-  const project = await changedProject(context, flags, 'backup');
+  const { name: project } = await projectNameOf(context, flags);
   const body = {
     repository: await variablesOf(options, context),
     isToCreate: options['init'] === true,
@@ -32,11 +32,17 @@ export async function restore(
   flags: ComposeFlags,
   options: Options,
 ): Promise<void> {
-  const project = await changedProject(context, flags, 'restore');
-  const chosen = given(options, { from: 'from', snapshot: 'snapshot' });
+  const { name: project } = await projectNameOf(context, flags);
+  const chosen = {
+    ...given(options, { from: 'from', snapshot: 'snapshot' }),
+    ...('dryRun' in dryRunOf(flags) && { isDryRun: true }),
+    ...(options['dataOnly'] === true && { isDataOnly: true }),
+    ...(options['isolated'] === true && { isIsolated: true }),
+    ...(Array.isArray(options['load']) && { loads: options['load'].map(String) }),
+  };
   const isToGiveUp = options['giveUp'] === true;
   if (isToGiveUp && Object.keys(chosen).length > 0)
-    throw usage('--give-up restores nothing, so it takes neither --from nor --snapshot');
+    throw usage('--give-up restores nothing, so it takes no other flag of a restore');
   const body = isToGiveUp
     ? { isToGiveUp }
     : { repository: await variablesOf(options, context), ...chosen };
@@ -80,9 +86,4 @@ export async function backups(
   await context.out.write(
     formatTable(['SNAPSHOT', 'TIME', 'REVISION', 'SIZE', 'SCHEDULE', 'MADE BY'], rows),
   );
-}
-
-async function changedProject(context: CliContext, flags: ComposeFlags, verb: string): Promise<string> {
-  if ('dryRun' in dryRunOf(flags)) throw usage(`${verb} has no --dry-run`);
-  return (await projectNameOf(context, flags)).name;
 }

@@ -15,6 +15,7 @@ export function restoredText(report: unknown, dir: string): string {
     `Restored the state of ${new Date(changedMs).toISOString()}${dir === '' ? '' : ` in ${dir}`}.`,
     ...(dir === '' ? [] : ['A daemon uses it once it is the directory "store" in its FLOTILLA_ROOT.']),
     next,
+    'If all nodes were lost, this then restores the data of all backup schedules: flotilla backup recover',
     ...(isAutolocked
       ? [
           'Autolock is enabled, with the key from the time of the backup. To show it: flotilla swarm unlock-key',

@@ -1,5 +1,6 @@
 import { compareText } from '../../base/compare-text.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
+import { copyRecords } from '../../model/backups/records.ts';
 import { previewRecords } from '../../model/git-previews.ts';
 import { fixOf } from '../../model/problems/fix.ts';
 import { recordOf } from '../state/records.ts';
@@ -95,7 +96,10 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
     };
     return [id, problem];
   };
-  const byId = new Map(finders.flatMap((find) => Array.from(find(facts), problemOf)));
+  // What goes wrong in a rehearsal is reported by its schedule.
+  const isShown = ({ projectName = '' }: Finding): boolean =>
+    recordOf(facts.view, copyRecords, projectName)?.value.schedule === undefined;
+  const byId = new Map(finders.flatMap((find) => [...find(facts)].filter(isShown).map(problemOf)));
   return withSilences(facts, withReboots(facts, withCauses(facts.view, [...byId.values()]))).sort(
     (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
   );

@@ -101,3 +101,9 @@ export const upkeepRecords = collection(
   'backup-upkeep',
   object({ removalFailure: optional(text), readBack: optional(readBack) }),
 );
+
+/** By application: a restore has made it as a copy of `from`. `schedule`: it only exists for that one's rehearsal. */
+export const copyRecords = collection(
+  'restored-copies',
+  object({ from: text, schedule: optional(text) }),
+);

@@ -21,6 +21,7 @@ type Renaming = {
 export function underName(
   backup: Manifest,
   name: string,
+  { isIsolated = false }: { readonly isIsolated?: boolean | undefined } = {},
 ): { readonly backup: Manifest; readonly dropped: readonly string[] } {
   const { loadedFrom: _source, commit: _commit, project, ...deployment } = backup.deployment;
   const prefix = `${project.name}_`;
@@ -53,7 +54,7 @@ export function underName(
     networks: mapValues({ default: { ipam: {} }, ...project.networks }, (key, one: Network) => ({
       name: nameOf(key, one),
       ipam: {},
-      internal: one.internal === true,
+      internal: isIsolated || one.internal === true,
     })),
     volumes: {
       ...mapValues(project.volumes, (key, one): Volume => ({
@@ -116,13 +117,24 @@ function isolated(service: Service, renaming: Renaming): Service {
     entrypoint: service.entrypoint,
     ...Object.fromEntries(kept),
     ...(networks && {
-      networks: mapValues(networks, (_, one) => (one?.aliases ? { aliases: one.aliases } : null)),
+      networks: mapValues(networks, (_, one) => {
+        const aliases = [
+          ...(one?.aliases ?? []),
+          ...(service.container_name === undefined ? [] : [service.container_name]),
+        ];
+        return aliases.length === 0 ? null : { aliases };
+      }),
     }),
     ...(isOutside(service.network_mode) && { networks: { default: null } }),
     ...(volumes && {
       volumes: volumes.flatMap((one) => ownMount(one, renaming) ?? drop(one.source ?? '') ?? []),
     }),
     ...(lenders && { volumes_from: lenders.filter((one) => !isOutside(one) || drop('volumes_from')) }),
+    ...(service.extra_hosts && {
+      extra_hosts: service.extra_hosts.filter(
+        (one) => !one.endsWith('host-gateway') || drop('host-gateway'),
+      ),
+    }),
     ...(triggers && { triggers: { manual: true } }),
     ...(labels && { labels: ownLabels(labels) }),
     ...(deploy?.labels && { deploy: { ...deploy, labels: ownLabels(deploy.labels) } }),

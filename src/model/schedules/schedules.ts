@@ -75,12 +75,16 @@ export const keepAll = 10_000;
 
 const pause = { maxPauseMs: optional(number), isToStop: optional(flag) };
 
+export type Rehearsal = ValueOf<typeof rehearsal>;
+const rehearsal = object({ check: optional(object({ service: text, command: text })) });
+
 export type BackupPlan = ValueOf<typeof backupPlan>;
 export const backupPlan = named(
   'BackupPlan',
   'What is backed up, where to and when. `keep`: how many backups of this schedule are kept. `repository`: the ' +
     'variables of restic. `command`, `container`, `maxPauseMs`, `isToStop`: as for the backup of a volume. ' +
     'With a `keep` of 10000, nothing is removed. `skipsReadBack`: the repository is not checked. ' +
+    '`rehearsal`: each backup is restored into an isolated copy, in which `check` runs. ' +
     'The kind `store` writes files, and `store-snapshot` uses a repository.',
   object({
     cron: text,
@@ -98,7 +102,13 @@ export const backupPlan = named(
         container: optional(text),
         ...pause,
       }),
-      application: object({ kind: oneOf('application'), name: text, repository: mapOf(text), ...pause }),
+      application: object({
+        kind: oneOf('application'),
+        name: text,
+        repository: mapOf(text),
+        ...pause,
+        rehearsal: optional(rehearsal),
+      }),
       'store-snapshot': object({ kind: oneOf('store-snapshot'), repository: mapOf(text) }),
     }),
   }),

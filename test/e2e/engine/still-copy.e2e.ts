@@ -6,6 +6,7 @@ import { PassThrough } from 'node:stream';
 import koffi from 'koffi';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { Generations } from '../../../src/engine/volume/generations.ts';
+import { withinRoom } from '../../../src/engine/volume/room.ts';
 import {
   dropStillCopy,
   stillCopyOf,
@@ -61,6 +62,27 @@ line'; for f in a/big b/big; do head -c 3000000 /dev/urandom >$f; done; echo 1 >
   const dir = await copy();
   expect(differences(dir)).toBe('');
   expect(readFileSync(join(dir, 'a/s'), 'utf8')).toBe('2\n');
+});
+
+test('a later copy leaves the last free space, too', async () => {
+  const small = join(volumes, '.still');
+  for (const dir of [data, small]) mkdirSync(dir, { recursive: true });
+  sh(`mount -t tmpfs -o size=10m none ${small}; head -c 6000000 /dev/urandom >first`);
+  try {
+    for (const _ of [1, 2]) await copy();
+    sh('head -c 4300000 /dev/urandom >import');
+    await expect(copy()).rejects.toThrow('the copy needs 4.3MB');
+    const grow = async (signal: AbortSignal) => {
+      sh('head -c 10300000 /dev/zero >grown', small);
+      await once(signal, 'abort');
+      signal.throwIfAborted();
+    };
+    await expect(withinRoom(small, new AbortController().signal, grow)).rejects.toThrow(
+      'too little free space',
+    );
+  } finally {
+    sh(`umount ${small}`);
+  }
 });
 
 test('a single file is copied with its owner, mode and time', async () => {

@@ -1,3 +1,4 @@
+import { recoverApplications } from '../../../api/app-backups.ts';
 import {
   acceptBackupLoss,
   listBackupSchedules,
@@ -9,17 +10,23 @@ import {
 } from '../../../api/schedules.ts';
 import { absolutePath } from '../../../base/absolute-path.ts';
 import { AppError } from '../../../base/app-error.ts';
-import { type BackupPlan, keepAll, type Run } from '../../../model/schedules/schedules.ts';
+import {
+  type BackupPlan,
+  keepAll,
+  type Rehearsal,
+  type Run,
+} from '../../../model/schedules/schedules.ts';
 import { awaitRun } from '../../await-run.ts';
 import { formatFlag, usage } from '../../compose/options.ts';
-import type { CliContext } from '../../context.ts';
+import { type CliContext, ExitWith } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { defineGroup } from '../../define-group.ts';
 import { plainText } from '../../print/plain-text.ts';
 import { listText } from '../../print/rows.ts';
 import { runsText, timetableCells, timetableColumns } from '../../print/run-rows.ts';
+import { confirm } from '../../prompt.ts';
 import { backupFlags } from './flags.ts';
-import { given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
+import { followData, given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
 
 const schedule = defineCommand('backup schedule', runSchedule, (command) =>
   backupFlags(
@@ -36,6 +43,11 @@ const schedule = defineCommand('backup schedule', runSchedule, (command) =>
         .option('--skip-read-back', "Don't read a share of the repository back after a backup")
         .option('--skip-missed', 'Make no backup for times at which no manager was running')
         .option('--application <name>', 'Back up this application with restic')
+        .option(
+          '--rehearse',
+          'With --application: restore each backup into an isolated copy, and remove that',
+        )
+        .option('--check <service:command>', 'Rehearse, and run this shell command in the copy')
         .option('--store <dir>', 'Back up the store as files in this directory of the leader')
         .option('--store-snapshot', 'Back up the store with restic')
         .option('--volume <name>', 'Back up this volume with restic'),
@@ -65,6 +77,14 @@ const resume = defineCommand('backup resume', runResume, (command) =>
   command.description('Resume a schedule that the restore of the store has paused').argument('<name>'),
 );
 
+const recover = defineCommand('backup recover', runRecover, (command) =>
+  command
+    .description(
+      'After the loss of all nodes: restore the data of all paused schedules, and resume them',
+    )
+    .option('-y, --yes', 'Do not ask for confirmation'),
+);
+
 const acceptLoss = defineCommand('backup accept-loss', runAcceptLoss, (command) =>
   command.description('Confirm that the data of a schedule was deleted on purpose').argument('<name>'),
 );
@@ -80,6 +100,7 @@ export const backupCommand: Definition = defineGroup({
     'accept-loss': async () => acceptLoss,
     history: async () => history,
     ls: async () => ls,
+    recover: async () => recover,
     resume: async () => resume,
     rm: async () => rm,
     run: async () => run,
@@ -116,6 +137,7 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
   const { name } = given(options, { name: subject });
   const [misplaced] = [
     ...(subject === 'volume' ? [] : among('dump', 'container')),
+    ...(subject === 'application' ? [] : among('rehearse', 'check')),
     ...(subject.startsWith('store') ? among('stop', 'max-pause') : []),
     ...(subject === 'store' ? among('repo', 'password-file', 'init', 'skip-read-back') : []),
   ];
@@ -129,8 +151,17 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
   if (name === undefined) return { kind: 'store-snapshot', repository };
   const common = { name, repository, ...pauseOf(options) };
   return subject === 'application'
-    ? { kind: 'application', ...common }
+    ? { kind: 'application', ...common, ...rehearsalOf(options) }
     : { kind: 'volume', ...common, ...given(options, { command: 'dump', container: 'container' }) };
+}
+
+function rehearsalOf(options: Parsed['options']): { readonly rehearsal?: Rehearsal } {
+  const { check } = given(options, { check: 'check' });
+  if (check === undefined) return options['rehearse'] === true ? { rehearsal: {} } : {};
+  const [, service, command] = /^([\w.-]+):\s*(\S.*)$/s.exec(check) ?? [];
+  if (service === undefined || command === undefined)
+    throw usage("--check takes a service and a shell command, such as 'db: test -s /data/db'");
+  return { rehearsal: { check: { service, command } } };
 }
 
 async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
@@ -176,6 +207,23 @@ async function runNow({ args: [name = ''] }: Parsed, context: CliContext): Promi
 async function runResume({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {
   await (await context.daemon()).call(resumeBackupSchedule, { name });
   await context.out.write(`${name}\n`);
+}
+
+async function runRecover({ options }: Parsed, context: CliContext): Promise<void> {
+  if (options['yes'] !== true) {
+    if (!context.stdin.isTTY)
+      throw usage('there is no terminal to confirm the removal of the former nodes; add --yes');
+    if (
+      !(await confirm(
+        context,
+        'Give up all former nodes with their data, and restore the backups? [y/N] ',
+      ))
+    )
+      throw new ExitWith(1);
+  }
+  await followData(context, 'recover', (client, signal) =>
+    client.events(recoverApplications, {}, signal),
+  );
 }
 
 async function runAcceptLoss({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {

@@ -2,6 +2,7 @@ import { isOldCopy } from '../../../model/data/data-hold.ts';
 import type { NodeVolume } from '../../../model/data/data-record.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import { allOf, get, servicesOfProject, type View } from '../../state/view.ts';
+import { standbyNamed } from '../standby/groups.ts';
 import { slotOf } from './groups.ts';
 import { allHolds } from './holds.ts';
 import { serviceLabel } from './node-data.ts';
@@ -35,6 +36,7 @@ function isKeptByName(view: View, volume: VolumeObject): boolean {
   return (
     servicesOfProject(view, projectName ?? '').some((one) => one.run === undefined) ||
     isOldCopy(volume) ||
+    standbyNamed(view, name)?.record.copy !== undefined ||
     backupScheduleOf(view, name) !== undefined ||
     applicationScheduleOf(view, projectName) !== undefined ||
     allHolds(view).some((hold) => hold.volumeIds.includes(id))

@@ -5,6 +5,7 @@ import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
 import type { IdGenerator } from '../draft.ts';
 import { standbyNamed } from '../standby/groups.ts';
+import { hasCopies } from './groups.ts';
 import { keptVolume } from './move.ts';
 import { applicationScheduleOf, backupScheduleOf, isVolumeLeftOut } from './rescue.ts';
 
@@ -13,7 +14,7 @@ export function isToSetAside(view: View, volume: VolumeObject): boolean {
   const { name, nodeId, desired, options, projectName } = volume;
   if (nodeId === null || desired !== 'present' || isOldCopy(volume) || Object.keys(options).length > 0)
     return false;
-  if (isBeforeVersion4(get(view, 'node', nodeId))) return false;
+  if (isBeforeVersion4(get(view, 'node', nodeId)) || hasCopies(view, volume)) return false;
   return (
     backupScheduleOf(view, name) !== undefined ||
     (applicationScheduleOf(view, projectName) !== undefined && !isVolumeLeftOut(view, volume)) ||

@@ -1,0 +1,68 @@
+import { isWithin } from '../../base/absolute-path.ts';
+import { AppError } from '../../base/app-error.ts';
+import { writtenBy } from '../../model/backups/data-alone.ts';
+import { copyRecords } from '../../model/backups/records.ts';
+import type { Project } from '../../model/project.ts';
+import type { ManagerContext } from '../context.ts';
+
+/** Those of these volumes and paths that have data of the application `from`. */
+export function dataOf(
+  { queries }: ManagerContext,
+  from: string,
+  { volumes, paths }: ReturnType<typeof writtenBy>,
+): string[] {
+  const ids = queries.services(from).flatMap(({ refs }) => Object.values(refs.volumes));
+  const own = queries
+    .all('volume')
+    .flatMap(({ id, name, projectName }) => (projectName === from || ids.includes(id) ? name : []));
+  const written = writtenBy({
+    name: from,
+    services: Object.fromEntries(queries.services(from).map((one) => [one.name, one.spec])),
+  });
+  return [
+    ...volumes.filter((one) => own.includes(one)),
+    ...paths.filter(
+      (one) =>
+        !one.endsWith('.sock') &&
+        written.paths.some((other) => isWithin(one, other) || isWithin(other, one)),
+    ),
+  ];
+}
+
+/** The original's compose file must not connect a copy to the original. Errors: CLUSTER_BACKUP_REFUSED. */
+export async function keepCopyApart(
+  context: ManagerContext,
+  project: Project,
+  isDryRun: boolean,
+): Promise<void> {
+  const { queries, records } = context;
+  const { name } = project;
+  const from = queries.record(copyRecords, name)?.value.from ?? '';
+  if (
+    queries.services(name).length === 0 &&
+    !queries.all('volume').some((one) => one.projectName === name)
+  ) {
+    // The copy was removed, and this is a new application with its name.
+    if (!isDryRun) await records.edit((table) => table.remove(copyRecords, name));
+    return;
+  }
+  const networks = queries
+    .services(from)
+    .flatMap(({ refs }) => Object.values(refs.networks))
+    .flatMap((id) => queries.get('network', id) ?? []);
+  const shared = [
+    ...dataOf(context, from, writtenBy(project)),
+    ...networks.flatMap((one) =>
+      one.projectName === from &&
+      Object.values(project.networks ?? {}).some((other) => other.name === one.name)
+        ? `network ${one.name}`
+        : [],
+    ),
+  ];
+  if (shared.length > 0)
+    throw new AppError({
+      code: 'CLUSTER_BACKUP_REFUSED',
+      message: `${name} is a restored copy of ${from}, and must not use what ${from} uses: ${[...new Set(shared)].join(', ')}`,
+      hint: "run the command in a directory without a compose file, so that it uses the copy's own definition",
+    });
+}

@@ -1,0 +1,94 @@
+import { humanSize } from '../../base/units.ts';
+import { type Manifest, partText } from '../../model/backups/manifest.ts';
+import { routesOf, routeText } from '../../model/ingress/routes.ts';
+import { variableSets } from '../../model/revisions/variables.ts';
+import { variablesOf } from '../revisions/variables.ts';
+import type { Command } from '../volume-data/command.ts';
+import { backupFailure } from '../volume-data/container-command.ts';
+import type { RestoreSource } from './restore.ts';
+
+/** The saved variables of production that the application has with another value. */
+export function differingVariables({ context }: Command, { deployment, variables }: Manifest): string[] {
+  const present = variablesOf(context.queries, { project: deployment.project.name });
+  return Object.entries(variables['production'] ?? {}).flatMap(([name, { value }]) =>
+    Object.hasOwn(present, name) && present[name]?.value !== value ? name : [],
+  );
+}
+
+/** An application that exists keeps its values, and its tests and previews get nothing back that was taken away. */
+export function variablesToAdd(
+  { context: { queries } }: Command,
+  { deployment, variables }: Manifest,
+): Manifest['variables'] {
+  const { name: project } = deployment.project;
+  const isNew =
+    queries.services(project).length === 0 &&
+    variableSets.every((set) => Object.keys(variablesOf(queries, { project, set })).length === 0);
+  if (isNew) return variables;
+  const present = variablesOf(queries, { project });
+  return {
+    production: Object.fromEntries(
+      Object.entries(variables['production'] ?? {}).filter(([name]) => !Object.hasOwn(present, name)),
+    ),
+  };
+}
+
+/** In: `COMMAND` or `VOLUME=COMMAND`. Errors: ENGINE_VOLUME_BACKUP. */
+export function withLoads(parts: Manifest['parts'], loads: readonly string[]): Manifest['parts'] {
+  const names = [...new Set(parts.flatMap(({ name, dump }) => (dump === undefined ? [] : name)))];
+  const commands = new Map(
+    loads.map((given) => {
+      const name = names.find((one) => given.startsWith(`${one}=`));
+      const load = name === undefined ? given : given.slice(name.length + 1);
+      if (names.length === 0) throw backupFailure('the backup has no dump', 'leave out --load');
+      if (load.trim() === '' || (name === undefined && names.length > 1))
+        throw backupFailure(
+          `--load needs a command for one of: ${names.join(', ')}`,
+          `--load '${names[0]}=COMMAND'`,
+        );
+      return [name ?? names[0], load];
+    }),
+  );
+  return parts.map((one) =>
+    one.dump === undefined
+      ? one
+      : { ...one, dump: { ...one.dump, load: commands.get(one.name) ?? one.dump.load } },
+  );
+}
+
+/** Says which data, variables, images and routes a restore changes. It shows no values. */
+export function reportPlan(
+  { context: { queries }, report }: Command,
+  { backup, text, isDataOnly }: RestoreSource,
+): void {
+  const { project } = backup.deployment;
+  const say = (subject: string, change: string): void =>
+    report({ kind: 'progress', id: `Plan: ${subject}`, status: 'done', text: change });
+  for (const one of backup.parts)
+    say(
+      partText(one),
+      `gets ${one.dump === undefined ? 'the files' : 'the dump'} of ${text} (${humanSize(one.sizeBytes)})`,
+    );
+  if (isDataOnly === true) return;
+  for (const [set, all] of Object.entries(backup.variables))
+    if (Object.keys(all).length > 0)
+      say(`Variables for ${set}`, `are added: ${Object.keys(all).join(', ')}`);
+  const present = queries
+    .services(project.name)
+    .filter((one) => one.run === undefined && one.desired !== 'removed');
+  for (const name of new Set([...present.map((one) => one.name), ...Object.keys(project.services)])) {
+    const [before, after, image] = [
+      present.find((one) => one.name === name),
+      project.services[name],
+      backup.images[name],
+    ];
+    const imageText = `${after?.image}${image === undefined ? '' : ` (${image.id.replace('sha256:', '').slice(0, 12)})`}`;
+    if (after === undefined) say(`Service ${name}`, 'is removed');
+    else if (before === undefined) say(`Service ${name}`, `is created with the image ${imageText}`);
+    else if (before.spec.image !== after.image || (before.image?.id ?? image?.id) !== image?.id)
+      say(`Service ${name}`, `changes its image from ${before.spec.image} to ${imageText}`);
+    const [had, gets] = [routesOf(before?.spec).map(routeText), routesOf(after).map(routeText)];
+    for (const route of new Set(had).symmetricDifference(new Set(gets)))
+      say(`Route ${route} of ${name}`, had.includes(route) ? 'is removed' : 'is added');
+  }
+}

@@ -1,0 +1,180 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { condaPrefix, needDebian } from '../programs.ts';
+import { buildImages, databases, recipeOf, rehearsalLine } from './recipes.ts';
+import { eventually, makeWorld, type World } from './world.ts';
+
+// The manual's recipes are saved on one machine, and restored on an empty one. The tests build on each other.
+// `make lab-recovery` adds MariaDB and SQLite, an S3 server, and the rehearsals.
+const isLab = process.env['RECOVERY'] === 'all';
+const names = isLab ? Object.keys(databases) : ['shop'];
+const timeoutMs = 900_000;
+const patiently = { timeout: 180_000, interval: 1_000 };
+vi.setConfig({ testTimeout: timeoutMs, hookTimeout: timeoutMs });
+let first: World, second: World;
+
+async function ok(world: World, line: string, ...more: string[]): Promise<string> {
+  const words = Array.from(line.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
+  const { stdout, stderr } = await world.ok([...words, ...more], { timeoutMs });
+  return stdout + stderr;
+}
+const sh = (world: World, name: string, script: string) => ok(world, `exec ${name}-db-1 sh -ec`, script);
+const up = (name: string, file: string) =>
+  first.ok(['compose', '-p', name, 'up', '--wait'], {
+    cwd: first.project({ 'compose.yaml': file }),
+    timeoutMs,
+  });
+const schedule = (name: string, flags: string) =>
+  ok(first, `backup schedule ${name} --cron '0 0 29 2 *' --init ${flags}`);
+
+/** The server ends with this file, like all its processes. */
+async function startS3(dir: string): Promise<string> {
+  mkdirSync(dir);
+  const identity = {
+    name: 'backup',
+    credentials: [{ accessKey: 'the-key', secretKey: 'the-secret' }],
+    actions: ['Admin', 'Read', 'Write', 'List'],
+  };
+  writeFileSync(join(dir, 's3.json'), JSON.stringify({ identities: [identity] }));
+  const flags =
+    '-dir=. -ip=127.0.0.1 -s3 -s3.config=s3.json -master.telemetry=false -master.volumeSizeLimitMB=200 -volume.max=30';
+  spawn(join(await condaPrefix('seaweedfs=4.18'), 'bin/weed'), ['server', ...flags.split(' ')], {
+    cwd: dir,
+    stdio: 'ignore',
+  }).unref();
+  await eventually(
+    () => fetch('http://127.0.0.1:8333/backups').catch(() => null),
+    Boolean,
+    patiently.timeout,
+  );
+  return 's3:http://127.0.0.1:8333/backups';
+}
+
+beforeAll(async () => {
+  await needDebian('restic=restic', 'rsync=rsync');
+  [first, second] = [await makeWorld(), await makeWorld()];
+  const dir = join(first.dir, 'storage');
+  const env = {
+    RESTIC_REPOSITORY: isLab ? await startS3(dir) : dir,
+    RESTIC_PASSWORD: 'correct-horse',
+    AWS_ACCESS_KEY_ID: 'the-key',
+    AWS_SECRET_ACCESS_KEY: 'the-secret',
+  };
+  for (const world of [first, second])
+    for (const [name, value] of Object.entries(env)) world.setEnv(name, value);
+});
+afterAll(async () => {
+  for (const world of [second, first]) {
+    for (const name of [...names, 'tiny', 'copy'])
+      await world.run(['compose', '-p', name, 'down', '-t', '0']);
+    await world.close();
+  }
+});
+
+test('recipes: the databases are saved', async () => {
+  if (isLab) await buildImages(first);
+  for (const name of names) {
+    await up(name, recipeOf(databases[name].title));
+    await sh(first, name, databases[name].fill);
+    await schedule(name, `--application ${name} --skip-read-back`);
+    await ok(first, `backup run ${name}`);
+  }
+  await ok(first, 'store backup');
+});
+
+test('recipes: two commands bring them back on an empty machine', async () => {
+  await second.killDaemon();
+  await ok(second, 'store recover --rejoin');
+  // Both machines share a kernel, so they can't use the same subnets at once.
+  for (const name of names) await ok(first, `compose -p ${name} down`);
+  await ok(second, 'store restore');
+  await ok(second, 'backup recover --yes');
+  for (const name of names) expect(await sh(second, name, databases[name].read)).toBe('42\n');
+  expect(await ok(second, 'backup ls')).not.toContain('paused');
+  const putBack = /volume put-back [\w.-]+/.exec(await ok(second, 'compose -p shop down -v'))[0];
+  await ok(second, putBack);
+  expect(
+    await ok(second, 'run --rm --network none -v shop_db-data:/d busybox cat /d/PG_VERSION'),
+  ).toContain('15');
+  for (const name of names.slice(1)) await ok(second, `compose -p ${name} down`);
+});
+
+if (isLab) {
+  test("recipes: the manual's rehearsal passes, and finds the dump of a wrong database", async () => {
+    await up('shop', recipeOf('PostgreSQL'));
+    await ok(first, rehearsalLine);
+    expect(await ok(first, 'backup run proof')).toContain('was rehearsed');
+    await up('shop', recipeOf('PostgreSQL').replace(/pg_dumpall.*/, 'pg_dump -U postgres postgres'));
+    await expect(ok(first, 'backup run proof')).rejects.toThrow(
+      /rehearsal has failed.*"orders" does not exist/,
+    );
+    await expect.poll(() => ok(first, 'volume ls'), patiently).not.toContain('rehearsal');
+  });
+
+  const tiny = (image: string) => `services:
+  db: {image: "${image}", command: httpd -f -h /d, stop_grace_period: 0s, container_name: tiny-db-1, ports: ["18080:80"], volumes: [d:/d, /anonymous]}
+volumes: {d: {}}`;
+
+  test('faults: a rehearsal finds a damaged block, and so does reading back', async () => {
+    const dir = join(first.dir, 'damaged');
+    await up('tiny', tiny('busybox'));
+    await sh(first, 'tiny', 'head -c 3000000 /dev/urandom >/d/invoice');
+    await schedule('tiny', `--application tiny -r ${dir} --rehearse --skip-read-back`);
+    await ok(first, 'backup run tiny');
+    execFileSync(
+      'sh',
+      ['-c', 'dd if=/dev/zero of=$(ls -S data/*/* | head -1) bs=4k seek=9 count=1 conv=notrunc'],
+      { cwd: dir },
+    );
+    await expect(ok(first, 'backup run tiny')).rejects.toThrow('rehearsal has failed');
+    await schedule('tiny', `--application tiny -r ${dir}`);
+    await expect(ok(first, 'backup run tiny')).rejects.toThrow('the repository is damaged');
+    await schedule('tiny', `--application tiny -r ${dir}-new`);
+    await ok(first, 'backup run tiny');
+    await expect.poll(() => ok(first, 'status tiny'), patiently).toContain('No problems');
+  });
+
+  test('faults: an isolated copy finds its own containers, and not the ports of the original', async () => {
+    await ok(first, 'compose -p copy restore --from tiny --isolated --repo=');
+    const gateway = (await sh(first, 'tiny', "ip route | awk '/default/ {print $3}'")).trim();
+    const get = (name: string, host: string) =>
+      sh(first, name, `timeout 10 wget -qO /dev/null ${host}/invoice`);
+    await get('tiny', `${gateway}:18080`);
+    await get('copy', 'tiny-db-1');
+    await expect(get('copy', `${gateway}:18080`)).rejects.toThrow();
+    await ok(first, 'compose -p copy run --rm db test -s /d/invoice');
+  });
+
+  test('faults: one command undoes a restore', async () => {
+    await sh(first, 'tiny', 'touch /d/later /anonymous/later');
+    const kept = (await ok(first, 'compose -p tiny restore --repo=')).match(/(?<=put-back )[\w.-]+/g);
+    await ok(first, 'volume put-back', ...kept);
+    await sh(first, 'tiny', 'ls /d/later /anonymous/later');
+  });
+
+  test('faults: a rehearsal finds a missing image, and the data is restored without it', async () => {
+    const [dir, image] = [join(first.dir, 'registry'), '127.0.0.1:5999/web:1'];
+    writeFileSync(
+      `${dir}.yml`,
+      `{version: 0.1, storage: {filesystem: {rootdirectory: ${dir}}}, http: {addr: "127.0.0.1:5999"}}`,
+    );
+    spawn('docker-registry', ['serve', `${dir}.yml`], { stdio: 'ignore' }).unref();
+    await expect.poll(async () => (await fetch('http://127.0.0.1:5999/v2/')).ok, patiently).toBe(true);
+    await ok(first, `build -t ${image}`, first.project({ Dockerfile: 'FROM busybox\nLABEL a=b' }));
+    for (const verb of ['push', 'rmi']) await ok(first, `${verb} ${image}`);
+    await up('tiny', tiny(image));
+    await sh(first, 'tiny', 'echo 42 >/d/f');
+    rmSync(dir, { recursive: true });
+    await schedule('tiny', '--application tiny --rehearse --skip-read-back');
+    await expect(ok(first, 'backup run tiny')).rejects.toThrow('no longer has the image');
+    await ok(first, 'compose -p tiny down -v --rmi all');
+    await expect(ok(first, 'compose -p tiny restore')).rejects.toThrow('--data-only');
+    await first.ok(['compose', '-p', 'tiny', 'create'], {
+      cwd: first.project({ 'compose.yaml': tiny('busybox') }),
+    });
+    await ok(first, 'compose -p tiny restore --data-only');
+    expect(await sh(first, 'tiny', 'cat /d/f')).toBe('42\n');
+  });
+}

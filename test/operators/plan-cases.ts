@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { backUp, restore } from './backups.ts';
+import { db, wikiCases } from './wiki.ts';
+
+export const planCases = wikiCases({
+  'a restore shows its plan, and leaves newer variables alone': async ({ up, run, write, has }) => {
+    await run('env set wiki KEY=leaked OLD=1');
+    await run('env set wiki --for previews --inherit KEY');
+    await up({ db });
+    await run('compose -p wiki backup --init');
+    for (const line of ['set wiki KEY=rotated', 'rm wiki OLD', 'rm wiki --for previews KEY'])
+      await run(`env ${line}`);
+    await up({ db, web: { image: db.image } });
+    await write('wiki_db', 'later');
+    await run(
+      'compose -p wiki restore --dry-run',
+      /^ok[^]*backup: KEY[^]*wiki_db +gets the files[^]*added: OLD[^]*web +is removed/,
+    );
+    await run('compose -p wiki restore --load cat', /has no dump/);
+    await has('wiki_db', 'later');
+    await run('compose -p wiki restore --data-only', /^ok[^]*wiki-web-1 +(Started|Healthy)/);
+    await has('wiki_db');
+    await run('compose -p wiki restore');
+    await run('env ls wiki', /rotated[^]*OLD/);
+    assert.doesNotMatch(await run('env ls wiki --for previews'), /KEY/);
+  },
+  'an application of its own only gets the data of another': async ({ up, run, write, has }) => {
+    await run('env set wiki KEY=live');
+    await run('env set copy KEY=sandbox');
+    await up({ db });
+    await write('wiki_db', 'a');
+    await run('compose -p wiki backup --init');
+    await run('compose -p copy restore --from wiki', /^failed[^]*its own values for KEY/);
+    await up({ db }, { db: { name: 'staged' } }, { name: 'copy' });
+    await run('compose -p copy restore --from wiki', /^ok[^]*only gets the data/);
+    await has('staged', 'a');
+    await run('env ls copy', /sandbox/);
+  },
+  "a copy refuses the original's file until it is removed": async ({ up, run }) => {
+    const volumes = { db: { name: 'pages' } };
+    await up({ db }, volumes);
+    await run('compose -p wiki backup --init');
+    await run('compose -p copy restore --from wiki');
+    await up({ db }, volumes, { name: 'copy', expected: /^failed[^]*restored copy of wiki.*pages/ });
+    await up({ db }, { db: {} }, { name: 'copy' });
+    await run('compose -p copy down -v');
+    await up({ db }, volumes, { name: 'copy' });
+  },
+  'a rehearsal proves the restore, and leaves nothing': async ({ world, up, run, schedule }) => {
+    await up({ db });
+    await schedule('--rehearse');
+    await run('backup run n', /^ok[^]*was rehearsed/);
+    await world.pass(10_000);
+    await run('status wiki', /^ok[^]*restore: .* ago/);
+    for (const line of ['status', 'volume ls --all-nodes'])
+      assert.doesNotMatch(await run(line), /rehearsal/);
+  },
+  'one command recovers the data of all lost nodes': async ({
+    operator,
+    up,
+    run,
+    schedule,
+    write,
+    has,
+  }) => {
+    await up({ db, cache: { ...db, volumes: ['/c'] } }, { db: { 'x-standby': {} } });
+    await up({ notes: db }, { db: {} }, { name: 'copy' });
+    await schedule();
+    await run("backup schedule v --cron '0 3 1 6 *' --volume copy_db");
+    for (const volume of ['wiki_db', 'copy_db']) await write(volume, 'a');
+    for (const name of ['n', 'v']) await run(`backup run ${name}`);
+    await run('backup recover -y', /no backup schedule waits/);
+    await backUp(operator);
+    await restore(operator, undefined, () => run('backup recover -y', /^ok[^]*app is stopped/));
+    for (const volume of ['wiki_db', 'copy_db']) await has(volume, 'a');
+    await operator.world.pass(5_000);
+    await run('status', /copy +ok +1\/1[^]*wiki .* 2\/2/);
+    assert.doesNotMatch(await run('backup ls'), /paused/);
+  },
+});
