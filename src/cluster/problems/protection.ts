@@ -1,4 +1,6 @@
 import { upkeepRecords } from '../../model/backups/records.ts';
+import { acceptVolumeLoss, runBackup } from '../../model/problems/fix-actions.ts';
+import { advice, type FixAction } from '../../model/problems/fix.ts';
 import { backupRecords } from '../../model/schedules/schedules.ts';
 import { lostWritesText } from '../../model/standby/standby.ts';
 import { standbysOf } from '../decide/standby/groups.ts';
@@ -18,7 +20,7 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
     );
     const projectName = source.kind === 'application' ? source.name : (volume?.projectName ?? undefined);
     const about = { subject: { type: 'backup', name }, projectName };
-    const run = `then run \`flotilla backup run ${name}\``;
+    const run = advice`then run \`${runBackup(name)}\``;
     if (value.removalFailure !== undefined)
       yield {
         ...about,
@@ -27,7 +29,7 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
         title: 'Old backups stay',
         cause: `schedule ${name} saves its backups, but can't remove the old ones`,
         detail: value.removalFailure,
-        fix: `remove the cause; if the repository is append-only, create the schedule again with --keep all; ${run}`,
+        fix: advice`remove the cause; for an append-only repository, schedule it again with --keep all; ${run}`,
       };
     if (value.readBack?.damage !== undefined)
       yield {
@@ -39,7 +41,7 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
         title: 'Backups damaged',
         cause: `the repository of schedule ${name} is damaged, so a restore may fail, even that of a new backup`,
         detail: value.readBack.damage,
-        fix: `create the schedule again with another --repo and --init, or repair the repository with restic; ${run}`,
+        fix: advice`schedule it again with a new --repo and --init, or repair the repository with restic; ${run}`,
       };
   }
 }
@@ -59,8 +61,10 @@ export function* recentFailovers({ view, nowMs }: Facts): Iterable<Finding> {
         projectName: volume.projectName ?? undefined,
         sinceMs: failover.timeMs,
         cause: `the standby copy of volume ${volume.name} has taken over from ${failover.from}, ${lostWritesText(failover)}`,
-        fix:
-          `if ${failover.from} returns, it has these writes in a kept volume; ` +
-          `to end this report: \`flotilla volume accept-loss ${volume.name}\``,
+        fix: advice`the node keeps these writes if it returns; to end this report: \`${endReport(volume.name)}\``,
       };
+}
+
+function endReport(volume: string): FixAction {
+  return { ...acceptVolumeLoss(volume), loss: 'This only ends the report. No files are deleted.' };
 }

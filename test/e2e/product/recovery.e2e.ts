@@ -114,8 +114,8 @@ if (isLab) {
   });
 
   const tiny = (image: string) => `services:
-  db: {image: "${image}", command: httpd -f -h /d, stop_grace_period: 0s, container_name: tiny-db-1, ports: ["18080:80"], volumes: [d:/d, /anonymous]}
-volumes: {d: {}}`;
+  db: {image: "${image}", command: httpd -f -h /d, stop_grace_period: 0s, container_name: tiny-db-1, ports: ["18080:80"], volumes: [data:/d, /anonymous]}
+volumes: {data: {}}`;
 
   test('faults: a rehearsal finds a damaged block, and so does reading back', async () => {
     const dir = join(first.dir, 'damaged');
