@@ -6,7 +6,7 @@ import { changesCollection } from '../../cluster/state/records.ts';
 import type { Controller } from '../../manager/runner.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import { copyRecords, restoreRecords } from '../../model/backups/records.ts';
-import { backupRecords, type Rehearsal } from '../../model/schedules/schedules.ts';
+import { backupRecords, type RehearsalPlan } from '../../model/schedules/schedules.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
@@ -20,7 +20,7 @@ import { sourceOf } from './restore-backup.ts';
 import { restoreFrom } from './restore.ts';
 import { ask, warn } from './steps.ts';
 
-type Wanted = Rehearsal & {
+type Wanted = RehearsalPlan & {
   readonly from: string;
   readonly schedule: string;
   readonly repository: Readonly<Record<string, string>>;
@@ -31,7 +31,7 @@ const checkMsMax = 60 * 60_000;
 const freeShareMax = 0.8;
 
 /** Restores the last backup into a copy without outgoing traffic, and checks it. `endedRehearsals` removes the copy. */
-export async function rehearse(
+export async function rehearseRestore(
   command: Command,
   { from, schedule, repository, check }: Wanted,
   caller: Caller,

@@ -71,14 +71,14 @@ export async function performBackup(
       `saved as snapshot ${made}, but the repository is damaged (see flotilla status): ${readBack.damage}`,
     );
   if (source.kind === 'application' && source.rehearsal !== undefined) {
-    const { rehearse } = await import('../app-backups/rehearse.ts');
+    const { rehearseRestore } = await import('../app-backups/rehearse.ts');
     const wanted = {
       ...source.rehearsal,
       from: source.name,
       schedule: name,
       repository: source.repository,
     };
-    await rehearse(command, wanted, caller).catch((error: unknown) => {
+    await rehearseRestore(command, wanted, caller).catch((error: unknown) => {
       // This is final, because further attempts would push out good backups with ones that don't restore.
       throw backupFailure(
         `saved as snapshot ${made}, but its rehearsal has failed: ${messageOf(error)}`,

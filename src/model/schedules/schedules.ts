@@ -75,7 +75,7 @@ export const keepAll = 10_000;
 
 const pause = { maxPauseMs: optional(number), isToStop: optional(flag) };
 
-export type Rehearsal = ValueOf<typeof rehearsal>;
+export type RehearsalPlan = ValueOf<typeof rehearsal>;
 const rehearsal = object({ check: optional(object({ service: text, command: text })) });
 
 export type BackupPlan = ValueOf<typeof backupPlan>;

@@ -13,7 +13,7 @@ import { AppError } from '../../../base/app-error.ts';
 import {
   type BackupPlan,
   keepAll,
-  type Rehearsal,
+  type RehearsalPlan,
   type Run,
 } from '../../../model/schedules/schedules.ts';
 import { awaitRun } from '../../await-run.ts';
@@ -155,7 +155,7 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
     : { kind: 'volume', ...common, ...given(options, { command: 'dump', container: 'container' }) };
 }
 
-function rehearsalOf(options: Parsed['options']): { readonly rehearsal?: Rehearsal } {
+function rehearsalOf(options: Parsed['options']): { readonly rehearsal?: RehearsalPlan } {
   const { check } = given(options, { check: 'check' });
   if (check === undefined) return options['rehearse'] === true ? { rehearsal: {} } : {};
   const [, service, command] = /^([\w.-]+):\s*(\S.*)$/s.exec(check) ?? [];
