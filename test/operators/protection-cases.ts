@@ -113,12 +113,7 @@ export const protectionCases = wikiCases({
     await has(/wiki_db.standby\S+/.exec(await run('volume ls --kept'))[0], 'a');
     turnOn(operator, machine, 0);
   },
-  'a cache that defeats a failover is named, and so are the lost writes': async ({
-    operator,
-    world,
-    up,
-    run,
-  }) => {
+  'a cache that defeats a failover is named': async ({ up, run }) => {
     const volumes = { db: { 'x-standby': { failover: 'auto' } } };
     await run('node update --availability pause n3');
     await up({ db: onWorker, cache: { ...onWorker, volumes: ['/c'] } }, volumes, {
@@ -126,15 +121,6 @@ export const protectionCases = wikiCases({
     });
     await run('node update --availability active n3');
     assert.doesNotMatch(await up({ db: onWorker }, volumes), /not enough/);
-    await world.pass(20_000);
-    const machine = machineWith(operator, 'wiki_db');
-    machine.cutPower();
-    await world.pass(330_000);
-    turnOn(operator, machine, 0);
-    await world.pass(30_000);
-    await run('status wiki', /taken over from n2, without the writes from \S+ until about/);
-    await run('volume accept-loss wiki_db');
-    await world.pass(5_000);
-    await run('status wiki', /^ok[^]*do without: none/);
+    await run('status wiki', /do without: none/);
   },
 });

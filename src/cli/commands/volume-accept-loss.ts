@@ -5,7 +5,7 @@ import { defineCommand, type Definition, type Parsed } from '../define-command.t
 export const volumeAcceptLossCommand: Definition = defineCommand('volume accept-loss', run, (command) =>
   command
     .description(
-      'End the report of a failover, or give up the standby copy of a volume that was emptied on purpose',
+      'Confirm that a volume was emptied on purpose, and give up the data in its standby copy',
     )
     .argument('<volume>'),
 );

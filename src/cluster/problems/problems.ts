@@ -10,7 +10,7 @@ import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { lostAddresses, refusedNodes } from './members.ts';
 import { closedListeners, lostNodes, takenPorts, wrongClocks } from './nodes.ts';
 import { narrowPaths, silentNetworks } from './paths.ts';
-import { failingUpkeep, recentFailovers } from './protection.ts';
+import { failingUpkeep } from './protection.ts';
 import { failingReceivers } from './receivers.ts';
 import { emptyServices, lostNetworks } from './removed-containers.ts';
 import { badCertificates, deadRoutes, failedProxies, failingRoutes } from './routes.ts';
@@ -60,7 +60,6 @@ const finders: readonly Finder[] = [
   failingJobs,
   failingBackups,
   failingUpkeep,
-  recentFailovers,
   waitingRestores,
   failedGitRuns,
   pausedRepositories,

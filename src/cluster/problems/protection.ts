@@ -1,14 +1,10 @@
 import { upkeepRecords } from '../../model/backups/records.ts';
-import { acceptVolumeLoss, runBackup } from '../../model/problems/fix-actions.ts';
-import { advice, type FixAction } from '../../model/problems/fix.ts';
+import { runBackup } from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
 import { backupRecords } from '../../model/schedules/schedules.ts';
-import { lostWritesText } from '../../model/standby/standby.ts';
-import { standbysOf } from '../decide/standby/groups.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
-
-const failoverShownMs = 24 * 60 * 60_000;
 
 /** What a schedule has found after it had saved its backup. */
 export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
@@ -44,27 +40,4 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
         fix: advice`schedule it again with a new --repo and --init, or repair the repository with restic; ${run}`,
       };
   }
-}
-
-/** Nobody has watched an automatic failover, so somebody has to learn which writes are gone. */
-export function* recentFailovers({ view, nowMs }: Facts): Iterable<Finding> {
-  for (const {
-    volume,
-    record: { failover },
-  } of standbysOf(view))
-    if (failover !== undefined && nowMs - failover.timeMs < failoverShownMs)
-      yield {
-        kind: 'standby-promoted',
-        severity: 'warning',
-        title: 'Failed over',
-        subject: { type: 'volume', name: volume.name },
-        projectName: volume.projectName ?? undefined,
-        sinceMs: failover.timeMs,
-        cause: `the standby copy of volume ${volume.name} has taken over from ${failover.from}, ${lostWritesText(failover)}`,
-        fix: advice`the node keeps these writes if it returns; to end this report: \`${endReport(volume.name)}\``,
-      };
-}
-
-function endReport(volume: string): FixAction {
-  return { ...acceptVolumeLoss(volume), loss: 'This only ends the report. No files are deleted.' };
 }

@@ -213,7 +213,7 @@ function storePromotion(
     const draft = new Draft(view, view.timeMs);
     draft.apply(released);
     return {
-      changes: [...released, ...decidePromotion(draft.view, { promotion, left, isAuto }, ids)],
+      changes: [...released, ...decidePromotion(draft.view, { promotion, left }, ids)],
       result: { revision: view.revision, tasks: tasksOfGroup(view, group) },
     };
   });

@@ -46,8 +46,6 @@ const recordShape = object({
   formerNodeId: optional(text),
   /** The volumes that have lost nearly all the data that the copy has. The copy is neither replaced nor removed. */
   emptied: optional(listOf(text)),
-  /** The last automatic promotion, until somebody accepts its loss. `from` is a host name. */
-  failover: optional(object({ timeMs: number, from: text, copiedMs: number, lostMs: number })),
   /** Why the last attempt has failed, and on the way to which node. */
   failure: optional(object({ message: text, hint: optional(text), nodeId: optional(text) })),
 });

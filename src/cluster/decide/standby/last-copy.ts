@@ -45,11 +45,6 @@ export function judgeCopy(
 export function decideAcceptedLoss(view: View, name: string): Change[] {
   findVolume(view, name);
   const standby = standbyNamed(view, name);
-  // Whoever ends the report of a failover must not give up the copy of an emptied volume with the same command.
-  if (standby?.record.failover !== undefined) {
-    const { failover: _failover, ...record } = standby.record;
-    return [putRecord(standbyRecords, standby.volume.id, record)];
-  }
   const { emptied, copy, failure: _, ...rest } = standby?.record ?? { nodeIds: [] };
   if (standby === undefined || emptied === undefined || copy === undefined)
     throw new AppError({

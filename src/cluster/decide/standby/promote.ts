@@ -53,11 +53,7 @@ export function planPromotion(view: View, name: string): Promotion {
  */
 export function decidePromotion(
   view: View,
-  {
-    promotion,
-    left,
-    isAuto,
-  }: { readonly isAuto: boolean; readonly promotion: Promotion; readonly left: readonly LeftVolume[] },
+  { promotion, left }: { readonly promotion: Promotion; readonly left: readonly LeftVolume[] },
   ids: IdGenerator,
 ): Change[] {
   const { volume, record, copy } = promotion;
@@ -65,14 +61,6 @@ export function decidePromotion(
   const volumeIds = promotion.group.volumeIds.filter((id) => !staying.includes(id));
   const group = { ...promotion.group, volumeIds };
   const former = group.nodeId === '' ? {} : { formerNodeId: group.nodeId };
-  const from = get(view, 'node', group.nodeId);
-  const { timeMs } = view;
-  const failover = {
-    timeMs,
-    from: from?.hostname ?? '',
-    copiedMs: copy.timeMs,
-    lostMs: from?.lastContactMs ?? timeMs,
-  };
   return [
     ...handOver(view, { group, to: copy.node }, ids),
     ...(group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids)).map((one) =>
@@ -81,11 +69,7 @@ export function decidePromotion(
     ...servicesOf(view, group).flatMap((one) =>
       one.run === undefined ? [] : [patch<'service'>(one, { desired: 'removed' })],
     ),
-    putRecord(standbyRecords, volume.id, {
-      nodeIds: record.nodeIds,
-      ...former,
-      ...(isAuto && { failover }),
-    }),
+    putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former }),
   ];
 }
 

@@ -328,29 +328,6 @@ const lastingBackup: Scene = {
   after: ({ ok }) => ok('backup rm logs'),
 };
 
-const failover: Scene = {
-  kinds: ['standby-promoted'],
-  sideEffects: ['node-down', 'standby-missing'],
-  cause: async (site) => {
-    const db = serviceOn(
-      'node.hostname!=node1',
-      `${sleeps}, network_mode: none, volumes: ["data:/data"]`,
-    );
-    await site.up(
-      'till',
-      `services: {db: ${db}}\nvolumes: {data: {x-standby: {every: 10s, failover: auto}}}`,
-    );
-    const { node } = await nextCopy(site.manager, 'till_data');
-    const home = site.lab.machines.slice(1).find((one) => one.name !== node);
-    await home.powerOff();
-    await expect
-      .poll(() => site.ok('service ps till_db'), { ...patiently, timeout: 420_000 })
-      .toContain(node);
-    await boot(home);
-    return () => site.ok('volume accept-loss till_data');
-  },
-};
-
 async function schedule({ manager, ok }: Site, name: string, ...flags: string[]): Promise<void> {
   const dir = join(manager.dir, name);
   mkdirSync(dir);
@@ -406,7 +383,6 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'an emptied volume with backups': [shrunkBackup],
   'a damaged repository': [damagedBackup],
   'a repository that removes nothing': [lastingBackup],
-  'an automatic failover': [failover],
   'a restored store': [restoredStore],
   'a missed backup': [missedNight],
 };
