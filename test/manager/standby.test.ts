@@ -388,7 +388,7 @@ describe('a lost node', () => {
     await pass(400);
     const command = 'flotilla volume promote shop_data';
     const hints = [
-      problems()[0].fix,
+      problems()[0].fix.text,
       tasks()[0].status.error.hint,
       removalHint(store.view(), get(store.view(), 'node', 'node2')),
     ];
