@@ -114,7 +114,7 @@ if (isLab) {
   });
 
   const tiny = (image: string) => `services:
-  db: {image: "${image}", command: httpd -f -h /d, stop_grace_period: 0s, container_name: tiny-db-1, ports: ["18080:80"], volumes: [data:/d, /anonymous]}
+  db: {image: "${image}", command: httpd -f -h /d, stop_grace_period: 0s, container_name: tiny-db-1, ports: ["17070:80"], volumes: [data:/d, /anonymous]}
 volumes: {data: {}}`;
 
   test('faults: a rehearsal finds a damaged block, and so does reading back', async () => {
@@ -141,9 +141,9 @@ volumes: {data: {}}`;
     const gateway = (await sh(first, 'tiny', "ip route | awk '/default/ {print $3}'")).trim();
     const get = (name: string, host: string) =>
       sh(first, name, `timeout 10 wget -qO /dev/null ${host}/invoice`);
-    await get('tiny', `${gateway}:18080`);
+    await get('tiny', `${gateway}:17070`);
     await get('copy', 'tiny-db-1');
-    await expect(get('copy', `${gateway}:18080`)).rejects.toThrow();
+    await expect(get('copy', `${gateway}:17070`)).rejects.toThrow();
     await ok(first, 'compose -p copy run --rm db test -s /d/invoice');
   });
 
