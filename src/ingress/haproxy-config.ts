@@ -20,7 +20,7 @@ import { errorLines, pageFiles, reply } from './pages.ts';
 import { type RouteMaps, routeMaps } from './route-maps.ts';
 import { type ServedRoute, servedRoutes } from './served-routes.ts';
 import { serverLine, serversOf, type WantedServer } from './servers.ts';
-import { waitingBackends, waitingFiles, waitingGlobalLine, waitingRule } from './waiting.ts';
+import { waitingBackends, waitingFiles, waitingGlobalLine, waitingRules } from './waiting.ts';
 
 /** What the configuration depends on besides routes and certificates. */
 export type ProxyHost = {
@@ -172,7 +172,7 @@ function frontendLines(
     ...(acmeThumbprint === null ? [] : challengeLines(acmeThumbprint)),
     ...lookupLines(maps),
     ...maintenanceLines(routes),
-    waitingRule,
+    ...waitingRules,
     handover.rule,
     'use_backend %[var(txn.route)]',
     'default_backend unknown',

@@ -1,6 +1,7 @@
 import { isAppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import {
+  emptySlot,
   type RouteHistory,
   type Slot,
   slotMs,
@@ -9,9 +10,10 @@ import {
 } from '../model/problems/route-history.ts';
 import type { Proxy } from './proxy.ts';
 import { readServers, type ServerRow } from './traffic.ts';
+import { takeWaitedRoutes } from './waiting.ts';
 
 type Counted = Slot & Pick<ServerRow, 'routeId' | 'taskId'>;
-type RouteSlot = Slot & { readonly failingTaskIds: readonly string[] };
+type RouteSlot = Slot & { readonly failingTaskIds: readonly string[]; readonly hasWaited?: true };
 
 const blamedSlots = 6;
 /** One slow request does not make a container a failing one. */
@@ -61,20 +63,38 @@ export class RouteWatch {
       const failingTaskIds = [...Map.groupBy(blamed, (id) => id)].flatMap(([id, times]) =>
         times.length < failuresMin ? [] : id,
       );
-      return { routeId, requests: listOf('requests'), ...Object.fromEntries(lists), failingTaskIds };
+      const waitingMs = [...slots, undefined].findIndex((one) => one?.hasWaited !== true) * slotMs;
+      return {
+        routeId,
+        ...(waitingMs > 0 && { waitingMs }),
+        requests: listOf('requests'),
+        ...Object.fromEntries(lists),
+        failingTaskIds,
+      };
     });
+  }
+
+  async #readProxy(): Promise<{
+    readonly rows: readonly ServerRow[];
+    readonly waited: readonly string[];
+  }> {
+    const { rows } = await readServers(this.#command);
+    return { rows, waited: await takeWaitedRoutes(this.#command) };
   }
 
   #readAfter(ms: number): void {
     const read = async (): Promise<void> => {
-      const { rows } = await readServers(this.#command).catch((error: unknown) => {
+      const { rows, waited } = await this.#readProxy().catch((error: unknown) => {
         if (!isAppError(error, 'INGRESS_PROXY_FAILED')) throw error;
-        return { rows: null };
+        return { rows: null, waited: [] };
       });
       if (this.#cancel !== cancel) return;
       const counted = rows === null || this.#rows === null ? [] : countedBetween(this.#rows, rows);
       this.#rows = rows ?? this.#rows;
-      this.#slots = [byRoute(counted), ...this.#slots].slice(0, slotsMax);
+      const slot = byRoute(counted);
+      for (const id of waited)
+        slot.set(id, { ...emptySlot, failingTaskIds: [], ...slot.get(id), hasWaited: true });
+      this.#slots = [slot, ...this.#slots].slice(0, slotsMax);
     };
     const again = (): void => {
       if (this.#cancel === cancel) this.#readAfter(slotMs);

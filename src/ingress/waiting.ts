@@ -1,5 +1,6 @@
 import type { RoutedService } from '../model/ingress/ingress.ts';
 import { backendOf } from './backend-config.ts';
+import type { Proxy } from './proxy.ts';
 import { serversOf } from './servers.ts';
 
 /*
@@ -8,6 +9,8 @@ import { serversOf } from './servers.ts';
  */
 const mapFile = 'waiting.map';
 const scriptFile = 'waiting.lua';
+/** No counter of HAProxy has the requests that wait, so each of them notes its backend here. */
+const waitedFile = 'waited.map';
 
 const waitMsMax = 60_000;
 const againMs = 50;
@@ -22,7 +25,11 @@ end)
 `;
 
 export const waitingGlobalLine: string = `lua-load-per-thread ${scriptFile}`;
-export const waitingRule: string = `http-request lua.wait if { var(txn.route),map_str(${mapFile}) -m found }`;
+const isIn = (file: string): string => `{ var(txn.route),map_str(${file}) -m found }`;
+export const waitingRules: readonly string[] = [
+  `http-request set-map(${waitedFile}) %[var(txn.route)] 1 if ${isIn(mapFile)} !${isIn(waitedFile)}`,
+  `http-request lua.wait if ${isIn(mapFile)}`,
+];
 export const showWaiting: string = `show map ${mapFile}`;
 
 /** The backends that have no container for requests, but expect one. */
@@ -35,7 +42,11 @@ export function waitingBackends(services: readonly RoutedService[]): string[] {
 }
 
 export function waitingFiles(backends: readonly string[]): Readonly<Record<string, string>> {
-  return { [scriptFile]: script, [mapFile]: backends.map((one) => `${one} 1\n`).join('') };
+  return {
+    [scriptFile]: script,
+    [waitedFile]: '',
+    [mapFile]: backends.map((one) => `${one} 1\n`).join(''),
+  };
 }
 
 /**
@@ -47,10 +58,21 @@ export function aroundServerCommands(
   wanted: readonly string[],
   commands: readonly string[],
 ): string[] {
-  const present = Array.from(shown.matchAll(/^0x[\da-f]+ (r_\S+) 1$/gm), ([, backend = '']) => backend);
+  const present = backendsIn(shown);
   return [
     ...wanted.filter((one) => !present.includes(one)).map((one) => `add map ${mapFile} ${one} 1`),
     ...commands,
     ...present.filter((one) => !wanted.includes(one)).map((one) => `del map ${mapFile} ${one}`),
   ];
+}
+
+/** The IDs of the routes for which a request has begun to wait since the last call. Errors: INGRESS_PROXY_FAILED. */
+export async function takeWaitedRoutes(command: Proxy['command']): Promise<string[]> {
+  const backends = backendsIn(await command(`@1 show map ${waitedFile}`));
+  if (backends.length > 0) await command(`@1 clear map ${waitedFile}`);
+  return backends.map((one) => one.slice('r_'.length));
+}
+
+function backendsIn(shown: string): string[] {
+  return Array.from(shown.matchAll(/^0x[\da-f]+ (r_\S+) 1$/gm), ([, backend = '']) => backend);
 }

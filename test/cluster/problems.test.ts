@@ -178,6 +178,12 @@ describe('a route', () => {
     ]);
   });
 
+  test('whose visitors have waited for 20 seconds is dead, although its container has just started', () => {
+    const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: false } });
+    const after = (waitingMs) => kinds(world, failing(world, { errors: [], waitingMs }));
+    expect([after(15_000), after(20_000)]).toEqual([[], ['critical route-dead']]);
+  });
+
   test('with visitors only waits 20 seconds for a port', () => {
     const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: false } });
     const after = (ms) => kinds(world, { ...failing(world, { errors: [] }), nowMs: world.nowMs + ms });

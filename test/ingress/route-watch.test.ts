@@ -11,6 +11,7 @@ async function historyAfter(...readings) {
   const watch = new RouteWatch(clock, async (line) => {
     if (line === 'show proc') return '1 master 0\n# workers\n7   worker   0\n';
     if (typeof now === 'string') return now;
+    if (line.includes(' map ')) return now?.hasWaited ? '0x55d0 r_a 1\n' : '\n';
     const row = now && `r_a,t,${now.status ?? 'UP'},${columns.map((one) => now[one] ?? 0).join()}\n`;
     return `# pxname,svname,status,${columns.join()}\n${row ?? ''}\n`;
   });
@@ -41,6 +42,16 @@ test.for([
   const history = await historyAfter(before, after);
   const keys = ['requests', 'errors', 'unanswered', 'unfinished'];
   expect(keys.map((key) => history?.[key]?.[0] ?? 0)).toEqual(expected);
+});
+
+test('requests that wait for a container are noticed, although no server counts them', async () => {
+  const waiting = { hasWaited: true };
+  expect(await historyAfter(waiting, {}, waiting, waiting)).toMatchObject({ waitingMs: 10_000 });
+  expect(await historyAfter(waiting, {})).toEqual({
+    routeId: 'a',
+    requests: [0, 0],
+    failingTaskIds: [],
+  });
 });
 
 test('what a proxy has counted before it was adopted is no news', async () => {

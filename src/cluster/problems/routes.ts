@@ -30,7 +30,15 @@ export function* deadRoutes(facts: Facts): Iterable<Finding> {
       ({ id, servers }) => facts.histories.has(id) && !servers.some((one) => one.state === 'running'),
     );
     const graceMs = areVisitorsWaiting ? visitedStartMsMax : startMsMax;
-    if (failure === null && tasks.some((one) => isStarting(one) && nowMs - one.updatedMs < graceMs))
+    // A container that starts again gets no new time at the visitors' expense.
+    const haveWaitedLong = dead.some(({ id }) =>
+      facts.histories.get(id)?.some(({ waitingMs = 0 }) => waitingMs >= visitedStartMsMax),
+    );
+    if (
+      failure === null &&
+      !haveWaitedLong &&
+      tasks.some((one) => isStarting(one) && nowMs - one.updatedMs < graceMs)
+    )
       continue;
     const closed = tasks.find((one) => one.status.closedPort !== undefined);
     for (const route of dead) {

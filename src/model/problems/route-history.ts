@@ -35,6 +35,8 @@ export const routeHistoryShape = object({
   errors: optional(listOf(integer)),
   unanswered: optional(listOf(integer)),
   unfinished: optional(listOf(integer)),
+  /** For how long each slot has had a request that waits for a container, until now. */
+  waitingMs: optional(integer),
   /** The containers that have failed requests in the last half minute. */
   failingTaskIds: listOf(text),
 });
