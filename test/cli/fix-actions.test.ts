@@ -19,7 +19,9 @@ async function inputOfCommand({ command, operation }: FixAction): Promise<unknow
     throw new Error('recorded');
   };
   const daemon = async () => ({ call, events: call });
-  const run = async (args, context) => void (await runIn({ ...context, daemon }, args));
+  const run = async (args, context) => {
+    await runIn({ ...context, daemon }, args);
+  };
   const confirmation = operation === 'promoteVolume' ? ['--yes'] : [];
   const printed = await answered({ run }, {}, [...command.split(' ').slice(1), ...confirmation]);
   return sent ?? printed;
