@@ -98,8 +98,9 @@ function sampleText({ problems }: StatusSample): string {
 function judgeStatus(timeline: Timeline, outage: Span): Verdict {
   const isRight = ({ problems }: StatusSample): boolean =>
     problems?.some((one) => namesCulprit(timeline, one)) === true;
-  // Once the fault has ended, status may see the recovery a little sooner than the visitor.
-  const untilMs = Math.min(outage.toMs, Math.max(timeline.endedMs, outage.toMs - limits.sliceMs));
+  // Once the fix has begun or the fault has ended, status may see the recovery a little sooner than the visitor.
+  const recoveringMs = Math.min(timeline.endedMs, timeline.fix?.fromMs ?? Infinity);
+  const untilMs = Math.min(outage.toMs, Math.max(recoveringMs, outage.toMs - limits.sliceMs));
   const due = timeline.samples.filter(
     ({ fromMs, toMs }) => fromMs >= outage.fromMs + limits.statusMs && toMs <= untilMs,
   );
