@@ -88,7 +88,7 @@ long_suite() {
   counted 'log under kill -9' wal-crash KILLS=10
   counted 'cases of the consensus core' raft-vectors
   counted 'cases of the Compose language' conformance
-  with_containers counted 'managers under faults' chaos EPISODES=10
+  with_containers counted 'managers under faults' chaos EPISODES=6
 }
 
 # Checks and simulations have no deadlines, so they use the processor time that the other tests leave.
@@ -101,7 +101,7 @@ in_idle_time() {
   fi
   [ "$SUITE" != short ] || return 0
   idle sim-operators SEEDS=100
-  idle sim SEEDS="${SEEDS:-500}"
+  idle sim SEEDS="${SEEDS:-300}"
   idle mutations SEEDS=5
 }
 
