@@ -30,5 +30,7 @@ const hints: Wordings = {
 
 /** The daemon's hints name commands and flags. Where the page has a control for the same, this names the control. */
 export function pageHintOf(problem: Problem): string | undefined {
+  if (problem.code === 'ENGINE_PULL_DENIED')
+    return 'check the name; if it is private, log in: “Registry login” in the tab Editor, or “Settings” in the tab Repository';
   return wordingOf(problem, hints) ?? problem.hint ?? undefined;
 }
