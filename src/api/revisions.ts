@@ -1,6 +1,6 @@
 import { flag, integer, mapOf, nullable, object, optional, text } from '../base/shape.ts';
 import { storedRevision } from '../model/revisions/stored-revision.ts';
-import { listedVariable, variableName, variables, variableSet } from '../model/revisions/variables.ts';
+import { variableName, variables, variableSet } from '../model/revisions/variables.ts';
 import { message, operation } from './operation.ts';
 
 // Files and variables contain passwords, so reading them needs the permission `change`.
@@ -25,7 +25,7 @@ export const listVariables = operation({
   runsOn: 'leader',
   summary: "List the variables of an application, by default production's. Secrets have an empty value",
   parameters,
-  response: message(mapOf(listedVariable)),
+  response: message(variables),
 });
 
 export const readVariables = operation({

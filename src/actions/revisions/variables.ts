@@ -11,7 +11,6 @@ import {
 import { type Collection, collection } from '../../model/record.ts';
 import type { RevisionSource } from '../../model/revisions/revision-source.ts';
 import {
-  type ListedVariable,
   type Variable,
   type Variables,
   variables,
@@ -54,7 +53,7 @@ export function variablesOf(queries: Pick<Queries, 'record'>, place: Place): Var
 }
 
 /** Without the values of secrets. */
-export function listedVariables(queries: Queries, place: Place): Record<string, ListedVariable> {
+export function listedVariables(queries: Queries, place: Place): Record<string, Variable> {
   const isProduction = (place.set ?? 'production') === 'production';
   const source = isProduction ? queries.storedRevision(place.project, null)?.source : null;
   return Object.fromEntries(
@@ -73,7 +72,7 @@ function whyNotInEffect(
   { stored, shadowed, given, readsDotenv }: RevisionSource,
   name: string,
   { value }: Variable,
-): ListedVariable['notInEffect'] {
+): Variable['notInEffect'] {
   const running = given[name] ?? stored[name];
   // These choose files and profiles, and a revision keeps the result instead.
   if (running === value || name.startsWith('COMPOSE_')) return undefined;

@@ -16,19 +16,19 @@ export const variableSet = oneOf(...variableSets);
 
 export const variableName = textLike('the name of a variable', /^[A-Za-z_][\w.-]*$/);
 
-const variableFields = {
-  value: text,
-  isSecret: optional(flag),
-  isInherited: optional(flag),
-  isOfDeployer: optional(flag),
-};
-
 export type Variable = ValueOf<typeof variable>;
 export const variable = named(
   'Variable',
   '`isSecret`: lists and logs hide it. `isInherited`: it has the value that production has. `isOfDeployer`: a ' +
-    'deployer has set it, so a deployment that uses it is limited to the permits of the application.',
-  object(variableFields),
+    'deployer has set it, so a deployment that uses it is limited to the permits of the application. ' +
+    '`notInEffect`, only in a list, says why the containers that run do not have its value.',
+  object({
+    value: text,
+    isSecret: optional(flag),
+    isInherited: optional(flag),
+    isOfDeployer: optional(flag),
+    notInEffect: optional(oneOf('changed', 'overridden', 'unused')),
+  }),
 );
 
 export type Variables = Readonly<Record<string, Variable>>;
@@ -39,13 +39,6 @@ export const effectTexts = {
   overridden: 'overridden by the shell or --env-file',
   unused: 'not used by the running revision',
 } as const;
-
-export type ListedVariable = ValueOf<typeof listedVariable>;
-export const listedVariable = named(
-  'ListedVariable',
-  'A Variable. `notInEffect` says why the containers that run do not have its value.',
-  object({ ...variableFields, notInEffect: optional(oneOf('changed', 'overridden', 'unused')) }),
-);
 
 /** One set as JSON, and the sets of all applications. */
 export const variablesCharsMax: number = 192 * 1024;

@@ -7,7 +7,6 @@ import { compareText } from '../../../base/compare-text.ts';
 import { stateText } from '../../../model/git.ts';
 import {
   effectTexts,
-  type ListedVariable,
   type Variable,
   type VariableSet,
   variableSets,
@@ -24,7 +23,7 @@ import { applicationPath } from '../../paths.ts';
 import { DeployAgain } from '../git/controls.tsx';
 import { PasteField, savePasted, SecretChoice } from './paste-variables.tsx';
 
-type Row = readonly [name: string, variable: ListedVariable];
+type Row = readonly [name: string, variable: Variable];
 
 type Props = { readonly project: string; readonly source: GitSource | undefined };
 
