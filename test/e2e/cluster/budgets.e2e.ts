@@ -69,7 +69,15 @@ const budgets = {
       flotilla: 2072,
     },
   },
-  worker: { code: { daemon: 2592469, 'heartbeat-worker': 1018, 'name-server': 81967 } },
+  worker: {
+    code: {
+      daemon: 2677184,
+      'heartbeat-worker': 1018,
+      'name-server': 82644,
+      'path-watch': 6244,
+      'reachable-state': 1719,
+    },
+  },
 };
 const headroomPercent = 3;
 
