@@ -140,6 +140,8 @@ test('an isolated node keeps its containers running, and stops replaced ones whe
     () => tasksOn('node1', 'node2'),
     (rows) => rows.filter((row) => row.endsWith('Running')).length === 4,
   );
+  // A node that returns before the replacements are healthy keeps its containers.
+  await machines[0]?.ok(['compose', '-p', 'app', '-f', '-', 'up', '-d', '--wait'], { input: file });
   expect(await sleepsOn(machines[2], '7100')).toBe(before);
   lab.heal();
   expect(
