@@ -115,7 +115,7 @@ class Follower {
     this.#unsubscribe = [
       // This node's engine also tells of runs that are too short for the store, or for a reader, to see.
       engine.containers.onEvent((event) => {
-        if (event.kind === 'started') this.#onStart(event.containerId);
+        if (event.kind === 'started') this.#onStartHere(event.containerId);
         if (event.kind !== 'exited') return;
         const startedMs = engine.containers.get(event.containerId)?.startedMs ?? 0;
         const { exitCode, timeMs: finishedMs } = event;
@@ -149,6 +149,17 @@ class Follower {
       this.#remoteStarts.set(task.containerId, startedMs);
       this.#onStart(task.containerId);
     }
+  }
+
+  /** A short-lived program may exit before the engine reports its start. No reader has heard of that exit. */
+  #onStartHere(containerId: string): void {
+    const hadReader = this.#reading.has(containerId);
+    this.#onStart(containerId);
+    const container = this.#options.engine.containers.get(containerId);
+    if (hadReader || container?.state !== 'exited') return;
+    const { exitCode, startedMs, finishedMs } = container;
+    if (exitCode !== null && finishedMs !== null)
+      this.#reading.get(containerId)?.ends.push({ exitCode, startedMs: startedMs ?? 0, finishedMs });
   }
 
   #onStart(containerId: string): void {
