@@ -124,6 +124,21 @@ async function take(lines: AsyncGenerator<string>, count: number): Promise<strin
 }
 
 describe("following a project's logs", () => {
+  test('an exit is reported even if the engine tells of it before the start', async () => {
+    const { engine, id, create, follow, turn, stop } = setup();
+    engine.containers.onEvent((event) => {
+      if (event.kind === 'started') engine.exit(id, 4);
+    });
+    const lines = follow(null);
+    expect(await take(lines, 1)).toEqual(['containers']);
+    const end = take(lines, 1);
+    await turn();
+    await create();
+    await engine.containers.start(id);
+    expect(await end).toEqual(['exited']);
+    stop();
+  });
+
   test.for<[Partial<TaskObject['status']>, string]>([
     [{ state: 'restarting', finishedMs: 2000 }, 'exited, restarting'],
     [{ state: 'starting', finishedMs: 2000 }, 'exited, restarting'],
