@@ -44,6 +44,8 @@ function undoRemoval(view: View, task: TaskObject, nowMs: number): Change[] {
   const [successor, ...others] = inSlot.filter((one) => !isLeaving(one));
   if (successor?.rollout?.readyMs !== null || others.length > 0) return [];
   if (successor.desired === 'stopped' || isReady(successor, service)) return [];
+  // A replacement that only lacks its image can fetch it from this node now.
+  if (successor.status.error?.code === 'AGENT_IMAGE_GONE') return [];
   if (
     [task, successor].some(
       (one) => one.isSoleWriter === true || ownNodeBindingOf(view, service, one) !== null,
