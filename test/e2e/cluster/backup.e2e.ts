@@ -60,6 +60,8 @@ async function follow(
   for (const command of sections.get(title) ?? ['false']) {
     if (command.startsWith('flotilla swarm join '))
       await Promise.all(others.map((one) => shell(one, joining)));
+    else if (command === 'flotilla backup recover')
+      await shell(machine, `echo y | script -qec '${command}' /dev/null`);
     else
       joining =
         /flotilla swarm join .*/.exec(await shell(machine, command.replace('OLD', old)))?.[0] ?? joining;
@@ -258,6 +260,17 @@ test('a manager whose store was set aside creates no other one, and becomes a ma
   await second?.ok(['node', 'promote', 'node1']);
   await untilVoters(first, 3);
 }, 120_000);
+
+test('after the loss of all machines, the volume comes back from the repository of its schedule', async () => {
+  await shell(first, `flotilla exec app-db-1 sh -c 'echo newer > /data/file'`);
+  await follow('Reading backups back', first);
+  await shell(first, 'rm swarm.backup; flotilla store backup swarm.backup');
+  await Promise.all([replace(first), second?.powerOff(), fourth?.powerOff()]);
+  await follow('All machines are lost', first);
+  expect(await nodes(first)).toEqual(['node1 Ready Leader']);
+  expect(first?.shell('cat "$FLOTILLA_ROOT"/engine/volumes/app_data/_data/file')).toBe('newer\n');
+  expect(await first?.ok(['backup', 'ls'])).not.toContain('paused');
+}, 240_000);
 
 test('the page has no other commands', () => {
   const withCommands = [...sections].filter(([, commands]) => commands.length > 0);
