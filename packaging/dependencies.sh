@@ -23,6 +23,8 @@ fi
 # Only some features need these, and not every distribution has restic or catatonit.
 optional=
 has docker-init || has tini-static || has catatonit || if has apt-get; then optional=" tini"; else optional=" catatonit"; fi
+# A machine with Docker has runc already, but crun starts containers much sooner.
+has crun || ! has runc || optional="$optional crun"
 has haproxy || optional="$optional haproxy"
 has rsync || optional="$optional rsync"
 has restic || optional="$optional restic"

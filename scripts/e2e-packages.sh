@@ -8,7 +8,7 @@ scripts/need.sh apt-get=apt docker-registry=docker-registry ssh-agent=openssh-cl
   /usr/include/stdio.h=libc6-dev pgrep=procps iptables-legacy=iptables wireguard-go=wireguard-go ping=iputils-ping \
   conntrack=conntrack skopeo=skopeo rsync=rsync restic=restic pebble=pebble etcd=etcd-server etcdctl=etcd-client \
   runc=runc /usr/sbin/haproxy=haproxy openssl=openssl git=git curl=curl mkfs.ext4=e2fsprogs script=bsdutils \
-  xz=xz-utils bzip2=bzip2
+  crun=crun xz=xz-utils bzip2=bzip2
 # Without a browser, its tests are skipped. Ubuntu's package would only install a snap, which they can't use.
 if grep -qx 'ID=debian' /etc/os-release; then scripts/need.sh 'chromium|google-chrome=chromium' || true; fi
 scripts/need.sh /usr/share/fonts/opentype/inter=fonts-inter
