@@ -171,8 +171,9 @@ export function rlimits(spec: ContainerSpec): OciRlimit[] {
 /** Kernel parameters that belong to the container's own namespaces; all others would change the host. */
 export function sysctls(
   spec: ContainerSpec,
-  gidMax: number = pingGidMax,
+  rootless?: { readonly gidMax: number },
 ): Readonly<Record<string, string>> {
+  const gidMax = rootless?.gidMax ?? pingGidMax;
   const { network, ipc, uts } = spec.namespaces;
   const ownNetwork = network.kind === 'path';
   for (const name of Object.keys(spec.sysctls)) {
@@ -194,7 +195,13 @@ export function sysctls(
   const defaults = ownNetwork
     ? { 'net.ipv4.ip_unprivileged_port_start': '0', 'net.ipv4.ping_group_range': `0 ${gidMax}` }
     : {};
-  return { ...defaults, ...spec.sysctls };
+  // NOTE: runc before 1.2 ignores the field `domainname`. Only root may write this sysctl.
+  const domainname = uts === 'private' && rootless === undefined ? spec.domainname : null;
+  return {
+    ...defaults,
+    ...(domainname === null ? {} : { 'kernel.domainname': domainname }),
+    ...spec.sysctls,
+  };
 }
 
 function refuse(spec: ContainerSpec, why: string): never {

@@ -195,7 +195,7 @@ function linux(spec: ContainerSpec, facts: OciFacts, capabilities: readonly stri
       uid,
       gid,
     })),
-    sysctl: sysctls(spec, facts.machine.rootless?.gidMax),
+    sysctl: sysctls(spec, facts.machine.rootless),
     ...(seccomp === null ? {} : { seccomp }),
     maskedPaths:
       ownSystemPaths(spec.annotations, 'MaskedPaths') ??
