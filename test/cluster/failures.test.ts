@@ -123,6 +123,17 @@ describe('a container that its node can not start', () => {
     expect(places(one)).toEqual(['shop-web-1 on node2']);
   });
 
+  test('moves on without a failed update if it replaces the container of a lost node', () => {
+    const one = setup({}, ['node2', 'node3']);
+    one.cut('node1');
+    refuse(one, 'ENGINE_DISK_FULL');
+    one.settle();
+    one.comeBack('node1');
+    one.settle();
+    expect(places(one)).toEqual(['shop-web-1 on node3']);
+    expect(allOf(one.view, 'service').map(({ update }) => update ?? null)).toEqual([null]);
+  });
+
   test('stays if the reason is not the node', () => {
     const one = setup();
     refuse(one, 'ENGINE_ARCHIVE_INVALID');

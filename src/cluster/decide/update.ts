@@ -62,9 +62,12 @@ export function stepUpdate(
   // Containers can become outdated without a new version, as when the owner of their network is replaced.
   const isDueAgain = update?.endedMs != null && !isToRetry(update) && outdated.length > 0;
   if (update === null || isDueAgain) {
+    // The replacement for a container on a lost node is no update, because it has the same version.
+    const isNew = ({ rollout }: TaskObject): boolean =>
+      rollout?.readyMs === null && !isSameVersion(rollout.from, service);
     const due = slots.filter(
       ({ successor, isOutdated, hasOthers }) =>
-        isOutdated || (successor === undefined ? hasOthers : successor.rollout?.readyMs === null),
+        isOutdated || (successor === undefined ? hasOthers : isNew(successor)),
     );
     return due.length === 0 ? idle : { ...idle, service: { update: begin(service, tasks, due, now) } };
   }
