@@ -81,7 +81,7 @@ test('a problem that outlasts its cause is reported by itself', () => {
 });
 
 test('failing requests are reported sooner, also if their cause is found late', () => {
-  const route = problem({ id: 'route', kind: 'route-failing' });
+  const route = problem({ id: 'route', subject: { type: 'route', name: 'shop.test' } });
   expect(brief(sent(60, () => [route]))).toEqual(['20 problem route']);
   const problemsAt = (second) => (second < 15 ? [route] : [problem(), { ...route, causedBy: 'disk' }]);
   expect(brief(sent(60, problemsAt))).toEqual(['20 problem disk']);
@@ -105,6 +105,15 @@ test('another kind is reported if it begins anew, but not if a lasting problem t
   const turning = (sinceMs) => (second) => [problem(second < 60 ? {} : { kind: 'other', sinceMs })];
   expect(brief(sent(100, turning(0)))).toEqual(['30 problem disk']);
   expect(brief(sent(100, turning(60_000)))).toEqual(['30 problem disk', '60 problem disk']);
+});
+
+test('a route that fails anew is reported if it needs another fix', () => {
+  const subject = { type: 'route', name: 'shop.test' };
+  const failing = (fix) => (second) => [
+    problem({ subject, ...(second >= 60 && { fix, sinceMs: 60_000 }) }),
+  ];
+  expect(sent(100, failing('')).map((one) => one.second)).toEqual([20]);
+  expect(sent(100, failing('correct the port')).map((one) => one.second)).toEqual([20, 60]);
 });
 
 test("a node's problems don't count as resolved because it is down", () => {

@@ -25,7 +25,7 @@ type Told = Outbox['told'][number];
 
 /** A problem is reported once it has lasted this long, which a restart or a normal update does not. */
 const holdMs = 30_000;
-/** `route-failing` only appears when requests have been failing for a while. */
+/** Visitors feel the problems of a route, which usually appear only after requests have failed for a while. */
 const visitorsHoldMs = 20_000;
 /** What is due within this time goes out in the same message. */
 const togetherMs = 10_000;
@@ -101,7 +101,8 @@ function begunProblems(
   const openNotice = (id: string | undefined): Notice | undefined =>
     told.get(id)?.endedMs === undefined ? told.get(id)?.notice : undefined;
   const ids = new Set<string | undefined>(wanted.map((one) => one.id));
-  const news = wanted.filter(({ id, kind, severity, sinceMs, cause, causedBy }) => {
+  const news = wanted.filter((problem) => {
+    const { id, kind, subject, severity, sinceMs, cause, causedBy } = problem;
     if (ids.has(causedBy) || openNotice(causedBy) !== undefined) return false;
     const known = openNotice(id);
     if (known === undefined || (known.severity === 'warning' && severity === 'critical')) return true;
@@ -109,13 +110,14 @@ function begunProblems(
     if (kind === 'git-run-failed') return cause !== known.text;
     if (kind === 'release-failed') return sinceMs > known.sinceMs;
     // The end of a flapping problem is reported late, and another fault may have begun by then.
-    return kind !== known.kind && sinceMs > known.sinceMs + holdMs;
+    const hasOtherFix = subject.type === 'route' && noticeOf(problem, []).fix !== known.fix;
+    return (kind !== known.kind || hasOtherFix) && sinceMs > known.sinceMs + holdMs;
   });
   const effects = Map.groupBy(wanted, (one) => one.causedBy);
   const effectsOf = (id: string): ClusterProblem[] =>
     (effects.get(id) ?? []).flatMap((one) => [one, ...effectsOf(one.id)]);
-  const leftMsOf = ({ id, kind }: ClusterProblem): number =>
-    (kind === 'route-failing' ? visitorsHoldMs : holdMs) -
+  const leftMsOf = ({ id, subject }: ClusterProblem): number =>
+    (subject.type === 'route' ? visitorsHoldMs : holdMs) -
     (watchedMs - (sightings.get(id)?.firstMs ?? watchedMs));
   let room = toldMax - told.size;
   // A cause that is found late must not delay the news of its effects.
