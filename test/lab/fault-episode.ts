@@ -44,10 +44,7 @@ export class EpisodeRun {
   }
 
   async play(): Promise<Timeline> {
-    await this.#until(
-      (now) => !now.isHarmless || !rules.hasOpenAlarm(now, now.closedMs),
-      limits.recoveryMs,
-    );
+    await this.#attempt('webhook', () => this.#site.watch.renewWebhook());
     const { problems } = await sampleStatus(this.#operatorNode());
     this.#record({ beganMs: Date.now(), oldProblemIds: problems?.map(({ id }) => id) ?? [] });
     const sampling = this.#keepSampling();

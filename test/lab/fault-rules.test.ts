@@ -131,13 +131,7 @@ rule('message', { notices: [] }, [
     { heartbeatsMs: [-200_000, -20_000, 40_000, 100_000] },
     'broken',
   ],
-  ['an earlier alarm is still open', { notices: [notice(-90), notice(130, 'resolved')] }, 'kept'],
-  ['an earlier alarm has ended', { notices: [notice(-90), notice(10, 'resolved')] }, 'broken'],
-  [
-    'an earlier alarm is about something else',
-    { notices: [notice(-90, 'problem', 'node node3')] },
-    'broken',
-  ],
+  ['only an earlier alarm is open', { notices: [notice(-90), notice(130, 'resolved')] }, 'broken'],
 ]);
 
 const stillFailing = { visits: exemplary.visits };
@@ -171,7 +165,6 @@ rule('recovery', {}, [
 rule('quiet', { isHarmless: true, notices: [] }, [
   ['nothing arrives', {}, 'kept'],
   ['an earlier alarm has ended', { notices: [notice(-90), notice(-10, 'resolved')] }, 'kept'],
-  ['an open alarm could hide a new one', { notices: [notice(-90), notice(10, 'resolved')] }, 'unused'],
   ['an alarm arrives', { notices: [notice(120)] }, 'broken'],
   ['the heartbeat stops', { heartbeatsMs: [-20_000, 40_000] }, 'broken'],
   ['a fault may cause an alarm', { isHarmless: false, notices: [notice(50)] }, 'unused'],

@@ -81,13 +81,10 @@ function isServed(timeline: Timeline, toMs: number): boolean {
   return hasRequests && excessFailures(visits, fromMs).length === 0;
 }
 
-function hasCulprit({ culprits }: Timeline, text: string): boolean {
-  return text.split(/\W+/).some((word) => culprits.includes(word));
-}
-
-export function namesCulprit(timeline: Timeline, problem: Problem): boolean {
+export function namesCulprit({ culprits }: Timeline, problem: Problem): boolean {
   const { subject, projectName, serviceName, cause } = problem;
-  return hasCulprit(timeline, `${subject.name} ${projectName}_${serviceName} ${cause}`);
+  const words = `${subject.name} ${projectName}_${serviceName} ${cause}`.split(/\W+/);
+  return words.some((word) => culprits.includes(word));
 }
 
 function sampleText({ problems }: StatusSample): string {
@@ -113,18 +110,9 @@ function judgeStatus(timeline: Timeline, outage: Span): Verdict {
   );
 }
 
-/** The first alarm since the fault began. An earlier one about the culprit counts until its end is reported. */
-export function alarmMsOf(timeline: Timeline): number | undefined {
-  const { notices, beganMs } = timeline;
-  return notices.find(
-    ({ event, id, atMs, subject, text }, index) =>
-      event === 'problem' &&
-      (atMs >= beganMs ||
-        (hasCulprit(timeline, `${subject} ${text}`) &&
-          !notices
-            .slice(index)
-            .some((one) => one.id === id && one.event === 'resolved' && one.atMs < timeline.endedMs))),
-  )?.atMs;
+/** The first alarm since the fault began. */
+export function alarmMsOf({ notices, beganMs }: Timeline): number | undefined {
+  return notices.find(({ event, atMs }) => event === 'problem' && atMs >= beganMs)?.atMs;
 }
 
 /** The times between two heartbeats in which a monitoring service raises the alarm. */
@@ -190,14 +178,5 @@ function judgeQuiet(timeline: Timeline): Verdict {
   const alarm = notices.find(({ event, atMs }) => event === 'problem' && atMs >= beganMs);
   if (alarm !== undefined) return broken(`an alarm arrives: ${alarm.text}`);
   const hasSilence = silencesOf(timeline).some(({ fromMs }) => fromMs + limits.heartbeatGapMs > beganMs);
-  if (hasSilence) return broken('the heartbeat stops');
-  return hasOpenAlarm(timeline, beganMs) ? unused : kept();
-}
-
-/** Whether the end of an alarm has not been reported by `atMs`. The same problem would then cause no new message. */
-export function hasOpenAlarm({ notices }: Timeline, atMs: number): boolean {
-  const lastEvents = new Map(
-    notices.filter((one) => one.atMs < atMs).map(({ id, event }) => [id, event]),
-  );
-  return [...lastEvents.values()].includes('problem');
+  return hasSilence ? broken('the heartbeat stops') : kept();
 }

@@ -15,6 +15,8 @@ export type Watch = {
   readonly visits: readonly Visit[];
   readonly notices: readonly Notice[];
   readonly heartbeatsMs: readonly number[];
+  /** A new webhook has no open alarms, which would hold back the message about a similar fault. */
+  readonly renewWebhook: () => Promise<void>;
   readonly close: () => void;
 };
 
@@ -34,8 +36,9 @@ export async function startWatch(lab: Lab, manager: Machine): Promise<Watch> {
   });
   await once(receiver.listen(0, '127.0.0.1'), 'listening');
   const address = lab.relay((receiver.address() as AddressInfo).port);
-  for (const type of ['webhook', 'heartbeat'])
-    await manager.ok(['notify', 'add', type, `http://${address}/${type}`, '--type', type]);
+  const add = (type: string) =>
+    manager.ok(['notify', 'add', type, `http://${address}/${type}`, '--type', type]);
+  for (const type of ['webhook', 'heartbeat']) await add(type);
   // The visitor has its own process, because the commands that cause faults block this one.
   const program = [process.execPath, join(import.meta.dirname, 'visitor.ts')];
   const nodes = lab.machines.map((one) => `${one.name}=${one.address}`);
@@ -47,6 +50,10 @@ export async function startWatch(lab: Lab, manager: Machine): Promise<Watch> {
   createInterface(visitor.stdout).on('line', (line) => seen.visits.push(JSON.parse(line)));
   return {
     ...seen,
+    renewWebhook: async () => {
+      await manager.ok(['notify', 'rm', 'webhook']);
+      await add('webhook');
+    },
     close: () => {
       visitor.stdin.end();
       receiver.close();
