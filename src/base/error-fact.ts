@@ -22,6 +22,8 @@ type FieldsOfKind = {
   'network-exists': 'name' | 'owner';
   'network-reserved': 'name';
   'subnet-overlaps': never;
+  'rules-refused': never;
+  'etcd-unreachable': 'reason';
   'name-taken': 'name' | 'taker';
   'name-shared': 'service' | 'name';
   'container-paused': 'name';

@@ -17,7 +17,7 @@ const features: readonly (readonly [option: string, type: string, rule: string])
  * only says "No such file or directory"; OS_NFT if nft is too old; otherwise that error.
  */
 export async function blameKernel(cause: unknown): Promise<never> {
-  if (!isAppError(cause, 'OS_NFT') || !cause.message.startsWith('nft refused')) throw cause;
+  if (!isAppError(cause, 'OS_NFT') || cause.fact?.kind !== 'rules-refused') throw cause;
   const shortfall = shortfallOf('nft', descriptionOf('nft') ?? '');
   if (shortfall !== null) throw new AppError({ code: 'OS_NFT', ...shortfall, cause });
   const works = (body: string): Promise<boolean> =>

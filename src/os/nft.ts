@@ -28,7 +28,11 @@ export async function runNft(
     })
     .finally(() => closeSync(rules));
   if (end.code !== 0)
-    throw new AppError({ code: 'OS_NFT', message: `${howItEnded(end)}${wordsOf(end.stderr)}` });
+    throw new AppError({
+      code: 'OS_NFT',
+      message: `${howItEnded(end)}${wordsOf(end.stderr)}`,
+      fact: end.signal === null ? { kind: 'rules-refused' } : undefined,
+    });
 }
 
 /**

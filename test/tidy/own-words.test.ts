@@ -19,6 +19,7 @@ const ofOthers = [
   'cli/program.ts',
   'deploy/older-leader.ts',
   'manager/etcd/connection.ts',
+  'manager/etcd/errors.ts',
   'os/pack-folder.ts',
   'os/programs/restic.ts',
   'spec/source/read-yaml.ts',
@@ -27,7 +28,6 @@ const ofOthers = [
 
 /** These files still look for our own words, mostly to shorten a message. The list never grows. */
 const ofOurs = [
-  'actions/git/fetch-commit.ts',
   'cli/commands/doctor/doctor-network.ts',
   'cli/explain.ts',
   'cluster/decide/why.ts',
@@ -37,9 +37,6 @@ const ofOurs = [
   'deploy/one-off.ts',
   'docker/error-words.ts',
   'engine/image/image-archive.ts',
-  'manager/etcd/errors.ts',
-  'net/kernel-features.ts',
-  'spec/source/build-model.ts',
 ];
 
 test('no new code searches the text of a message, a hint or a fix', () => {

@@ -73,5 +73,5 @@ async function fetchOnce(parts: Context, fetching: Fetching): Promise<FetchedCom
 /** Whether the commit of a failed fetch has not been tried, because the repository could not be read at all. */
 export function isUnreachable(error: unknown, { settings }: StoredSource): boolean {
   if (!(error instanceof FetchError)) return false;
-  return error.isTemporary || (error.isDenied && error.message.startsWith(`${settings.url} `));
+  return error.isTemporary || (error.isDenied && error.subject === settings.url);
 }

@@ -49,6 +49,8 @@ const refusedAccess =
 /** A failed download. `subject`: the URL, or the submodule. */
 export class FetchError extends AppError {
   readonly isDenied: boolean;
+  /** The URL of the repository, or the description of a submodule. */
+  readonly subject: string;
 
   constructor(subject: string, stderr: string) {
     const said = stderr.replaceAll('\r', '').trim().slice(0, 1000);
@@ -63,6 +65,7 @@ export class FetchError extends AppError {
       isTemporary: !isDenied && temporaryErrors.some((one) => one.test(said)),
     });
     this.isDenied = isDenied;
+    this.subject = subject;
   }
 }
 

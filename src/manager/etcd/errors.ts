@@ -97,18 +97,19 @@ function tlsHint(code: string): string {
 export function unreachable(why: string, { tls }: EtcdAccess): AppError {
   return new AppError({
     code: 'MANAGER_ETCD_UNREACHABLE',
-    message: `${unreachableText}${why}`,
+    message: `etcd can't be reached: ${why}`,
+    fact: { kind: 'etcd-unreachable', reason: why },
     hint:
       "check that a majority of etcd's members runs (etcdctl endpoint health), " +
       (tls === null ? 'and give --store-ca if they use TLS' : 'and that they use TLS'),
   });
 }
 
-const unreachableText = "etcd can't be reached: ";
-
 /** One error for all endpoints: a member that has responded knows more than those that haven't. */
 export function errorOfAll(errors: readonly AppError[], access: EtcdAccess): AppError {
-  const reasons = errors.map((one) => one.message.replace(unreachableText, ''));
+  const reasons = errors.map(({ fact, message }) =>
+    fact?.kind === 'etcd-unreachable' ? fact.reason : message,
+  );
   return (
     errors.find((one) => one.code !== 'MANAGER_ETCD_UNREACHABLE') ??
     unreachable(reasons.sort().join('; ') || 'no endpoint is given', access)

@@ -40,15 +40,7 @@ export function buildModel(options: {
   readonly report: Report;
 }): BuiltModel | undefined {
   const { source, document, origins, report } = options;
-  const fail = (
-    node: Node,
-    code: 'SPEC_TOO_LARGE' | 'SPEC_TOO_DEEP' | 'SPEC_YAML_ALIAS',
-    message: string,
-  ): never => {
-    const hint =
-      code === 'SPEC_YAML_ALIAS' && message.startsWith('no anchor')
-        ? 'define the anchor before it: `key: &name`'
-        : undefined;
+  const fail: Fail = (node, code, message, hint) => {
     report.error({ code, message, hint, ...placeOf(source, node) });
     throw new GiveUp();
   };
@@ -76,6 +68,7 @@ type Fail = (
   node: Node,
   code: 'SPEC_TOO_LARGE' | 'SPEC_TOO_DEEP' | 'SPEC_YAML_ALIAS',
   message: string,
+  hint?: string,
 ) => never;
 
 /** Finds the anchor of each alias: the last one with that name before it. Bound: one visit per node. */
@@ -143,6 +136,7 @@ function aliasValue(build: Build, alias: Alias, fail: Fail): Value | undefined {
       alias,
       'SPEC_YAML_ALIAS',
       `the anchor \`&${alias.source}\` is not defined before this alias`,
+      'define the anchor before it: `key: &name`',
     );
   if (build.open.has(target))
     return fail(alias, 'SPEC_YAML_ALIAS', `the anchor \`&${alias.source}\` contains itself`);

@@ -31,6 +31,6 @@ function shown(problem: ClusterProblem, scope: Scope): ClusterProblem[] {
   // Only admins can list receivers and the alarms of the store.
   if ((projectName === null && subject.type !== 'container') || !scope.has(projectName)) return [];
   if (subject.type === 'backup')
-    return [{ ...brief, actions: undefined, fix: 'ask an admin, who can see the backup schedules' }];
+    return [{ ...brief, fix: 'ask an admin, who can see the backup schedules' }];
   return [scope.isViewer || subject.type === 'node' ? brief : problem];
 }
