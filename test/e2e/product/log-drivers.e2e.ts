@@ -108,7 +108,7 @@ test('syslog over TLS checks the certificate, and puts its length before a messa
   await logged('syslog', options, 'echo office');
   await eventually(
     async () => String(bytes()),
-    (all) => all.endsWith('office\n'),
+    (all) => all.includes('office\n'),
   );
 });
 

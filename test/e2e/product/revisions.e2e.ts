@@ -147,5 +147,6 @@ test('it is written back as a project, where the editor builds a changed `build`
   writeFileSync(join(dir, 'Dockerfile'), 'FROM busybox\nARG VERSION\nRUN echo " $VERSION" > /version');
   await world.ok('compose --env-file revision.env --project-directory . up -d'.split(' '), { cwd: dir });
   expect(await edit((old) => old.replace('"1"', '"2"'))).not.toContain('failed');
-  expect(await seen('exec', '-T')).toBe('two shell pa ss hello 2\n');
+  // The stored variable ranks above the .env that was written back.
+  expect(await seen('exec', '-T')).toBe('two shell new hello 2\n');
 }, 180_000);

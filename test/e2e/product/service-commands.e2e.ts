@@ -52,6 +52,10 @@ test('a service with a secret is created, updated, rolled back and removed', asy
     () => run('service', 'ps', ...columns, 'greeter'),
     (text) => /^Shutdown Rejected .*"nosuch" is not in the image/m.test(text),
   );
+  await eventually(
+    () => run('service', 'inspect', '--format', '{{.UpdateStatus.State}}', 'greeter'),
+    (state) => state === 'rollback_completed\n',
+  );
   const { stderr } = await world.run(['service', 'rollback', 'greeter']);
   expect(stderr).toContain(
     'the last update of service greeter failed and was rolled back automatically',
