@@ -10,13 +10,21 @@ import { notifier } from '../../src/manager/problems/notifier.ts';
 // Virtual time would race on while these actions load their code.
 vi.mock('../../src/actions/notifications/actions.ts', async () => {
   const { managerAction } = await import('../../src/actions/action.ts');
-  const { list, put, remove } = await import('../../src/actions/notifications/receivers.ts');
+  const {
+    list,
+    put,
+    remove,
+    test: sendTest,
+  } = await import('../../src/actions/notifications/receivers.ts');
   const api = await import('../../src/api/notifications.ts');
   return {
     notificationActions: [
       managerAction(api.listReceivers, async (context) => list(context)),
       managerAction(api.putReceiver, (context, input, { warn }) => put(context, input, warn)),
       managerAction(api.removeReceiver, (context, { name }) => remove(context, name)),
+      managerAction(api.testReceiver, (context, { name }, { signal }) =>
+        sendTest(context, name, signal),
+      ),
     ],
   };
 });
@@ -38,6 +46,8 @@ vi.mock('../../src/actions/problems/actions.ts', async (real) => {
   ];
   return { problemActions: [...(await real()).problemActions, status, ...silences] };
 });
+const deliverTest = vi.hoisted(() => vi.fn());
+vi.mock('../../src/actions/notifications/deliver.ts', () => ({ deliver: deliverTest }));
 vi.setConfig({ testTimeout: 240_000 });
 
 const deploy = 'stack deploy --detach=true -c compose.yaml app';
@@ -102,6 +112,16 @@ test('a crash loop arrives within a minute, its end follows, and status and why 
   await world.pass(90_000);
   expect(lines()).toEqual(['problem crash-loop', 'resolved crash-loop']);
   expect(await run('status')).toMatch(/app +ok +1\/1\n\nNo problems/);
+});
+
+test('a receiver that refuses a test message is a problem until it accepts one', async () => {
+  const { run, attempt } = await watched();
+  deliverTest.mockRejectedValueOnce(new AppError({ code: 'DAEMON_NOTIFY_FAILED', message: 'revoked' }));
+  expect(await attempt('notify test ops')).toMatch(/^failed/);
+  expect(await run('notify ls')).toContain('revoked');
+  deliverTest.mockResolvedValueOnce([]);
+  await run('notify test ops');
+  expect(await run('notify ls')).not.toContain('revoked');
 });
 
 test('a normal update sends no alarm, a release only goes to those who want it, and nothing else is written', async () => {

@@ -1,8 +1,10 @@
 import type { ListedReceiver, ReceiverRequest } from '../../api/notifications.ts';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
+import { isFinal } from '../../base/failure.ts';
 import { outboxesOf } from '../../manager/problems/notifier.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import {
+  emptyOutbox,
   type Notice,
   outboxRecords,
   type Receiver,
@@ -95,7 +97,10 @@ export function remove({ records }: ManagerContext, name: string): Promise<null>
   });
 }
 
-/** A test that is accepted ends the problems of the receiver. Errors: DAEMON_NOTIFY_NOT_FOUND, DAEMON_NOTIFY_FAILED. */
+/**
+ * A test that is accepted ends the problems of the receiver, and one that is refused is a problem.
+ * Errors: DAEMON_NOTIFY_NOT_FOUND, DAEMON_NOTIFY_FAILED.
+ */
 export async function test(context: ManagerContext, name: string, signal: AbortSignal): Promise<null> {
   const receiver = found(context.queries.record(receiverRecords, name)?.value, name);
   const timeMs = context.clock.nowMs();
@@ -108,7 +113,15 @@ export async function test(context: ManagerContext, name: string, signal: AbortS
   };
   const id = `test-${Buffer.from(context.random.bytes(12)).toString('hex')}`;
   const message = receiver.type === 'heartbeat' ? null : { id, timeMs, notices: [notice], omitted: 0 };
-  const refused = await deliver(context, { receiver, message }, signal);
+  const refused = await deliver(context, { receiver, message }, signal).catch(async (error: unknown) => {
+    if (isAppError(error, 'DAEMON_NOTIFY_FAILED') && isFinal(error))
+      await context.records.edit((table) => {
+        if (table.get(receiverRecords, name)?.url !== receiver.url) return;
+        const failure = { sinceMs: timeMs, message: error.message, isFinal: true } as const;
+        table.put(outboxRecords, name, { failure, ...(table.get(outboxRecords, name) ?? emptyOutbox) });
+      });
+    throw error;
+  });
   if (refused.length > 0)
     throw new AppError({
       code: 'DAEMON_NOTIFY_FAILED',

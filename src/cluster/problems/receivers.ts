@@ -21,7 +21,7 @@ export function* failingReceivers({ view }: Facts): Iterable<Finding> {
         sinceMs: failure.sinceMs,
         cause:
           failure.isFinal === true
-            ? `${name} has refused a message for good`
+            ? `${name} has refused a message, which is not sent again`
             : `messages to ${name} can't be delivered, and are tried again`,
         detail: failure.message,
         fix,
