@@ -102,18 +102,21 @@ test('only a receiver that names a preview is told about it', () => {
 });
 
 test('another kind is reported if it begins anew, but not if a lasting problem turns into it', () => {
-  const turning = (sinceMs) => (second) => [problem(second < 60 ? {} : { kind: 'other', sinceMs })];
-  expect(brief(sent(100, turning(0)))).toEqual(['30 problem disk']);
-  expect(brief(sent(100, turning(60_000)))).toEqual(['30 problem disk', '60 problem disk']);
+  const turning = (gap) => (second) =>
+    second < 60 - gap ? [problem()] : second < 60 ? [] : [problem({ kind: 'other', sinceMs: 60_000 })];
+  // A container that moves to another node interrupts its problem for a moment.
+  for (const gap of [0, 5]) expect(brief(sent(100, turning(gap)))).toEqual(['30 problem disk']);
+  expect(brief(sent(100, turning(20)))).toEqual(['30 problem disk', '90 problem disk']);
 });
 
 test('a route that fails anew is reported if it needs another fix', () => {
   const subject = { type: 'route', name: 'shop.test' };
-  const failing = (fix) => (second) => [
-    problem({ subject, ...(second >= 60 && { fix, sinceMs: 60_000 }) }),
-  ];
+  const failing = (fix) => (second) =>
+    second >= 40 && second < 60
+      ? []
+      : [problem({ subject, ...(second >= 60 && { fix, sinceMs: 60_000 }) })];
   expect(sent(100, failing('')).map((one) => one.second)).toEqual([20]);
-  expect(sent(100, failing('correct the port')).map((one) => one.second)).toEqual([20, 60]);
+  expect(sent(100, failing('correct the port')).map((one) => one.second)).toEqual([20, 80]);
 });
 
 test("a node's problems don't count as resolved because it is down", () => {

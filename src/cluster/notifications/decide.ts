@@ -94,12 +94,13 @@ function isWanted(view: View, { projects, severity }: Receiver, problem: Cluster
 
 /** New problems, and those that have become critical. What follows from another one is only named with that. */
 function begunProblems(
-  { sightings, watchedMs }: Round,
+  { sightings, watchedMs, nowMs }: Round,
   wanted: readonly ClusterProblem[],
   told: ReadonlyMap<string | undefined, Told>,
 ): Notice[] {
   const openNotice = (id: string | undefined): Notice | undefined =>
     told.get(id)?.endedMs === undefined ? told.get(id)?.notice : undefined;
+  const lastedMsOf = (id: string): number => watchedMs - (sightings.get(id)?.firstMs ?? watchedMs);
   const ids = new Set<string | undefined>(wanted.map((one) => one.id));
   const news = wanted.filter((problem) => {
     const { id, kind, subject, severity, sinceMs, cause, causedBy } = problem;
@@ -111,14 +112,14 @@ function begunProblems(
     if (kind === 'release-failed') return sinceMs > known.sinceMs;
     // The end of a flapping problem is reported late, and another fault may have begun by then.
     const hasOtherFix = subject.type === 'route' && noticeOf(problem, []).fix !== known.fix;
-    return (kind !== known.kind || hasOtherFix) && sinceMs > known.sinceMs + holdMs;
+    const returnedMs = Math.min(sinceMs, nowMs - lastedMsOf(id));
+    return (kind !== known.kind || hasOtherFix) && returnedMs > known.sinceMs + holdMs;
   });
   const effects = Map.groupBy(wanted, (one) => one.causedBy);
   const effectsOf = (id: string): ClusterProblem[] =>
     (effects.get(id) ?? []).flatMap((one) => [one, ...effectsOf(one.id)]);
   const leftMsOf = ({ id, subject }: ClusterProblem): number =>
-    (subject.type === 'route' ? visitorsHoldMs : holdMs) -
-    (watchedMs - (sightings.get(id)?.firstMs ?? watchedMs));
+    (subject.type === 'route' ? visitorsHoldMs : holdMs) - lastedMsOf(id);
   let room = toldMax - told.size;
   // A cause that is found late must not delay the news of its effects.
   return dueTogether(news, (one) => Math.min(...[one, ...effectsOf(one.id)].map(leftMsOf)))
