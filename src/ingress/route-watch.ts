@@ -13,7 +13,7 @@ import { readServers, type ServerRow } from './traffic.ts';
 import { takeWaitedRoutes } from './waiting.ts';
 
 type Counted = Slot & Pick<ServerRow, 'routeId' | 'taskId'>;
-type RouteSlot = Slot & { readonly failingTaskIds: readonly string[]; readonly hasWaited?: true };
+type RouteSlot = Slot & { readonly byTask: readonly Counted[]; readonly hasWaited?: true };
 
 const blamedSlots = 6;
 /** One slow request does not make a container a failing one. */
@@ -59,10 +59,11 @@ export class RouteWatch {
       const lists = (['errors', 'unanswered', 'unfinished'] as const)
         .map((key) => [key, listOf(key)] as const)
         .filter(([, list]) => list.some((count) => count !== 0));
-      const blamed = slots.slice(0, blamedSlots).flatMap((one) => one?.failingTaskIds ?? []);
-      const failingTaskIds = [...Map.groupBy(blamed, (id) => id)].flatMap(([id, times]) =>
-        times.length < failuresMin ? [] : id,
-      );
+      const blamed = slots.slice(0, blamedSlots).flatMap((one) => one?.byTask ?? []);
+      const failingTaskIds = [...Map.groupBy(blamed, (one) => one.taskId)].flatMap(([id, counts]) => {
+        const { errors, unanswered } = sumOfSlots(counts);
+        return errors + Math.max(0, unanswered) < failuresMin ? [] : id;
+      });
       const waitingMs = [...slots, undefined].findIndex((one) => one?.hasWaited !== true) * slotMs;
       return {
         routeId,
@@ -93,7 +94,7 @@ export class RouteWatch {
       this.#rows = rows ?? this.#rows;
       const slot = byRoute(counted);
       for (const id of waited)
-        slot.set(id, { ...emptySlot, failingTaskIds: [], ...slot.get(id), hasWaited: true });
+        slot.set(id, { ...emptySlot, byTask: [], ...slot.get(id), hasWaited: true });
       this.#slots = [slot, ...this.#slots].slice(0, slotsMax);
     };
     const again = (): void => {
@@ -112,8 +113,8 @@ function byRoute(counted: readonly Counted[]): Map<string, RouteSlot> {
     Array.from(
       Map.groupBy(changed, (one) => one.routeId),
       ([routeId, some]) => {
-        const failing = some.filter((one) => one.errors > 0 || one.unanswered > 0);
-        return [routeId, { ...sumOfSlots(some), failingTaskIds: failing.map((one) => one.taskId) }];
+        const failing = some.filter((one) => one.errors > 0 || one.unanswered !== 0);
+        return [routeId, { ...sumOfSlots(some), byTask: failing }];
       },
     ),
   );

@@ -68,6 +68,14 @@ test('a reading that fails loses nothing, and a container that keeps failing is 
   });
 });
 
+test('a container whose responses only come late is not named', async () => {
+  const late = (count) => [
+    { stot: count, scur: 1, hrsp_2xx: count - 1 },
+    { stot: count, hrsp_2xx: count },
+  ];
+  expect(await historyAfter({}, ...late(1), ...late(2))).toMatchObject({ failingTaskIds: [] });
+});
+
 test('requests are forgotten after five minutes', async () => {
   const served = Array.from({ length: 61 }, () => ({ stot: 1, hrsp_2xx: 1 }));
   expect(await historyAfter({}, ...served)).toBeUndefined();
