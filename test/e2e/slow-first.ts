@@ -6,6 +6,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  */
 const slow = [
   'product/crash.',
+  'cluster/judged-faults.',
   'cluster/limits.',
   'engine/failpoints.',
   'install/npm.',
