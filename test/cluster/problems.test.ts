@@ -178,6 +178,22 @@ describe('a route', () => {
     ]);
   });
 
+  test.for([
+    ['with a deployment', 20_000, ['flotilla compose -p shop rollback 1']],
+    ['before it', 0, []],
+    ['long after it', hour, []],
+  ])('whose requests began to fail %s', ([, laterMs, commands]) => {
+    const world = deployed(route);
+    world.nowMs += hour;
+    world.up(deployment({ web: service({ ...route, command: ['broken'] }) }));
+    const beganMs = world.nowMs;
+    world.settle();
+    world.nowMs += minute;
+    world.decide(() => [], ['shop']);
+    const [{ actions = [] }] = problemsOf(world, { ...failing(world), nowMs: beganMs + laterMs });
+    expect(actions.map((one) => one.command)).toEqual(commands);
+  });
+
   test('whose visitors have waited for 20 seconds is dead, although its container has just started', () => {
     const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: false } });
     const after = (waitingMs) => kinds(world, failing(world, { errors: [], waitingMs }));
@@ -230,6 +246,16 @@ describe('failing requests', () => {
     const world = withDatabase({ health: 'unhealthy' }, needing);
     const [cause, effect] = problemsOf(world, failing(world));
     expect(effect).toMatchObject({ kind: 'route-failing', causedBy: cause.id, fix: cause.fix });
+  });
+
+  test('name a dependency that was stopped', () => {
+    const world = withDatabase({}, needing);
+    const database = allOf(world.view, 'service').find((one) => one.name === 'web');
+    world.decide(() => [patch(database, { desired: 'stopped' })]);
+    world.settle();
+    expect(problemsOf(world, failing(world))).toMatchObject([
+      { fix: 'front depends on web, which was stopped: `flotilla compose -p shop start web`' },
+    ]);
   });
 
   test("don't follow from another service, nor from one that has been failing for long", () => {

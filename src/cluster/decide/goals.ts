@@ -455,7 +455,7 @@ export function obstaclesOf(view: View, scope: GoalScope): string[] {
 function situationOf({ desired, status }: TaskObject): string {
   if (desired === 'fetched')
     return status.state === 'fetched'
-      ? 'waits for the container that it replaces, or whose namespaces it joins'
+      ? 'waits for its turn in the update, or for a container whose namespaces it joins'
       : 'waits for its node and its image';
   if (status.state === 'restarting') return `keeps exiting (${status.exitCode ?? '?'})`;
   if (status.closedPort !== undefined) return `does not listen on port ${status.closedPort.port}`;

@@ -5,6 +5,7 @@ import { previewRecords } from '../../model/git-previews.ts';
 import { fixOf } from '../../model/problems/fix.ts';
 import { recordOf } from '../state/records.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
+import { withRollback } from './bad-deployments.ts';
 import { withCauses } from './causes.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { lostAddresses, refusedNodes } from './members.ts';
@@ -99,7 +100,10 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
   const isShown = ({ projectName = '' }: Finding): boolean =>
     recordOf(facts.view, copyRecords, projectName)?.value.schedule === undefined;
   const byId = new Map(finders.flatMap((find) => [...find(facts)].filter(isShown).map(problemOf)));
-  return withSilences(facts, withReboots(facts, withCauses(facts.view, [...byId.values()]))).sort(
+  const explained = withCauses(facts.view, [...byId.values()]).map((one) =>
+    withRollback(facts.view, one),
+  );
+  return withSilences(facts, withReboots(facts, explained)).sort(
     (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
   );
 }

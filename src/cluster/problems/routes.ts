@@ -11,7 +11,7 @@ import { get, tasksOfService, type View } from '../state/view.ts';
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { mergedSlots, type RequestFailure, requestFailureOf } from './request-failures.ts';
-import { aboutService, failureOfService, orRestart, whyHint } from './services.ts';
+import { aboutService, failureOfService, orRestart, startOfDependency, whyHint } from './services.ts';
 
 /** Pulling an image and passing the first health check may take this long. */
 const startMsMax = 5 * 60_000;
@@ -93,9 +93,10 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
         sinceMs: nowMs - ageMs,
         cause: `${failed} of the last ${requests} requests to ${name} ${cause}${culprits}`,
         fix:
-          symptom === 'unanswered'
+          startOfDependency(view, service) ??
+          (symptom === 'unanswered'
             ? orRestart(correction, restartService(service.projectName, service.name))
-            : correction,
+            : correction),
       };
     }
   }

@@ -1,6 +1,7 @@
+import { bytesSize } from '../../base/units.ts';
 import type { NodeObject, ServiceObject } from '../../model/objects.ts';
 import { exitText, isCrashing, oomKilledMsOf } from '../../model/problems/crashing.ts';
-import { restartContainer, restartService } from '../../model/problems/fix-actions.ts';
+import { restartContainer, restartService, startService } from '../../model/problems/fix-actions.ts';
 import { advice, type Fix, type FixAction } from '../../model/problems/fix.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
@@ -15,6 +16,7 @@ import {
   allOf,
   get,
   revisionsOfProject,
+  servicesOfProject,
   tasksOfNode,
   tasksOfService,
   type View,
@@ -89,7 +91,29 @@ function fixOfFailure(
   const [correction, restart] = isStandalone(service.projectName)
     ? [`correct what \`flotilla logs ${containerName}\` shows`, restartContainer(containerName)]
     : [whyHint(view, service), restartService(service.projectName, service.name)];
-  return kind === 'unhealthy' ? orRestart(correction, restart) : correction;
+  if (kind === 'not-started') return correction;
+  return (
+    startOfDependency(view, service) ??
+    (kind === 'unhealthy' ? orRestart(correction, restart) : correction)
+  );
+}
+
+/** A stopped service is no problem, but it is the likeliest reason why one that depends on it fails. */
+export function startOfDependency(
+  view: View,
+  { projectName, name, spec }: ServiceObject,
+): Fix | undefined {
+  const stopped = servicesOfProject(view, projectName).find((one) => {
+    const need = spec.depends_on?.[one.name];
+    return (
+      one.desired === 'stopped' &&
+      need?.required === true &&
+      need.condition !== 'service_completed_successfully'
+    );
+  });
+  if (stopped === undefined) return undefined;
+  const start = startService(projectName, stopped.name);
+  return advice`${name} depends on ${stopped.name}, which was stopped: \`${start}\``;
 }
 
 /** A program that hangs needs a restart, because a deployment of the same files replaces no container. */
@@ -102,10 +126,10 @@ function isBroken(failure: Failure | null): boolean {
 }
 
 function memoryFix({ spec }: ServiceObject): string {
-  const hasLimit = (spec.deploy?.resources?.limits?.memory ?? spec.mem_limit) !== undefined;
+  const limit = spec.deploy?.resources?.limits?.memory ?? spec.mem_limit;
   const ofNode = 'limit the memory of the largest containers, which `flotilla stats` shows';
-  return hasLimit
-    ? `raise its memory limit, or make it use less; if it was below its limit, ${ofNode}`
+  return limit !== undefined
+    ? `raise its memory limit of ${bytesSize(Number(limit))}, or make it use less; if its node is short of memory, ${ofNode}`
     : `its node has run out of memory: ${ofNode}, and give this one a memory reservation`;
 }
 

@@ -11,6 +11,13 @@ export const restartService = (project: string, service: string): FixAction => (
   input: { project, body: { services: [service] } },
 });
 
+export const startService = (project: string, service: string): FixAction => ({
+  command: `flotilla compose -p ${project} start ${service}`,
+  label: `Start ${service}`,
+  operation: 'startProject',
+  input: { project, body: { services: [service] } },
+});
+
 export const restartContainer = (name: string): FixAction => ({
   command: `flotilla restart ${name}`,
   label: 'Restart',

@@ -3,7 +3,7 @@ import { removeContainer, restartContainer } from '../../api/containers.ts';
 import { resumeGitSource, syncGitSource } from '../../api/git.ts';
 import { testReceiver } from '../../api/notifications.ts';
 import type { Operation } from '../../api/operation.ts';
-import { restartProject, rollbackProject } from '../../api/projects.ts';
+import { restartProject, rollbackProject, startProject } from '../../api/projects.ts';
 import { acceptBackupLoss, resumeBackupSchedule, runBackupSchedule } from '../../api/schedules.ts';
 import { acceptVolumeLoss, promoteVolume } from '../../api/standby.ts';
 
@@ -20,6 +20,7 @@ export const fixOperations: Readonly<Record<string, Operation>> = {
   resumeGitSource,
   rollbackProject,
   runBackupSchedule,
+  startProject,
   syncGitSource,
   testReceiver,
 };

@@ -1,0 +1,33 @@
+import { rollBack } from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
+import type { ClusterProblem } from '../../model/problems/problem.ts';
+import { slotMs } from '../../model/problems/route-history.ts';
+import { deployedMsOf, presentRevision } from '../decide/revisions.ts';
+import { resultOf } from '../decide/revisions/deployment-result.ts';
+import { revisionsOfProject, type View } from '../state/view.ts';
+
+/** The proxies count in slots, so the beginning of a failure is only known this well. */
+const slackMs = 2 * slotMs;
+
+/** Offers the previous revision for a route that began to fail while its service was being deployed. */
+export function withRollback(view: View, problem: ClusterProblem): ClusterProblem {
+  const { subject, projectName, serviceName = '', sinceMs, fix, actions = [] } = problem;
+  if (subject.type !== 'route' || projectName === null || problem.causedBy !== undefined) return problem;
+  const [newest, previous] = revisionsOfProject(view, projectName);
+  if (newest === undefined || previous === undefined) return problem;
+  const endedMs = resultOf(view, newest) === 'running' ? Infinity : newest.updatedMs;
+  const isSuspect =
+    sinceMs > deployedMsOf(newest) - slackMs &&
+    sinceMs < endedMs + slackMs &&
+    newest.deployment?.restores === undefined &&
+    presentRevision(view, projectName) === newest;
+  const before = previous.services[serviceName]?.definitionId;
+  const canHelp =
+    before !== undefined &&
+    before !== newest.services[serviceName]?.definitionId &&
+    resultOf(view, previous) === 'succeeded';
+  if (!isSuspect || !canHelp) return problem;
+  const offer = advice`${{ text: fix, actions }}; to go back: \`${rollBack(projectName, previous.number)}\``;
+  const cause = `${problem.cause}; this began with revision ${newest.number}`;
+  return { ...problem, cause, fix: offer.text, actions: offer.actions };
+}
