@@ -170,7 +170,7 @@ async function removeUntracked(
 async function finishStart(context: EngineContext, container: ManagedContainer): Promise<void> {
   const { run } = container.state;
   if (run === null) return;
-  const runtime = await context.runtimes.of(container.spec);
+  const runtime = await context.runtimes.ofRun(context.layout.runtimeState(container.id));
   const outcome = await runtime
     .release(context.layout.runtimeState(container.id), timeout(context.clock, releaseMsMax))
     .catch(() => 'nobody' as const);

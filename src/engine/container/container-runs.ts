@@ -186,7 +186,7 @@ export class ContainerRuns {
 
   async #release(container: ManagedContainer): Promise<boolean> {
     const { layout, runtimes, clock, failpoint } = this.#context;
-    const runtime = await runtimes.of(container.spec);
+    const runtime = await runtimes.ofRun(layout.runtimeState(container.id));
     const run = container.state.run;
     if (run === null) return false;
     container.oomKills = undefined;

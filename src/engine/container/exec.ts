@@ -51,7 +51,7 @@ export async function execInContainer(
   options: ExecOptions,
 ): Promise<StartedExec> {
   const { layout } = context;
-  const runtime = await context.runtimes.of(container.spec);
+  const runtime = await context.runtimes.ofRun(layout.runtimeState(container.id));
   const run = container.state.run;
   requireRunning(infoOf(container));
   assert(run !== null, 'a running container has a run');

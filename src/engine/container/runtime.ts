@@ -14,6 +14,7 @@ import type { FifoOutcome } from '../../os/fifo.ts';
 import { findProgram } from '../../os/machine.ts';
 import { type SealedProgram, sealedProgram } from '../../os/sealed-program.ts';
 import { run } from '../../os/spawn.ts';
+import { statFileSync } from '../../os/sync-files.ts';
 
 /** The OCI runtime and the monitor on this machine. */
 export type Runtime = {
@@ -33,8 +34,12 @@ export type RuntimeChoice = 'auto' | 'crun' | 'runc';
 /** The runtime of the engine, and the other one once a container has asked for it. */
 export type Runtimes = {
   readonly of: (spec: Pick<ContainerSpec, 'runtime'>) => Promise<Runtime>;
+  /** The runtime that has made this state directory. The usual one changes if crun is installed beside runc. */
+  readonly ofRun: (stateDir: string) => Promise<Runtime>;
   readonly all: () => readonly Runtime[];
 };
+
+const stateFiles = { crun: 'status', runc: 'state.json' } as const;
 
 /** Both runtimes do the same, so a container whose runtime can't be used gets the engine's. */
 export function runtimesOf(
@@ -55,9 +60,14 @@ export function runtimesOf(
       return usual;
     }
   };
+  const of: Runtimes['of'] = async ({ runtime = usual.name }) =>
+    runtime === usual.name ? usual : await (other ??= findOther(runtime));
   return {
-    of: async ({ runtime = usual.name }) =>
-      runtime === usual.name ? usual : await (other ??= findOther(runtime)),
+    of,
+    ofRun: (stateDir) => {
+      const runtime = usual.name === 'crun' ? 'runc' : 'crun';
+      return of(statFileSync(`${stateDir}/${stateFiles[runtime]}`) === null ? {} : { runtime });
+    },
     all: () => all,
   };
 }

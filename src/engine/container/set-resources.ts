@@ -43,7 +43,7 @@ export async function setResources(
   // The runtime opens its standard input by path, which is impossible for a socket.
   const path = `${layout.bundle(container.id)}/limits.json`;
   replaceFileSync(path, JSON.stringify(updateOf(before, wanted)));
-  const runtime = await runtimes.of(spec);
+  const runtime = await runtimes.ofRun(layout.runtimeState(container.id));
   const command = [runtime.path, `--root=${layout.runtimeRoot}`, 'update', '--resources', path];
   const end = await run([...command, container.id]);
   const refusal = end.code === 0 ? liftRemoved({ cgroups, cgroup }, before, wanted) : end.stderr.trim();

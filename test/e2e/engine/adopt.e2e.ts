@@ -5,65 +5,69 @@ import { expect, test } from 'vitest';
 import { settledLeaks, takeTraces } from '../leak-check.ts';
 import { dropRoots, newId, newRoots, openTestEngine, specOf } from './setup.ts';
 
-test('killing the daemon stops no container; the next one adopts running, exited and created ones', async () => {
-  const roots = newRoots();
-  const scope = [roots.dataRoot, roots.cgroupParent];
-  const before = takeTraces(scope);
-  const [running = '', ending = '', waiting = ''] = [newId(), newId(), newId()];
-  const child = spawnSync(
-    process.execPath,
-    [
-      join(import.meta.dirname, 'adopt-child.ts'),
-      roots.dataRoot,
-      roots.runRoot,
-      roots.cgroupParent,
-      running,
-      ending,
-      waiting,
-    ],
-    { encoding: 'utf8', timeout: 60_000 },
-  );
-  expect(child.signal, child.stderr).toBe('SIGKILL');
-  const deadline = performance.now() + 20_000;
-  while (!existsSync(join(roots.runRoot, 'exits', ending)) && performance.now() < deadline)
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  const state: unknown = JSON.parse(
-    readFileSync(join(roots.dataRoot, 'containers', running, 'state.json'), 'utf8'),
-  );
-  const startedMs = Number(readFileSync(join(roots.runRoot, 'bundles', running, 'started'), 'utf8'));
+test.for(['crun', 'runc'])(
+  'killing a daemon with %s stops no container; the next one adopts running, exited and created ones',
+  async (runtime) => {
+    const roots = newRoots();
+    const scope = [roots.dataRoot, roots.cgroupParent];
+    const before = takeTraces(scope);
+    const [running = '', ending = '', waiting = ''] = [newId(), newId(), newId()];
+    const child = spawnSync(
+      process.execPath,
+      [
+        join(import.meta.dirname, 'adopt-child.ts'),
+        roots.dataRoot,
+        roots.runRoot,
+        roots.cgroupParent,
+        running,
+        ending,
+        waiting,
+      ],
+      { encoding: 'utf8', timeout: 60_000, env: { ...process.env, FLOTILLA_RUNTIME: runtime } },
+    );
+    expect(child.signal, child.stderr).toBe('SIGKILL');
+    const deadline = performance.now() + 20_000;
+    while (!existsSync(join(roots.runRoot, 'exits', ending)) && performance.now() < deadline)
+      await new Promise((resolve) => setTimeout(resolve, 10));
+    const state: unknown = JSON.parse(
+      readFileSync(join(roots.dataRoot, 'containers', running, 'state.json'), 'utf8'),
+    );
+    const startedMs = Number(readFileSync(join(roots.runRoot, 'bundles', running, 'started'), 'utf8'));
 
-  const engine = await openTestEngine(roots);
-  const info = engine.containers.get(running);
-  expect(info).toMatchObject({ state: 'running', health: 'healthy', startedMs });
-  expect(state).toMatchObject({ run: { pid: info?.pid } });
-  expect(engine.containers.get(ending)).toMatchObject({ state: 'exited', exitCode: 9 });
-  const lines: string[] = [];
-  for await (const line of engine.containers.logs(ending, {
-    follow: true,
-    tailLines: null,
-    sinceMs: null,
-    untilMs: null,
-  }))
-    lines.push(line.text);
-  expect(lines).toEqual(['before', 'after']);
-  expect(engine.containers.get(waiting)?.state).toBe('created');
-  expect((await engine.containers.start(waiting)).state).toBe('running');
+    const engine = await openTestEngine(roots);
+    const info = engine.containers.get(running);
+    expect(info).toMatchObject({ state: 'running', health: 'healthy', startedMs });
+    expect(state).toMatchObject({ run: { pid: info?.pid } });
+    expect(engine.containers.get(ending)).toMatchObject({ state: 'exited', exitCode: 9 });
+    const lines: string[] = [];
+    for await (const line of engine.containers.logs(ending, {
+      follow: true,
+      tailLines: null,
+      sinceMs: null,
+      untilMs: null,
+    }))
+      lines.push(line.text);
+    expect(lines).toEqual(['before', 'after']);
+    expect(engine.containers.get(waiting)?.state).toBe('created');
+    expect((await engine.containers.start(waiting)).state).toBe('running');
 
-  // The probe continues after the daemon was replaced.
-  const known = engine.containers.get(running)?.healthLog.length ?? 0;
-  while (
-    (engine.containers.get(running)?.healthLog.length ?? 0) <= known &&
-    performance.now() < deadline
-  )
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  expect(engine.containers.get(running)?.healthLog.length).toBeGreaterThan(known);
+    // The probe continues after the daemon was replaced.
+    const known = engine.containers.get(running)?.healthLog.length ?? 0;
+    while (
+      (engine.containers.get(running)?.healthLog.length ?? 0) <= known &&
+      performance.now() < deadline
+    )
+      await new Promise((resolve) => setTimeout(resolve, 10));
+    expect(engine.containers.get(running)?.healthLog.length).toBeGreaterThan(known);
+    expect(engine.containers.get(running)?.healthLog.at(-1)).toMatchObject({ exitCode: 0 });
 
-  for (const id of [running, ending, waiting])
-    await engine.containers.remove(id, { force: true, volumes: true });
-  await engine.containers.close();
-  expect(await settledLeaks(before, scope, /cgroups: \S*\/flotilla-e2e-\w+$|descriptors/)).toEqual([]);
-  dropRoots(roots);
-});
+    for (const id of [running, ending, waiting])
+      await engine.containers.remove(id, { force: true, volumes: true });
+    await engine.containers.close();
+    expect(await settledLeaks(before, scope, /cgroups: \S*\/flotilla-e2e-\w+$|descriptors/)).toEqual([]);
+    dropRoots(roots);
+  },
+);
 
 test('after a reboot, containers that were running are exited, and can be started again', async () => {
   const roots = newRoots();
