@@ -122,6 +122,10 @@ test('a receiver that refuses a test message is a problem until it accepts one',
   deliverTest.mockResolvedValueOnce([]);
   await run('notify test ops');
   expect(await run('notify ls')).not.toContain('revoked');
+  await run('notify add mail smtp://mail --from a@shop.test --to b@shop.test');
+  deliverTest.mockResolvedValueOnce([{ address: 'b@shop.test', message: 'no mailbox', isFinal: true }]);
+  await attempt('notify test mail');
+  expect(await run('notify ls')).toContain('no mailbox');
 });
 
 test('a normal update sends no alarm, a release only goes to those who want it, and nothing else is written', async () => {

@@ -10,7 +10,13 @@ import {
   type Receiver,
   receiverRecords,
 } from '../../model/problems/notifications.ts';
-import { afterRepair, isAlarmUnheard, tidied } from '../../model/problems/outbox.ts';
+import {
+  afterDelivery,
+  afterRepair,
+  isAlarmUnheard,
+  type Outcome,
+  tidied,
+} from '../../model/problems/outbox.ts';
 import type { ManagerContext } from '../context.ts';
 import { sourceRecords } from '../git/records.ts';
 import { newWebhookSecret } from '../git/webhooks.ts';
@@ -113,15 +119,23 @@ export async function test(context: ManagerContext, name: string, signal: AbortS
   };
   const id = `test-${Buffer.from(context.random.bytes(12)).toString('hex')}`;
   const message = receiver.type === 'heartbeat' ? null : { id, timeMs, notices: [notice], omitted: 0 };
+  const note = (outcome: Outcome): Promise<void> =>
+    context.records.edit((table) => {
+      if (table.get(receiverRecords, name)?.url !== receiver.url) return;
+      const delivery = { message, to: receiver.mail?.to ?? [] };
+      const outbox = table.get(outboxRecords, name) ?? emptyOutbox;
+      table.put(
+        outboxRecords,
+        name,
+        tidied(afterDelivery(outbox, { receiver, delivery, outcome, nowMs: timeMs })),
+      );
+    });
   const refused = await deliver(context, { receiver, message }, signal).catch(async (error: unknown) => {
     if (isAppError(error, 'DAEMON_NOTIFY_FAILED') && isFinal(error))
-      await context.records.edit((table) => {
-        if (table.get(receiverRecords, name)?.url !== receiver.url) return;
-        const failure = { sinceMs: timeMs, message: error.message, isFinal: true } as const;
-        table.put(outboxRecords, name, { failure, ...(table.get(outboxRecords, name) ?? emptyOutbox) });
-      });
+      await note({ kind: 'failed', message: error.message, isFinal: true });
     throw error;
   });
+  if (refused.some((one) => one.isFinal)) await note({ kind: 'answered', refused });
   if (refused.length > 0)
     throw new AppError({
       code: 'DAEMON_NOTIFY_FAILED',
