@@ -182,7 +182,9 @@ describe('a route', () => {
     ['with a deployment', 20_000, ['flotilla compose -p shop rollback 1']],
     ['before it', 0, []],
     ['long after it', hour, []],
-  ])('whose requests began to fail %s', ([, laterMs, commands]) => {
+    ['with a deployment three minutes ago', 3 * minute, ['flotilla compose -p shop rollback 1'], 36],
+    ['minutes before it', minute, [], 36],
+  ])('whose requests began to fail %s', ([, laterMs, commands, slots = 4]) => {
     const world = deployed(route);
     world.nowMs += hour;
     world.up(deployment({ web: service({ ...route, command: ['broken'] }) }));
@@ -190,7 +192,11 @@ describe('a route', () => {
     world.settle();
     world.nowMs += minute;
     world.decide(() => [], ['shop']);
-    const [{ actions = [] }] = problemsOf(world, { ...failing(world), nowMs: beganMs + laterMs });
+    const errors = Array.from({ length: slots }, () => 5);
+    const [{ actions = [] }] = problemsOf(world, {
+      ...failing(world, { requests: errors, errors }),
+      nowMs: beganMs + laterMs,
+    });
     expect(actions.map((one) => one.command)).toEqual(commands);
   });
 

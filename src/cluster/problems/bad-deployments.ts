@@ -4,7 +4,8 @@ import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { slotMs } from '../../model/problems/route-history.ts';
 import { deployedMsOf, presentRevision } from '../decide/revisions.ts';
 import { resultOf } from '../decide/revisions/deployment-result.ts';
-import { revisionsOfProject, type View } from '../state/view.ts';
+import { revisionsOfProject, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
+import { startOfDependency } from './services.ts';
 
 /** The proxies count in slots, so the beginning of a failure is only known this well. */
 const slackMs = 2 * slotMs;
@@ -26,8 +27,19 @@ export function withRollback(view: View, problem: ClusterProblem): ClusterProble
     before !== undefined &&
     before !== newest.services[serviceName]?.definitionId &&
     resultOf(view, previous) === 'succeeded';
-  if (!isSuspect || !canHelp) return problem;
-  const offer = advice`${{ text: fix, actions }}; to go back: \`${rollBack(projectName, previous.number)}\``;
+  if (!isSuspect || !canHelp || hasOtherReason(view, projectName, serviceName)) return problem;
+  const back = rollBack(projectName, previous.number);
+  const offer = advice`${{ text: fix, actions }}; or, if the previous version can read the data: \`${back}\``;
   const cause = `${problem.cause}; this began with revision ${newest.number}`;
   return { ...problem, cause, fix: offer.text, actions: offer.actions };
+}
+
+/** A new container may only be slow to start, or a dependency was stopped. */
+function hasOtherReason(view: View, projectName: string, serviceName: string): boolean {
+  const service = servicesOfProject(view, projectName).find((one) => one.name === serviceName);
+  return (
+    service === undefined ||
+    tasksOfService(view, service.id).some((one) => one.rollout?.readyMs === null) ||
+    startOfDependency(view, service) !== undefined
+  );
 }

@@ -64,7 +64,7 @@ export function requestFailureOf(slots: readonly Slot[]): RequestFailure | null 
     unfinished: unfinished[index] ?? 0,
   }));
   for (const rule of rules) {
-    const failure = failureBy(rule, settled.slice(-rule.windowMs / slotMs));
+    const failure = failureBy(rule, settled);
     if (failure !== null) return failure;
   }
   return null;
@@ -85,16 +85,18 @@ function stillOpen(slots: readonly Slot[], key: 'unanswered' | 'unfinished'): nu
 }
 
 function failureBy(rule: Rule, slots: readonly Slot[]): RequestFailure | null {
-  const series = presentSeries(rule, slots);
+  const series = presentSeries(rule, slots.slice(-rule.windowMs / slotMs));
   const sum = sumOfSlots(series);
   const failed = failedIn(rule, sum);
   const bad = series.filter((one) => isBad(rule, one));
   if (bad.length < badSlotsMin || failed < rule.failedMin || !isBad(rule, sum)) return null;
+  // The failures may have begun before the rule's window.
+  const [first = series[0] ?? emptySlot] = presentSeries(rule, slots);
   return {
     symptom: rule.symptoms.reduce((most, one) => (sum[one] > sum[most] ? one : most)),
     failed,
     requests: Math.max(failed, sum.requests),
-    ageMs: (slots.length - slots.indexOf(series[0] ?? emptySlot)) * slotMs,
+    ageMs: (slots.length - slots.indexOf(first)) * slotMs,
   };
 }
 

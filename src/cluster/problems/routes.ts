@@ -43,7 +43,6 @@ export function* deadRoutes(facts: Facts): Iterable<Finding> {
     const closed = tasks.find((one) => one.status.closedPort !== undefined);
     for (const route of dead) {
       const [name, { port }] = [nameOf(route), route];
-      const isPortWrong = failure === null && closed !== undefined;
       yield {
         kind: 'route-dead',
         severity: 'critical',
@@ -53,9 +52,12 @@ export function* deadRoutes(facts: Facts): Iterable<Finding> {
         serviceName: service.name,
         sinceMs: failure?.sinceMs ?? Math.max(service.createdMs, ...tasks.map((one) => one.updatedMs)),
         cause: `${name} has no container that is ready for port ${port}`,
-        fix: isPortWrong
-          ? `make ${service.name} listen on 0.0.0.0:${port}, or correct the port in \`x-ingress\``
-          : (failure?.fix ?? whyHint(view, service)),
+        fix:
+          failure?.fix ??
+          startOfDependency(view, service) ??
+          (closed !== undefined
+            ? `make ${service.name} listen on 0.0.0.0:${port}, or correct the port in \`x-ingress\``
+            : whyHint(view, service)),
         causedBy: failure === null ? undefined : idOf(failure),
       };
     }
