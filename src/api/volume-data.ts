@@ -175,6 +175,8 @@ export const volumeStepResult = object({
   fileCount: optional(number),
   modified: optional(fileTimes),
   freeBytes: optional(number),
+  /** What a copy can use without making the disk nearly full. */
+  roomBytes: optional(number),
   isReplaced: optional(flag),
   losses: optional(listOf(suspectedLoss)),
   removalFailure: optional(text),

@@ -100,3 +100,7 @@ export class Generations {
       .sort((a, b) => a - b);
   }
 }
+
+export { lastReserveOf } from '../../src/engine/volume/room.ts';
+
+export const withinRoom = (_, signal, copy) => copy(signal);

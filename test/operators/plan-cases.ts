@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { copyRecords } from '../../src/model/backups/records.ts';
 import { backUp, restore } from './backups.ts';
 import { db, wikiCases } from './wiki.ts';
 
@@ -30,11 +31,23 @@ export const planCases = wikiCases({
     await up({ db });
     await write('wiki_db', 'a');
     await run('compose -p wiki backup --init');
-    await run('compose -p copy restore --from wiki', /^failed[^]*its own values for KEY/);
+    await run('compose -p copy restore --from wiki', /^ok[^]*differ from the backup: KEY/);
+    await run('compose -p copy down -v');
     await up({ db }, { db: { name: 'staged' } }, { name: 'copy' });
     await run('compose -p copy restore --from wiki', /^ok[^]*only gets the data/);
     await has('staged', 'a');
     await run('env ls copy', /sandbox/);
+  },
+  'a copy of version 0.3.0 is replaced as a whole': async ({ operator, up, run }) => {
+    await up({ db });
+    await run('compose -p wiki backup --init');
+    await run('compose -p copy restore --from wiki');
+    void operator.cluster.leader.daemon.parts.manager.records.edit((table) =>
+      table.remove(copyRecords, 'copy'),
+    );
+    await up({ db, web: { image: db.image } });
+    await run('compose -p wiki backup');
+    await run('compose -p copy restore --from wiki', /^ok[^]*copy-web-1/);
   },
   "a copy refuses the original's file until it is removed": async ({ up, run }) => {
     const volumes = { db: { name: 'pages' } };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { repository } from './fake-restic.ts';
 import { turnOn } from './faults.ts';
+import { space } from './transfers.ts';
 import { machineWith } from './volume-backups.ts';
 import { db, on, wikiCases } from './wiki.ts';
 
@@ -85,6 +86,7 @@ export const protectionCases = wikiCases({
     await has('wiki_db', 'a');
     await run('compose -p wiki down');
     const putBack = putBackIn(await run('volume rm wiki_db'));
+    assert.doesNotMatch(await run('volume ls --all-nodes'), /wiki_db/);
     await run('volume ls --kept', /wiki_db.removed.* in [67] days/);
     await up({ db: { ...db, ...on('node.role==manager') } });
     await write('wiki_db', 'b');
@@ -112,6 +114,20 @@ export const protectionCases = wikiCases({
     await world.pass(10_000);
     await has(/wiki_db.standby\S+/.exec(await run('volume ls --kept'))[0], 'a');
     turnOn(operator, machine, 0);
+  },
+  'a move onto a nearly full disk warns, and only leaves the last space alone': async ({
+    operator,
+    up,
+    run,
+  }) => {
+    await up({ db: onWorker });
+    const move = `volume move wiki_db ${machineWith(operator, 'wiki_db').name === 'n2' ? 'n3' : 'n2'}`;
+    const before = { ...space };
+    Object.assign(space, { freeBytes: 1, roomBytes: -5 });
+    await run(move, /^failed[^]*plus a reserve/);
+    space.freeBytes = 2;
+    await run(move, /^ok[^]*nearly full/);
+    Object.assign(space, before);
   },
   'a cache that defeats a failover is named': async ({ up, run }) => {
     const volumes = { db: { 'x-standby': { failover: 'auto' } } };

@@ -8,6 +8,9 @@ import type { Entry } from './memory-files.ts';
 /** What is on its way between two machines: the pipe only carries the index. */
 const sent: (readonly Entry[])[] = [];
 
+/** What each disk has left. A volume takes one byte. */
+export const space = { freeBytes: 2, roomBytes: 2 };
+
 const failure = (message: string): AppError => new AppError({ code: 'ENGINE_VOLUME_COPY', message });
 
 export async function sendEntries(entries: readonly Entry[], { write }: Pipe): Promise<void> {
@@ -36,7 +39,7 @@ export function fakeTransfers(machine: Machine): VolumeTransfers {
   const dirOf = ({ name, id }: Incoming): string => `${root}/${name}/${id}`;
   removeCopies(root);
   return {
-    survey: async () => ({ sizeBytes: 1, fileCount: 1, freeBytes: 2 }),
+    survey: async () => ({ sizeBytes: 1, fileCount: 1, ...space }),
     send: async (name, pipe, signal) => {
       await machine.work('sends a volume', signal);
       await sendEntries([...(await machine.entriesOf(name))], pipe);

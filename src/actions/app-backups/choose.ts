@@ -57,7 +57,8 @@ export async function chooseBackup(
   if (last !== null && found !== last)
     warn(
       command,
-      `backup ${snapshotText(last.snapshot)} is newer, but partial (to restore that one: --snapshot ${last.snapshot.id.slice(0, 8)})`,
+      `backup ${snapshotText(last.snapshot)} is newer, but partial ` +
+        `(to restore that one: --snapshot ${last.snapshot.id.slice(0, 8)})`,
     );
   const hint = `flotilla compose -p ${from} backups`;
   if (found === null)

@@ -4,6 +4,17 @@ import { writtenBy } from '../../model/backups/data-alone.ts';
 import { copyRecords } from '../../model/backups/records.ts';
 import type { Project } from '../../model/project.ts';
 import type { ManagerContext } from '../context.ts';
+import { presentRevisionOf } from '../projects/sources.ts';
+
+/** Whether an application is deployed from a definition of its own, and is no mere copy. */
+export function isOwnApplication({ queries }: ManagerContext, name: string): boolean {
+  if (queries.services(name).length === 0) return false;
+  const { configFiles = [], workingDir = '' } = presentRevisionOf(queries, name) ?? {};
+  // A copy of version 0.3.0 has no record. Unlike the services of Docker's clients, it has a directory.
+  return (
+    configFiles.length > 0 || (queries.record(copyRecords, name) === null && workingDir.length <= 1)
+  );
+}
 
 /** Those of these volumes and paths that have data of the application `from`. */
 export function dataOf(
@@ -62,7 +73,9 @@ export async function keepCopyApart(
   if (shared.length > 0)
     throw new AppError({
       code: 'CLUSTER_BACKUP_REFUSED',
-      message: `${name} is a restored copy of ${from}, and must not use what ${from} uses: ${[...new Set(shared)].join(', ')}`,
+      message:
+        `${name} is a restored copy of ${from}, and must not use what ${from} uses: ` +
+        [...new Set(shared)].join(', '),
       hint: "run the command in a directory without a compose file, so that it uses the copy's own definition",
     });
 }

@@ -82,7 +82,8 @@ export function reportPlan(
       project.services[name],
       backup.images[name],
     ];
-    const imageText = `${after?.image}${image === undefined ? '' : ` (${image.id.replace('sha256:', '').slice(0, 12)})`}`;
+    const shortId = image?.id.replace('sha256:', '').slice(0, 12);
+    const imageText = `${after?.image}${shortId === undefined ? '' : ` (${shortId})`}`;
     if (after === undefined) say(`Service ${name}`, 'is removed');
     else if (before === undefined) say(`Service ${name}`, `is created with the image ${imageText}`);
     else if (before.spec.image !== after.image || (before.image?.id ?? image?.id) !== image?.id)

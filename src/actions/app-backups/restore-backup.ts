@@ -9,12 +9,12 @@ import { fileFacts, readPieces } from '../../os/files.ts';
 import type { Caller } from '../caller.ts';
 import { imagesOn } from '../images/node-images.ts';
 import { checkProjectName } from '../projects/project-name.ts';
-import { presentRevisionOf } from '../projects/sources.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup } from '../volume-data/pause.ts';
 import { fetchSnapshot } from '../volume-data/restic-steps.ts';
 import { chooseBackup } from './choose.ts';
+import { isOwnApplication } from './copies.ts';
 import { differingVariables, reportPlan, variablesToAdd, withLoads } from './plan.ts';
 import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
@@ -70,11 +70,8 @@ export async function sourceOf(
   const { project, from = project, loads = [] } = wanted;
   const archive = archiveOf(command, { project: from, given: wanted.repository, user: caller.user });
   // An application of its own, such as staging, must not get the keys of another one.
-  const hasOwnFiles = (presentRevisionOf(context.queries, project)?.configFiles.length ?? 0) > 0;
-  const isOther =
-    from !== project && (hasOwnFiles || context.queries.record(copyRecords, project) === null);
   const isDataOnly =
-    wanted.isDataOnly === true || (isOther && context.queries.services(project).length > 0);
+    wanted.isDataOnly === true || (from !== project && isOwnApplication(context, project));
   if (wanted.isIsolated === true && (from === project || isDataOnly))
     throw backupFailure('only a copy can be isolated', 'use --from, and a new name with -p');
   if (isDataOnly && wanted.isDataOnly !== true)
@@ -89,11 +86,6 @@ export async function sourceOf(
     isDataOnly,
   });
   const differing = differingVariables(command, backup).join(', ');
-  if (differing !== '' && isOther)
-    throw backupFailure(
-      `${project} has its own values for ${differing}, and a copy would run with those of ${from}`,
-      `choose another name; or deploy ${project} first, so that it only gets the data`,
-    );
   if (differing !== '')
     warn(
       command,
@@ -104,7 +96,7 @@ export async function sourceOf(
     backup: {
       ...backup,
       parts: withLoads(backup.parts, loads),
-      variables: variablesToAdd(command, backup),
+      variables: from !== project && differing !== '' ? {} : variablesToAdd(command, backup),
     },
     isDataOnly,
     text: `snapshot ${text}`,

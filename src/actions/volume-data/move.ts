@@ -2,6 +2,7 @@ import type { VolumeStepResult } from '../../api/volume-data.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { humanSize } from '../../base/units.ts';
 import { slotLabel } from '../../engine/volume/local-volumes.ts';
+import { lastReserveOf } from '../../engine/volume/room.ts';
 import type { Hold } from '../../manager/holds.ts';
 import type { DataMove } from '../../model/data/data-hold.ts';
 import { dataText } from '../../model/data/data-record.ts';
@@ -220,7 +221,10 @@ async function volumesOn({ from, signal }: Moving, planned: DataMove): Promise<r
 }
 
 /** The volumes to copy. Errors: if the new node can't take them. */
-async function survey({ from, to, signal }: Moving, planned: DataMove): Promise<readonly Volume[]> {
+async function survey(
+  { from, to, signal, report }: Moving,
+  planned: DataMove,
+): Promise<readonly Volume[]> {
   const step = {
     kind: 'survey',
     names: namesOf(planned),
@@ -240,12 +244,14 @@ async function survey({ from, to, signal }: Moving, planned: DataMove): Promise<
     if (!volumes.some((one) => one.name === name))
       throw refuse(`has files for volume ${name}, and ${from.hostname} has none`, 'see docs/data.md');
   }
-  const { freeBytes = 0 } = there;
-  if (sizeBytes > freeBytes)
-    throw refuse(
-      `can spare ${humanSize(freeBytes)}, and the data needs ${humanSize(sizeBytes)}`,
-      'on that node: flotilla system prune',
-    );
+  const { freeBytes = 0, roomBytes = freeBytes } = there;
+  const space = `has ${humanSize(freeBytes)} free, and the data needs ${humanSize(sizeBytes)}`;
+  if (sizeBytes + lastReserveOf(freeBytes) > freeBytes)
+    throw refuse(`${space}, plus a reserve`, 'on that node: flotilla system prune');
+  if (sizeBytes > roomBytes) {
+    const message = `${to.hostname} ${space}, so its disk will be nearly full`;
+    report({ kind: 'warning', code: 'ENGINE_VOLUME_COPY', message });
+  }
   return volumes;
 }
 

@@ -1,6 +1,7 @@
 import { basename, dirname, join } from 'node:path';
 import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
 import { humanSize } from '../../base/units.ts';
+import { lastReserveOf, withinRoom } from '../../engine/volume/room.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import {
   chooseSnapshot,
@@ -34,10 +35,6 @@ type Step<Kind> = Extract<VolumeStep, { readonly kind: Kind }>;
 /** The tag of a snapshot with a command's output, and the name of its file; other snapshots have the tag `files`. */
 export const dump = 'dump';
 const tagOf = (volume: string): string => tagsOf({ volume }).join();
-
-/** A restore leaves a tenth of the free space to the containers that are running, but no more than this. */
-const reserveBytesMax = 256 * 1024 * 1024;
-const spaceCheckMs = 50;
 
 /** Errors: ENGINE_PROGRAM_MISSING, ENGINE_VOLUME_BACKUP. */
 export async function takeResticStep(
@@ -155,27 +152,21 @@ async function restore(
 
 /** Writes a snapshot's files to `dir`, without filling the disk. With holes, their size is only known afterwards. */
 export async function fetchSnapshot(
-  { facts, clock }: Context,
+  { facts }: Context,
   repository: Repository,
   { snapshot, dir }: { readonly snapshot: Pick<Snapshot, 'id'>; readonly dir: string },
 ): Promise<void> {
   const [leastBytes, availableBytes] = [await leastSpaceFor(repository, snapshot), await freeBytes(dir)];
-  const reserveBytes = Math.min(availableBytes / 10, reserveBytesMax);
-  const tooSmall = (needed: string): Error =>
-    backupFailure(
-      `${facts.hostname} has ${humanSize(availableBytes)} free, and the snapshot needs ${needed}`,
+  const reserveBytes = lastReserveOf(availableBytes);
+  if (leastBytes + reserveBytes > availableBytes)
+    throw backupFailure(
+      `${facts.hostname} has ${humanSize(availableBytes)} free, and the snapshot needs ${humanSize(leastBytes)}, ` +
+        `plus a reserve of ${humanSize(reserveBytes)}`,
       'nothing was changed; on that node: flotilla system prune',
     );
-  if (leastBytes + reserveBytes > availableBytes)
-    throw tooSmall(`${humanSize(leastBytes)}, plus a reserve of ${humanSize(reserveBytes)}`);
-  const ended = new AbortController();
-  const watch = async (): Promise<void> => {
-    while ((await freeBytes(dir)) >= reserveBytes) await clock.sleep(spaceCheckMs, ended.signal);
-    throw tooSmall('more');
-  };
-  watch().catch((error: unknown) => ended.abort(error));
-  const signal = AbortSignal.any([repository.signal, ended.signal]);
-  await restoreFiles({ ...repository, signal }, snapshot.id, dir).finally(() => ended.abort());
+  await withinRoom({ dir, reserveBytes }, repository.signal, (signal) =>
+    restoreFiles({ ...repository, signal }, snapshot.id, dir),
+  );
 }
 
 /** An older snapshot of the other kind must not take the place of the last one unnoticed. */

@@ -1,4 +1,5 @@
 import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
+import { isSetAside } from '../../model/data/data-hold.ts';
 import { formatFlag } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { declareRefused } from '../refuse-flags.ts';
@@ -30,7 +31,9 @@ async function runVolumeLs({ options }: Parsed, context: CliContext): Promise<vo
   if (options['allNodes'] === true || options['kept'] === true)
     return (await import('./backups/cluster-volumes.ts')).listOnAllNodes(context, filters, options);
   const client = await context.daemon();
-  const found = (await client.call(listVolumes, {})).filter((one) => matchesVolume(one, filters));
+  const found = (await client.call(listVolumes, {})).filter(
+    (one) => !isSetAside(one) && matchesVolume(one, filters),
+  );
   context.out.write(volumesText(found, options));
 }
 

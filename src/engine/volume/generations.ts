@@ -53,7 +53,7 @@ export class Generations {
     await ensureDir(dir, 0o700);
     try {
       const target = { dir, base: (await pathExists(baseDir)) ? baseDir : null, pass };
-      await withinRoom(dir, signal, (until) => receiveGeneration(target, pipe, until));
+      await withinRoom(target, signal, (until) => receiveGeneration(target, pipe, until));
     } catch (error) {
       // The disk may be full.
       await removeTree(join(dir, '..'));

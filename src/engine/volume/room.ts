@@ -8,20 +8,25 @@ const reserveBytesMax = 1024 ** 3;
 const checkMs = 50;
 
 /** What a copy may use of a disk; negative if the disk is nearly full. */
-export async function roomIn(dir: string): Promise<number> {
+export async function roomIn(dir: string, reserveBytes?: number): Promise<number> {
   const { freeBytes, sizeBytes } = await diskSpace(dir);
-  return freeBytes - Math.min(sizeBytes * reserveShare, reserveBytesMax);
+  return freeBytes - (reserveBytes ?? Math.min(sizeBytes * reserveShare, reserveBytesMax));
+}
+
+/** A move or a restore may be the only way out, so it only leaves a tenth of the free space, and at most 256 MiB. */
+export function lastReserveOf(freeBytes: number): number {
+  return Math.min(freeBytes / 10, 256 * 1024 ** 2);
 }
 
 /** Ends a copy as soon as it reaches the reserve, since files can grow after they were measured. */
 export async function withinRoom(
-  dir: string,
+  { dir, reserveBytes }: { readonly dir: string; readonly reserveBytes?: number },
   signal: AbortSignal,
   copy: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const ended = new AbortController();
   const watch = async (): Promise<never> => {
-    while ((await roomIn(dir)) >= 0) await realClock.sleep(checkMs, ended.signal);
+    while ((await roomIn(dir, reserveBytes)) >= 0) await realClock.sleep(checkMs, ended.signal);
     throw new AppError({
       code: 'ENGINE_VOLUME_COPY',
       message: 'the copy was ended, because it would leave too little free space on its disk',

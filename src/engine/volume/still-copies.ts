@@ -39,7 +39,7 @@ export async function takeStillCopy(
   try {
     for (const copy of copies) {
       await checkSpace(copy, signal);
-      await withinRoom(copy.dir, signal, (until) => approach(copy, until));
+      await withinRoom(copy, signal, (until) => approach(copy, until));
     }
     return { ...(await completeAll(engine, wanted, copies)), dirs: copies.map(filesOf) };
   } catch (error) {
@@ -92,7 +92,7 @@ async function completeAll(
   try {
     return await containers.whileFrozen(ids, pauseMsMax, async (thawed) => {
       const until = AbortSignal.any([signal, thawed, started.signal]);
-      for (const copy of copies) await withinRoom(copy.dir, until, (own) => complete(copy, own));
+      for (const copy of copies) await withinRoom(copy, until, (own) => complete(copy, own));
       until.throwIfAborted();
     });
   } finally {

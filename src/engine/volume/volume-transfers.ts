@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import {
   ensureDir,
+  freeBytes,
   listDir,
   pathExists,
   removeTree,
@@ -21,7 +22,7 @@ import {
 } from '../../os/programs/rsync.ts';
 import { measureTrees, type TreeSize } from '../../os/tree-size.ts';
 import type { KeyedLock } from '../container/keyed-lock.ts';
-import { roomIn, withinRoom } from './room.ts';
+import { lastReserveOf, roomIn, withinRoom } from './room.ts';
 import { checkVolumeName, type StoredVolume, type VolumeFiles } from './volume-files.ts';
 
 /** The files that a move or a restore brings for a volume. `id` is that of the command. */
@@ -35,7 +36,7 @@ export type VolumeTransfers = {
   readonly survey: (
     names: readonly string[],
     hostname: string,
-  ) => Promise<Readonly<TreeSize> & { readonly freeBytes: number }>;
+  ) => Promise<Readonly<TreeSize> & { readonly freeBytes: number; readonly roomBytes?: number }>;
   readonly send: (name: string, pipe: Pipe, signal: AbortSignal) => Promise<void>;
   readonly receive: (
     incoming: Incoming & { readonly pass: CopyPass },
@@ -95,7 +96,8 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
         ...(sizes.length === 1 ? sizes[0] : {}),
         sizeBytes: sizes.reduce((sum, one) => sum + one.sizeBytes, 0),
         fileCount: sizes.reduce((sum, one) => sum + one.fileCount, 0),
-        freeBytes: Math.max(0, await roomIn(root)),
+        freeBytes: await freeBytes(root),
+        roomBytes: await roomIn(root),
       };
     },
     send: async (name, pipe, signal) => {
@@ -105,7 +107,10 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
     receive: async (incoming, pipe, signal) => {
       const dir = join(await begin(incoming), '_data');
       await ensureDir(dir, 0o755);
-      await withinRoom(dir, signal, (until) => receiveTree({ dir, pass: incoming.pass }, pipe, until));
+      const reserveBytes = lastReserveOf(await freeBytes(dir));
+      await withinRoom({ dir, reserveBytes }, signal, (until) =>
+        receiveTree({ dir, pass: incoming.pass }, pipe, until),
+      );
     },
     link: async (incoming, signal) => {
       checkVolumeName(incoming.from);

@@ -90,6 +90,11 @@ export function setAsideText({
   );
 }
 
+/** To scripts and to Docker's clients, a removed volume is gone. Only `volume ls --kept` lists its files. */
+export function isSetAside({ labels }: { readonly labels: Readonly<Record<string, string>> }): boolean {
+  return copyLabels.removedId in labels;
+}
+
 export function isOldCopy({ labels }: { readonly labels: Readonly<Record<string, string>> }): boolean {
   return labels[copyLabels.of] !== undefined;
 }

@@ -4,6 +4,7 @@ import { inspectedVolume, listVolumes } from '../../api/volumes.ts';
 import { badRequest } from '../../docker/errors.ts';
 import { imageSummary } from '../../docker/images/images.ts';
 import { systemInfo } from '../../docker/system/info.ts';
+import { isSetAside } from '../../model/data/data-hold.ts';
 import type { CacheUsage } from '../../model/disk-usage.ts';
 import { realClock } from '../../os/real-clock.ts';
 import { type DockerReply, type DockerRequest, type DockerRoute, json, route } from './route.ts';
@@ -39,7 +40,8 @@ async function usage(request: DockerRequest): Promise<DockerReply> {
       images.items.find((one) => one.id === image.id),
     ),
   );
-  const Volumes = (await call(listVolumes, {})).map((volume) => {
+  const listed = (await call(listVolumes, {})).filter((one) => !isSetAside(one));
+  const Volumes = listed.map((volume) => {
     const { sizeBytes = -1, containerCount = -1 } =
       volumes.items.find((one) => one.name === volume.name) ?? {};
     return { ...inspectedVolume(volume), UsageData: { Size: sizeBytes, RefCount: containerCount } };

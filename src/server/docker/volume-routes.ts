@@ -10,12 +10,15 @@ import { isAppError } from '../../base/app-error.ts';
 import { notFound, unsupported } from '../../docker/errors.ts';
 import { labelFiltersOf } from '../../docker/prune-filters.ts';
 import { matchesVolume, volumeFilters } from '../../docker/volumes/volumes.ts';
+import { isSetAside } from '../../model/data/data-hold.ts';
 import { type DockerRoute, empty, json, route } from './route.ts';
 
 export const volumeRoutes: readonly DockerRoute[] = [
   route('GET', '/volumes', async ({ call, query }) => {
     const filters = query.filters(volumeFilters);
-    const volumes = (await call(listVolumes, {})).filter((one) => matchesVolume(one, filters));
+    const volumes = (await call(listVolumes, {})).filter(
+      (one) => !isSetAside(one) && matchesVolume(one, filters),
+    );
     return json({ Volumes: volumes.map(inspectedVolume), Warnings: [] });
   }),
   route('GET', '/volumes/{name}', async ({ call, param }) =>

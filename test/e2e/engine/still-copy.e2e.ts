@@ -77,7 +77,7 @@ test('a later copy leaves the last free space, too', async () => {
       await once(signal, 'abort');
       signal.throwIfAborted();
     };
-    await expect(withinRoom(small, new AbortController().signal, grow)).rejects.toThrow(
+    await expect(withinRoom({ dir: small }, new AbortController().signal, grow)).rejects.toThrow(
       'too little free space',
     );
   } finally {

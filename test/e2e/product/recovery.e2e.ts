@@ -94,6 +94,8 @@ test('recipes: two commands bring them back on an empty machine', async () => {
   for (const name of names) expect(await sh(second, name, databases[name].read)).toBe('42\n');
   expect(await ok(second, 'backup ls')).not.toContain('paused');
   const putBack = /volume put-back [\w.-]+/.exec(await ok(second, 'compose -p shop down -v'))[0];
+  await ok(second, 'volume prune --all --force');
+  expect(await ok(second, 'volume ls')).not.toContain('shop_db-data');
   await ok(second, putBack);
   expect(
     await ok(second, 'run --rm --network none -v shop_db-data:/d busybox cat /d/PG_VERSION'),

@@ -1,7 +1,7 @@
 import { type ClusterVolume, listClusterVolumes } from '../../../api/app-backups.ts';
 import { humanSize } from '../../../base/units.ts';
 import { matchesVolume } from '../../../docker/volumes/volumes.ts';
-import { isOldCopy } from '../../../model/data/data-hold.ts';
+import { isOldCopy, isSetAside } from '../../../model/data/data-hold.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 import { spanText } from '../../print/human.ts';
@@ -26,7 +26,9 @@ export async function listOnAllNodes(
 ): Promise<void> {
   const all = await (await context.daemon()).call(listClusterVolumes, {});
   const isKept = options['kept'] === true;
-  const listed = all.filter((one) => matchesVolume(one, filters) && (!isKept || isOldCopy(one)));
+  const listed = all.filter(
+    (one) => matchesVolume(one, filters) && (isKept ? isOldCopy(one) : !isSetAside(one)),
+  );
   const rows = listed.map((one) => ({
     ...rowOf(one, context.nowMs()),
     ...(isKept && {
