@@ -42,7 +42,9 @@ export type Resources = {
   /** The same. */
   readonly disconnectNetwork: (wanted: ContainerOnNetwork) => Promise<number>;
   /** Records that a node has it, so that applications can use it. */
-  readonly createVolume: (wanted: WantedVolume) => Promise<void>;
+  readonly createVolume: (
+    wanted: Partial<WantedVolume> & Pick<WantedVolume, 'name' | 'nodeId'>,
+  ) => Promise<void>;
   /** The caller removes the data on its node, `nodeId`. */
   readonly removeVolume: (volume: { readonly name: string; readonly nodeId: string }) => Promise<void>;
   /** Returns its id. */
@@ -50,6 +52,8 @@ export type Resources = {
   readonly labelData: (wanted: DataLabels) => Promise<void>;
   readonly removeData: (kind: DataKind, reference: string) => Promise<void>;
 };
+
+const plainVolume = { driver: 'local', options: {}, labels: {} } as const;
 
 export function createResources(planner: Planner, view: () => View): Resources {
   /** Returns the revision of the store with the changes. */
@@ -83,7 +87,9 @@ export function createResources(planner: Planner, view: () => View): Resources {
     connectNetwork: (wanted) => write((now) => decideConnect(now, wanted)),
     disconnectNetwork: (wanted) => write((now) => decideDisconnect(now, wanted)),
     createVolume: async (wanted) => {
-      await write((now, idGenerator) => decideVolumeCreate(now, wanted, idGenerator));
+      await write((now, idGenerator) =>
+        decideVolumeCreate(now, { ...plainVolume, ...wanted }, idGenerator),
+      );
     },
     removeVolume: async (volume) => {
       await write((now, ids) => {

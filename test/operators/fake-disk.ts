@@ -58,3 +58,4 @@ export function setOwnerAndMode(): void {}
 export async function* readPieces(): AsyncGenerator<Uint8Array> {}
 
 export { ensureDir as writeFileDurable, renamePath as renameDurable, syncDir as syncTree };
+export { freeBytes } from './memory-files.ts';

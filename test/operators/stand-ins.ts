@@ -10,7 +10,6 @@ const standIns: readonly (readonly [RegExp, string])[] = [
   [/\/path-entries\.ts$/, './memory-files.ts'],
   [/\/src\/actions\/\S*(volumes|-steps)\.ts \S+\/os\/tree-size\.ts$/, './memory-files.ts'],
   [/\/src\/deploy\/read-project\.ts \.\.\/os\/plain-file\.ts$/, './memory-files.ts'],
-  [/\/src\/actions\/volume-data\/restic-steps\.ts \S+\/os\/files\.ts$/, './memory-files.ts'],
   [/\/src\/actions\/(volume-data|app-backups|standby)\/\S+ \S+\/program-pipe\.ts$/, './memory-files.ts'],
   [
     /\/(save-steps|restore-steps|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,

@@ -5,7 +5,7 @@ import { randomHexId } from '../../base/ids.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { humanSize } from '../../base/units.ts';
-import { slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
+import { targetLabel, volumesOfSlots } from '../../engine/volume/local-volumes.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
@@ -285,9 +285,7 @@ async function placesOf(
   node: Node,
   pieces: readonly Piece[],
 ): Promise<(readonly [Place, Pick<Part, 'kind' | 'name' | 'owner' | 'dump' | 'key'>])[]> {
-  const volumes = (await node.call(listVolumes, {}, signal)).toSorted(
-    (a, b) => a.createdMs - b.createdMs,
-  );
+  const volumes = await node.call(listVolumes, {}, signal);
   return pieces.flatMap(({ kind, name, owner, dump, key }): Awaited<ReturnType<typeof placesOf>> => {
     if (key !== undefined && !volumes.some((one) => one.name === name)) return [];
     if (kind !== 'anonymous')
@@ -297,11 +295,9 @@ async function placesOf(
           { kind, name, owner, dump, key },
         ],
       ];
-    const own = volumes.filter((one) => one.labels[slotLabel] === name);
-    const newest = new Map(own.map((one) => [one.labels[targetLabel] ?? '', one.name]));
-    return [...newest].map(([target, volume]) => [
-      { kind: 'volume', name: volume },
-      { kind, name: target, owner },
+    return volumesOfSlots(volumes, [name]).map((one) => [
+      { kind: 'volume', name: one.name },
+      { kind, name: one.labels[targetLabel] ?? '', owner },
     ]);
   });
 }

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { restoreProject } from '../../api/app-backups.ts';
 import { isAppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
@@ -12,13 +11,13 @@ import { checkProjectName } from '../projects/project-name.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup } from '../volume-data/pause.ts';
-import { fetchSnapshot } from '../volume-data/restic-steps.ts';
 import { chooseBackup } from './choose.ts';
 import { isOwnApplication } from './copies.ts';
 import { differingVariables, reportPlan, variablesToAdd, withLoads } from './plan.ts';
 import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
 import { giveUpRestore } from './restore-record.ts';
+import { fetchEntry } from './restore-steps.ts';
 import { restoreFrom, type RestoreSource, type Restoring } from './restore.ts';
 import { ask, warn } from './steps.ts';
 
@@ -131,10 +130,8 @@ async function loadImages(
     report({ ...event, status: 'working', text: 'Loading' });
     const incoming = { name: `image.${suffix}`, id: suffix };
     const load = async (dir: string): Promise<void> => {
-      await fetchSnapshot(context, archive.repository, { snapshot: { id: snapshot }, dir });
-      const file = await fileFacts(join(dir, 'image'));
-      if (file?.kind !== 'file') throw backupFailure(`snapshot ${snapshot} has no image`);
-      const pieces = readPieces(join(dir, 'image'), { offset: 0, sizeBytes: file.sizeBytes });
+      const path = await fetchEntry(context, { snapshot, content: 'file', dir }, archive.repository);
+      const pieces = readPieces(path, { offset: 0, sizeBytes: (await fileFacts(path))?.sizeBytes ?? 0 });
       for await (const _ of here.load(pieces, { id, names: [] }, signal));
     };
     await transfers.receiveBy(incoming, load, signal).finally(() => transfers.discard(incoming));

@@ -1,12 +1,17 @@
 import { dirname, join } from 'node:path';
 import type { BackupStep, BackupStepResult } from '../../api/app-backups.ts';
+import { humanSize } from '../../base/units.ts';
+import { lastReserveOf, withinRoom } from '../../engine/volume/room.ts';
+import type { Incoming } from '../../engine/volume/volume-transfers.ts';
 import { asideOf, type Place } from '../../model/backups/records.ts';
 import { fileInVolume } from '../../model/backups/rehearsal.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
+import { dumpTag } from '../../model/data/snapshots.ts';
 import { exchange, identityOf, resolveLinks } from '../../os/exchange.ts';
 import {
   ensureDir,
   fileFacts,
+  freeBytes,
   listDir,
   removeTree,
   renameDurable,
@@ -15,11 +20,11 @@ import {
   writeFileDurable,
 } from '../../os/files.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
+import { leastSpaceFor, restoreFiles } from '../../os/programs/restic.ts';
 import { syncTree } from '../../os/programs/rsync.ts';
 import { setOwnerAndMode } from '../../os/sync-files.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runLoad, strictly } from '../volume-data/container-command.ts';
-import { dump, fetchSnapshot } from '../volume-data/restic-steps.ts';
 import { whileStopped } from '../volume-data/volume-users.ts';
 
 /**
@@ -28,6 +33,8 @@ import { whileStopped } from '../volume-data/volume-users.ts';
  */
 
 type Step<Kind> = Extract<BackupStep, { readonly kind: Kind }>;
+type Saved = Pick<Step<'fetch'>, 'snapshot' | 'content'>;
+type Call = Pick<Repository, 'signal' | 'warn'>;
 type Staging = { readonly place: Place; readonly suffix: string };
 
 /** A dump waits where nothing can mount it, and its volume gets an empty directory. */
@@ -37,45 +44,69 @@ export async function fetchPart(
   repository: Repository,
 ): Promise<BackupStepResult> {
   const { place, suffix, content } = step;
-  const fetchTo = async (dir: string): Promise<string> => {
-    const snapshot = { id: step.snapshot };
-    await fetchSnapshot(context, repository, { snapshot, dir });
-    const [name = '', ...others] = await listDir(dir);
-    // NOTE: a link in its place would lead anywhere on this node.
-    if (
-      others.length > 0 ||
-      name === '' ||
-      (await fileFacts(join(dir, name)))?.kind !== (content === 'dir' ? 'dir' : 'file')
-    )
-      throw backupFailure(`snapshot ${step.snapshot} does not have the data of ${place.name}`);
-    return join(dir, name);
-  };
-  if (place.kind === 'path') await fetchPath(step, fetchTo, repository.signal);
+  const { signal } = repository;
+  if (place.kind === 'path')
+    await fetchPath(step, (dir) => fetchEntry(context, { ...step, dir }, repository), signal);
   else {
     const transfers = await context.engine.volumes.transfers();
     const incoming = { name: asideOf(place, suffix), id: suffix };
-    if (content === 'dump')
-      await transfers.receiveBy(
-        dumpOf(step),
-        async (dir) => {
-          await fetchTo(dir);
-        },
-        repository.signal,
-      );
-    const fill = async (dir: string): Promise<void> => {
-      const data = join(dir, '_data');
-      if (content === 'dump') return ensureDir(data, 0o755);
-      await ensureDir(join(dir, 'fetched'));
-      const entry = await fetchTo(join(dir, 'fetched'));
-      if (content === 'file') await ensureDir(data, 0o755);
-      await renamePath(entry, content === 'file' ? join(data, fileInVolume) : data);
-      await removeTree(join(dir, 'fetched'));
-    };
-    await transfers.receiveBy(incoming, fill, repository.signal);
+    const isDump = content === 'dump';
+    await receivePart(context, { ...step, incoming: isDump ? dumpOf(step) : incoming }, repository);
+    if (isDump)
+      await transfers.receiveBy(incoming, (dir) => ensureDir(join(dir, '_data'), 0o755), signal);
     const labels = { [copyLabels.of]: place.name };
     await transfers.install({ ...incoming, labels }, { name: `${incoming.name}.old`, labels });
   }
   return { inode: (await identityOf((await pathsOf(context, step)).aside ?? ''))?.inode };
+}
+
+/** Brings the next files of a volume, or its dump, to this node. A failure leaves nothing. */
+export async function receivePart(
+  context: Context,
+  { incoming, ...saved }: Saved & { readonly incoming: Incoming },
+  repository: Repository,
+): Promise<void> {
+  const transfers = await context.engine.volumes.transfers();
+  const names = { dir: '_data', file: join('_data', fileInVolume), dump: dumpTag };
+  const fill = async (dir: string): Promise<void> => {
+    const entry = await fetchEntry(context, { ...saved, dir: join(dir, 'fetched') }, repository);
+    if (saved.content === 'file') await ensureDir(join(dir, '_data'), 0o755);
+    await renamePath(entry, join(dir, names[saved.content]));
+    await removeTree(join(dir, 'fetched'));
+  };
+  await transfers.receiveBy(incoming, fill, repository.signal).catch(async (error: unknown) => {
+    await transfers.discard(incoming);
+    throw error;
+  });
+}
+
+/** Writes the one entry of a snapshot to `dir`, without filling the disk. Returns its path. */
+export async function fetchEntry(
+  { facts }: Context,
+  { snapshot, content, dir }: Saved & { readonly dir: string },
+  repository: Repository,
+): Promise<string> {
+  await ensureDir(dir);
+  const [leastBytes, availableBytes] = [
+    await leastSpaceFor(repository, { id: snapshot }),
+    await freeBytes(dir),
+  ];
+  const reserveBytes = lastReserveOf(availableBytes);
+  if (leastBytes + reserveBytes > availableBytes)
+    throw backupFailure(
+      `${facts.hostname} has ${humanSize(availableBytes)} free, and the snapshot needs ${humanSize(leastBytes)}, ` +
+        `plus a reserve of ${humanSize(reserveBytes)}`,
+      'nothing was changed; on that node: flotilla system prune',
+    );
+  await withinRoom({ dir, reserveBytes }, repository.signal, (signal) =>
+    restoreFiles({ ...repository, signal }, snapshot, dir),
+  );
+  const [name = '', ...others] = await listDir(dir);
+  const kind = (await fileFacts(join(dir, name)))?.kind;
+  // NOTE: a link in its place would lead anywhere on this node.
+  if (others.length > 0 || name === '' || kind !== (content === 'dir' ? 'dir' : 'file'))
+    throw backupFailure(`snapshot ${snapshot} does not have the expected data`);
+  return join(dir, name);
 }
 
 async function fetchPath(
@@ -92,7 +123,6 @@ async function fetchPath(
       `${place.name} is a mount point, so it can't be replaced in one step`,
       'unmount it, or restore the application under another name and copy the files',
     );
-  await ensureDir(`${aside}.part`);
   const entry = await fetchTo(`${aside}.part`);
   await syncTree(`${aside}.part`, signal);
   await renameDurable(entry, aside);
@@ -129,22 +159,36 @@ export async function swapPart(
 }
 
 export async function loadPart(
-  { engine }: Context,
+  context: Context,
   step: Step<'load'>,
-  call: Pick<Repository, 'signal' | 'warn'>,
+  call: Call,
 ): Promise<BackupStepResult> {
-  const container = containerFor(engine, { name: step.place.name, container: step.container });
+  const command = strictly(step.command);
+  await loadDump(context, { ...step, name: step.place.name, command, incoming: dumpOf(step) }, call);
+  return {};
+}
+
+/** Passes a received dump to a command in the container of the volume `name`, and then removes the dump. */
+export async function loadDump(
+  { engine }: Context,
+  step: Parameters<typeof containerFor>[1] & { readonly command: string; readonly incoming: Incoming },
+  call: Call,
+): Promise<void> {
+  const { command, incoming } = step;
+  const transfers = await engine.volumes.transfers();
   const load = async (dir: string): Promise<void> => {
-    if ((await fileFacts(join(dir, dump))) === null)
+    if ((await fileFacts(join(dir, dumpTag))) === null)
       throw backupFailure(
         'the dump is gone, because the daemon of its node was restarted',
         'run the command again',
       );
-    await runLoad({ ...call, engine, container, command: strictly(step.command) }, join(dir, dump));
+    await runLoad(
+      { ...call, engine, container: containerFor(engine, step), command },
+      join(dir, dumpTag),
+    );
   };
   // This also writes what the command has stored to disk.
-  await (await engine.volumes.transfers()).receiveBy(dumpOf(step), load, call.signal);
-  return {};
+  await transfers.receiveBy(incoming, load, call.signal).finally(() => transfers.discard(incoming));
 }
 
 /** Removes what lies beside the place, unless those are former files. */
@@ -183,6 +227,6 @@ async function pathsOf(
   return { path: own?.mountpoint ?? null, aside: aside?.mountpoint ?? null };
 }
 
-function dumpOf({ place, suffix }: Staging): { readonly name: string; readonly id: string } {
+function dumpOf({ place, suffix }: Staging): Incoming {
   return { name: `${asideOf(place, suffix)}.dump`, id: suffix };
 }

@@ -5,7 +5,7 @@ import { isLimited } from '../../model/access/user.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups/records.ts';
 import { usedKeys } from '../../model/confine/needs.ts';
-import { awaitsRestore, copyLabels } from '../../model/data/data-hold.ts';
+import { awaitsRestore } from '../../model/data/data-hold.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import type { Caller } from '../caller.ts';
@@ -13,7 +13,7 @@ import { up } from '../projects/deploy.ts';
 import { follow } from '../projects/follow-change.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { restoreVariables } from '../revisions/variables.ts';
-import { type Command, locked } from '../volume-data/command.ts';
+import { type Command, locked, recordAside } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { containerOf, requireReady } from './backup.ts';
 import { endAfterFailure, endRestore, groupsToHold, swapAll } from './end-restore.ts';
@@ -240,15 +240,8 @@ async function fetchOne(restoring: Restoring, part: Part, target: Target): Promi
   const event = { kind: 'progress', id: partText(part), details: `on ${node.hostname}` } as const;
   report({ ...event, status: 'working', text: 'Fetching' });
   await note(({ staged }) => ({ staged: [...staged, { nodeId, place }] }));
-  // With a record, no cleanup removes it.
   if (place.kind === 'volume')
-    await context.resources.createVolume({
-      name: asideOf(place, suffix),
-      driver: 'local',
-      options: {},
-      labels: { [copyLabels.of]: place.name },
-      nodeId,
-    });
+    await recordAside(restoring, { name: asideOf(place, suffix), of: place.name, nodeId });
   const inode = await restoring.fetch(restoring, part, target);
   report({ ...event, status: 'done', text: 'Fetched' });
   return inode;
@@ -286,8 +279,6 @@ async function createExternal({
     if (key !== undefined)
       await resources.createVolume({
         name,
-        driver: 'local',
-        options: {},
         labels: volumeLabelsOf(project.name, key),
         owner: { projectName: project.name, key },
         nodeId: null,
@@ -295,7 +286,7 @@ async function createExternal({
   for (const name of missing('volume').filter((one) =>
     backup.parts.some((part) => part.kind === 'volume' && part.name === one),
   ))
-    await resources.createVolume({ name, driver: 'local', options: {}, labels: {}, nodeId: null });
+    await resources.createVolume({ name, nodeId: null });
 }
 
 /** The service starts on an empty volume, without those that depend on it. */

@@ -3,11 +3,13 @@ import type { BackupStep, BackupStepResult, Saved } from '../../api/app-backups.
 import { isWithin } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { sha256Hex } from '../../base/sha256.ts';
+import { humanSize } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
 import { dropStillCopy, takeStillCopy, writersOf } from '../../engine/volume/still-copies.ts';
 import type { Place } from '../../model/backups/records.ts';
+import type { VolumeInfo } from '../../model/container.ts';
 import { isLocalRepository } from '../../model/data/restic-variables.ts';
-import { originOf, tagsOf } from '../../model/data/snapshots.ts';
+import { dumpTag, originOf, tagsOf } from '../../model/data/snapshots.ts';
 import { identityOf, resolveLinks } from '../../os/exchange.ts';
 import { fileFacts } from '../../os/files.ts';
 import { requireProgram } from '../../os/programs/program-pipe.ts';
@@ -16,10 +18,9 @@ import { backUp } from '../../os/programs/restic.ts';
 import { measureTrees } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runDump } from '../volume-data/container-command.ts';
-import { dump, volumeOn, warnOfSmallDump } from '../volume-data/restic-steps.ts';
 import { whileStopped } from '../volume-data/volume-users.ts';
 
-type Step<Kind> = Extract<BackupStep, { readonly kind: Kind }>;
+type Step<Kind> = Omit<Extract<BackupStep, { readonly kind: Kind }>, 'kind' | 'repository'>;
 type Source = Pick<Saved, 'place' | 'origin' | 'isFile'> & { readonly path: string };
 
 /** Saves volumes and paths as they are at one moment: from a still copy, or while their containers are stopped. */
@@ -93,7 +94,7 @@ async function takeCopy(
 
 export async function saveDump(
   context: Context,
-  step: Step<'dump'>,
+  step: Omit<Step<'dump'>, 'container'> & { readonly container?: string | undefined },
   repository: Repository,
 ): Promise<BackupStepResult> {
   const { engine } = context;
@@ -103,12 +104,41 @@ export async function saveDump(
   const { id, sizeBytes } = await runDump(
     { ...repository, engine, container: containerFor(engine, step), command },
     (input) =>
-      backUp(repository, { name: dump, input }, [...tags, ...tagsOf({ volume: name, origin }), dump]),
+      backUp(repository, { name: dumpTag, input }, [
+        ...tags,
+        ...tagsOf({ volume: name, origin }),
+        dumpTag,
+      ]),
   );
   await warnOfSmallDump(repository, volume, sizeBytes);
   return {
     saved: [{ place: { kind: 'volume', name }, snapshot: id, sizeBytes, origin, isFile: false }],
   };
+}
+
+/** Indexes, logs and compression explain a factor of some hundred, but not this one. */
+const smallDumpFactor = 10_000;
+
+async function warnOfSmallDump(
+  { warn, signal }: Repository,
+  { name, mountpoint }: VolumeInfo,
+  dumpBytes: number,
+): Promise<void> {
+  const { sizeBytes = 0 } = (await measureTrees([mountpoint], signal)).get(mountpoint) ?? {};
+  if (dumpBytes * smallDumpFactor < sizeBytes)
+    warn(
+      `the dump has only ${humanSize(dumpBytes)}, and volume ${name} has ${humanSize(sizeBytes)}: ` +
+        'check that the command saves all databases',
+    );
+}
+
+async function volumeOn({ engine, facts }: Context, name: string): Promise<VolumeInfo> {
+  const volume = await engine.volumes.get(name);
+  if (volume !== null) return volume;
+  throw backupFailure(
+    `${facts.hostname} has no files of volume ${name}`,
+    'its service has not started yet',
+  );
 }
 
 /** None for a socket or a device. */

@@ -16,10 +16,13 @@ export function ask(
 ): Promise<BackupStepResult> {
   const { signal } = command;
   const connect = (): Promise<Serve> => node.connect(takeBackupStep, { node: node.id, body }, signal);
-  const write = (chunk: Uint8Array): undefined => {
+  return runStep(node, { connect, result: backupStepResult }, { signal, write: warningsFor(command) });
+}
+
+export function warningsFor(command: Pick<Command, 'report'>): (chunk: Uint8Array) => undefined {
+  return (chunk) => {
     warn(command, Buffer.from(chunk).toString('utf8'));
   };
-  return runStep(node, { connect, result: backupStepResult }, { signal, write });
 }
 
 export function warn({ report }: Pick<Command, 'report'>, message: string): void {

@@ -1,6 +1,11 @@
 import { listVolumes } from '../../api/volumes.ts';
 import { sha256Hex } from '../../base/sha256.ts';
-import { anonymousLabel, slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
+import {
+  anonymousLabel,
+  slotLabel,
+  targetLabel,
+  volumesOfSlots,
+} from '../../engine/volume/local-volumes.ts';
 import type { Part } from '../../model/backups/manifest.ts';
 import type { Place } from '../../model/backups/records.ts';
 import type { Caller } from '../caller.ts';
@@ -56,10 +61,8 @@ export async function targetOf(
   if (ofOwner === undefined && !isDeployed) return null;
   const nodeId = ofOwner ?? caller.nodeId;
   if (kind === 'path') return { nodeId, place: { kind, name }, labels: {} };
-  const found = (await context.node(nodeId).call(listVolumes, {}, signal))
-    .filter(({ labels }) => labels[slotLabel] === slot && labels[targetLabel] === name)
-    .toSorted((a, b) => a.createdMs - b.createdMs)
-    .at(-1);
+  const volumes = await context.node(nodeId).call(listVolumes, {}, signal);
+  const found = volumesOfSlots(volumes, [slot]).find(({ labels }) => labels[targetLabel] === name);
   if (found === undefined && !isDeployed) return null;
   const place = { kind: 'volume', name: found?.name ?? sha256Hex(`${suffix} ${slot} ${name}`) } as const;
   return { nodeId, place, labels: { [anonymousLabel]: '', [slotLabel]: slot, [targetLabel]: name } };

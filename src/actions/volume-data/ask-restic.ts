@@ -1,6 +1,7 @@
 import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
 import { installationOf } from '../../model/data/snapshots.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
+import { warn, warningsFor } from '../app-backups/steps.ts';
 import type { Node } from '../node.ts';
 import type { Command } from './command.ts';
 import { takeStep } from './steps.ts';
@@ -13,14 +14,12 @@ export async function askRestic(
   node: Node,
   step: ResticStep,
 ): Promise<VolumeStepResult> {
-  const warn = (message: string): void =>
-    report({ kind: 'warning', code: 'ENGINE_VOLUME_BACKUP', message });
-  const write = (chunk: Uint8Array): undefined => {
-    warn(Buffer.from(chunk).toString('utf8'));
-  };
   if (!isOfEarlierRelease(queries.get('node', node.id))) {
     const [installation] = queries.all('cluster').map(installationOf);
-    return takeStep(node, step.kind === 'open' ? step : { ...step, installation }, { signal, write });
+    return takeStep(node, step.kind === 'open' ? step : { ...step, installation }, {
+      signal,
+      write: warningsFor({ report }),
+    });
   }
   // Such a node rejects the newer keys, and would also remove the snapshots of other installations.
   if (step.kind === 'open')
@@ -30,6 +29,6 @@ export async function askRestic(
       { signal },
     );
   if (step.kind !== 'forget') return takeStep(node, step, { signal });
-  warn(`no old snapshots are removed until ${node.hostname} is upgraded`);
+  warn({ report }, `no old snapshots are removed until ${node.hostname} is upgraded`);
   return {};
 }

@@ -7,6 +7,7 @@ import { isOfEarlierRelease } from '../../model/node-version.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { isLocalRepository, isResticVariable } from '../../model/data/restic-variables.ts';
 import { installationOf, tagsOf } from '../../model/data/snapshots.ts';
+import { warn } from '../app-backups/steps.ts';
 import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
 import { type Command, holding, locked } from './command.ts';
@@ -58,12 +59,7 @@ async function save(command: Command, name: string, wanted: Backup): Promise<str
   });
   const { repository, series } = given;
   if (series === undefined) return snapshot + size;
-  if (!isMounted(command, volume))
-    report({
-      kind: 'warning',
-      code: 'ENGINE_VOLUME_BACKUP',
-      message: `no service mounts volume ${name}`,
-    });
+  if (!isMounted(command, volume)) warn(command, `no service mounts volume ${name}`);
   await tidySeries(command, series, () =>
     askRestic(command, node, { kind: 'forget', name, repository, series, newestId: snapshot }),
   );

@@ -124,14 +124,16 @@ export async function install(
     { signal: never },
   );
   if (isReplaced !== true) return;
-  await command.context.resources.createVolume({
-    name: asideName,
-    driver: 'local',
-    options: {},
-    labels: { [copyLabels.of]: name },
-    nodeId: node.id,
-  });
+  await recordAside(command, { name: asideName, of: name, nodeId: node.id });
   reportCopy(command, node, asideName);
+}
+
+/** With a record, no cleanup removes the files that lie beside a volume. */
+export function recordAside(
+  { context }: Command,
+  { of, ...volume }: { readonly name: string; readonly of: string; readonly nodeId: string },
+): Promise<void> {
+  return context.resources.createVolume({ ...volume, labels: { [copyLabels.of]: of } });
 }
 
 export function reportCopy(

@@ -1,6 +1,6 @@
 import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
 import { AppError } from '../../base/app-error.ts';
-import { slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
+import { volumesOfSlots } from '../../engine/volume/local-volumes.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
 import type { Pipe } from '../../os/programs/program-pipe.ts';
@@ -70,12 +70,8 @@ export async function volumesOfGroup(
   { engine: { volumes }, facts }: Context,
   { names, slots }: { readonly names: readonly string[]; readonly slots: readonly string[] },
 ): Promise<VolumeInfo[]> {
-  const all = (await volumes.list()).toSorted((a, b) => a.createdMs - b.createdMs);
-  const ofSlots = all.filter(({ labels }) => slots.includes(labels[slotLabel] ?? ''));
-  const newest = new Map(
-    ofSlots.map((one) => [`${one.labels[slotLabel]} ${one.labels[targetLabel]}`, one]),
-  );
-  const found = [...all.filter((one) => names.includes(one.name)), ...newest.values()];
+  const all = await volumes.list();
+  const found = [...all.filter((one) => names.includes(one.name)), ...volumesOfSlots(all, slots)];
   const mounted = found.find((one) => Object.keys(one.options).length > 0);
   if (mounted !== undefined)
     throw new AppError({

@@ -1,39 +1,30 @@
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
-import { humanSize } from '../../base/units.ts';
-import { lastReserveOf, withinRoom } from '../../engine/volume/room.ts';
-import type { VolumeInfo } from '../../model/container.ts';
 import {
   chooseSnapshot,
+  dumpTag,
   factOf,
   manifestTag,
-  originOf,
   snapshotText,
   tagsOf,
 } from '../../model/data/snapshots.ts';
-import { freeBytes } from '../../os/files.ts';
 import { proxyVariables } from '../../os/outbound/proxy-rules.ts';
 import { requireProgram } from '../../os/programs/program-pipe.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import {
   awaitWritable,
-  backUp,
-  leastSpaceFor,
   listSnapshots,
   openRepository,
-  restoreFiles,
   type Snapshot,
 } from '../../os/programs/restic.ts';
-import { measureTrees } from '../../os/tree-size.ts';
+import { loadDump, receivePart } from '../app-backups/restore-steps.ts';
+import { saveDump, saveFiles } from '../app-backups/save-steps.ts';
 import type { Context } from '../context.ts';
-import { backupFailure, containerFor, runDump, runLoad } from './container-command.ts';
+import { backupFailure, containerFor } from './container-command.ts';
 import { asOnePart, forgetOld } from './old-snapshots.ts';
-import { whileStopped } from './volume-users.ts';
 
 type Step<Kind> = Extract<VolumeStep, { readonly kind: Kind }>;
 
-/** The tag of a snapshot with a command's output, and the name of its file; other snapshots have the tag `files`. */
-export const dump = 'dump';
 const tagOf = (volume: string): string => tagsOf({ volume }).join();
 
 /** Errors: ENGINE_PROGRAM_MISSING, ENGINE_VOLUME_BACKUP. */
@@ -44,10 +35,7 @@ export async function takeResticStep(
 ): Promise<VolumeStepResult> {
   const repository = repositoryOn(context, step.repository, { signal, warn });
   if (step.kind === 'restore') return { snapshot: await restore(context, step, repository) };
-  if (step.kind === 'backup') {
-    const { id, sizeBytes } = await backUpVolume(context, step, repository);
-    return { snapshot: id, sizeBytes };
-  }
+  if (step.kind === 'backup') return backUpVolume(context, step, repository);
   if (step.kind === 'forget') {
     const snapshots = await listSnapshots(repository, tagOf(step.name));
     const partsOf = asOnePart(repository, `volume ${step.name}`);
@@ -74,53 +62,17 @@ export function repositoryOn(
   return { variables, cacheDir: join(daemon.rootDir, 'restic-cache'), clock, signal, warn };
 }
 
-export async function volumeOn({ engine, facts }: Context, name: string): Promise<VolumeInfo> {
-  const volume = await engine.volumes.get(name);
-  if (volume !== null) return volume;
-  throw backupFailure(
-    `${facts.hostname} has no files of volume ${name}`,
-    'its service has not started yet',
-  );
-}
-
+/** The backup of a volume is one with a single part. */
 async function backUpVolume(
   context: Context,
-  step: Step<'backup'>,
+  { name, command, container, series, installation }: Step<'backup'>,
   repository: Repository,
-): ReturnType<typeof backUp> {
-  const { engine } = context;
-  const { name, command, series, installation } = step;
-  const volume = await volumeOn(context, name);
-  const tags = tagsOf({ volume: name, schedule: series?.name, installation, origin: originOf(volume) });
-  if (command !== undefined) {
-    const made = await runDump(
-      { ...repository, engine, container: containerFor(engine, step), command },
-      (input) => backUp(repository, { name: dump, input }, [...tags, dump]),
-    );
-    await warnOfSmallDump(repository, volume, made.sizeBytes);
-    return made;
-  }
-  // NOTE: as an entry of its parent, the directory keeps its own owner and mode.
-  const source = { dir: dirname(volume.mountpoint), name: basename(volume.mountpoint) };
-  return whileStopped(engine, { name, signal: repository.signal }, (signal) =>
-    backUp({ ...repository, signal }, source, [...tags, 'files']),
-  );
-}
-
-/** Indexes, logs and compression explain a factor of some hundred, but not this one. */
-const smallDumpFactor = 10_000;
-
-export async function warnOfSmallDump(
-  { warn, signal }: Repository,
-  { name, mountpoint }: VolumeInfo,
-  dumpBytes: number,
-): Promise<void> {
-  const { sizeBytes = 0 } = (await measureTrees([mountpoint], signal)).get(mountpoint) ?? {};
-  if (dumpBytes * smallDumpFactor < sizeBytes)
-    warn(
-      `the dump has only ${humanSize(dumpBytes)}, and volume ${name} has ${humanSize(sizeBytes)}: ` +
-        'check that the command saves all databases',
-    );
+): Promise<VolumeStepResult> {
+  const tags = tagsOf({ schedule: series?.name, installation });
+  const { saved = [] } = await (command === undefined
+    ? saveFiles(context, { places: [{ kind: 'volume', name }], tags }, repository)
+    : saveDump(context, { name, command, container, tags }, repository));
+  return { snapshot: saved[0]?.snapshot, sizeBytes: saved[0]?.sizeBytes };
 }
 
 /** Files wait for the step `install`. A dump is loaded once it is complete and verified. */
@@ -129,44 +81,13 @@ async function restore(
   step: Step<'restore'>,
   repository: Repository,
 ): Promise<string> {
-  const { engine } = context;
   const { command } = step;
   const snapshot = await chosen(repository, step);
-  if (command !== undefined) containerFor(engine, step);
-  const transfers = await engine.volumes.transfers();
-  const fill = async (dir: string): Promise<void> => {
-    await fetchSnapshot(context, repository, { snapshot, dir });
-    if (command === undefined) return;
-    await runLoad(
-      { ...repository, engine, container: containerFor(engine, step), command },
-      join(dir, dump),
-    );
-    await transfers.discard(step);
-  };
-  await transfers.receiveBy(step, fill, repository.signal).catch(async (error: unknown) => {
-    await transfers.discard(step);
-    throw error;
-  });
+  if (command !== undefined) containerFor(context.engine, step);
+  const content = command === undefined ? 'dir' : 'dump';
+  await receivePart(context, { incoming: step, snapshot: snapshot.id, content }, repository);
+  if (command !== undefined) await loadDump(context, { ...step, command, incoming: step }, repository);
   return snapshotText(snapshot);
-}
-
-/** Writes a snapshot's files to `dir`, without filling the disk. With holes, their size is only known afterwards. */
-export async function fetchSnapshot(
-  { facts }: Context,
-  repository: Repository,
-  { snapshot, dir }: { readonly snapshot: Pick<Snapshot, 'id'>; readonly dir: string },
-): Promise<void> {
-  const [leastBytes, availableBytes] = [await leastSpaceFor(repository, snapshot), await freeBytes(dir)];
-  const reserveBytes = lastReserveOf(availableBytes);
-  if (leastBytes + reserveBytes > availableBytes)
-    throw backupFailure(
-      `${facts.hostname} has ${humanSize(availableBytes)} free, and the snapshot needs ${humanSize(leastBytes)}, ` +
-        `plus a reserve of ${humanSize(reserveBytes)}`,
-      'nothing was changed; on that node: flotilla system prune',
-    );
-  await withinRoom({ dir, reserveBytes }, repository.signal, (signal) =>
-    restoreFiles({ ...repository, signal }, snapshot.id, dir),
-  );
 }
 
 /** An older snapshot of the other kind must not take the place of the last one unnoticed. */
@@ -176,7 +97,7 @@ async function chosen(
 ): Promise<Snapshot> {
   const { warn, clock } = repository;
   const all = await listSnapshots(repository, tagOf(from));
-  const fits = (one: Snapshot): boolean => one.tags.includes(dump) === (command !== undefined);
+  const fits = (one: Snapshot): boolean => one.tags.includes(dumpTag) === (command !== undefined);
   const wanted = { id: id && (await partId(repository, all, id)), installation, nowMs: clock.nowMs() };
   // The application's backups may have the files, and the volume's own a dump, or the other way round.
   const usable = all.filter((one) => fits(one) || factOf(one, 'application') === undefined);

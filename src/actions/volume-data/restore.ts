@@ -88,7 +88,7 @@ export async function restoreVolumeFrom(
           'use letters, digits, "_", "." and "-"',
         );
       const volume = { name, nodeId: command.nodeOf(target.node ?? 'self').id, ...target.ifNew };
-      await resources.createVolume({ driver: 'local', options: {}, labels: {}, ...volume });
+      await resources.createVolume(volume);
       return replace({ ...own, lock }, { name }, source).catch(async (error: unknown) => {
         // NOTE: this only removes the record, and fails if a service has begun to use it.
         await resources.removeVolume({ name, nodeId: volume.nodeId }).catch(() => undefined);

@@ -254,3 +254,16 @@ function sameOptions(a: Readonly<Record<string, string>>, b: Readonly<Record<str
   const keys = Object.keys(a);
   return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key]);
 }
+
+/** The anonymous volumes that the next containers of these slots get: the newest one for each target. */
+export function volumesOfSlots<T extends Pick<VolumeInfo, 'labels' | 'createdMs'>>(
+  all: readonly T[],
+  slots: readonly string[],
+): T[] {
+  const own = all
+    .filter(({ labels }) => slots.includes(labels[slotLabel] ?? ''))
+    .sort((a, b) => a.createdMs - b.createdMs);
+  return [
+    ...new Map(own.map((one) => [`${one.labels[slotLabel]} ${one.labels[targetLabel]}`, one])).values(),
+  ];
+}

@@ -159,3 +159,6 @@ export function ofSchedule<T extends Tagged>(
     (one) => factOf(one, 'schedule') === schedule && factOf(one, 'installation') === installation,
   );
 }
+
+/** The tag of a snapshot with a command's output, and the name of its file; other snapshots have the tag `files`. */
+export const dumpTag = 'dump';
