@@ -207,8 +207,8 @@ async function setAside(
   const isOver = (): boolean =>
     queries.get('volume', id) === null || queries.get('node', nodeId ?? '')?.status !== 'ready';
   await waitUntil(isOver, store.onCommit.bind(store), { clock, msMax: setAsideMsMax });
-  const kept = queries.all('volume').find((one) => one.labels[copyLabels.removedId] === id);
-  if (kept !== undefined) warn(`CLUSTER_VOLUME_KEPT: ${setAsideText(kept)}`);
+  for (const kept of queries.all('volume'))
+    if (kept.labels[copyLabels.removedId] === id) warn(`CLUSTER_VOLUME_KEPT: ${setAsideText(kept)}`);
 }
 
 /** Whether this node only has an outdated copy: the application's data is on another one. */

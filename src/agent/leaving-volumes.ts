@@ -12,7 +12,7 @@ type Parts = {
   readonly reporter: Pick<Reporter, 'reportVolumeRemoved'>;
 };
 
-/** Removes the volumes that the assignment removes, and renames those that a move has left on this node. */
+/** Removes the volumes that the assignment removes, and renames those that a move or a removal has left here. */
 export class LeavingVolumes {
   readonly #parts: Parts;
   readonly #removing = new Set<string>();
@@ -32,7 +32,7 @@ export class LeavingVolumes {
       if (volume.desired === 'removed') {
         if (!this.#removing.has(volume.id) && !tasks().some(isMounted))
           void this.#remove(volume, volumes);
-      } else if (volume.labels[copyLabels.movedTo] !== undefined && !this.#renamed.has(volume.id))
+      } else if (copyLabels.createdMs in volume.labels && !this.#renamed.has(volume.id))
         renameLeftVolume(this.#parts.volumes, volume).then(
           () => this.#renamed.add(volume.id),
           (error: unknown) => this.#stays(volume, error),

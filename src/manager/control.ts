@@ -14,7 +14,7 @@ import {
   type StopOptions,
 } from '../cluster/decide/commands.ts';
 import { type IdGenerator, patch, put } from '../cluster/decide/draft.ts';
-import { volumesSetAside } from '../cluster/decide/locations/set-aside.ts';
+import { volumesSetAside, withAnonymousSetAside } from '../cluster/decide/locations/set-aside.ts';
 import {
   decideRemoveNode,
   decideUpdateNode,
@@ -300,10 +300,11 @@ function begunRelease(view: View, changes: readonly Change[]): Pick<ControlRespo
 function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerator): Decision {
   const orphans = orphansLeft(view, options);
   const left = orphans.length === 0 ? [] : [orphansWarning(orphans)];
-  const changes = decideDownWithGuests(view, options);
+  const removal = { ...options, changes: decideDownWithGuests(view, options) };
+  const { changes, kept: anonymous } = withAnonymousSetAside(view, removal, ids);
   const after = applyChanges(view, { ...view, changes }).view;
   const maintenance = maintenanceAfterDown(after, options);
-  const kept = volumesSetAside(view, changes, ids);
+  const kept = [...volumesSetAside(view, changes, ids), ...anonymous];
   const warnings: Warning[] = [
     ...left,
     ...heldBack(after, options),

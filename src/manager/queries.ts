@@ -6,7 +6,7 @@ import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
 import { nodeOfRun } from '../cluster/decide/locations/run-node.ts';
-import { isToSetAside } from '../cluster/decide/locations/set-aside.ts';
+import { isToSetAside, slotsToSetAside } from '../cluster/decide/locations/set-aside.ts';
 import { nodeBindingOf } from '../cluster/decide/node-bindings.ts';
 import { heartbeatMsOf } from '../cluster/decide/node-health.ts';
 import { isKeptVolume, ownerOfAnonymous } from '../cluster/decide/locations/kept-volumes.ts';
@@ -108,6 +108,7 @@ export type Queries = {
   readonly currentData: (node: NodeObject) => readonly NodeData[];
   readonly isKeptVolume: (volume: NodeVolume) => boolean;
   readonly isToSetAside: (volume: VolumeObject) => boolean;
+  readonly slotsToSetAside: (projectName: string) => ReturnType<typeof slotsToSetAside>;
   readonly ownerOfAnonymous: (volume: NodeVolume) => string | null;
   readonly commonWrites: (service: ServiceObject) => readonly string[];
   readonly scheduledRepositoryOf: (volumeName: string) => ReturnType<typeof scheduledRepositoryOf>;
@@ -245,6 +246,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     currentData: (node) => currentData(store.view(), node),
     isKeptVolume: (volume) => isKeptVolume(store.view(), volume),
     isToSetAside: (volume) => isToSetAside(store.view(), volume),
+    slotsToSetAside: (projectName) => slotsToSetAside(store.view(), projectName),
     ownerOfAnonymous: (volume) => ownerOfAnonymous(store.view(), volume),
     commonWrites: (service) => commonWrites(service, (id) => get(store.view(), 'volume', id)?.name),
     scheduledRepositoryOf: (volumeName) => scheduledRepositoryOf(store.view(), volumeName),

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { slotLabel, targetLabel } from '../../src/engine/volume/local-volumes.ts';
 import { repository } from './fake-restic.ts';
 import { turnOn } from './faults.ts';
 import { space } from './transfers.ts';
@@ -95,6 +96,44 @@ export const protectionCases = wikiCases({
     await run(undo);
     await has('wiki_db', 'b');
     await run('volume put-back wiki_db', /not a kept volume/);
+  },
+  'anonymous volumes and those of a global service can be put back': async ({
+    operator,
+    up,
+    run,
+    schedule,
+  }) => {
+    const services = {
+      db: { ...db, deploy: { mode: 'global' } },
+      cache: { ...onWorker, volumes: ['/a', '/b'] },
+    };
+    const eachVolume = async (visit) => {
+      const { queries } = operator.cluster.leader.daemon.parts;
+      const slot = `${queries.services('wiki').find((one) => one.name === 'cache').id}/1`;
+      let count = 0;
+      for (const machine of operator.cluster.machines)
+        for (const { name, labels } of await machine.engine.volumes.list()) {
+          if (name !== 'wiki_db' && labels[slotLabel] !== slot) continue;
+          visit(await machine.entriesOf(name), `page ${labels[targetLabel] ?? machine.name}`);
+          count += 1;
+        }
+      assert.equal(count, 5);
+    };
+    await up(services);
+    await schedule();
+    await eachVolume((entries, name) => entries.add({ name, modifiedMs: 1 }));
+    const lines = (await run('compose -p wiki down -v')).match(/volume put-back [\w.-]+/g);
+    assert.doesNotMatch(await run('volume ls --all-nodes'), /wiki/);
+    for (const line of lines.slice(0, 2)) await run(line);
+    await run(lines.at(-1), /^failed[^]*compose -p wiki create/);
+    await up(services);
+    for (const line of lines.slice(2)) await run(line);
+    await eachVolume((entries, name) =>
+      assert.ok(
+        [...entries].some((one) => one.name === name),
+        name,
+      ),
+    );
   },
   'the standby copy outlives `down -v` while the node is down': async ({
     operator,

@@ -27,6 +27,7 @@ const standIns: readonly (readonly [RegExp, string])[] = [
 /** Loading these on demand would take real time, in which virtual time would pass. */
 const loadedOnDemand = [
   'actions/access/enforce',
+  'actions/app-backups/cluster-volumes',
   'actions/app-backups/end-restore',
   'actions/app-backups/on-node',
   'actions/app-backups/recover',

@@ -3,9 +3,9 @@ import { listVolumes } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import { compareText } from '../../base/compare-text.ts';
-import { slotLabel } from '../../engine/volume/local-volumes.ts';
+import { slotLabel, targetLabel, volumesOfSlots } from '../../engine/volume/local-volumes.ts';
 import { lastBackupRecords } from '../../model/backups/records.ts';
-import { keptUntilMs } from '../../model/data/data-hold.ts';
+import { type AnonymousVolume, keptUntilMs } from '../../model/data/data-hold.ts';
 import { originOf } from '../../model/data/snapshots.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { Caller } from '../caller.ts';
@@ -68,6 +68,32 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
     };
   });
   return all.sort((a, b) => compareText(a.name, b.name) || compareText(a.node ?? '', b.node ?? ''));
+}
+
+/** The anonymous volumes of these slots, on the nodes that answer. */
+export async function anonymousVolumesOf(
+  { queries, node, clock }: ManagerContext,
+  slots: readonly { readonly nodeId: string; readonly source: string; readonly slot: number }[],
+): Promise<AnonymousVolume[]> {
+  using late = timeout(clock, listMsMax);
+  const ready = slots.filter(({ nodeId }) => queries.get('node', nodeId)?.status === 'ready');
+  const answers = Array.from(
+    Map.groupBy(ready, (one) => one.nodeId),
+    async ([nodeId, own]) => {
+      const all = await node(nodeId).call(listVolumes, {}, late);
+      const slotNames = own.map((one) => `${one.source}/${one.slot}`);
+      return volumesOfSlots(all, slotNames).map(({ name, createdMs, labels }) => ({
+        name,
+        createdMs,
+        nodeId,
+        slot: labels[slotLabel],
+        target: labels[targetLabel] ?? '',
+      }));
+    },
+  );
+  return (await Promise.allSettled(answers)).flatMap((one) =>
+    one.status === 'fulfilled' ? one.value : [],
+  );
 }
 
 async function volumesOn(

@@ -174,8 +174,14 @@ async function* down(
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const services = body.services ?? [];
   const named = [...imagesOf(context, projectName, services), ...(body.knownImages ?? [])];
+  const slots = body.volumes === true ? context.queries.slotsToSetAside(projectName) : [];
+  const anonymousVolumes =
+    slots.length === 0
+      ? []
+      : await (await import('../app-backups/cluster-volumes.ts')).anonymousVolumesOf(context, slots);
   yield* follow(context, caller, projectName, 'removed', null, ({ control }) =>
     control.down({
+      anonymousVolumes,
       projectName,
       services,
       removeVolumes: body.volumes === true,

@@ -1,21 +1,21 @@
-import { listVolumes } from '../../api/volumes.ts';
-import { slotLabel } from '../../engine/volume/local-volumes.ts';
+import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
+import { anonymousLabel, slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
 import type { Controller } from '../../manager/runner.ts';
-import { copyLabels, keptUntilMs } from '../../model/data/data-hold.ts';
+import { copyLabels, isOldCopy, keptUntilMs } from '../../model/data/data-hold.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import { requireReady } from '../app-backups/backup.ts';
+import { anonymousVolumesOf } from '../app-backups/cluster-volumes.ts';
 import type { ManagerContext } from '../context.ts';
 import { type Command, never } from './command.ts';
 import { backupFailure } from './container-command.ts';
-import { restoreVolumeFrom, type VolumeSource } from './restore.ts';
+import { restoreVolumeFrom, type Target, type VolumeSource } from './restore.ts';
 import { joinSteps, takeStep } from './steps.ts';
 
 /** `volume put-back`: a restore whose source is a kept volume. That one is only removed once its files are in place. */
 export async function putBack(command: Command, kept: string): Promise<void> {
   const { context, holds, signal } = command;
   const { labels, nodeId } = holds.volume(kept);
-  const name = labels[copyLabels.of];
-  if (name === undefined || nodeId === null)
+  if (!isOldCopy({ labels }) || nodeId === null)
     throw backupFailure(`${kept} is not a kept volume`, 'flotilla volume ls --kept');
   requireReady(command, nodeId, `volume ${kept}`);
   const from = context.node(nodeId);
@@ -25,12 +25,8 @@ export async function putBack(command: Command, kept: string): Promise<void> {
     throw backupFailure(`${from.hostname} has no files of ${kept}`, 'flotilla volume ls --kept');
   if (files.isInUse && files.isKept !== true)
     throw backupFailure(`a container mounts ${kept}`, 'remove that container first');
-  const anonymous = volumes.find((one) => one.name === name && slotLabel in one.labels);
-  if (anonymous === undefined && /^[0-9a-f]{64}$/.test(name))
-    throw backupFailure(
-      `${kept} is of an anonymous volume that is no longer on ${from.hostname}`,
-      `to read its files there: flotilla run --rm -i -t -v ${kept}:/kept busybox`,
-    );
+  const target = await targetFor(command, { name: kept, labels, nodeId }, volumes);
+  const { name } = target;
   const source: VolumeSource = {
     fetch: async (own, to, id) => {
       if (to.id === from.id) await takeStep(to, { kind: 'link', name, id, from: kept }, own);
@@ -49,16 +45,46 @@ export async function putBack(command: Command, kept: string): Promise<void> {
       await context.resources.removeVolume({ name: kept, nodeId });
     },
   };
-  const [projectName, key = ''] = labels[copyLabels.owner]?.split('/') ?? [];
+  await restoreVolumeFrom(command, target, source);
+}
+
+/** The volume that gets the files of a kept one. `beside`: the volumes of its node. */
+async function targetFor(
+  { context }: Command,
+  { name: kept, labels, nodeId }: Pick<ListedVolume, 'name' | 'labels'> & { readonly nodeId: string },
+  beside: readonly ListedVolume[],
+): Promise<Target> {
+  const { [copyLabels.of]: name = '', [copyLabels.target]: path } = labels;
+  const [projectName, key = '', number] = labels[copyLabels.owner]?.split('/') ?? [];
+  if (projectName !== undefined && path !== undefined) {
+    const slots = context.queries
+      .tasks(projectName)
+      .flatMap(({ serviceName, serviceId: source, slot, nodeId: at }) =>
+        serviceName === key && String(slot) === number && at !== null
+          ? { source, slot, nodeId: at }
+          : [],
+      );
+    const found = (await anonymousVolumesOf(context, slots)).find((one) => one.target === path);
+    if (found === undefined)
+      throw backupFailure(
+        `${kept} has the files of ${path} in container ${number} of ${key}, which does not exist`,
+        `in the directory of its compose file, first run: flotilla compose -p ${projectName} create`,
+      );
+    const own = { [anonymousLabel]: '', [slotLabel]: found.slot ?? '', [targetLabel]: path };
+    return { name: found.name, anonymous: { nodeId: found.nodeId, labels: own } };
+  }
+  const anonymous = beside.find((one) => one.name === name && slotLabel in one.labels);
+  if (anonymous !== undefined) return { name, anonymous: { nodeId, labels: anonymous.labels } };
+  if (/^[0-9a-f]{64}$/.test(name))
+    throw backupFailure(
+      `${kept} is of an anonymous volume that is no longer on ${context.node(nodeId).hostname}`,
+      `to read its files there: flotilla run --rm -i -t -v ${kept}:/kept busybox`,
+    );
   const owned =
     projectName === undefined
       ? {}
       : { owner: { projectName, key }, labels: volumeLabelsOf(projectName, key) };
-  await restoreVolumeFrom(
-    command,
-    { name, ifNew: { nodeId, ...owned }, anonymous: anonymous && { nodeId, labels: anonymous.labels } },
-    source,
-  );
+  return { name, ifNew: { nodeId, ...owned }, isPerNode: copyLabels.perNode in labels };
 }
 
 /** Deletes the removed volumes whose week is over. One that a container mounts stays until that has gone. */

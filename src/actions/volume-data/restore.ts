@@ -8,6 +8,7 @@ import type { DataGroup } from '../../model/data/data-hold.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { timeMsIn } from '../../model/data/snapshots.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { warn } from '../app-backups/steps.ts';
 import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
 import { checkInput, checkVolume, groupOf } from './backup.ts';
@@ -35,11 +36,13 @@ export type VolumeSource = {
   readonly command?: string | undefined;
 };
 
-type Target = {
+export type Target = {
   readonly name: string;
   /** For a volume that no node has. */
   readonly node?: string | undefined;
   readonly ifNew?: Partial<Parameters<Resources['createVolume']>[0]> & { readonly nodeId: string };
+  /** Each node has its own files for the volume, and those on the node of `ifNew` are meant. */
+  readonly isPerNode?: boolean;
   /** An anonymous volume has no record in the store. */
   readonly anonymous?: { readonly nodeId: string; readonly labels: VolumeObject['labels'] } | undefined;
 };
@@ -143,7 +146,7 @@ async function replace(
 
 function locate(
   command: Command,
-  { name, node, anonymous }: Target,
+  { name, node, anonymous, ifNew, isPerNode = false }: Target,
   source: VolumeSource,
 ): { readonly volume: Pick<VolumeObject, 'nodeId' | 'labels'>; readonly group: DataGroup } {
   if (anonymous !== undefined) {
@@ -157,6 +160,13 @@ function locate(
     return { volume: anonymous, group };
   }
   const volume = command.holds.volume(name);
+  if (ifNew !== undefined && (isPerNode || command.holds.hasCopies(volume))) {
+    warn(
+      command,
+      `each node has its own volume ${name}, and only that on ${command.nodeOf(ifNew.nodeId).hostname} changes`,
+    );
+    return { volume, group: groupOf(volume, ifNew.nodeId) };
+  }
   checkVolume(command, volume, source);
   return { volume, group: groupOf(volume, nodeFor(command, volume, node)) };
 }

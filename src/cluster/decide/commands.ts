@@ -1,5 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { refusalOf } from '../../base/refusal.ts';
+import type { AnonymousVolume } from '../../model/data/data-hold.ts';
 import type { Change } from '../../model/transaction.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
@@ -131,6 +132,8 @@ export function decideRestart(
 export type DownOptions = StopOptions & {
   /** Also removes volumes: anonymous ones, and those in `fileVolumes`. */
   readonly removeVolumes: boolean;
+  /** Those to set aside. Only their nodes know them. */
+  readonly anonymousVolumes?: readonly AnonymousVolume[];
   /**
    * As above. Services that are not in the file are orphans, and are kept unless requested otherwise. null:
    * there are no orphans.

@@ -36,11 +36,16 @@ export type LeftVolume = {
   readonly slot?: string | undefined;
 };
 
+export type AnonymousVolume = Omit<LeftVolume, 'copyName'> & {
+  readonly nodeId: string;
+  readonly target: string;
+};
+
 /** The labels of a volume that a move has left behind, or that a restore or a removal has set aside. */
 export const copyLabels = {
   /** Its former name. */
   of: 'io.flotilla.copy-of',
-  /** Only after a move. Tells it from other volumes that have had that name on its node. */
+  /** After a move, or of an anonymous volume. Tells it from other volumes that have had that name on its node. */
   createdMs: 'io.flotilla.copy-created',
   /** Only after a move: the ID of the node that got the data, and when. */
   movedTo: 'io.flotilla.moved-to',
@@ -52,6 +57,10 @@ export const copyLabels = {
   /** Only after a removal: the ID of the removed volume, and its `PROJECT/KEY`. */
   removedId: 'io.flotilla.removed-id',
   owner: 'io.flotilla.removed-from',
+  /** Only after the removal of an anonymous volume, whose owner is `PROJECT/SERVICE/SLOT`: where it was mounted. */
+  target: 'io.flotilla.removed-target',
+  /** Only after the removal of a volume of which each node had its own files. */
+  perNode: 'io.flotilla.removed-per-node',
 } as const;
 
 /** `shop_db.moved-2026-03-01-k3f9x2` */
@@ -84,9 +93,10 @@ export function setAsideText({
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
 }): string {
+  const { [copyLabels.of]: former, [copyLabels.target]: target, [copyLabels.owner]: owner } = labels;
+  const what = target === undefined ? former : `${target} of ${owner?.split('/')[1]}`;
   return (
-    `volume ${labels[copyLabels.of]} had backups or a standby copy, so its files are kept for a week. ` +
-    keptAdvice(name)
+    `volume ${what} had backups or a standby copy, so its files are kept for a week. ` + keptAdvice(name)
   );
 }
 

@@ -156,6 +156,16 @@ volumes: {data: {}}`;
     await sh(first, 'tiny', 'ls /d/later /anonymous/later');
   });
 
+  test('faults: `down -v` is undone, also for an anonymous volume', async () => {
+    const kept = (await ok(first, 'compose -p tiny down -v')).match(/(?<=put-back )[\w.-]+/g);
+    await first.ok(['compose', '-p', 'tiny', 'create'], {
+      cwd: first.project({ 'compose.yaml': tiny('busybox') }),
+    });
+    await ok(first, 'volume put-back', ...kept);
+    await up('tiny', tiny('busybox'));
+    await sh(first, 'tiny', 'ls /d/later /anonymous/later');
+  });
+
   test('faults: a rehearsal finds a missing image, and the data is restored without it', async () => {
     const [dir, image] = [join(first.dir, 'registry'), '127.0.0.1:5999/web:1'];
     writeFileSync(

@@ -2,11 +2,13 @@ import { copyLabels, isOldCopy, keptName } from '../../../model/data/data-hold.t
 import { isBeforeVersion4 } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { get, type View } from '../../state/view.ts';
-import type { IdGenerator } from '../draft.ts';
-import { standbyNamed } from '../standby/groups.ts';
-import { hasCopies } from './groups.ts';
+import { allOf, get, type View } from '../../state/view.ts';
+import type { DownOptions } from '../commands.ts';
+import { type IdGenerator, patch } from '../draft.ts';
+import { standbyNamed, standbysOf } from '../standby/groups.ts';
+import { slotOf } from './groups.ts';
 import { keptVolume } from './move.ts';
+import { type Location, locationsOf } from './record.ts';
 import { applicationScheduleOf, backupScheduleOf, isVolumeLeftOut } from './rescue.ts';
 
 /** A backup schedule or a standby copy shows that a volume matters, so its removal can be undone. */
@@ -14,7 +16,7 @@ export function isToSetAside(view: View, volume: VolumeObject): boolean {
   const { name, nodeId, desired, options, projectName } = volume;
   if (nodeId === null || desired !== 'present' || isOldCopy(volume) || Object.keys(options).length > 0)
     return false;
-  if (isBeforeVersion4(get(view, 'node', nodeId)) || hasCopies(view, volume)) return false;
+  if (isBeforeVersion4(get(view, 'node', nodeId))) return false;
   return (
     backupScheduleOf(view, name) !== undefined ||
     (applicationScheduleOf(view, projectName) !== undefined && !isVolumeLeftOut(view, volume)) ||
@@ -34,17 +36,73 @@ export function volumesSetAside(
     const volume = get(view, 'volume', one.object.id);
     if (volume === undefined || !isToSetAside(view, volume)) return [];
     const { name, nodeId, projectName, key } = volume;
+    const nodes = allOf(view, 'node').filter(
+      ({ id, data = [] }) => id === nodeId || data.some(({ source }) => source === volume.id),
+    );
     const labels = {
-      [copyLabels.of]: name,
       [copyLabels.removedId]: volume.id,
       ...(projectName !== null && { [copyLabels.owner]: `${projectName}/${key}` }),
+      ...(nodes.length > 1 && { [copyLabels.perNode]: '' }),
     };
-    const id = ids.id();
-    return keptVolume({
-      id,
-      name: keptName(name, { verb: 'removed', nowMs: view.timeMs, id }),
-      labels,
-      nodeId,
-    });
+    return nodes.flatMap((node) =>
+      isBeforeVersion4(node) ? [] : keptRecord(view, { name, labels, nodeId: node.id }, ids),
+    );
   });
+}
+
+/** The slots of an application whose anonymous volumes have a backup schedule or a standby copy. */
+export function slotsToSetAside(view: View, projectName: string): Location[] {
+  const isScheduled = applicationScheduleOf(view, projectName) !== undefined;
+  const copied = standbysOf(view).flatMap(({ record, group }) =>
+    record.copy === undefined ? [] : group.slots,
+  );
+  return locationsOf(view, projectName).filter(
+    (one) =>
+      one.kind === 'anonymous' &&
+      (isScheduled || copied.includes(slotOf(one))) &&
+      !isBeforeVersion4(get(view, 'node', one.nodeId)),
+  );
+}
+
+/**
+ * Lets the services that `down -v` removes leave their protected anonymous volumes, and returns the records to which
+ * the nodes rename these. The volumes of a node that has not answered keep their names, as after `down`.
+ */
+export function withAnonymousSetAside(
+  view: View,
+  { changes, projectName, anonymousVolumes = [] }: DownOptions & { readonly changes: readonly Change[] },
+  ids: IdGenerator,
+): { readonly changes: readonly Change[]; readonly kept: readonly VolumeObject[] } {
+  const slots = Map.groupBy(slotsToSetAside(view, projectName), (one) => one.source);
+  const known = allOf(view, 'volume').map(({ labels }) => labels[copyLabels.removedId]);
+  const kept: VolumeObject[] = [];
+  const spare = (change: Change): Change => {
+    if (change.kind !== 'put' || change.object.kind !== 'service' || !change.object.removeVolumes)
+      return change;
+    const own = slots.get(change.object.id);
+    if (own === undefined) return change;
+    for (const { name, nodeId, createdMs, slot, target } of anonymousVolumes) {
+      const owner = own.find((one) => slotOf(one) === slot);
+      if (owner === undefined || known.includes(name)) continue;
+      const labels = {
+        [copyLabels.removedId]: name,
+        [copyLabels.createdMs]: String(createdMs),
+        [copyLabels.owner]: `${projectName}/${owner.serviceName}/${owner.slot}`,
+        [copyLabels.target]: target,
+      };
+      kept.push(keptRecord(view, { name, labels, nodeId }, ids));
+    }
+    return patch<'service'>(change.object, { removeVolumes: false });
+  };
+  return { changes: changes.map(spare), kept };
+}
+
+function keptRecord(
+  view: View,
+  { name, labels, nodeId }: Pick<VolumeObject, 'name' | 'labels' | 'nodeId'>,
+  ids: IdGenerator,
+): VolumeObject {
+  const id = ids.id();
+  const kept = keptName(name, { verb: 'removed', nowMs: view.timeMs, id });
+  return keptVolume({ id, name: kept, labels: { [copyLabels.of]: name, ...labels }, nodeId });
 }
