@@ -112,6 +112,8 @@ export type NodeNetwork = {
   readonly gateway6: string | null;
   /** Without external connectivity and published ports. */
   readonly isInternal: boolean;
+  /** The network of a restored copy reaches no port of any node, apart from DNS. */
+  readonly isOfCopy?: boolean;
   /** Bytes; null: 1500. */
   readonly mtu: number | null;
 };

@@ -38,6 +38,7 @@ export type CheckedNetwork = {
   readonly subnet6: Cidr | null;
   readonly gateway6: Ip | null;
   readonly isInternal: boolean;
+  readonly isOfCopy?: boolean | undefined;
   readonly mtu: number;
 };
 
@@ -246,6 +247,7 @@ function checkNetwork(network: NodeNetwork): CheckedNetwork {
     subnet6,
     gateway6,
     isInternal: network.isInternal,
+    isOfCopy: network.isOfCopy,
     mtu: integer(network.mtu ?? mtuDefault, 68, 65535, `${what}: mtu`),
   };
 }

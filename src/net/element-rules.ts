@@ -71,6 +71,7 @@ function attachmentElements(one: CheckedAttachment, linkName: string): Element[]
   ];
   return [
     ...(network.isInternal ? [element(setNames.internal, [link])] : []),
+    ...(network.isOfCopy === true ? [element(setNames.copies, [link])] : []),
     ...families.flatMap(({ ip, gateway }) => {
       const own: Part = { kind: 'ip', ip };
       const gate: Part = { kind: 'ip', ip: gateway };

@@ -34,6 +34,8 @@ export const setNames = {
   /** By subnet: which containers may communicate. */
   same: ['same4', 'same6'],
   internal: 'internal',
+  /** The links of restored copies. */
+  copies: 'copies',
   /** The gateway's address: the only one of the host that internal networks can reach. */
   inner: ['inner4', 'inner6'],
   gateways: ['gateways4', 'gateways6'],
@@ -87,6 +89,7 @@ const setsText = `	set sources4 { type ifname . ipv4_addr; }
 	set same4 { type ipv4_addr . ipv4_addr; flags interval; }
 	set same6 { type ipv6_addr . ipv6_addr; flags interval; }
 	set internal { type ifname; }
+	set copies { type ifname; }
 	set inner4 { type ifname . ipv4_addr; }
 	set inner6 { type ifname . ipv6_addr; }
 	map gateways4 { type ifname : ipv4_addr; }
@@ -142,6 +145,7 @@ function chainsText(names: KernelNames, ports: OverlayPorts | null, counts: read
 		ct state invalid drop
 		ip saddr . ip daddr @same4 accept
 		ip6 saddr . ip6 daddr @same6 accept
+		iifname @copies goto refuse
 		iifname @internal goto refuse${more.between}
 		oifname @internal goto refuse
 		ct status dnat accept
@@ -173,11 +177,12 @@ function chainsText(names: KernelNames, ports: OverlayPorts | null, counts: read
 	}
 
 	# To the host itself: containers can use its services like any other client, but from an internal network, they
-	# can only reach the gateway.
+	# can only reach the gateway. A restored copy only reaches DNS.
 	chain input {
 		type filter hook input priority filter; policy accept;${more.input}
 		ct state established,related accept${more.newInput}
 		iifname @internal jump internal_input
+		iifname @copies meta l4proto { tcp, udp } th dport != ${dnsPort} goto refuse
 	}
 	chain internal_input {
 		iifname . ip daddr @inner4 return

@@ -59,6 +59,20 @@ export const planCases = wikiCases({
     await run('compose -p copy down -v');
     await up({ db }, volumes, { name: 'copy' });
   },
+  'a copy stays isolated when it is deployed from a file': async ({ up, run }) => {
+    await up({ db });
+    await run('compose -p wiki backup --init');
+    await run('compose -p copy restore --from wiki --isolated');
+    await up({ db: { ...db, network_mode: 'host' } }, undefined, {
+      name: 'copy',
+      expected: /^failed[^]*network host/,
+    });
+    await up({ db }, undefined, { name: 'copy' });
+    await run('network inspect copy_default', /"Internal": true[^]*copy-of/);
+    await run('compose -p copy down -v');
+    await up({ db }, undefined, { name: 'copy' });
+    assert.doesNotMatch(await run('network inspect copy_default'), /"Internal": true|copy-of/);
+  },
   'a rehearsal proves the restore, and leaves nothing': async ({ world, up, run, schedule }) => {
     await up({ db });
     await schedule('--rehearse');

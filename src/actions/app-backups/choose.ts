@@ -107,6 +107,11 @@ function asCopy(
   const { backup, dropped } = underName(saved, project, { isIsolated });
   if (dropped.length > 0)
     warn(command, `${project} is a copy, so these settings are left out: ${dropped.join(', ')}`);
+  if (isIsolated !== true && command.context.queries.services(saved.deployment.project.name).length > 0)
+    warn(
+      command,
+      `${project} can't reach the ports of any node, but can reach the internet (to prevent that: --isolated)`,
+    );
   const taken = backup.parts.find((one) => isOfOther(command, one, project));
   if (taken !== undefined)
     throw backupFailure(`volume ${taken.name} belongs to another application`, 'choose another name');

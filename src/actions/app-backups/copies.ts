@@ -46,17 +46,10 @@ export async function keepCopyApart(
   project: Project,
   isDryRun: boolean,
 ): Promise<void> {
-  const { queries, records } = context;
+  const { queries } = context;
   const { name } = project;
-  const from = queries.record(copyRecords, name)?.value.from ?? '';
-  if (
-    queries.services(name).length === 0 &&
-    !queries.all('volume').some((one) => one.projectName === name)
-  ) {
-    // The copy was removed, and this is a new application with its name.
-    if (!isDryRun) await records.edit((table) => table.remove(copyRecords, name));
-    return;
-  }
+  const { from = '', isIsolated = false } = queries.record(copyRecords, name)?.value ?? {};
+  if (isRemoved(context, name)) return isDryRun ? undefined : forgetRemovedCopy(context, name);
   const networks = queries
     .services(from)
     .flatMap(({ refs }) => Object.values(refs.networks))
@@ -64,10 +57,13 @@ export async function keepCopyApart(
   const shared = [
     ...dataOf(context, from, writtenBy(project)),
     ...networks.flatMap((one) =>
-      one.projectName === from &&
+      (isIsolated || one.projectName === from) &&
       Object.values(project.networks ?? {}).some((other) => other.name === one.name)
         ? `network ${one.name}`
         : [],
+    ),
+    ...Object.values(project.services).flatMap(({ network_mode: mode = '' }) =>
+      isIsolated && /^(?:host|bridge|container:)/.test(mode) ? `network ${mode}` : [],
     ),
   ];
   if (shared.length > 0)
@@ -78,4 +74,16 @@ export async function keepCopyApart(
         [...new Set(shared)].join(', '),
       hint: "run the command in a directory without a compose file, so that it uses the copy's own definition",
     });
+}
+
+/** The next application with the name of a removed copy is no copy. */
+export async function forgetRemovedCopy(context: ManagerContext, name: string): Promise<void> {
+  if (context.queries.record(copyRecords, name) !== null && isRemoved(context, name))
+    await context.records.edit((table) => table.remove(copyRecords, name));
+}
+
+function isRemoved({ queries }: ManagerContext, name: string): boolean {
+  return (
+    queries.services(name).length === 0 && !queries.all('volume').some((one) => one.projectName === name)
+  );
 }

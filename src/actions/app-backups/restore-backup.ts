@@ -12,7 +12,7 @@ import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup } from '../volume-data/pause.ts';
 import { chooseBackup } from './choose.ts';
-import { isOwnApplication } from './copies.ts';
+import { forgetRemovedCopy, isOwnApplication } from './copies.ts';
 import { differingVariables, reportPlan, variablesToAdd, withLoads } from './plan.ts';
 import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
@@ -41,7 +41,10 @@ export async function restoreApplication(
   reportPlan(command, source);
   if (wanted.isDryRun === true) return;
   if (from !== project && !isDataOnly)
-    await context.records.edit((table) => table.put(copyRecords, project, { from }));
+    await context.records.edit((table) =>
+      table.put(copyRecords, project, { from, isIsolated: wanted.isIsolated }),
+    );
+  else await forgetRemovedCopy(context, project);
   await restoreFrom(command, source, caller).catch((error: unknown) => {
     if (
       isAppError(error) &&

@@ -3,18 +3,23 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import { parseImageName } from '../../base/image-reference.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import { isLeftOut, leftOutLabel } from '../../model/backups/backup-key.ts';
+import { copyRecords } from '../../model/backups/records.ts';
+import { copyLabels } from '../../model/data/data-hold.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import { isOfStack, stackLabel } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { Change } from '../../model/transaction.ts';
 import type { ConfigObject, NetworkObject, SecretObject, VolumeObject } from '../../model/objects.ts';
 import type { ConfigSource, Network, SecretSource, Volume } from '../../model/project.ts';
+import { recordOf } from '../state/records.ts';
 import {
   allOf,
   configsOfProject,
+  get,
   networksOfProject,
   secretsOfProject,
   type View,
+  volumesOfProject,
 } from '../state/view.ts';
 import { loginKey } from '../lower/logins.ts';
 import { idTemplateOf, isTemplate } from '../lower/templates.ts';
@@ -98,7 +103,7 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
       projectName: project.name,
       key,
       name,
-      definition,
+      definition: forCopy(view, project.name, definition),
       id: idGenerator.id(),
     });
     if (existing !== undefined && existing.specHash === wanted.specHash) {
@@ -140,6 +145,17 @@ export function resolveNetworks(context: StackContext, keys: ReadonlySet<string>
     ids.set(key, wanted.id);
   }
   return { ids, changes, diagnostics };
+}
+
+/** The networks of a restored copy keep it from its original, whichever file defines them. */
+function forCopy(view: View, projectName: string, network: Network): Network {
+  const { from, isIsolated = false } = recordOf(view, copyRecords, projectName)?.value ?? {};
+  if (from === undefined) return network;
+  const hasOriginal =
+    get(view, 'project', from) !== undefined || volumesOfProject(view, from).length > 0;
+  if (!hasOriginal && !isIsolated) return network;
+  const labels = { ...network.labels, [copyLabels.of]: from };
+  return { ...network, labels, internal: isIsolated || network.internal === true };
 }
 
 /** Whether they only differ in ways that containers can't notice. */

@@ -1,6 +1,7 @@
 import { compareText } from '../../base/compare-text.ts';
 import { derivedFromLists, joinedLists, keepEqual, mappedList } from '../../base/kept-lists.ts';
 import type { AssignedTask, NodeObjects } from '../../model/assignment.ts';
+import { copyLabels } from '../../model/data/data-hold.ts';
 import {
   type NodeNetwork,
   type NodeNetworkState,
@@ -175,6 +176,7 @@ function lowerOne(network: NetworkObject): NodeNetwork[] {
       subnet6: network.subnet6,
       gateway6: network.gateway6,
       isInternal: network.isInternal,
+      ...(copyLabels.of in network.labels && { isOfCopy: true }),
       mtu: parseDriverMtu(network.options),
     },
   ];

@@ -105,5 +105,5 @@ export const upkeepRecords = collection(
 /** By application: a restore has made it as a copy of `from`. `schedule`: it only exists for that one's rehearsal. */
 export const copyRecords = collection(
   'restored-copies',
-  object({ from: text, schedule: optional(text) }),
+  object({ from: text, schedule: optional(text), isIsolated: optional(flag) }),
 );

@@ -269,6 +269,7 @@ const network: Shape<NodeNetwork> = struct<NodeNetwork>({
   subnet6: nullable(text),
   gateway6: nullable(text),
   isInternal: flag,
+  isOfCopy: optional(flag),
   mtu: nullable(integer),
 });
 const attachment: Shape<Attachment> = struct<Attachment>({

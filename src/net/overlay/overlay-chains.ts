@@ -20,9 +20,13 @@ export const overlaySets = {
   plainEntrances: ['plain_entrances4', 'plain_entrances6'],
   /** A node's own address, and the subnets behind it. */
   home: ['home4', 'home6'],
+  /** The addresses of the other nodes, while this one runs a restored copy. */
+  nodes: ['nodes4', 'nodes6'],
 } as const;
 
 export const overlaySetsText = `
+	set nodes4 { type ipv4_addr; }
+	set nodes6 { type ipv6_addr; }
 	map peers4 { type ipv4_addr : mark; }
 	map peers6 { type ipv6_addr : mark; }
 	map encrypted_peers { type ipv4_addr : mark; }
@@ -100,6 +104,8 @@ export function buildOverlayRules(names: KernelNames, ports: OverlayPorts): Over
 ${arrivesAt(overlaySets.entrances, '0')}
 ${arrivesAt(overlaySets.plainEntrances, hex(plainBit))}`,
     outward: `
+		iifname @copies ip daddr @nodes4 goto refuse
+		iifname @copies ip6 daddr @nodes6 goto refuse
 		iifname { ${link}, ${wireguard} } drop`,
     input: `
 		udp dport ${port} goto into_tunnel`,

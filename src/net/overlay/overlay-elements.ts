@@ -29,7 +29,13 @@ export function buildOverlayElements(
   const lastAt = new Map(peers.map((one) => [formatIp(one.ip), one]));
   const hasPlain = (peer: CheckedPeer): boolean =>
     usesPlain(overlay) && lastAt.get(formatIp(peer.ip)) === peer;
+  const ips = networks.some((one) => one.isOfCopy === true)
+    ? peers.flatMap((one) => [one.ip, ...one.otherIps])
+    : [];
   return [
+    ...new Map(
+      ips.map((ip) => [formatIp(ip), element(overlaySets.nodes[at(ip)], [address(ip)])]),
+    ).values(),
     element('gateways4', [link], [address(nodeIp(nodeNumber, ports))]),
     element('gateways6', [link], [address(nodeIp6(nodeNumber, ports))]),
     ...peers.flatMap((peer) => [

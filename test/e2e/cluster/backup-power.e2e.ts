@@ -132,6 +132,33 @@ test.for(cuts.filter((one) => one.command === 'restore'))(
   },
 );
 
+test.runIf(cuts === everyCut)(
+  'a restored copy reaches its original through no node',
+  { timeout },
+  async () => {
+    const web = {
+      image: 'busybox',
+      command: 'httpd -f -h /etc',
+      stop_grace_period: '0s',
+      ports: ['8007:80'],
+      deploy: { mode: 'global' },
+    };
+    await manager.ok(['compose', '-p', 'site', '-f', '-', 'up', '-d'], {
+      input: JSON.stringify({ services: { web } }),
+    });
+    for (const line of ['site backup', 'copy restore --from site'])
+      await manager.ok(['compose', '-p', ...line.split(' '), ...flags], { timeoutMs: 180_000 });
+    const get = (name: string, host: string) =>
+      manager.ok(['compose', '-p', name, 'exec', '-T', 'web', 'wget', '-qO-', `${host}/hosts`]);
+    for (const host of ['copy-web-1', 'copy-web-2']) await get('copy', host);
+    for (const { address } of lab.machines) {
+      await get('site', `${address}:8007`);
+      await expect(get('copy', `${address}:8007`)).rejects.toThrow('refused');
+    }
+    for (const name of ['copy', 'site']) await manager.ok(['compose', '-p', name, 'down']);
+  },
+);
+
 test(
   "the hint for a lost node brings its database back from the application's schedule",
   { timeout },

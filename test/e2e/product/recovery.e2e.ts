@@ -138,16 +138,24 @@ volumes: {data: {}}`;
     await expect.poll(() => ok(first, 'status tiny'), patiently).toContain('No problems');
   });
 
-  test('faults: an isolated copy finds its own containers, and not the ports of the original', async () => {
-    await ok(first, 'compose -p copy restore --from tiny --isolated --repo=');
-    const gateway = (await sh(first, 'tiny', "ip route | awk '/default/ {print $3}'")).trim();
-    const get = (name: string, host: string) =>
-      sh(first, name, `timeout 10 wget -qO /dev/null ${host}/invoice`);
-    await get('tiny', `${gateway}:17070`);
-    await get('copy', 'tiny-db-1');
-    await expect(get('copy', `${gateway}:17070`)).rejects.toThrow();
-    await ok(first, 'compose -p copy run --rm db test -s /d/invoice');
-  });
+  test.for(['', '--isolated'])(
+    'faults: a copy %s finds its own containers, and not the ports of the original',
+    async (flag) => {
+      await ok(first, `compose -p copy restore --from tiny ${flag} --repo=`);
+      const gateway = (await sh(first, 'tiny', "ip route | awk '/default/ {print $3}'")).trim();
+      const get = (name: string, host: string) =>
+        sh(first, name, `timeout 10 wget -qO /dev/null ${host}/invoice`);
+      await get('tiny', `${gateway}:17070`);
+      await get('copy', 'tiny-db-1');
+      await expect(get('copy', `${gateway}:17070`)).rejects.toThrow();
+      await ok(first, 'compose -p copy run --rm db test -s /d/invoice');
+      await up('copy', tiny('busybox').replace(/container_name.*\], vol/, 'vol'));
+      await get('copy', 'db');
+      await expect(get('copy', `${gateway}:17070`)).rejects.toThrow();
+      expect((await sh(first, 'copy', 'ip route')).includes('default')).toBe(flag === '');
+      await ok(first, 'compose -p copy down -v');
+    },
+  );
 
   test('faults: one command undoes a restore', async () => {
     await sh(first, 'tiny', 'touch /d/later /anonymous/later');
