@@ -19,11 +19,11 @@ export function lastReserveOf(freeBytes: number): number {
 }
 
 /** Ends a copy as soon as it reaches the reserve, since files can grow after they were measured. */
-export async function withinRoom(
+export async function withinRoom<T>(
   { dir, reserveBytes }: { readonly dir: string; readonly reserveBytes?: number },
   signal: AbortSignal,
-  copy: (signal: AbortSignal) => Promise<void>,
-): Promise<void> {
+  copy: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const ended = new AbortController();
   const watch = async (): Promise<never> => {
     while ((await roomIn(dir, reserveBytes)) >= 0) await realClock.sleep(checkMs, ended.signal);
@@ -34,7 +34,7 @@ export async function withinRoom(
     });
   };
   watch().catch((error: unknown) => ended.abort(error));
-  await copy(AbortSignal.any([signal, ended.signal]))
+  return copy(AbortSignal.any([signal, ended.signal]))
     .catch((error: unknown) => Promise.reject(ended.signal.reason ?? error))
     .finally(() => ended.abort());
 }

@@ -4,8 +4,15 @@ import { sha256Hex } from '../../base/sha256.ts';
 import { humanSize } from '../../base/units.ts';
 import { ensureDir, fileFacts, removeTree } from '../../os/files.ts';
 import { hasReflinks } from '../../os/programs/rsync.ts';
+import { realClock } from '../../os/real-clock.ts';
 import type { Pause } from '../../os/standby/freeze.ts';
-import { approach, complete, filesOf, type StillCopy } from '../../os/standby/still-copy.ts';
+import {
+  approach,
+  complete,
+  completeIfIdle,
+  filesOf,
+  type StillCopy,
+} from '../../os/standby/still-copy.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Engine as WholeEngine } from '../engine.ts';
 import { roomIn, withinRoom } from './room.ts';
@@ -82,6 +89,11 @@ async function completeAll(
   { writers, pauseMsMax, signal }: Wanted,
   copies: readonly StillCopy[],
 ): Promise<Pause> {
+  const timeMs = realClock.nowMs();
+  let isIdle = true;
+  for (const copy of copies)
+    isIdle &&= await withinRoom(copy, signal, (until) => completeIfIdle(copy, until));
+  if (isIdle) return { timeMs, pauseMs: 0 };
   const ids = writers();
   const started = new AbortController();
   const unsubscribe = containers.onEvent(({ kind, containerId }) => {

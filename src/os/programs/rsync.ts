@@ -116,22 +116,25 @@ function runReceiver(args: readonly string[], pipe: Pipe, signal: AbortSignal): 
 
 /**
  * Makes `target` equal to a directory of this machine, as far as sizes and times tell. A live pass only adds and
- * removes files. Errors: ENGINE_VOLUME_COPY.
+ * removes files. An idle pass is a final one while the programs run. Errors: ENGINE_VOLUME_COPY.
  */
 export async function copyLocally(
   copy: {
     readonly source: string;
     readonly target: string;
     readonly configPath: string;
-    readonly pass: 'live' | 'final';
+    readonly pass: 'live' | 'idle' | 'final';
   },
   signal: AbortSignal,
 ): Promise<void> {
   const { source, target, configPath, pass } = copy;
   const isLive = pass === 'live';
-  if (isLive) await writeFileWhole(configPath, senderConfig);
+  if (pass !== 'final') await writeFileWhole(configPath, senderConfig);
   const sender = `--rsh=sh -c 'exec rsync --server --daemon --config="$CONFIG" .'`;
-  const from = isLive ? ['--ignore-existing', sender, 'node::files/'] : [`${source}/`];
+  const from =
+    pass === 'final'
+      ? [`${source}/`]
+      : [...(isLive ? ['--ignore-existing'] : []), sender, 'node::files/'];
   const end = await runPiped(
     ['rsync', ...exactFlags, '--delete', '--whole-file', ...from, `${target}/`],
     {

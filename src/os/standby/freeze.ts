@@ -75,7 +75,7 @@ function exceeded(msMax: number): AppError {
   return new AppError({
     code: 'ENGINE_PAUSE_EXCEEDED',
     message: `the copy needs a pause of more than ${limit}, so the containers were resumed without it`,
-    hint: 'allow a longer pause, or put the data directory on XFS or btrfs, where copies are much faster',
+    hint: 'allow a longer pause; if the files are large rather than many, a data directory on XFS or btrfs helps',
   });
 }
 

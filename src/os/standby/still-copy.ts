@@ -1,5 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isAppError } from '../../base/app-error.ts';
 import { ensureDir, renamePath } from '../files.ts';
 import { copyLocally, runCopyScript, syncTree } from '../programs/rsync.ts';
 import { realClock } from '../real-clock.ts';
@@ -66,6 +67,29 @@ export async function complete(copy: StillCopy, signal: AbortSignal): Promise<vo
   }
   await runCopyScript(listScript, [copy.source, copy.dir, 'final'], signal);
   await copyChanges(copy, 'final', signal);
+}
+
+/**
+ * Completes a copy after `approach` while the programs run. Returns true if no file has changed since `approach` has
+ * listed it, so that the copy shows the moment of this call.
+ */
+export async function completeIfIdle(copy: StillCopy, signal: AbortSignal): Promise<boolean> {
+  const { source, dir } = copy;
+  const requireSame = (): Promise<string> =>
+    runCopyScript(`${listScript}\ncmp -s "$2/known" "$2/listed"`, [source, dir], signal);
+  try {
+    await requireSame();
+    await copyLocally(
+      { source, target: filesOf(copy), configPath: join(dir, 'rsyncd.conf'), pass: 'idle' },
+      signal,
+    );
+    await requireSame();
+    return true;
+  } catch (error) {
+    // `complete` reports a failure that is not due to a change.
+    if (signal.aborted || !isAppError(error, 'ENGINE_VOLUME_COPY')) throw error;
+    return false;
+  }
 }
 
 async function copyChanges(copy: StillCopy, pass: 'live' | 'final', signal: AbortSignal): Promise<void> {

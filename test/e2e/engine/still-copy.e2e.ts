@@ -85,6 +85,17 @@ test('a later copy leaves the last free space, too', async () => {
   }
 });
 
+test('a volume that does not change during the copy needs no pause', async () => {
+  await started({ command: ['sleep', '600'], mounts });
+  for (const script of [
+    'seq 500 | xargs touch; head -c 2000000 /dev/urandom >large',
+    'echo new >1; chmod 600 large',
+  ]) {
+    sh(script);
+    expect(differences(await copy(1))).toBe('');
+  }
+});
+
 test('a single file is copied with its owner, mode and time', async () => {
   mkdirSync(data, { recursive: true });
   sh('echo rows >db; chown 70:71 db; chmod 640 db; touch -d @100 db');
@@ -114,7 +125,8 @@ test('a copy has writes through mmap to a page that was already dirty', async ()
     return engine.containers.whileFrozen(...args);
   };
   const writing = { ...parts, containers: Object.assign({}, engine.containers, { whileFrozen }) };
-  const wanted = { id: 'one', sources: [data], writers: () => [], pauseMsMax: 1 };
+  // A single file always needs the pause.
+  const wanted = { id: 'one', sources: [data, join(data, 'small')], writers: () => [], pauseMsMax: 1 };
   for (const taker of [writing, parts, writing, writing]) {
     const { dirs } = await takeStillCopy(taker, { ...wanted, signal: new AbortController().signal });
     expect(differences(dirs[0] ?? '')).toBe('');
