@@ -49,8 +49,7 @@ async function pastLocks(repository: Repository, run: () => Promise<string>): Pr
     try {
       return await run();
     } catch (error) {
-      if (tries === lockWait.tries || !isAppError(error) || !error.message.includes('already locked'))
-        throw error;
+      if (tries === lockWait.tries || !isLocked(error)) throw error;
     }
     if (tries === 1) warn('the repository is locked by another process; waiting for it');
     if (tries > 0) await clock.sleep(lockWait.ms, signal);
@@ -104,20 +103,19 @@ export async function storedBytes(repository: Repository): Promise<number> {
 export async function findDamage(repository: Repository, share: string): Promise<string | null> {
   const check = (...flags: string[]): Promise<string> =>
     restic(repository, ['check', '--quiet', `--read-data-subset=${share}`, ...flags]);
-  try {
-    // The lock of a check keeps all backups out. So it is only taken to rule out that another process was at work.
-    await check('--no-lock').catch(() => pastLocks(repository, check));
-    return null;
-  } catch (error) {
-    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || repository.signal.aborted) throw error;
-    // Restic also repeats the requests for a file that is missing or too short.
-    if (
-      error.isTemporary &&
-      !/not exist|no such file|not found|EOF|ciphertext|not match|contains errors/i.test(error.message)
-    )
-      throw error;
+  // Restic's exit code is the same for damage and for an outage. So a failure only counts if the repository answers.
+  const damageOf = async (error: unknown): Promise<string> => {
+    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || isLocked(error)) throw error;
+    await awaitWritable(repository);
     return error.message;
-  }
+  };
+  if ((await check('--no-lock').then(() => null, damageOf)) === null) return null;
+  // The lock of a check keeps all backups out. So it is only taken to rule out that another process was at work.
+  return pastLocks(repository, check).then(() => null, damageOf);
+}
+
+function isLocked(error: unknown): boolean {
+  return isAppError(error) && error.message.includes('already locked');
 }
 
 const snapshotsShape = listOf(

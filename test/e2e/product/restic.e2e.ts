@@ -100,6 +100,17 @@ describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version)
     rmSync(dir, { recursive: true });
   });
 
+  test('tells damage from a repository that it cannot open', { timeout }, async () => {
+    const [path, intact] = [...files].find(([one]) => one.startsWith('/data/'));
+    files.set(path, Buffer.from(intact).fill(0, 0, 8));
+    expect(await restic.findDamage(repository, '1/1')).toContain('restic check');
+    files.set(path, intact);
+    const variables = { ...repository.variables, RESTIC_PASSWORD: 'changed' };
+    await expect(restic.findDamage({ ...repository, variables }, '1/1')).rejects.toThrow(
+      'wrong password',
+    );
+  });
+
   test(
     'restores past a stale lock without write access, and removes that lock before a backup',
     { timeout },
