@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { copyRecords } from '../../src/model/backups/records.ts';
 import { backUp, restore } from './backups.ts';
+import { files } from './memory-files.ts';
 import { db, wikiCases } from './wiki.ts';
 
 export const planCases = wikiCases({
@@ -73,6 +74,18 @@ export const planCases = wikiCases({
     await up({ db }, undefined, { name: 'copy' });
     assert.doesNotMatch(await run('network inspect copy_default'), /"Internal": true|copy-of/);
   },
+  'the directory that a restore has replaced is only deployed under a new name': async ({
+    operator,
+    up,
+    run,
+  }) => {
+    await up({ db });
+    const file = `${operator.directory}.replaced-2026-03-01-0a1b2c/wiki.yaml`;
+    files.set(file, JSON.stringify({ services: { web: { image: db.image } } }));
+    for (const flags of ['', ' -p wiki'])
+      await run(`compose -f ${file}${flags} up -d`, /^failed[^]*from before a restore/);
+    await run(`compose -f ${file} -p copy up -d`);
+  },
   'a rehearsal proves the restore, and leaves nothing': async ({ world, up, run, schedule }) => {
     await up({ db });
     await schedule('--rehearse');
@@ -98,7 +111,14 @@ export const planCases = wikiCases({
     for (const name of ['n', 'v']) await run(`backup run ${name}`);
     await run('backup recover -y', /no backup schedule waits/);
     await backUp(operator);
-    await restore(operator, undefined, () => run('backup recover -y', /^ok[^]*app is stopped/));
+    await restore(operator, undefined, async () => {
+      await operator.world.pass(20_000);
+      const fixes = (await run('status', /^failed/)).match(/fix: .*/g);
+      assert.equal(fixes.length, 1);
+      assert.match(fixes[0], /flotilla backup recover/);
+      assert.doesNotMatch(await run('why wiki_db'), /volume promote/);
+      await run('backup recover -y', /^ok[^]*app is stopped/);
+    });
     for (const volume of ['wiki_db', 'copy_db']) await has(volume, 'a');
     await operator.world.pass(5_000);
     await run('status', /copy +ok +1\/1[^]*wiki .* 2\/2/);

@@ -1,7 +1,8 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import { writtenBy } from '../../model/backups/data-alone.ts';
-import { copyRecords } from '../../model/backups/records.ts';
+import { asideSuffix, copyRecords } from '../../model/backups/records.ts';
+import type { Deployment } from '../../model/deployment.ts';
 import type { Project } from '../../model/project.ts';
 import type { ManagerContext } from '../context.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
@@ -73,6 +74,25 @@ export async function keepCopyApart(
         `${name} is a restored copy of ${from}, and must not use what ${from} uses: ` +
         [...new Set(shared)].join(', '),
       hint: "run the command in a directory without a compose file, so that it uses the copy's own definition",
+    });
+}
+
+/**
+ * A shell follows its directory when a restore renames that. Only under a name of the user's choice is a deployment
+ * of the former files meant. Errors: CLUSTER_BACKUP_REFUSED.
+ */
+export function refuseFormerDirectory(
+  { queries }: ManagerContext,
+  { project: { name }, workingDir }: Deployment,
+): void {
+  const [, suffix = ''] = asideSuffix.exec(workingDir) ?? [];
+  const restored = workingDir.replace(asideSuffix, '');
+  const deployed = queries.get('project', name)?.workingDir;
+  if (deployed === undefined ? name.endsWith(suffix) : deployed === restored)
+    throw new AppError({
+      code: 'CLUSTER_BACKUP_REFUSED',
+      message: `${workingDir} has the files from before a restore`,
+      hint: `enter ${restored} again; or, to run the former files, choose a new name with -p`,
     });
 }
 

@@ -3,7 +3,7 @@ import { rollbackProject } from '../../api/projects.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { createPacer } from '../../base/pacer.ts';
 import { lockData, requireDeployable } from '../../manager/data-lock.ts';
-import { copyRecords } from '../../model/backups/records.ts';
+import { asideSuffix, copyRecords } from '../../model/backups/records.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Plan } from '../../model/plan.ts';
 import type { ChangeEvent, Goal } from '../../model/progress.ts';
@@ -84,6 +84,8 @@ export async function* up(
   );
   if (!isRestore && context.queries.record(copyRecords, given.project.name) !== null)
     await (await import('../app-backups/copies.ts')).keepCopyApart(context, given.project, isDryRun);
+  if (!isRestore && asideSuffix.test(given.workingDir))
+    (await import('../app-backups/copies.ts')).refuseFormerDirectory(context, given);
   if (!isDryRun) context.engine.containers.expectStart();
   // Only a new network needs a subnet.
   if (hasOwnNetworks(deployment)) await context.refreshHost();

@@ -8,7 +8,14 @@ import { hasEnded } from '../state/node-use.ts';
 import { perNodes } from '../state/per-nodes.ts';
 import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
 import { afterLoss } from './ended-tasks.ts';
-import { isAwaited, type Rescue, rescueHint, rescuesOf } from './locations/rescue.ts';
+import {
+  isAwaited,
+  nodesToRecover,
+  recoveryAdvice,
+  type Rescue,
+  rescueHint,
+  rescuesOf,
+} from './locations/rescue.ts';
 import { currentData, inheritData, withoutData } from './locations/node-data.ts';
 import { ownNodeBindingOf } from './node-bindings.ts';
 import { standbyRefusalOf } from './standby/removal.ts';
@@ -249,6 +256,7 @@ function removalOf(view: View, node: NodeObject, { isForced }: { readonly isForc
 
 /** How to continue without a node that is down. With `projectName`, the hint names no data of other applications. */
 export function removalHint(view: View, node: NodeObject, projectName?: string): string {
+  if (nodesToRecover(view).some(({ id }) => id === node.id)) return recoveryAdvice;
   const forced = removalOf(view, node, { isForced: true });
   // A machine that has joined again still has its data.
   const isBack = node.isAwaited !== true && returnedNode(view, node) !== null;

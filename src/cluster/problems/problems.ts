@@ -15,7 +15,7 @@ import { failingUpkeep } from './protection.ts';
 import { failingReceivers } from './receivers.ts';
 import { emptyServices, lostNetworks } from './removed-containers.ts';
 import { badCertificates, deadRoutes, failedProxies, failingRoutes } from './routes.ts';
-import { waitingRestores } from './restores.ts';
+import { waitingRestores, withRecovery } from './restores.ts';
 import {
   failedGitRuns,
   failingBackups,
@@ -99,7 +99,8 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
   // What goes wrong in a rehearsal is reported by its schedule.
   const isShown = ({ projectName = '' }: Finding): boolean =>
     recordOf(facts.view, copyRecords, projectName)?.value.schedule === undefined;
-  const byId = new Map(finders.flatMap((find) => [...find(facts)].filter(isShown).map(problemOf)));
+  const found = finders.flatMap((find) => [...find(facts)].filter(isShown));
+  const byId = new Map(withRecovery(facts, found).map(problemOf));
   const explained = withCauses(facts.view, [...byId.values()]).map((one) =>
     withRollback(facts.view, one),
   );

@@ -1,7 +1,9 @@
 import { restoreRecords } from '../../model/backups/records.ts';
+import { nodesToRecover, recoveryAdvice } from '../decide/locations/rescue.ts';
 import { recordsOf } from '../state/records.ts';
 import { get } from '../state/view.ts';
-import type { Facts, Finding } from './finding.ts';
+import { type Facts, type Finding, idOf } from './finding.ts';
+import { lostNodeId } from './nodes.ts';
 
 /** A restore can only be undone or finished with all its nodes. Until then, its application has no backups. */
 export function* waitingRestores({ view }: Facts): Iterable<Finding> {
@@ -32,4 +34,25 @@ export function* waitingRestores({ view }: Facts): Iterable<Finding> {
         fix: `remove the cause, and Flotilla tries again; to leave the data as it is: ${restore} --give-up`,
       };
   }
+}
+
+/** After the loss of all machines, one problem stands for the lost nodes, the paused schedules and their effects. */
+export function withRecovery({ view }: Facts, all: readonly Finding[]): readonly Finding[] {
+  const hostnames = nodesToRecover(view).map((one) => one.hostname);
+  if (hostnames.length === 0) return all;
+  const lost = new Set<string | undefined>(hostnames.map(lostNodeId));
+  const recovery: Finding = {
+    kind: 'backup-paused',
+    severity: 'critical',
+    title: 'Data not restored',
+    subject: { type: 'cluster', name: 'data' },
+    cause: `the store was restored, so backups are paused, and no former node has connected: ${hostnames.join(', ')}`,
+    fix: recoveryAdvice,
+  };
+  // An application keeps the problems of its services, because its own status has to show them.
+  const rest = all.flatMap((one) => {
+    if (!lost.has(one.causedBy)) return one.kind === 'backup-paused' || lost.has(idOf(one)) ? [] : one;
+    return one.serviceName === undefined ? [] : { ...one, causedBy: idOf(recovery), fix: recovery.fix };
+  });
+  return [recovery, ...rest];
 }

@@ -22,6 +22,9 @@ export function asideOf({ kind, name }: Place, suffix: string): string {
   return `${kind === 'volume' ? name.slice(0, 200) : name}.${suffix}`;
 }
 
+/** Finds what `asideOf` has added to a directory of a path. */
+export const asideSuffix = /\.(replaced-\d{4}-\d\d-\d\d-[0-9a-f]{6})(?=\/|$)/;
+
 export type Staged = ValueOf<typeof staged>;
 const staged = object({
   nodeId: text,

@@ -53,6 +53,22 @@ export function rescuesOf(view: View, node: NodeObject): Rescue[] {
   });
 }
 
+export const recoveryAdvice =
+  'if all former machines are lost, join the new ones, and run `flotilla backup recover`';
+
+/** The nodes of a restored store, as long as none of them has connected, and schedules wait for their data. */
+export function nodesToRecover(view: View): NodeObject[] {
+  const former = (allOf(view, 'cluster')[0]?.restore?.nodeIds ?? []).flatMap(
+    (id) => get(view, 'node', id) ?? [],
+  );
+  const isWaiting = recordsOf(view, backupRecords).some(
+    ({ value }) => value.pausedMs !== undefined && 'name' in value.plan.source,
+  );
+  return isWaiting && former.every((one) => one.isAwaited === true && one.role === 'worker')
+    ? former
+    : [];
+}
+
 /** Whether services wait for this rescue once the node is removed. A dump needs its service on an empty volume. */
 export function isAwaited({ data, standby, needsContainer }: Rescue): boolean {
   return data.kind === 'volume' && standby === undefined && !needsContainer;
