@@ -168,6 +168,37 @@ export const protectionCases = wikiCases({
     await run(move, /^ok[^]*nearly full/);
     Object.assign(space, before);
   },
+  'a failover is a problem with its period of lost writes': async ({
+    operator,
+    world,
+    up,
+    run,
+    write,
+    has,
+  }) => {
+    await up({ db: onWorker }, { db: { 'x-standby': { every: '1h', failover: 'auto' } } });
+    await world.pass(40_000);
+    const machine = machineWith(operator, 'wiki_db');
+    const writtenMs = machine.process.clock.nowMs();
+    await write('wiki_db', 'lost');
+    await world.pass(10_000);
+    machine.cutPower();
+    await world.pass(330_000);
+    turnOn(operator, machine, 0);
+    await world.pass(20_000);
+    const said = /without the writes from (.*) until about (.*) \([^]*`flotilla (volume rm (.*))`/;
+    const [, from, until, fix, former] = said.exec(await run('status wiki', said));
+    const [beforeMs, afterMs] = [writtenMs - Date.parse(from), Date.parse(until) - writtenMs];
+    assert.ok(
+      beforeMs > 0 && beforeMs < 45_000 && afterMs > 0 && afterMs < 15_000,
+      `${beforeMs} ${afterMs}`,
+    );
+    await has('wiki_db');
+    await has(former, 'lost');
+    await run(fix);
+    await world.pass(5_000);
+    await run('status wiki', /No problems/);
+  },
   'a cache that defeats a failover is named': async ({ up, run }) => {
     const volumes = { db: { 'x-standby': { failover: 'auto' } } };
     await run('node update --availability pause n3');

@@ -1,6 +1,6 @@
 import { copyLabels } from '../../model/data/data-hold.ts';
 import type { WithheldTask } from '../../model/problems/node-report.ts';
-import { ageText } from '../../model/standby/standby.ts';
+import { lostWritesText } from '../../model/standby/standby.ts';
 import { volumeNamed } from '../decide/node-bindings.ts';
 import { allOf, get } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
@@ -38,6 +38,7 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
     const { [copyLabels.of]: original = '', [copyLabels.lostMs]: lostMs } = labels;
     const from = get(view, 'node', nodeId ?? '')?.hostname;
     if (lostMs === undefined || desired !== 'present' || from === undefined) continue;
+    const period = { copiedMs: Number(labels[copyLabels.copiedMs]), lostMs: Number(lostMs) };
     yield {
       kind: 'failed-over',
       key: name,
@@ -46,7 +47,7 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
       subject: { type: 'volume', name: original },
       projectName: volumeNamed(view, original)?.projectName ?? undefined,
       sinceMs: createdMs,
-      cause: `the standby copy of volume ${original} has taken over from ${from}, and lacks the last writes there (${ageText(Number(lostMs))})`,
+      cause: `the standby copy of volume ${original} has taken over from ${from}, ${lostWritesText(period)}`,
       fix: `volume ${name} on ${from} has these writes; once you no longer need them: \`flotilla volume rm ${name}\``,
     };
   }

@@ -50,8 +50,9 @@ export const copyLabels = {
   /** Only after a move: the ID of the node that got the data, and when. */
   movedTo: 'io.flotilla.moved-to',
   movedMs: 'io.flotilla.moved-at',
-  /** Only after a failover: for how long it was written to after the copy that has replaced it. */
-  lostMs: 'io.flotilla.lost-ms',
+  /** Only after a failover: the time of the copy that has replaced it, and when its node was last heard. */
+  copiedMs: 'io.flotilla.copied-at',
+  lostMs: 'io.flotilla.lost-at',
   /** Only after the move of an anonymous volume. */
   slot: 'io.flotilla.moved-slot',
   /** Only after a removal: the ID of the removed volume, and its `PROJECT/KEY`. */

@@ -209,7 +209,8 @@ test('an empty machine gets the whole application from the repository', { timeou
   expect((await second.run(['compose', '-p', 'shopp', 'restore'])).stderr).toContain(
     'has backups of shop;',
   );
-  await second.ok([...shop, 'restore']);
+  await second.ok([...shop, 'restore', '--load', 'shop_rows=tee /rows/f >/rows/other']);
+  expect(await sh(second, 'db', 'cat /rows/other')).toBe('fourth\n');
   expect(await read(second)).toBe(all('fourth'));
   expect(
     await sh(

@@ -265,12 +265,19 @@ test('a refused schedule keeps its input, and the application is restored from a
   await inWeb('echo second >/data/docs/note');
   await page.goto('/applications/shop/backups');
   await page.getByRole('table', { name: 'Backups', exact: true }).getByText('nightly').waitFor();
+  for (const text of [
+    'Data without a scheduled backup: none',
+    'Last proved restore: never',
+    'all services are down',
+  ])
+    await see(page, text);
   await look('application-backups');
   await press(page, 'Restore');
   await field('Snapshot').selectOption({ index: 1 });
   await look('restore');
   await submit('Restore');
   expect(await inWeb('cat /data/docs/note')).toBe('first\n');
+  await page.getByText(/Last proved restore: (?!never)/).waitFor();
   await press(page, 'Remove schedule nightly');
   await press(page, 'Remove');
   await see(page, 'No schedule for the whole application');

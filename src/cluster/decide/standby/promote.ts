@@ -83,7 +83,11 @@ function withLoss(view: View, { policy, group, copy }: Promotion, change: Change
     change.object.kind !== 'volume'
   )
     return change;
-  const labels = { ...change.object.labels, [copyLabels.lostMs]: String(lostMs - copy.timeMs) };
+  const labels = {
+    ...change.object.labels,
+    [copyLabels.copiedMs]: String(copy.timeMs),
+    [copyLabels.lostMs]: String(lostMs),
+  };
   return patch<'volume'>(change.object, { labels });
 }
 
