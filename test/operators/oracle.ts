@@ -26,6 +26,8 @@ export type Knowledge = {
 
 /** Judges by what happens on the machines and by what the operator asked for. It only reads states from the store. */
 export class Oracle implements Witness {
+  /** These have a volume of their own on each machine. */
+  readonly globalServices = new Set<string>();
   readonly #world: World;
   readonly #writes = new Map<string, Write>();
   /** By the name and the epoch of a volume: the containers that have started on it. */
@@ -53,7 +55,8 @@ export class Oracle implements Witness {
         into,
         entry: { name: `${container.id}-${nowMs}`, modifiedMs: epochMs + nowMs },
       };
-      if (into.kind === 'volume') this.#checkWriters(container, into.source);
+      if (into.kind === 'volume' && !this.globalServices.has(container.service))
+        this.#checkWriters(container, into.source);
       if (this.#isGivenUp(write)) continue;
       const key = `${container.service} ${container.slot} ${into.target} ${into.source}`;
       const last = this.#writes.get(key);

@@ -104,7 +104,7 @@ export const protectionCases = wikiCases({
     schedule,
   }) => {
     const services = {
-      db: { ...db, deploy: { mode: 'global' } },
+      logs: { ...db, deploy: { mode: 'global' } },
       cache: { ...onWorker, volumes: ['/a', '/b'] },
     };
     const eachVolume = async (visit) => {
@@ -119,13 +119,14 @@ export const protectionCases = wikiCases({
         }
       assert.equal(count, 5);
     };
+    operator.oracle.globalServices.add('logs');
     await up(services);
     await schedule();
     await eachVolume((entries, name) => entries.add({ name, modifiedMs: 1 }));
     const lines = (await run('compose -p wiki down -v')).match(/volume put-back [\w.-]+/g);
     assert.doesNotMatch(await run('volume ls --all-nodes'), /wiki/);
     for (const line of lines.slice(0, 2)) await run(line);
-    await run(lines.at(-1), /^failed[^]*compose -p wiki create/);
+    await run(lines.at(-1), /^failed[^]*of cache, which does not exist/);
     await up(services);
     for (const line of lines.slice(2)) await run(line);
     await eachVolume((entries, name) =>
@@ -183,6 +184,7 @@ export const protectionCases = wikiCases({
     await write('wiki_db', 'lost');
     await world.pass(10_000);
     machine.cutPower();
+    operator.oracle.forget(() => true);
     await world.pass(330_000);
     turnOn(operator, machine, 0);
     await world.pass(20_000);
