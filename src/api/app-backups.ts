@@ -26,13 +26,15 @@ export const backUpProject = operation({
   runsOn: 'leader',
   summary:
     "Back up an application's data, revision, variables and built images with restic. Without `repository`, that of " +
-    "the application's schedule is used. The other keys are as for a volume; only admins can give `series`",
+    "the application's schedule is used. `hasAllImages`: also save the images of registries. " +
+    'The other keys are as for a volume; only admins can give `series`',
   parameters: { project: text },
   body: message(
     object({
       repository: optional(repository),
       isToCreate: optional(flag),
       isToStop: optional(flag),
+      hasAllImages: optional(flag),
       maxPauseMs: optional(number),
       series: optional(series),
     }),

@@ -182,15 +182,15 @@ export function requireReady({ nodeOf }: Command, nodeId: string, project: strin
     });
 }
 
-/** The images that no registry has. */
+/** By default, only the images that no registry has. A restore asks no registry for a saved image. */
 async function saveImages(
-  { context, archive, tags, signal, report }: Saving,
+  { context, archive, wanted, tags, signal, report }: Saving,
   images: Manifest['images'],
 ): Promise<Manifest['images']> {
   const here = imagesOn(context.node(null));
   const snapshots = new Map<string, string>();
   for (const [serviceName, { id, digest }] of Object.entries(images)) {
-    if (digest !== null || snapshots.has(id)) continue;
+    if ((digest !== null && wanted.hasAllImages !== true) || snapshots.has(id)) continue;
     const event = { kind: 'progress', id: `Image of ${serviceName}` } as const;
     report({ ...event, status: 'working', text: 'Saving' });
     if ((await here.find(id, [], signal)).id !== id)
@@ -202,7 +202,10 @@ async function saveImages(
     report({ ...event, status: 'done', text: 'Saved' });
   }
   return Object.fromEntries(
-    Object.entries(images).map(([name, one]) => [name, { ...one, snapshot: snapshots.get(one.id) }]),
+    Object.entries(images).map(([name, one]) => [
+      name,
+      snapshots.has(one.id) ? { ...one, digest: null, snapshot: snapshots.get(one.id) } : one,
+    ]),
   );
 }
 

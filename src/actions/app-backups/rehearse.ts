@@ -83,7 +83,7 @@ async function requireImages(command: Command, from: string, { images }: Manifes
 }
 
 /** On each node, the copy needs as much as the original uses there. */
-async function requireRoom(
+export async function requireRoom(
   context: ManagerContext,
   { from, backup }: { readonly from: string; readonly backup: Manifest },
   caller: Caller,

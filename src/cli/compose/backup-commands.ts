@@ -14,7 +14,9 @@ export function addBackupCommands(
       async (options: Record<string, unknown>) =>
         (await import('./backup.ts'))[name](context, flags(), options),
     );
-  backupFlags(add('backup', "Back up the application's data, revision and variables with restic"));
+  backupFlags(
+    add('backup', "Back up the application's data, revision and variables with restic"),
+  ).option('--all-images', 'Also save the images that come from registries');
   add('backups', 'List the backups of the application').option(
     '--format <format>',
     'table or json',

@@ -17,6 +17,7 @@ export async function backup(context: CliContext, flags: ComposeFlags, options: 
   const body = {
     repository: await variablesOf(options, context),
     isToCreate: options['init'] === true,
+    ...(options['allImages'] === true && { hasAllImages: true }),
     ...pauseOf(options),
   };
   await followData(

@@ -107,6 +107,7 @@ export const backupPlan = named(
         name: text,
         repository: mapOf(text),
         ...pause,
+        hasAllImages: optional(flag),
         rehearsal: optional(rehearsal),
       }),
       'store-snapshot': object({ kind: oneOf('store-snapshot'), repository: mapOf(text) }),

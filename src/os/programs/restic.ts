@@ -1,4 +1,4 @@
-import { isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { listOf, number, object, optional, parseJsonText, type Shape, text } from '../../base/shape.ts';
 import type { Pipe } from './program-pipe.ts';
 import { type Repository, restic, resticFailure } from './restic-process.ts';
@@ -166,7 +166,14 @@ export async function restoreFiles(repository: Repository, id: string, dir: stri
     ...sparse,
     `--target=${dir}`,
     id,
-  ]);
+  ]).catch((error: unknown) => {
+    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || error.isTemporary || error.hint !== undefined)
+      throw error;
+    const hint =
+      'if the repository is damaged, choose another backup with --snapshot; ' +
+      `this gets the intact files of this one: restic restore ${id.slice(0, 8)} --target DIRECTORY`;
+    throw new AppError({ code: error.code, message: error.message, hint });
+  });
 }
 
 /** Since restic 0.15. */

@@ -112,6 +112,7 @@ if (isLab) {
     await expect(ok(first, 'backup run proof')).rejects.toThrow(
       /rehearsal has failed.*"orders" does not exist/,
     );
+    expect(await ok(first, 'compose -p shop backup')).toContain('the dump has only');
     await expect.poll(() => ok(first, 'volume ls'), patiently).not.toContain('rehearsal');
   });
 
@@ -122,7 +123,7 @@ volumes: {data: {}}`;
   test('faults: a rehearsal finds a damaged block, and so does reading back', async () => {
     const dir = join(first.dir, 'damaged');
     await up('tiny', tiny('busybox'));
-    await sh(first, 'tiny', 'head -c 3000000 /dev/urandom >/d/invoice');
+    await sh(first, 'tiny', 'head -c 3000000 /dev/urandom >/d/invoice; echo intact >/d/note');
     await schedule('tiny', `--application tiny -r ${dir} --rehearse --skip-read-back`);
     await ok(first, 'backup run tiny');
     execFileSync(
@@ -133,6 +134,11 @@ volumes: {data: {}}`;
     await expect(ok(first, 'backup run tiny')).rejects.toThrow('rehearsal has failed');
     await schedule('tiny', `--application tiny -r ${dir}`);
     await expect(ok(first, 'backup run tiny')).rejects.toThrow('the repository is damaged');
+    const [hint] = /restic restore .* --target/.exec(
+      await ok(first, `volume restore -r ${dir} tiny_data`).catch(String),
+    );
+    const script = `RESTIC_PASSWORD=correct-horse ${hint} out --no-cache -r ${dir} >&2; cat out/_data/note`;
+    expect(execFileSync('sh', ['-c', script], { cwd: first.dir, encoding: 'utf8' })).toBe('intact\n');
     await schedule('tiny', `--application tiny -r ${dir}-new`);
     await ok(first, 'backup run tiny');
     await expect.poll(() => ok(first, 'status tiny'), patiently).toContain('No problems');
@@ -187,6 +193,7 @@ volumes: {data: {}}`;
     await up('tiny', tiny(image));
     await sh(first, 'tiny', 'echo 42 >/d/f');
     rmSync(dir, { recursive: true });
+    const [, whole] = /as snapshot (\w+)/.exec(await ok(first, 'compose -p tiny backup --all-images'));
     await schedule('tiny', '--application tiny --rehearse --skip-read-back');
     await expect(ok(first, 'backup run tiny')).rejects.toThrow('no longer has the image');
     await ok(first, 'compose -p tiny down -v --rmi all');
@@ -196,5 +203,7 @@ volumes: {data: {}}`;
     });
     await ok(first, 'compose -p tiny restore --data-only');
     expect(await sh(first, 'tiny', 'cat /d/f')).toBe('42\n');
+    await ok(first, `compose -p tiny restore --snapshot ${whole}`);
+    expect(await ok(first, 'inspect -f {{.Config.Labels.a}} tiny-db-1')).toBe('b\n');
   });
 }

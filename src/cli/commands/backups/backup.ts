@@ -48,6 +48,7 @@ const schedule = defineCommand('backup schedule', runSchedule, (command) =>
           'With --application: restore each backup into an isolated copy, and remove that',
         )
         .option('--check <service:command>', 'Rehearse, and run this shell command in the copy')
+        .option('--all-images', 'With --application: also save the images that come from registries')
         .option('--store <dir>', 'Back up the store as files in this directory of the leader')
         .option('--store-snapshot', 'Back up the store with restic')
         .option('--volume <name>', 'Back up this volume with restic'),
@@ -111,7 +112,8 @@ export const backupCommand: Definition = defineGroup({
 
 async function runSchedule({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
   const keep = String(options['keep'] === 'all' ? keepAll : options['keep']);
-  if (!/^\d{1,9}$/.test(keep)) throw usage(`--keep takes a number of backups, not "${keep}"`);
+  if (!/^\d{1,9}$/.test(keep) || Number(keep) === 0)
+    throw usage(`--keep takes a number of backups or "all", not "${keep}"`);
   const plan: BackupPlan = {
     cron: String(options['cron']),
     ...given(options, { timezone: 'timezone' }),
@@ -137,7 +139,7 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
   const { name } = given(options, { name: subject });
   const [misplaced] = [
     ...(subject === 'volume' ? [] : among('dump', 'container')),
-    ...(subject === 'application' ? [] : among('rehearse', 'check')),
+    ...(subject === 'application' ? [] : among('rehearse', 'check', 'all-images')),
     ...(subject.startsWith('store') ? among('stop', 'max-pause') : []),
     ...(subject === 'store' ? among('repo', 'password-file', 'init', 'skip-read-back') : []),
   ];
@@ -151,7 +153,12 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
   if (name === undefined) return { kind: 'store-snapshot', repository };
   const common = { name, repository, ...pauseOf(options) };
   return subject === 'application'
-    ? { kind: 'application', ...common, ...rehearsalOf(options) }
+    ? {
+        kind: 'application',
+        ...common,
+        ...rehearsalOf(options),
+        ...(options['allImages'] === true && { hasAllImages: true }),
+      }
     : { kind: 'volume', ...common, ...given(options, { command: 'dump', container: 'container' }) };
 }
 
