@@ -277,7 +277,8 @@ test('a refused schedule keeps its input, and the application is restored from a
   await look('restore');
   await submit('Restore');
   expect(await inWeb('cat /data/docs/note')).toBe('first\n');
-  await page.getByText(/Last proved restore: (?!never)/).waitFor();
+  await page.reload();
+  await see(page, /Last proved restore: (?!never)/);
   await press(page, 'Remove schedule nightly');
   await press(page, 'Remove');
   await see(page, 'No schedule for the whole application');
