@@ -34,7 +34,8 @@ export const planPromotion = operation({
   summary:
     'Describe the standby copy that a promotion would use. Fails if the volume could not be promoted',
   parameters: { name: text },
-  response: message(object({ standby: standbyStatusShape, nowMs: number })),
+  /** `warning`: the former containers may keep running. */
+  response: message(object({ standby: standbyStatusShape, nowMs: number, warning: optional(text) })),
 });
 
 export const promoteVolume = operation({

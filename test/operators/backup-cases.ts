@@ -10,6 +10,7 @@ import { protectionCases } from './protection-cases.ts';
 import { type Result, runSeed } from './run-seed.ts';
 import { join, type Step } from './steps.ts';
 import { machineWith } from './volume-backups.ts';
+import { writerCases } from './writer-cases.ts';
 
 // Fixed sequences in which backups, standby copies and lost nodes meet. The database runs on one of two workers.
 
@@ -53,6 +54,7 @@ export async function* backupRuns(): AsyncGenerator<Result & { readonly name: st
     ...meetingCases,
     ...protectionCases,
     ...planCases,
+    ...writerCases,
   })) {
     if (!name.includes(process.env['ONLY_CASE'] ?? '')) continue;
     const db = { storage: 'volume', isOnWorkers: true, hasStandby } as const;

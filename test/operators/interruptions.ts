@@ -35,7 +35,8 @@ export async function interrupted(
   {
     onLine,
     afterwards,
-  }: { readonly onLine?: (line: string) => void; readonly afterwards?: () => unknown } = {},
+    waitsMs,
+  }: { readonly waitsMs?: number; readonly onLine?: (line: string) => void; readonly afterwards?: () => unknown } = {},
 ): Promise<Outcome> {
   const { world, cluster, random } = operator;
   const fault = pick(random, faults);
@@ -47,6 +48,7 @@ export async function interrupted(
   );
   const outcome = await flotilla(operator, line, {
     onLine,
+    waitsMs,
     interruptMs: fault === 'hang-up' ? afterMs : undefined,
     ctrlCMs: fault === 'Ctrl-C' ? afterMs : undefined,
   });

@@ -27,6 +27,8 @@ export type Operator = {
 const commandMsMax = 60_000;
 
 type Options = {
+  /** The command may take this much longer than others. */
+  readonly waitsMs?: number | undefined;
   readonly onLine?: ((line: string) => void) | undefined;
   /** The command loses its connection after this time. */
   readonly interruptMs?: number | undefined;
@@ -46,7 +48,7 @@ export async function flotilla(
   if (managers.length === 0) return 'lost';
   // As in Swarm, a command waits while no node is allowed to run a container.
   const mayWait = lacksWorker(operator) || [...cluster.machines].some((one) => cluster.isDrained(one));
-  const msMax = options.interruptMs ?? (mayWait ? 8_000 : commandMsMax);
+  const msMax = options.interruptMs ?? (mayWait ? 8_000 : commandMsMax + (options.waitsMs ?? 0));
   const onLine = (text: string): void => {
     read(operator, text);
     options.onLine?.(text);
@@ -67,7 +69,7 @@ export async function flotilla(
     },
   });
   const isLed = cluster.leader !== null && cluster.inTouchMs(cluster.leader.machine) > msMax / 2;
-  if (outcome === 'waiting' && isLed && msMax === commandMsMax)
+  if (outcome === 'waiting' && isLed && msMax >= commandMsMax)
     world.fail('stuck', `flotilla ${line} still waits after a minute`);
   return outcome;
 }

@@ -86,16 +86,6 @@ export class Oracle implements Witness {
     return [...this.#writes.values()].filter((one) => !this.#isGivenUp(one));
   }
 
-  /** `volume promote` can't stop the writers on a node that is down, unless they are fenced. Later starts still count. */
-  abandonWriters(machine: Machine, volume: string): void {
-    for (const [key, writers] of this.#writers)
-      if (key.startsWith(`${volume} `))
-        this.#writers.set(
-          key,
-          writers.filter((one) => one.machine !== machine),
-        );
-  }
-
   allowRollback({ name, version }: Pick<Service, 'name' | 'version'>): void {
     this.#rollbacks.set(name, Math.max(version, this.#rollbacks.get(name) ?? 0));
   }

@@ -1,5 +1,5 @@
 import { copyOf, standbyNamed } from '../../src/cluster/decide/standby/groups.ts';
-import { failoverDelayMs } from '../../src/model/standby/policy.ts';
+import { failoverDelayMs, leaseMs } from '../../src/model/standby/policy.ts';
 import { bootCutOff, cutOff, reboot, restartDaemon, stall, turnOn, untilBack } from './faults.ts';
 import { containersOf, expectRunning, interrupted, isSound } from './interruptions.ts';
 import type { Machine } from './machine.ts';
@@ -8,7 +8,10 @@ import { readyMs } from './oracle.ts';
 import { chooseVolume, contentOf, includesAll, machineWith } from './volume-backups.ts';
 import { pick } from './world.ts';
 
-/** Starts a service on its standby copy, often after its machine was turned off. That machine returns afterwards. */
+const losses = ['daemon', 'power', 'network'] as const;
+type Loss = (typeof losses)[number];
+
+/** Starts a service on its standby copy, often after its machine was lost. That machine returns afterwards. */
 export async function promote(operator: Operator): Promise<void> {
   const { world, cluster, oracle, random } = operator;
   const target = await chooseVolume(operator);
@@ -16,27 +19,32 @@ export async function promote(operator: Operator): Promise<void> {
   if (target?.service.hasStandby !== true || from == null || cluster.machines.size < 2) return;
   const { name } = target;
   const before = await contentOf(operator, name);
-  const isOff = random.float() < 0.6 && isDispensable(operator, from);
-  if (isOff) {
-    world.note(`${from.name} is turned off`);
-    from.cutPower();
-    await world.pass(10_000, () => cluster.nodeOf(from)?.status === 'down');
+  const isLost = random.float() < 0.6 && isDispensable(operator, from);
+  const loss = isLost ? pick(random, losses) : null;
+  if (loss !== null) {
+    lose(operator, from, loss);
+    await world.pass(pick(random, [0, 10_000, 10_000]), () => cluster.nodeOf(from)?.status === 'down');
   }
   const takeBack = oracle.giveUp(({ into }) => into.source === name);
-  const stopWatching = cluster.store.log.onCommit(() => {
-    if (cluster.nodeOf(from)?.status === 'down' && target.service.failover !== 'auto')
-      oracle.abandonWriters(from, name);
-  });
+  let isSwitchedOff = false;
   let shownMs = Infinity;
   const outcome = await interrupted(operator, [target.service], `volume promote --yes ${name}`, {
+    waitsMs: target.service.failover === 'auto' ? leaseMs : 0,
     onLine: (line) => {
+      if (line.includes('Make sure that it is switched off') && !isSwitchedOff) {
+        world.count('warnings of a second writer');
+        isSwitchedOff = true;
+        lose(operator, from, 'power');
+      }
       shownMs = Math.min(shownMs, Date.parse(/ old \((\S+)\)/.exec(line)?.[1] ?? '') || Infinity);
       // Such a copy promises nothing about the present files.
       if (line.includes('files from before that restore')) shownMs = 0;
     },
-    afterwards: () => isOff && bringBack(operator, from),
+    afterwards: async () => {
+      if (loss === 'network') await bringBack(operator, from, loss);
+      if ((loss !== null || isSwitchedOff) && from.process.state === 'dead') await bringBack(operator, from, 'power');
+    },
   });
-  stopWatching();
   const after = await contentOf(operator, name);
   takeBack();
   const isPromoted = machineWith(operator, name) !== from;
@@ -77,11 +85,8 @@ export async function failOver(operator: Operator): Promise<void> {
     return;
   const before = await contentOf(operator, name);
   const takeBack = oracle.giveUp(({ into }) => into.source === name);
-  const loss = pick(random, ['daemon', 'power', 'network'] as const);
-  world.note(`${from.name} loses its ${loss}`);
-  if (loss === 'daemon') from.process.kill({ hasPower: true });
-  else if (loss === 'power') from.cutPower();
-  else cutOff(operator, from, 3 * failoverDelayMs);
+  const loss = pick(random, losses);
+  lose(operator, from, loss);
   const isPromoted = (): boolean => machineWith(operator, name) !== from;
   const writes = (): boolean => containersOf(operator, service).some((one) => one.machine === from);
   // The delay begins with the last heartbeat.
@@ -95,9 +100,7 @@ export async function failOver(operator: Operator): Promise<void> {
   if (writes())
     world.fail('fence', `the copy of ${name} has taken over while ${from.name} still writes`);
   await expectRunning(operator, service, 'the failover');
-  if (loss === 'network')
-    Object.assign(from.outage, { inUntilMs: world.nowMs, outUntilMs: world.nowMs });
-  else await bringBack(operator, from);
+  await bringBack(operator, from, loss);
   await world.pass(10_000, writes);
   if (writes()) world.fail('fence', `${from.name} starts its former container again`);
   await untilBack(operator, readyMs);
@@ -114,8 +117,17 @@ export async function failOver(operator: Operator): Promise<void> {
     world.fail('standby', `${from.name} has lost its files of ${name} in the failover`);
 }
 
-async function bringBack(operator: Operator, machine: Machine): Promise<void> {
-  if (operator.random.float() < 0.5) await bootCutOff(operator, machine);
+export function lose(operator: Operator, machine: Machine, loss: Loss): void {
+  operator.world.note(`${machine.name} loses its ${loss}`);
+  if (loss === 'daemon') machine.process.kill({ hasPower: true });
+  else if (loss === 'power') machine.cutPower();
+  else cutOff(operator, machine, 3 * failoverDelayMs);
+}
+
+export async function bringBack(operator: Operator, machine: Machine, loss: Loss): Promise<void> {
+  const { nowMs } = operator.world;
+  if (loss === 'network') Object.assign(machine.outage, { inUntilMs: nowMs, outUntilMs: nowMs });
+  else if (operator.random.float() < 0.5) await bootCutOff(operator, machine);
   else turnOn(operator, machine, 0);
 }
 

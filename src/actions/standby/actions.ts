@@ -19,10 +19,11 @@ export const standbyActions: readonly Action[] = [
     Promise.resolve(queries.standbys(clock.nowMs())),
   ),
   managerAction(planPromotion, async (context, { name }) => {
-    (await context.schedules.standbys()).plan(name);
+    const promotion = (await context.schedules.standbys()).plan(name);
     const standby = standbyStatusOf(context, name);
     assert(standby !== null, 'a volume that can be promoted has a copy');
-    return { standby, nowMs: context.clock.nowMs() };
+    const warning = await (await import('./promote.ts')).secondWriterWarning(context, promotion);
+    return { standby, nowMs: context.clock.nowMs(), ...(warning !== undefined && { warning }) };
   }),
   managerAction(promoteVolume, (context, { name }, caller) =>
     conduct(context, caller, async (command) =>

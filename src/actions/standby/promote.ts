@@ -1,11 +1,13 @@
 import type { StandbyStep } from '../../api/standby.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { swarmStatus } from '../../api/swarm.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
+import { timeout } from '../../base/clock.ts';
 import { randomHexId } from '../../base/ids.ts';
 import { slotLabel } from '../../engine/volume/local-volumes.ts';
 import type { Hold } from '../../manager/holds.ts';
 import type { Standbys, Store } from '../../manager/standby/standbys.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
-import { lostWritesText, type StandbyCopy, standbyRecords } from '../../model/standby/standby.ts';
+import { lostWritesText, silentWriterText, type StandbyCopy, standbyRecords } from '../../model/standby/standby.ts';
 import type { Node } from '../node.ts';
 import {
   type Command,
@@ -27,6 +29,8 @@ type Promoting = Command & {
   readonly isAuto: boolean;
 };
 
+const answerMsMax = 1_500;
+
 /**
  * Until the promotion is stored, the volumes on the former node count, and the copy stays whole. An automatic one only
  * goes ahead while that node is down, and doesn't wait for the containers.
@@ -38,9 +42,11 @@ export async function promote(
 ): Promise<void> {
   const { context } = command;
   const standbys = await context.schedules.standbys();
-  const { revision, tasks } = await standbys.promoting(name, (promotion, store) => {
+  const { revision, tasks } = await standbys.promoting(name, async (promotion, store) => {
     const promoting = { ...command, promotion, store, isAuto };
     const { group, copy } = promotion;
+    const message = await secondWriterWarning(context, promotion);
+    if (message !== undefined) command.report({ kind: 'warning', code: 'CLUSTER_NODE_DOWN', message });
     const isUp = (): boolean => context.queries.get('node', group.nodeId)?.status === 'ready';
     if (isAuto || !isUp()) return takeOver(promoting, null);
     const wanted = { ...group, purpose: `promoted on ${copy.node.hostname}`, isStopping: false };
@@ -49,6 +55,7 @@ export async function promote(
         await stopFor(command, hold, `Volume ${name}`).catch((error: unknown) => {
           // The node may have failed a moment ago.
           if (!isAppError(error, 'CLUSTER_HOLD_LOST') || isUp()) throw error;
+          if (message === undefined && !promotion.isFenced) throw stopNotConfirmed(name);
         });
         return takeOver(promoting, hold);
       },
@@ -59,6 +66,28 @@ export async function promote(
     return service?.desired === 'running' && desired !== 'stopped' && status.state !== 'exited';
   };
   if (!isAuto) await restarted(command, tasks.filter(isWanted), revision);
+}
+
+/** Nothing can stop the containers of a silent node without a fence, and only the operator can tell whether it is off. */
+export async function secondWriterWarning(
+  { queries, node, clock }: Command['context'],
+  { group: { nodeId }, isFenced }: Promotion,
+): Promise<string | undefined> {
+  const from = queries.get('node', nodeId);
+  if (from === null || isFenced) return undefined;
+  // A node that has just failed still counts as ready.
+  using late = timeout(clock, answerMsMax);
+  const answer = from.status === 'ready' ? await node(nodeId).call(swarmStatus, {}, late).catch(() => null) : null;
+  const isUp = answer !== null && queries.get('node', nodeId)?.status === 'ready';
+  return isUp ? undefined : silentWriterText(from.hostname);
+}
+
+function stopNotConfirmed(name: string): AppError {
+  return new AppError({
+    code: 'CLUSTER_PROMOTION_REFUSED',
+    message: `volume ${name} was not promoted: its node was lost before it had stopped the containers`,
+    hint: `wait for that node or switch it off, and try again: flotilla volume promote ${name}`,
+  });
 }
 
 async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Store> {

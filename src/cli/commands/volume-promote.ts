@@ -1,6 +1,6 @@
 import { planPromotion, promoteVolume } from '../../api/standby.ts';
 import { AppError } from '../../base/app-error.ts';
-import { ageText, type StandbyStatus } from '../../model/standby/standby.ts';
+import { ageText, silentWriterText, type StandbyStatus } from '../../model/standby/standby.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { confirm } from '../prompt.ts';
@@ -16,8 +16,9 @@ export const volumePromoteCommand: Definition = defineCommand('volume promote', 
 );
 
 async function runPromote({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
-  const { standby, nowMs } = await (await context.daemon()).call(planPromotion, { name });
-  await context.err.write(`${consequences(standby, nowMs).join('\n')}\n`);
+  const daemon = await context.daemon();
+  const { standby, nowMs, warning } = await daemon.call(planPromotion, { name });
+  await context.err.write(`${consequences(standby, nowMs, warning).join('\n')}\n`);
   if (options['yes'] !== true) {
     if (!context.stdin.isTTY)
       throw new AppError({
@@ -25,14 +26,18 @@ async function runPromote({ args: [name = ''], options }: Parsed, context: CliCo
         message: 'there is no terminal to confirm the promotion',
         hint: `flotilla volume promote --yes ${name}`,
       });
-    if (!(await confirm(context, 'Promote the copy? [y/N] '))) throw new ExitWith(1);
+    const question = 'Promote the copy? [y/N] ';
+    if (!(await confirm(context, question))) throw new ExitWith(1);
+    // The node may have been lost while the question was open.
+    const { warning: late = warning } = await daemon.call(planPromotion, { name });
+    if (late !== warning && !(await confirm(context, `${late}\n${question}`))) throw new ExitWith(1);
   }
   await followData(context, 'promote', (client, signal) =>
     client.events(promoteVolume, { name }, signal),
   );
 }
 
-function consequences(standby: StandbyStatus, nowMs: number): string[] {
+function consequences(standby: StandbyStatus, nowMs: number, warning: string | undefined): string[] {
   const { volume, volumes, node, from, isFromUp, failover } = standby;
   const timeMs = standby.timeMs ?? nowMs;
   const others = volumes.filter((one) => one !== volume);
@@ -44,16 +49,18 @@ function consequences(standby: StandbyStatus, nowMs: number): string[] {
       : []),
     ...(others.length === 0 ? [] : [`These volumes are promoted with it: ${others.join(', ')}.`]),
   ];
+  if (warning !== undefined) return [...lines, warning];
   if (from === null || (isFromUp && standby.isEmptied === true)) return lines;
   if (isFromUp)
     return [
       ...lines,
       `${from} is up. To change the node without any loss: flotilla volume move ${volume} ${node}`,
     ];
-  return failover === 'auto'
-    ? lines
-    : [
-        ...lines,
-        `If ${from} is only cut off, its containers keep writing there until it has contact again.`,
-      ];
+  return [
+    ...lines,
+    failover === 'auto'
+      ? `The services wait until ${from} must have stopped them: up to two and a half minutes after its last contact.`
+      : // A leader of version 0.3 sends no warning.
+        silentWriterText(from),
+  ];
 }

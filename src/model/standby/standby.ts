@@ -96,3 +96,10 @@ export function lostWritesText({
   );
   return `without the writes from ${from} until about ${to} (${ageText(lostMs - copiedMs)})`;
 }
+
+export function silentWriterText(hostname: string): string {
+  return (
+    `${hostname} does not answer. Make sure that it is switched off: ` +
+    'otherwise, its containers keep writing there until it has contact again.'
+  );
+}

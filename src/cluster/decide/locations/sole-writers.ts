@@ -1,5 +1,6 @@
 import { soleWriterMs } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
+import { leaseMs } from '../../../model/standby/policy.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
@@ -50,7 +51,8 @@ export function markSoleWriters(
       const node = get(view, 'node', task.nodeId ?? '');
       if (node?.status === 'down') {
         if (!isMarked || !isLeaving(task)) continue;
-        const dueMs = stoppedMs(view, node);
+        // If the node's daemon has died, only the end of its lease stops the container.
+        const dueMs = stoppedMs(view, node) + (task.awaitsLeader === true ? leaseMs : 0);
         if (dueMs > nowMs) wakeAtMs = Math.min(wakeAtMs, dueMs);
         else changes.push(patch<'task'>(task, { isSoleWriter: false }));
       } else if (!isLeaving(task)) {

@@ -2,8 +2,9 @@ import { AppError } from '../../../base/app-error.ts';
 import { copyLabels, type LeftVolume } from '../../../model/data/data-hold.ts';
 import { ageMsMax, failoverDelayMs, standbyKey } from '../../../model/standby/policy.ts';
 import { ageText, standbyRecords } from '../../../model/standby/standby.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { hasEnded } from '../../state/node-use.ts';
+import { hasEnded, isAlive } from '../../state/node-use.ts';
 import { putRecord } from '../../state/records.ts';
 import { get, type View } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
@@ -13,7 +14,11 @@ import { restoreObstacle } from '../locations/restoring.ts';
 import { copyOf, type Standby, standbyNamed, uncopiedVolumes } from './groups.ts';
 import { withoutRuns } from './rounds.ts';
 
-export type Promotion = Standby & { readonly copy: NonNullable<ReturnType<typeof copyOf>> };
+export type Promotion = Standby & {
+  readonly copy: NonNullable<ReturnType<typeof copyOf>>;
+  /** The volume's node stops the containers by itself when it loses contact. */
+  readonly isFenced: boolean;
+};
 
 /** Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_PROMOTION_REFUSED. */
 export function planPromotion(view: View, name: string): Promotion {
@@ -44,7 +49,14 @@ export function planPromotion(view: View, name: string): Promotion {
   const obstacle = obstacleOn(view, withoutRuns(view, standby.group), copy.node);
   if (obstacle !== null)
     throw refuse(`its copy is on ${copy.node.hostname}, and ${obstacle.reason}`, obstacle.hint);
-  return { ...standby, copy };
+  const isFenced = standby.policy.failover === 'auto' && unfencedWriter(view, standby) === undefined;
+  return { ...standby, copy, isFenced };
+}
+
+function unfencedWriter(view: View, { group }: Standby): TaskObject | undefined {
+  return tasksOfGroup(view, group).find(
+    (task) => (isAlive(task) || (task.desired === 'running' && !hasEnded(task))) && task.isSoleWriter !== true,
+  );
 }
 
 /**
@@ -111,9 +123,7 @@ export function autoFailover(
   if (copy.isBeforeRestore === true) return { reason: 'a backup was restored after the copy was made' };
   const [missing] = uncopiedVolumes(view, standby);
   if (missing !== undefined) return { reason: `the copy lacks volume ${missing.name}` };
-  const unfenced = tasksOfGroup(view, group).find(
-    (task) => task.desired === 'running' && !hasEnded(task) && task.isSoleWriter !== true,
-  );
+  const unfenced = unfencedWriter(view, standby);
   if (unfenced !== undefined) return { reason: `${unfenced.containerName} may still be writing` };
   return { dueMs: Math.max(lostMs, watchedSinceMs) + failoverDelayMs };
 }

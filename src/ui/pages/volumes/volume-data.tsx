@@ -88,12 +88,13 @@ export function PromoteButton({ name }: { readonly name: string }): ReactNode {
 function Promotion({ name }: { readonly name: string }): ReactNode {
   return (
     <Loaded result={useQuery(planPromotion, { name }, { kinds: ['record', 'node'], everyMs: 4_000 })}>
-      {({ standby: { volumes, from, node, timeMs, isBeforeRestore }, nowMs }) => (
+      {({ standby: { volumes, from, node, timeMs, isBeforeRestore }, nowMs, warning }) => (
         <p>
           The services of {volumes.join(', ')} start on {node}, with a copy that is{' '}
           <strong>{ageText(nowMs - (timeMs ?? nowMs))} old</strong>. They lose all later writes. {from}{' '}
           keeps its files under another name.
           {isBeforeRestore && <strong> This copy has the files from before the last restore.</strong>}
+          {warning !== undefined && <strong> {warning}</strong>}
         </p>
       )}
     </Loaded>

@@ -205,8 +205,10 @@ const failover: Scene = {
     await awaitCopy(site);
     await home.powerOff();
     await expect.poll(() => site.ok('node ls'), patiently).toContain('Down');
-    await site.ok('volume promote --yes ledger_data');
-    await boot(home);
+    // The services wait for the node, which may still be running them.
+    const promoted = site.ok('volume promote --yes ledger_data');
+    await expect.poll(() => site.ok('volume ls --all-nodes'), patiently).toContain('.former-');
+    await Promise.all([promoted, boot(home)]);
     return async () => site.ok(/`flotilla (volume rm .*)`/.exec((await site.run('status')).stdout)[1]);
   },
 };

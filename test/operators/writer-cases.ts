@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { leaseMs } from '../../src/model/standby/policy.ts';
+import { flotilla } from './operator.ts';
+import { bringBack, lose } from './standbys.ts';
+import { machineWith } from './volume-backups.ts';
+import { db, on, wikiCases } from './wiki.ts';
+
+// Promotions beside a machine that still runs the old container. The oracle notices a second writer.
+
+const services = { db: { ...db, ...on('node.role==worker') } };
+const promotion = 'volume promote --yes wiki_db';
+
+export const writerCases = wikiCases({
+  'a promotion ends if a writer is cut off before it has stopped': async ({ operator, world, up }) => {
+    await up(services, { db: { 'x-standby': { every: '1h' } } });
+    await world.pass(15_000);
+    const machine = machineWith(operator, 'wiki_db');
+    const onLine = (line: string): void => {
+      if (line.includes('Stopping')) Object.assign(machine.outage, { inUntilMs: world.nowMs + 20_000, outUntilMs: world.nowMs + 20_000 });
+    };
+    assert.equal(await flotilla(operator, promotion, { onLine }), 'failed');
+    assert.equal(machineWith(operator, 'wiki_db'), machine);
+    await world.pass(30_000);
+  },
+  'a promotion warns of a writer on a node that is not down yet': async ({ operator, world, up, run }) => {
+    await up(services, { db: { 'x-standby': { every: '1h' } } });
+    await world.pass(15_000);
+    const machine = machineWith(operator, 'wiki_db');
+    lose(operator, machine, 'power');
+    await run(promotion, /^ok[^]*Make sure that it is switched off/);
+    await bringBack(operator, machine, 'power');
+  },
+  'a promotion waits for the lease of a writer whose daemon has died': async ({ operator, world, up }) => {
+    await up(services, { db: { 'x-standby': { every: '1h', failover: 'auto' } } });
+    await world.pass(15_000);
+    const machine = machineWith(operator, 'wiki_db');
+    lose(operator, machine, 'daemon');
+    assert.equal(await flotilla(operator, promotion, { waitsMs: leaseMs }), 'ok');
+    await bringBack(operator, machine, 'daemon');
+  },
+});
