@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { remainingOn } from '../../src/cluster/decide/departures/remaining.ts';
 import { decideRespread } from '../../src/cluster/decide/departures/respread.ts';
 import { decideShutdown } from '../../src/cluster/decide/node-health.ts';
+import { patch } from '../../src/cluster/decide/draft.ts';
 import { findProblems } from '../../src/cluster/problems/problems.ts';
 import { allOf, tasksOfNode } from '../../src/cluster/state/view.ts';
 import { allRouted } from '../../src/cluster/view/ingress.ts';
@@ -33,6 +34,7 @@ function site(fields: Partial<Service> = {}) {
   };
   return {
     world,
+    other,
     id,
     cut: () => settled(() => world.cut('node1')),
     back: (healthy = [id], isShuttingDown = false) =>
@@ -74,6 +76,29 @@ describe('a node that was down returns', () => {
     cut();
     finishStarts();
     back();
+    expect(places()).toEqual(['node2 serving']);
+  });
+
+  test.for([{ rejects: true }, { health: 'unhealthy' }] as const)(
+    'its container stays if the replacement fails, also after a second loss: %o',
+    (behaviour) => {
+      const { other, cut, back, places } = site({ container_name: 'only' });
+      other.behaviours['web'] = behaviour;
+      for (const step of [cut, back, cut, back]) step();
+      expect(places()).toEqual(['node1 serving']);
+    },
+  );
+
+  test('if its labels no longer fit, it serves while a rejected replacement is tried again', () => {
+    const placement = { constraints: ['node.labels.retired!=yes'] };
+    const { world, other, cut, back, finishStarts, places } = site(deploy({ placement }));
+    other.behaviours['web'] = { rejects: true };
+    cut();
+    world.decide((view) => [patch(view.tables.node.get('node1'), { labels: { retired: 'yes' } })]);
+    other.behaviours['web'] = { health: 'starting' };
+    back();
+    expect(places()).toEqual(['node1 serving', 'node2 running']);
+    finishStarts();
     expect(places()).toEqual(['node2 serving']);
   });
 

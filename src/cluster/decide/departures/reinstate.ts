@@ -1,3 +1,4 @@
+import type { ServiceObject } from '../../../model/objects.ts';
 import { moveMsMax, type TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get, tasksOfNode, tasksOfService, type View } from '../../state/view.ts';
@@ -7,6 +8,7 @@ import { sideBySide } from '../fill-slot.ts';
 import { neighboursOf } from '../neighbours.ts';
 import { ownNodeBindingOf } from '../node-bindings.ts';
 import { isToMove, rebalanceOrderOf } from '../relocate.ts';
+import { unmetConstraint } from '../schedule/filters.ts';
 import { nameOf } from '../slots.ts';
 import { removal } from '../stops.ts';
 import { isReady } from '../update.ts';
@@ -44,8 +46,6 @@ function undoRemoval(view: View, task: TaskObject, nowMs: number): Change[] {
   const [successor, ...others] = inSlot.filter((one) => !isLeaving(one));
   if (successor?.rollout?.readyMs !== null || others.length > 0) return [];
   if (successor.desired === 'stopped' || isReady(successor, service)) return [];
-  // A replacement that only lacks its image can fetch it from this node now.
-  if (successor.status.error?.code === 'AGENT_IMAGE_GONE') return [];
   if (
     [task, successor].some(
       (one) => one.isSoleWriter === true || ownNodeBindingOf(view, service, one) !== null,
@@ -56,10 +56,17 @@ function undoRemoval(view: View, task: TaskObject, nowMs: number): Change[] {
     return [];
   const { isReinstatable: _, isDraining: _draining, end: _end, ...rest } = task;
   const back: TaskObject = { ...rest, desired: 'running', removeVolumes: false, reinstatedMs: nowMs };
+  const { state, health } = successor.status;
+  const hasFailed = ['rejected', 'restarting', 'exited'].includes(state) || health === 'unhealthy';
   // On a node that keeps failing, a replacement that began anew each time would never become ready.
-  const isFlapping = nowMs - (task.reinstatedMs ?? -Infinity) < steadyMs;
-  if (isCurrent(task, service) && !isFlapping && !isToMove(view, service, back))
-    return [put(back), removal(successor, service)];
+  const isFlapping = !hasFailed && nowMs - (task.reinstatedMs ?? -Infinity) < steadyMs;
+  const mustMove = isFlapping || !isAllowedThere(view, service, task);
+  const restored = put(mustMove ? { ...back, rebalanceUntilMs: nowMs + moveMsMax } : back);
+  // If the container can't stay, a failed replacement is made again, as in any other move.
+  if (isCurrent(task, service) && (hasFailed || (!mustMove && !isToMove(view, service, back))))
+    return [restored, removal(successor, service)];
+  // A replacement without a container waits for its turn.
+  if (successor.desired === 'fetched') return [restored];
   const { order } = rebalanceOrderOf(
     projectGraph(view, service.projectName),
     service,
@@ -67,5 +74,11 @@ function undoRemoval(view: View, task: TaskObject, nowMs: number): Change[] {
   );
   const beside = sideBySide(successor, nameOf(service, task.slot), inSlot);
   if (order === 'stop-first' || beside === successor) return [];
-  return [put(isFlapping ? { ...back, rebalanceUntilMs: nowMs + moveMsMax } : back), put(beside)];
+  return [restored, put(beside)];
+}
+
+/** The node's labels may have changed while it was down. */
+function isAllowedThere(view: View, { spec }: ServiceObject, { nodeId }: TaskObject): boolean {
+  const node = get(view, 'node', nodeId ?? '');
+  return node !== undefined && unmetConstraint(spec.deploy?.placement?.constraints ?? [], node) === undefined;
 }
