@@ -22,6 +22,8 @@ else
   packaging/docker-link.sh add
 fi
 found=$(bin/flotilla doctor 2>&1) && { echo "$found"; exit 0; }
+# A worker that has no contact with its managers is installed all the same.
+[ "$(grep -o '^✘ [^:]*' <<<"$found")" != '✘ cluster' ] || { echo "$found"; exit 0; }
 printf '%s\n\n%s\n' "$found" "Containers can't run on this machine:"
 awk '/^[^ ]/ { has_failed = /^✘/ } has_failed' <<<"$found"
 unshare --net --mount true 2>/dev/null ||

@@ -32,10 +32,19 @@ export const clusterCa = operation({
   summary:
     "The certificate of the cluster's CA, and the current time. A joining node compares the certificate " +
     'with its token before it trusts it',
-  /** `leaderAddresses`: if another manager leads, its advertised address, and then its others. */
-  response: message(
-    object({ certificate: text, nowMs: number, leaderAddresses: optional(listOf(text)) }),
-  ),
+  response: message(object({ certificate: text, nowMs: number })),
+});
+
+export const locateLeader = operation({
+  method: 'POST',
+  path: '/v1/cluster/leader-addresses',
+  permission: 'admin',
+  callers: 'anyone',
+  runsOn: 'thisManager',
+  summary:
+    'Tell a node that has a join token where the leader may answer besides its advertised address',
+  body: message(object({ tokenId: text, secret: text })),
+  response: message(listOf(text)),
 });
 
 const storeInvitation = named(

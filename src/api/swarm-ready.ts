@@ -36,7 +36,9 @@ export async function untilReady(
     if (waitedMs > msMax)
       throw new AppError({
         code: 'DAEMON_NOT_READY',
-        message: `this node is part of the swarm, but is not ready after ${msMax / 1000} s${noSession ? ` (${noSession.why})` : ''}; it keeps trying`,
+        message:
+          `this node is part of the swarm, but is not ready after ${msMax / 1000} s` +
+          `${noSession ? ` (${noSession.why})` : ''}; it keeps trying`,
         hint:
           `check that it can reach the managers (${managers.join(', ')})` +
           (role === 'manager' ? `, and that they can reach it at ${address}` : '') +

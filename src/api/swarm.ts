@@ -72,7 +72,8 @@ const swarmStatusMessage = named(
   'Whether this node is part of a cluster, and its role. `locked`: it is a manager that needs the unlock ' +
     'key. `managers`: the known addresses of managers. `isReady`: it can get containers, and a manager has its ' +
     'vote. `heartbeatMs`: the heartbeat period of the cluster; only managers know it. `etcdUrl`: on a manager that ' +
-    "uses etcd; `storeProblem`: why it can't at the moment. `noSession`: why it has no contact with the leader.",
+    "uses etcd; `storeProblem`: why it can't at the moment. `noSession`: why it has no contact with the leader. " +
+    '`awaitsTunnel`: no other node has answered over UDP yet.',
   object({
     state: oneOf('inactive', 'active', 'locked'),
     nodeId: text,
@@ -85,6 +86,7 @@ const swarmStatusMessage = named(
     heartbeatMs: optional(integer),
     etcdUrl: optional(text),
     storeProblem: optional(text),
+    awaitsTunnel: optional(flag),
     noSession: optional(nullable(object({ why: text, fix: text }))),
   }),
 );

@@ -125,7 +125,10 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     acceptUi: (socket) => web.acceptPublished(socket),
   });
   const session: AgentEnd = sessionOf(manager, membership, {
-    hasSoleWriter: (): boolean => parts.assigned().tasks.some(({ task }) => task.isSoleWriter === true || task.awaitsLeader === true),
+    hasSoleWriter: (): boolean =>
+      parts
+        .assigned()
+        .tasks.some(({ task }) => task.isSoleWriter === true || task.awaitsLeader === true),
     clock,
     random,
     log,

@@ -268,7 +268,7 @@ export class Admission {
     request: AdmissionRequest,
   ): Promise<{ readonly identity: NodeIdentity; readonly certificate: string }> {
     const { planner, store } = this.#options;
-    const role = this.#roleFor(request);
+    const role = this.roleFor(request);
     checkPublicKey(request.publicKey);
     await request.check?.(role);
     const { result: nodeId } = await planner.submit((view, idGenerator) => {
@@ -291,7 +291,7 @@ export class Admission {
   /** Like `admit`, for a node that keeps its ID. Errors: also those of `decideReturn`. */
   async readmit(request: AdmissionRequest & ReturningNode): ReturnType<Admission['admit']> {
     const { planner, store } = this.#options;
-    const role = this.#roleFor(request);
+    const role = this.roleFor(request);
     checkPublicKey(request.publicKey);
     await request.check?.(role);
     const { clusterId, incarnation } = store.cluster();
@@ -353,7 +353,8 @@ export class Admission {
     return trustOf(clusterOf(this.#options.store.view()));
   }
 
-  #roleFor(request: {
+  /** Checks a join token. Errors: MANAGER_JOIN_REFUSED, MANAGER_JOIN_TOO_OFTEN. */
+  roleFor(request: {
     readonly tokenId: string;
     readonly secret: Secret;
     readonly origin: string;

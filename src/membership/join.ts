@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { createClient } from '../api/client.ts';
-import { admitNode, clusterCa } from '../api/membership.ts';
-import { AppError } from '../base/app-error.ts';
+import { admitNode, clusterCa, locateLeader } from '../api/membership.ts';
+import { AppError, isAppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import { featureLevelOwn } from '../manager/store/store-state.ts';
 import { caOf, createKeyPair } from '../trust/certificate.ts';
@@ -60,17 +60,30 @@ export function askWithToken<T>(
   { managers, clock }: Pick<JoinOptions, 'managers' | 'clock'>,
   use: (manager: ProvenManager) => Promise<T>,
 ): Promise<T> {
-  let leaderAddresses: readonly string[] = [];
+  const otherAddresses = new Map<string, readonly string[]>();
   const ask = async (address: string): Promise<T> => {
     const manager = await reachManager({
-      addresses: leaderAddresses[0] === address ? leaderAddresses : [address],
+      addresses: [address, ...(otherAddresses.get(address) ?? [])],
       clock,
       ask: (one, signal) => caAt(one, token, { clock, signal }),
     });
-    ({ leaderAddresses } = manager);
-    return use(manager);
+    return use(manager).catch(async (error: unknown) => {
+      if (isAppError(error, 'MANAGER_NOT_LEADER') && error.at?.kind === 'object')
+        otherAddresses.set(error.at.object, await leaderAddresses(manager, token));
+      throw error;
+    });
   };
   return askLeader({ managers: () => managers, clock, ask, nextIf: 'lost' });
+}
+
+/** None if the manager is older, or rejects the token. The leader then has the last word. */
+function leaderAddresses(
+  { address, certificate: ca, clusterId }: ProvenManager,
+  token: JoinToken,
+): Promise<readonly string[]> {
+  return managerClient(address, { clusterId, credentials: { ca } })
+    .call(locateLeader, { body: { tokenId: token.id, secret: token.secret.reveal() } })
+    .catch(() => []);
 }
 
 /** The leader may advertise an address that this node can't reach, so the node keeps the one that has worked. */
@@ -134,17 +147,13 @@ async function caAt(
   address: string,
   token: JoinToken,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
-): Promise<ProvenManager & { readonly leaderAddresses: readonly string[] }> {
+): Promise<ProvenManager> {
   const unverified = nodeTransport({
     address: managerAddress(address),
     credentials: {},
     refusal: () => null,
   });
-  const {
-    certificate,
-    nowMs,
-    leaderAddresses = [],
-  } = await createClient(unverified).call(clusterCa, {}, signal);
+  const { certificate, nowMs } = await createClient(unverified).call(clusterCa, {}, signal);
   const found = caOf(certificate, token.caDigest);
   if (found === null)
     throw new AppError({
@@ -161,5 +170,5 @@ async function caAt(
         `${aheadMs > 0 ? 'ahead of' : 'behind'} that of the manager at ${address}`,
       hint: 'synchronize both clocks: timedatectl set-ntp true',
     });
-  return { ...found, address, leaderAddresses };
+  return { ...found, address };
 }

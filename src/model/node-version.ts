@@ -8,7 +8,7 @@ export function isOfEarlierRelease(node: Pick<NodeObject, 'daemonVersion'> | nul
   return /^0\.[12]\./.test(node?.daemonVersion ?? '');
 }
 
-/** Before version 0.4.0, a node neither sets removed volumes aside nor reads a repository back. */
+/** Before version 0.4.0, a node sets no volumes aside, reads no repository back, and tries only one address. */
 export function isBeforeVersion4(node: Pick<NodeObject, 'daemonVersion'> | null | undefined): boolean {
   return /^0\.[123]\./.test(node?.daemonVersion ?? '');
 }

@@ -71,6 +71,7 @@ const nodes = ['a worker', 'a demoted manager', 'a removed manager', 'a manager'
 const allowed: Readonly<Record<string, readonly string[]>> = {
   // The answer is public, and the token is checked.
   clusterCa: all,
+  locateLeader: all,
   admitNode: all,
   readmitNode: all,
   // It comes from another incarnation of the cluster, and only causes a warning.

@@ -364,6 +364,26 @@ describe('nodes', () => {
     expect(kinds(world, { ...facts, nowMs: updatedMs + minute })).toEqual(['critical network-silent']);
   });
 
+  test('a broken path is one problem, although both ends report it', () => {
+    const world = deployed();
+    for (const id of ['node2', 'node3']) world.join(id, { hostname: id });
+    const causes = (silent: Record<string, string[]>) => {
+      const reports = Object.entries(silent).map(([id, names]) => [
+        id,
+        reported({ silentNodes: names.map((one) => `${one} (192.0.2.1)`) }).reports.get(node.nodeId),
+      ]);
+      return problemsOf(world, { reports: new Map(reports), nowMs: world.nowMs + minute }).map(
+        (one) => one.cause,
+      );
+    };
+    expect(causes({ node2: ['node3'], node3: ['node2'] })).toEqual([
+      expect.stringMatching(/^node3 .* node2$/),
+    ]);
+    expect(causes({ node2: ['node3', node.hostname], node3: ['node2'] })).toEqual([
+      expect.stringMatching(/^node2 .*, node3$/),
+    ]);
+  });
+
   test('the fix of an alarm says what to do, and where', () => {
     const fixOf = (alarm) => problemsOf(deployed(), reported({ alarms: [alarm] }))[0].fix;
     expect(fixOf('two-voters: add one')).toContain('flotilla node promote');

@@ -87,7 +87,12 @@ export function createFakeNet(
       if (taken !== undefined) throw inUse(taken);
     },
     linkErrorOf,
-    paths: { isReachable: () => true, onChange: () => undefined, narrowPaths: () => [] },
+    paths: {
+      isReachable: () => true,
+      onChange: () => undefined,
+      narrowPaths: () => [],
+      awaitsTunnel: async () => false,
+    },
     hostSubnets: async () => options.hostSubnets ?? [],
     overlaySupport: async () => options.overlay ?? null,
     status: () => ({

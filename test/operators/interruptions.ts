@@ -36,7 +36,11 @@ export async function interrupted(
     onLine,
     afterwards,
     waitsMs,
-  }: { readonly waitsMs?: number; readonly onLine?: (line: string) => void; readonly afterwards?: () => unknown } = {},
+  }: {
+    readonly waitsMs?: number;
+    readonly onLine?: (line: string) => void;
+    readonly afterwards?: () => unknown;
+  } = {},
 ): Promise<Outcome> {
   const { world, cluster, random } = operator;
   const fault = pick(random, faults);

@@ -42,7 +42,8 @@ export async function promote(operator: Operator): Promise<void> {
     },
     afterwards: async () => {
       if (loss === 'network') await bringBack(operator, from, loss);
-      if ((loss !== null || isSwitchedOff) && from.process.state === 'dead') await bringBack(operator, from, 'power');
+      if ((loss !== null || isSwitchedOff) && from.process.state === 'dead')
+        await bringBack(operator, from, 'power');
     },
   });
   const after = await contentOf(operator, name);

@@ -16,13 +16,22 @@ export const writerCases = wikiCases({
     await world.pass(15_000);
     const machine = machineWith(operator, 'wiki_db');
     const onLine = (line: string): void => {
-      if (line.includes('Stopping')) Object.assign(machine.outage, { inUntilMs: world.nowMs + 20_000, outUntilMs: world.nowMs + 20_000 });
+      if (line.includes('Stopping'))
+        Object.assign(machine.outage, {
+          inUntilMs: world.nowMs + 20_000,
+          outUntilMs: world.nowMs + 20_000,
+        });
     };
     assert.equal(await flotilla(operator, promotion, { onLine }), 'failed');
     assert.equal(machineWith(operator, 'wiki_db'), machine);
     await world.pass(30_000);
   },
-  'a promotion warns of a writer on a node that is not down yet': async ({ operator, world, up, run }) => {
+  'a promotion warns of a writer on a node that is not down yet': async ({
+    operator,
+    world,
+    up,
+    run,
+  }) => {
     await up(services, { db: { 'x-standby': { every: '1h' } } });
     await world.pass(15_000);
     const machine = machineWith(operator, 'wiki_db');
@@ -30,7 +39,11 @@ export const writerCases = wikiCases({
     await run(promotion, /^ok[^]*Make sure that it is switched off/);
     await bringBack(operator, machine, 'power');
   },
-  'a promotion waits for the lease of a writer whose daemon has died': async ({ operator, world, up }) => {
+  'a promotion waits for the lease of a writer whose daemon has died': async ({
+    operator,
+    world,
+    up,
+  }) => {
     await up(services, { db: { 'x-standby': { every: '1h', failover: 'auto' } } });
     await world.pass(15_000);
     const machine = machineWith(operator, 'wiki_db');

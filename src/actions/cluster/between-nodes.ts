@@ -8,6 +8,7 @@ import {
   answerCall,
   callLeader,
   clusterCa,
+  locateLeader,
   openSession,
   openVersion01Session,
   provideImage,
@@ -40,14 +41,13 @@ import { serveRelay } from '../../membership/relay.ts';
 
 /** What managers do for other nodes. */
 export const betweenNodeActions: readonly Action[] = [
-  managerAction(clusterCa, async ({ admission, clock, store, queries }) => {
-    const leader = remoteLeaderOf(store);
-    const others = otherManagerAddresses(store, queries.all('node'));
-    return {
-      certificate: admission.caCertificate(),
-      nowMs: clock.nowMs(),
-      ...(leader !== null && { leaderAddresses: [leader, ...(others[leader] ?? [])] }),
-    };
+  managerAction(clusterCa, async ({ admission, clock }) => ({
+    certificate: admission.caCertificate(),
+    nowMs: clock.nowMs(),
+  })),
+  managerAction(locateLeader, async ({ admission, store, queries }, { body }, { peer }) => {
+    admission.roleFor({ ...body, secret: new Secret(body.secret), origin: peer?.address ?? '' });
+    return otherManagerAddresses(store, queries.all('node'))[remoteLeaderOf(store) ?? ''] ?? [];
   }),
   managerAction(admitNode, async (context, { body }, { peer }) => {
     const { hostname, hostSubnets = [] } = body;

@@ -13,6 +13,7 @@ import { AppError } from '../../base/app-error.ts';
 import { parseCidr } from '../../base/cidr.ts';
 import type { Clock } from '../../base/clock.ts';
 import { clusterLimits } from '../../manager/store/store-limits.ts';
+import { isBeforeVersion4 } from '../../model/node-version.ts';
 import { allHostAddresses } from '../../os/host-addresses.ts';
 import { createKeyPair } from '../../trust/certificate.ts';
 import { removeNodeKeys } from '../../net/overlay/node-keys.ts';
@@ -42,7 +43,7 @@ import { explainNoSession, lostAddressOf } from '../../membership/own-place.ts';
 import { parseToken } from '../../trust/join-token.ts';
 
 export const swarmActions: readonly Action[] = [
-  action(swarmStatus, async ({ membership, manager, facts, queries, daemon, etcd, clock }) => ({
+  action(swarmStatus, async ({ membership, manager, facts, queries, daemon, etcd, clock, net }) => ({
     state: membership === null ? ('inactive' as const) : ('active' as const),
     nodeId: facts.nodeId,
     clusterId: membership?.now.identity.clusterId ?? null,
@@ -52,6 +53,7 @@ export const swarmActions: readonly Action[] = [
     ...(membership === null ? {} : { isReady: daemon.isIntroduced() && !waitsForVote(manager) }),
     ...(membership === null || manager === null ? {} : { heartbeatMs: queries.heartbeatMs() }),
     ...(membership === null ? {} : { noSession: explainNoSession(membership, clock.nowMs()) }),
+    ...(membership === null ? {} : { awaitsTunnel: await net.paths.awaitsTunnel() }),
     ...(etcd === undefined ? {} : etcdStatus(etcd)),
   })),
   action(initSwarm, async (context, { body }, caller) => {
@@ -156,10 +158,7 @@ export const swarmActions: readonly Action[] = [
     const own = required(membership);
     const isBesideOlder = context.queries
       .all('node')
-      .some(
-        (one) =>
-          one.role === 'manager' && one.id !== facts.nodeId && /^0\.[123]\./.test(one.daemonVersion),
-      );
+      .some((one) => one.role === 'manager' && one.id !== facts.nodeId && isBeforeVersion4(one));
     if (isBesideOlder && hasOtherManagers(context, own.now)) throw besideOlderManagers(facts.hostname);
     await own.update(changedAddresses(own.now, body, allHostAddresses()));
     restartAfter(caller, daemon);

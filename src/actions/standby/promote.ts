@@ -7,7 +7,12 @@ import { slotLabel } from '../../engine/volume/local-volumes.ts';
 import type { Hold } from '../../manager/holds.ts';
 import type { Standbys, Store } from '../../manager/standby/standbys.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
-import { lostWritesText, silentWriterText, type StandbyCopy, standbyRecords } from '../../model/standby/standby.ts';
+import {
+  lostWritesText,
+  silentWriterText,
+  type StandbyCopy,
+  standbyRecords,
+} from '../../model/standby/standby.ts';
 import type { Node } from '../node.ts';
 import {
   type Command,
@@ -77,7 +82,12 @@ export async function secondWriterWarning(
   if (from === null || isFenced) return undefined;
   // A node that has just failed still counts as ready.
   using late = timeout(clock, answerMsMax);
-  const answer = from.status === 'ready' ? await node(nodeId).call(swarmStatus, {}, late).catch(() => null) : null;
+  const answer =
+    from.status === 'ready'
+      ? await node(nodeId)
+          .call(swarmStatus, {}, late)
+          .catch(() => null)
+      : null;
   const isUp = answer !== null && queries.get('node', nodeId)?.status === 'ready';
   return isUp ? undefined : silentWriterText(from.hostname);
 }

@@ -19,6 +19,7 @@ import { updateNode } from '../../api/nodes.ts';
 import { durationMs } from '../../base/duration.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { text, usage, wordOf } from '../compose/options.ts';
+import { tunnelFix } from '../../model/problems/network-fixes.ts';
 import { realClock } from '../../os/real-clock.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { readTextInput } from '../open-input.ts';
@@ -133,6 +134,23 @@ async function runJoin({ args: managers, options }: Parsed, context: CliContext)
   const { role } = await client.call(joinSwarm, { body });
   await untilReady(client, realClock);
   context.out.write(`This node joined a swarm as a ${role}.\n`);
+  if (await getsTunnel(client)) return;
+  await context.err.write(
+    'WARN NET_NODE_SILENT: no other node has answered over UDP, ' +
+      `so containers can't reach those of other nodes: ${tunnelFix}\n`,
+  );
+}
+
+/** Long enough for WireGuard to try a second address twice. */
+const tunnelMsMax = 15_000;
+
+async function getsTunnel(client: ApiClient): Promise<boolean> {
+  const untilMs = realClock.monotonicMs() + tunnelMsMax;
+  while ((await client.call(swarmStatus, {})).awaitsTunnel === true) {
+    if (realClock.monotonicMs() > untilMs) return false;
+    await realClock.sleep(50);
+  }
+  return true;
 }
 
 const setAddressCommand = defineCommand('swarm set-address', runSetAddress, (command) =>

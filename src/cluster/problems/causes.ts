@@ -1,6 +1,8 @@
 import type { ProblemKind } from '../../model/problems/kinds.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
-import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
+import { get, servicesOfProject, tasksOfService } from '../state/view.ts';
+import type { Facts } from './finding.ts';
+import { brokenPaths } from './paths.ts';
 
 /** The problems of a service that can follow from something else. */
 const symptoms: readonly string[] = [
@@ -28,7 +30,7 @@ const apartMsMax = 10 * 60_000;
  * Ties the failures of services to the problem that they follow from, and gives them its fix. A cause that makes
  * visitors fail is critical.
  */
-export function withCauses(view: View, problems: readonly ClusterProblem[]): ClusterProblem[] {
+export function withCauses(facts: Facts, problems: readonly ClusterProblem[]): ClusterProblem[] {
   const causes = new Map<string, ClusterProblem>();
   const leadsTo = (from: ClusterProblem | undefined, id: string): boolean =>
     from !== undefined && (from.id === id || leadsTo(causes.get(from.id), id));
@@ -44,7 +46,7 @@ export function withCauses(view: View, problems: readonly ClusterProblem[]): Clu
     )
       continue;
     const related = [...nodeProblems, ...(byProject.get(problem.projectName) ?? [])];
-    const cause = candidatesOf(view, problem, related).find(
+    const cause = candidatesOf(facts, problem, related).find(
       (one) => problem.sinceMs - one.sinceMs < apartMsMax && !leadsTo(one, problem.id),
     );
     if (cause !== undefined) causes.set(problem.id, cause);
@@ -74,10 +76,11 @@ export function withCauses(view: View, problems: readonly ClusterProblem[]): Clu
 
 /** The likeliest first: the service's own containers, its dependencies, their nodes, and its other routes. */
 function candidatesOf(
-  view: View,
+  facts: Facts,
   { projectName, serviceName, kind }: ClusterProblem,
   problems: readonly ClusterProblem[],
 ): ClusterProblem[] {
+  const { view } = facts;
   const services = servicesOfProject(view, projectName ?? '');
   const own = services.find((one) => one.name === serviceName);
   if (own === undefined) return [];
@@ -85,6 +88,10 @@ function candidatesOf(
   const hostnames = needed
     .flatMap((one) => tasksOfService(view, one.id))
     .map((task) => get(view, 'node', task.nodeId ?? '')?.hostname);
+  // A broken path is only listed with one of its ends.
+  const farEnds = [...brokenPaths(facts)].flatMap(([node, others]) =>
+    hostnames.includes(node.hostname) ? Array.from(others, (one) => one.hostname) : [],
+  );
   const isOfRoute = kind === 'route-failing';
   return [
     ...needed.flatMap(({ name }) =>
@@ -96,6 +103,7 @@ function candidatesOf(
       ),
     ),
     ...problems.filter((one) => one.projectName === null && hostnames.includes(one.subject.name)),
+    ...problems.filter((one) => one.kind === 'network-silent' && farEnds.includes(one.subject.name)),
     ...problems.filter((one) => isOfRoute && one.kind === kind && one.serviceName === serviceName),
   ];
 }

@@ -101,9 +101,7 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
     recordOf(facts.view, copyRecords, projectName)?.value.schedule === undefined;
   const found = finders.flatMap((find) => [...find(facts)].filter(isShown));
   const byId = new Map(withRecovery(facts, found).map(problemOf));
-  const explained = withCauses(facts.view, [...byId.values()]).map((one) =>
-    withRollback(facts.view, one),
-  );
+  const explained = withCauses(facts, [...byId.values()]).map((one) => withRollback(facts.view, one));
   return withSilences(facts, withReboots(facts, explained)).sort(
     (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
   );

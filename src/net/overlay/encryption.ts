@@ -32,6 +32,7 @@ import { createNodeKeys } from './node-keys.ts';
  * keeps running while the daemon is down.
  */
 export type Encryption = {
+  readonly isAvailable: () => boolean;
   /** The first call makes the key, and later ones renew it. */
   readonly support: () => Promise<OverlaySupport>;
   /** Out: the number of differences, and why there is no encryption (NET_NO_ENCRYPTION). */
@@ -117,6 +118,7 @@ export function createEncryption(
     return (change === null && surplus.length === 0 ? 0 : 1) + (isTuned ? 0 : 1);
   };
   return {
+    isAvailable: () => supportNow() !== 'none',
     support: async () =>
       supportNow() === 'none'
         ? { publicKey: null }

@@ -1,6 +1,7 @@
 import { formatIp } from '../../base/cidr.ts';
 import type { NarrowPath, NodeNetworkState } from '../../model/node-network.ts';
 import type { CheckedOverlay, CheckedPeer } from './checked-overlay.ts';
+import type { Encryption } from './encryption.ts';
 import { wireguardBytes, wireguardMtu } from './overlay-routes.ts';
 import type { PathMtus } from './path-mtus.ts';
 import type { PathWatch, PathWatchOptions } from './path-watch.ts';
@@ -13,6 +14,8 @@ export type PathFacts = {
   /** Calls back when `isReachable` may have other answers. */
   readonly onChange: (listener: () => void) => void;
   readonly narrowPaths: () => readonly NarrowPath[];
+  /** This node can encrypt, but has had no handshake with another node yet. */
+  readonly awaitsTunnel: () => Promise<boolean>;
 };
 
 export type NodePaths = PathFacts & {
@@ -29,10 +32,13 @@ export type NodePaths = PathFacts & {
 /** A single machine loads no more than this file. */
 export function createNodePaths(
   mtus: PathMtus,
-  options: Omit<PathWatchOptions, 'fullBytesOf'>,
+  options: Omit<PathWatchOptions, 'fullBytesOf'> & {
+    readonly encryption: Pick<Encryption, 'isAvailable'>;
+  },
 ): NodePaths {
   let loaded: { readonly watch: PathWatch; readonly filter: ReachableState } | null = null;
   let peers: readonly CheckedPeer[] = [];
+  let hasTunnel = false;
   const listeners: (() => void)[] = [];
   const kernelMtuOf: NodePaths['mtuOf'] = (peer, { ports }) => {
     const ip = loaded?.watch.ipOf(peer) ?? peer.ip;
@@ -67,6 +73,13 @@ export function createNodePaths(
       peers.flatMap((one) =>
         limitOf(one) === Infinity ? [] : { hostname: one.hostname, mtu: limitOf(one) },
       ),
+    awaitsTunnel: async () => {
+      const { isAvailable, peers: tunnels } = options.encryption;
+      if (!isAvailable() || (peers.length > 0 && peers.every((one) => one.publicKey === null)))
+        return false;
+      hasTunnel ||= [...(await tunnels()).values()].some((one) => one.lastHandshakeS > 0);
+      return !hasTunnel;
+    },
     silentNodes: () =>
       loaded?.watch.silentPeers().map((one) => `${one.hostname} (${formatIp(one.ip)})`) ?? [],
     close: () => loaded?.watch.close(),

@@ -74,3 +74,39 @@ export async function moveManagers({ machines }: Lab): Promise<void> {
   await untilConnected(machines);
   await untilShown(second, 'status', /No problems/);
 }
+
+/** Two managers advertise a private network that the worker lacks. The worker's firewall drops UDP at first. */
+export async function joinWithTwoInterfaces({ machines }: Lab): Promise<void> {
+  const [first, second, third] = machines;
+  for (const one of machines) one.shell('ip -6 address flush dev eth0');
+  for (const [index, one] of [first, second].entries())
+    one.shell(`ip link add eth1 type vxlan id 9 dstport 9999 remote ${machines[1 - index].address} &&
+      ip address add 192.0.2.${index + 1}/24 dev eth1 && ip link set eth1 up`);
+  assert.match(await flotilla(first, 'swarm init', 1), /several addresses[^]*--advertise-addr/);
+  await flotilla(first, 'swarm init --advertise-addr eth1');
+  assert.doesNotMatch(await flotilla(second, await joinLine(first, 'manager', '192.0.2.1')), /WARN/);
+  third.shell(`nft 'add table inet closed; add chain inet closed in { type filter hook input priority -10; };
+    add rule inet closed in udp dport 2377 drop'`);
+  assert.match(
+    await flotilla(third, await joinLine(first, 'worker', second.address)),
+    /ufw allow 2377.udp/,
+  );
+  const status = await untilShown(first, 'status', /node3 does not answer.*node1, node2/);
+  assert.equal(status.match(/does not answer/g)?.length, 1);
+  third.shell('nft delete table inet closed');
+  await deployShop(first);
+  await untilConnected(machines);
+  await untilShown(first, 'status', /No problems/);
+
+  await flotilla(first, 'service create --name free --replicas 3 --init busybox sleep 999');
+  await flotilla(
+    first,
+    'service create --name tied --constraint node.hostname==node2 --init busybox sleep 999',
+  );
+  await flotilla(first, 'node update --availability drain --wait node3');
+  assert.equal(await third.ok(['ps', '-q']), '');
+  assert.match(
+    await flotilla(first, 'node update --availability drain --wait node2', 1),
+    /tied.* could not leave/,
+  );
+}

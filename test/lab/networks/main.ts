@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { openLab } from '../lab.ts';
-import { joinBehindNat, joinOverIpv6, moveManagers } from './addresses.ts';
+import { joinBehindNat, joinOverIpv6, joinWithTwoInterfaces, moveManagers } from './addresses.ts';
 import { breakPaths } from './paths.ts';
 import { bootSnapshots, returnAfterMonths } from './refusals.ts';
 import { print } from './shop.ts';
@@ -13,6 +13,7 @@ const stories = {
   paths: { nodes: 3, play: breakPaths },
   nat: { nodes: 3, play: joinBehindNat },
   ipv6: { nodes: 3, play: joinOverIpv6 },
+  interfaces: { nodes: 3, play: joinWithTwoInterfaces },
   moves: { nodes: 3, play: moveManagers },
   snapshots: { nodes: 3, play: bootSnapshots },
   expired: { nodes: 2, play: returnAfterMonths, clockLibrary },

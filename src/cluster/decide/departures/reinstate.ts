@@ -80,5 +80,7 @@ function undoRemoval(view: View, task: TaskObject, nowMs: number): Change[] {
 /** The node's labels may have changed while it was down. */
 function isAllowedThere(view: View, { spec }: ServiceObject, { nodeId }: TaskObject): boolean {
   const node = get(view, 'node', nodeId ?? '');
-  return node !== undefined && unmetConstraint(spec.deploy?.placement?.constraints ?? [], node) === undefined;
+  return (
+    node !== undefined && unmetConstraint(spec.deploy?.placement?.constraints ?? [], node) === undefined
+  );
 }

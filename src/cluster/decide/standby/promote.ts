@@ -55,7 +55,8 @@ export function planPromotion(view: View, name: string): Promotion {
 
 function unfencedWriter(view: View, { group }: Standby): TaskObject | undefined {
   return tasksOfGroup(view, group).find(
-    (task) => (isAlive(task) || (task.desired === 'running' && !hasEnded(task))) && task.isSoleWriter !== true,
+    (task) =>
+      (isAlive(task) || (task.desired === 'running' && !hasEnded(task))) && task.isSoleWriter !== true,
   );
 }
 
