@@ -65,6 +65,7 @@ start_service() {
 
 . test/vm/guest-checks.sh
 . test/vm/guest-service.sh
+. test/vm/guest-shutdown.sh
 . test/vm/guest-package.sh
 . test/vm/guest-tutorial.sh
 . test/vm/guest-rootless.sh
@@ -78,6 +79,7 @@ esac
 case $job in
   service) service ;;
   after-reboot) after_reboot ;;
+  shutdown) shutdown_in_cluster ;;
   package) package ;;
   tutorial) tutorial ;;
   rootless) rootless ;;

@@ -18,7 +18,7 @@ case $arch in
   amd64)
     emulator=qemu-system-x86_64 machine=q35 console=ttyS0 emulated=Nehalem disk=$dir/$suite.ext4
     needed=(qemu-system-x86_64=qemu-system-x86)
-    all='package tutorial rootless lima no-memory systemd commands powercut plain plain-powercut engine product network'
+    all='package tutorial rootless lima no-memory systemd shutdown commands powercut plain plain-powercut engine product network'
     ;;
   arm64)
     emulator=qemu-system-aarch64 machine=virt console=ttyAMA0 emulated=cortex-a72 disk=$dir/$suite-arm64.ext4
@@ -61,10 +61,10 @@ kvm_boots() {
 accel=${VM_ACCEL:-}
 if [ -z "$accel" ]; then if kvm_boots; then accel=kvm; else accel=tcg; fi; fi
 # qemu translates a program again for each address that it is loaded at, and vector instructions and the guards against
-# speculation are slow to emulate.
+# speculation are slow to emulate. On a busy host, the kernel's check of its timer fails.
 case $accel in
   kvm) cpu=host words= ;;
-  *) cpu=$emulated words='norandmaps mitigations=off' ;;
+  *) cpu=$emulated words='norandmaps mitigations=off no_timer_check' ;;
 esac
 tests=${VM_TESTS:-}
 words+=" vm.tests=${tests// /,}"
@@ -188,6 +188,7 @@ for check in "${checks[@]}"; do
     native) session 'tests of system calls' native ;;
     no-memory) session 'without the memory controller' no-memory cgroup_disable=memory ;;
     systemd) reboot 'the service' ;;
+    shutdown) session 'the shutdown of a node' shutdown ;;
     commands) session 'commands under systemd' commands ;;
     plain) session 'without systemd' commands "$plain" ;;
     engine) session 'tests of the engine' engine ;;
