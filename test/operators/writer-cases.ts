@@ -48,6 +48,7 @@ export const writerCases = wikiCases({
     await world.pass(15_000);
     const machine = machineWith(operator, 'wiki_db');
     lose(operator, machine, 'daemon');
+    operator.oracle.forget(({ into }) => into.source === 'wiki_db');
     assert.equal(await flotilla(operator, promotion, { waitsMs: leaseMs }), 'ok');
     await bringBack(operator, machine, 'daemon');
   },

@@ -56,8 +56,6 @@ function* convergeProjects(
       isChanged = draft.apply(leaveFailingNodes(draft.view, projectName, resting)) || isChanged;
       isChanged = draft.apply(placeGlobals(draft.view, projectName, resting)) || isChanged;
       isChanged = draft.apply(stopHeld(draft.view, projectName, resting)) || isChanged;
-      const writers = markSoleWriters(draft.view, projectName, draft.nowMs, resting);
-      isChanged = draft.apply(writers.changes) || isChanged;
       yield;
       const { changes, wakeAtMs } = orchestrate(
         draft.view,
@@ -72,6 +70,9 @@ function* convergeProjects(
       yield;
       isChanged = draft.apply(allocate(draft.view, projectName, resting)) || isChanged;
       yield;
+      // NOTE: a new task needs its mark before the gate can start it.
+      const writers = markSoleWriters(draft.view, projectName, draft.nowMs, resting);
+      isChanged = draft.apply(writers.changes) || isChanged;
       isChanged = draft.apply(gate(draft.view, projectName, resting)) || isChanged;
       const release: Orchestration | null = isChanged
         ? null
