@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '../e2e/product/world.ts';
 import { type Ran, runProcess } from '../run-process.ts';
 import { recovered } from './fault-app.ts';
 import { boot, type Target } from './fault-catalog.ts';
@@ -95,7 +96,15 @@ export class EpisodeRun {
   async #end(planned: PlannedFault): Promise<void> {
     const target = this.#targetOf(planned);
     await this.#attempt(`end of ${planned.fault.id}`, () => planned.fault.end(target));
-    for (const { name } of planned.fault.switchesOff?.(target) ?? []) {
+    for (const machine of planned.fault.switchesOff?.(target) ?? []) {
+      const { name } = machine;
+      // The proxy starts a moment after the daemon, and a balancer waits for it. A longer wait counts as an outage.
+      const health = `curl -s -m 1 -o /dev/null -w '%{http_code}' 127.0.0.1/.well-known/flotilla/health || true`;
+      await eventually(
+        () => machine.shell(health),
+        (code) => code === '200',
+        10_000,
+      ).catch(() => undefined);
       const downtime = this.#downtimes.get(name);
       if (downtime !== undefined) this.#downtimes.set(name, { ...downtime, toMs: Date.now() });
     }

@@ -109,6 +109,8 @@ async function play(site: Site, episode: Episode): Promise<boolean> {
     `${failures.length === 0 ? 'passed' : 'FAILED'}  ${name}  ${cells.join(', ')}; ` +
       `${failed.length} of ${visits.length} requests failed; ${secondsSince(timeline.beganMs)}`,
   );
+  for (const { atMs, node, kind, error } of timeline.isHarmless ? failed.slice(0, 10) : [])
+    print(`    ${new Date(atMs).toISOString()} ${kind} through ${node}: ${error}`);
   if (failures.length === 0) return true;
   const file = join(timelinesDir, `${timeline.beganMs}.json`);
   const logs = Object.fromEntries(site.lab.machines.map((one) => [one.name, one.log(200).split('\n')]));

@@ -43,6 +43,20 @@ drain_peer() {
     flotilla node update --availability active peer
 }
 
+# Sets the rules for packets that reach the second node.
+filter_peer() {
+  ip netns exec peer nft "add table inet path; delete table inet path
+    table inet path { chain in { type filter hook input priority -10; $1; }; }"
+}
+has_logged() { journalctl --no-pager -o cat -u flotilla | cat - /var/lib/flotilla/daemon.log 2>/dev/null | grep net.path-changed | tail -n 1 | grep -q "$1"; }
+
+probe_paths() {
+  ip -d link show type wireguard | grep -q wireguard &&
+    filter_peer 'udp dport 2377 drop' && until_true 20 has_logged '"isBroken":true' &&
+    filter_peer 'udp length gt 1380 drop' && until_true 20 has_logged '"isBroken":false,"limitBytes":1328' &&
+    filter_peer accept && until_true 20 has_logged '"isBroken":false,"limitBytes":null'
+}
+
 status_of() { curl -s -m 60 -o /dev/null -w '%{http_code}\n' -H 'Host: site.test' "http://$1"; }
 all_served() { sort /run/visits | uniq -c; [ "$(sort -u /run/visits)" = 200 ]; }
 failed_before_its_end() { uniq /run/health | xargs | tee /dev/stderr | grep -qx '200 503 000'; }
@@ -67,6 +81,7 @@ shutdown_in_cluster() {
   check 'a second node starts' start_peer
   check 'it joins' form_cluster
   check 'it runs a site' deploy_on_peer
+  check "the probes of the kernel's WireGuard notice a broken path and a narrow one" probe_paths
   check 'a drain waits until the site has left it' drain_peer
   { declare -f; echo visit_until_stopped; } >/run/visitor.sh
   in_namespace -u visitor -p After=peer.service -p KillMode=mixed bash /run/visitor.sh
