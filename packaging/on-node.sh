@@ -13,15 +13,27 @@ fail() {
   echo "$(uname -n): $*" >&2
   exit 1
 }
-join_with() {
+join_at() {
   address=$(cat "$here/NODE_ADDRESS")
-  "$1" swarm join --token "$(cat "$here/NODE_TOKEN")" ${address:+"--advertise-addr=$address"} \
-    "$(cat "$here/NODE_MANAGER")"
+  "$1" swarm join --token "$(cat "$here/NODE_TOKEN")" ${address:+"--advertise-addr=$address"} "$2"
+}
+# A manager behind NAT only knows its private address, but this login comes from its public one.
+join_with() {
+  manager=$(cat "$here/NODE_MANAGER")
+  join_at "$1" "$manager" && return
+  case $origin in *:*) seen=[$origin]:${manager##*:} ;; *) seen=$origin:${manager##*:} ;; esac
+  [ -n "$origin" ] && [ "$seen" != "$manager" ] || exit 1
+  [ "$("$1" info --format '{{.Swarm.LocalNodeState}}')" = inactive ] || exit 1
+  echo "$(uname -n): trying the address that this login comes from, $seen" >&2
+  join_at "$1" "$seen"
 }
 
+# sudo drops the variables of ssh, so the address is passed on as an argument.
+origin=${1:-${SSH_CONNECTION:-}}
+origin=${origin%% *}
 if [ "$(id -u)" != 0 ]; then
   command -v sudo >/dev/null || fail "log in as root, or install sudo"
-  sudo sh "$0"
+  sudo sh "$0" "$origin"
   exit
 fi
 cd /

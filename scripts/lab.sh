@@ -17,7 +17,7 @@ if [ "$1" = kubernetes ]; then
 fi
 if [ "$1" = networks/main ]; then
   scripts/need.sh curl=curl /usr/sbin/haproxy=haproxy faketime=faketime vde_switch=vde-switch \
-    wirefilter=vde-wirefilter >&2
+    wirefilter=vde-wirefilter /usr/sbin/sshd=openssh-server sudo=sudo >&2
   more=("$(dpkg -L libfaketime | grep 'libfaketimeMT\.so')")
 fi
 if [ "$1" = week ]; then

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { openLab } from '../lab.ts';
 import { joinBehindNat, joinOverIpv6, joinWithTwoInterfaces, moveManagers } from './addresses.ts';
+import { addBehindNat } from './over-ssh.ts';
 import { breakPaths } from './paths.ts';
 import { bootSnapshots, returnAfterMonths } from './refusals.ts';
 import { print } from './shop.ts';
@@ -12,6 +13,7 @@ const [mirror = '', only = '', clockLibrary = ''] = process.argv.slice(2);
 const stories = {
   paths: { nodes: 3, play: breakPaths },
   nat: { nodes: 3, play: joinBehindNat },
+  ssh: { nodes: 2, play: addBehindNat },
   ipv6: { nodes: 3, play: joinOverIpv6 },
   interfaces: { nodes: 3, play: joinWithTwoInterfaces },
   moves: { nodes: 3, play: moveManagers },
