@@ -17,8 +17,7 @@ start_peer() {
 form_cluster() {
   local join
   join=$(flotilla swarm init --advertise-addr 192.0.2.1 | grep -o 'swarm join --token.*') &&
-    flotilla swarm update --dispatcher-heartbeat $((slow * 5))s &&
-    until_true 30 on_peer $join && until_true 30 both_ready
+    on_peer $join && until_true 30 both_ready
 }
 
 # The second node can't reach the registry, so the image is one that only the cluster has.

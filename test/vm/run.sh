@@ -107,7 +107,7 @@ boot() {  # boot JOB [KERNEL WORDS]: starts the machine; its console goes to $wo
   local processors=(-smp "${VM_CPUS:-2}")
   # The end-to-end tests have deadlines of their own. An emulated machine meets them if its clock counts instructions.
   # Its throughput then doesn't depend on this machine's load, either.
-  if [ "$accel" != kvm ] && [[ $1 =~ ^(engine|product|native|network|encrypted|throughput)$ ]]; then
+  if [ "$accel" != kvm ] && [[ $1 =~ ^(engine|product|native|network|encrypted|throughput|shutdown)$ ]]; then
     processors=(-smp 1 -icount shift=0)
   fi
   $emulator -accel "$accel" -machine $machine -cpu "$cpu" "${processors[@]}" -m "${VM_MEMORY:-4G}" "${devices[@]}" \
