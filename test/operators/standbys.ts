@@ -127,8 +127,11 @@ export function lose(operator: Operator, machine: Machine, loss: Loss): void {
 
 export async function bringBack(operator: Operator, machine: Machine, loss: Loss): Promise<void> {
   const { nowMs } = operator.world;
-  if (loss === 'network') Object.assign(machine.outage, { inUntilMs: nowMs, outUntilMs: nowMs });
-  else if (operator.random.float() < 0.5) await bootCutOff(operator, machine);
+  if (loss === 'network') {
+    Object.assign(machine.outage, { inUntilMs: nowMs, outUntilMs: nowMs });
+    // Their packets are still held back until the planned end of the outage.
+    for (const socket of machine.process.sockets) machine.process.handle(() => socket.destroy());
+  } else if (operator.random.float() < 0.5) await bootCutOff(operator, machine);
   else turnOn(operator, machine, 0);
 }
 
