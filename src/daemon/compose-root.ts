@@ -125,10 +125,14 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     acceptUi: (socket) => web.acceptPublished(socket),
   });
   const session: AgentEnd = sessionOf(manager, membership, {
-    hasSoleWriter: (): boolean =>
+    hasData: (): boolean =>
       parts
         .assigned()
-        .tasks.some(({ task }) => task.isSoleWriter === true || task.awaitsLeader === true),
+        .tasks.some(
+          ({ task, spec }) =>
+            task.awaitsLeader === true ||
+            spec?.volumes?.some((one) => one.type !== 'tmpfs' && one.read_only !== true) === true,
+        ),
     clock,
     random,
     log,

@@ -161,11 +161,7 @@ export type Queries = {
     number: number | null,
   ) => ReturnType<typeof storedRevision>;
   /** Sentences; none where there is no such service. */
-  readonly explain: (of: {
-    readonly projectName: string;
-    readonly serviceName: string;
-    readonly nowMs: number;
-  }) => readonly string[];
+  readonly explain: (of: Parameters<typeof explainService>[1]) => readonly string[];
   /** Images that the containers assigned to a node were deployed with, by id. */
   readonly assignedImages: (nodeId: string) => ReadonlySet<string>;
   /** Images that a rollback may need, or a container on any node, by id. */

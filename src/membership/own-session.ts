@@ -23,7 +23,7 @@ type SessionParts = {
   readonly random: Random;
   readonly log: Log;
   readonly callServer: ApiServer;
-  readonly hasSoleWriter: () => boolean;
+  readonly hasData: () => boolean;
   /** null on a worker. */
   readonly store: ManagerStore | null;
   readonly takeRole: () => Promise<boolean>;
@@ -55,7 +55,7 @@ function leaderSession(membership: OwnMembership, parts: SessionParts): AgentLin
       const { now } = membership;
       // NOTE: the store of a new manager may not know the others yet.
       const managers = store === null ? now.managers : [...managersOf(store), ...now.managers];
-      const dial = parts.hasSoleWriter() ? dialOrRelay : dialLeader;
+      const dial = parts.hasData() ? dialOrRelay : dialLeader;
       const { address, isRelayed, ...connection }: Dialled = await dial(
         { ...now, managers },
         clock,

@@ -13,8 +13,8 @@ import { remoteLeaderOf } from './leader.ts';
 import { dialLeader, managerClient, managerTransport, managerTrust, withinTime } from './managers.ts';
 import type { Membership } from './membership.ts';
 
-// A node stops its sole writers when it loses the leader, and only the leader can stop the writers of a volume whose
-// copy is promoted. So if only the link between the two is broken, such a node connects through another manager.
+// Containers with data can't move, and sole writers stop without a leader. So if only the link between the leader and
+// their node is broken, that node connects through another manager.
 
 const directMs = 1_500;
 const stepMsMax = 3_000;

@@ -70,7 +70,7 @@ export function parseToken(text: string): JoinToken {
       : 'this is not a valid join token',
     hint: isNewer
       ? 'install the version that the managers have'
-      : 'copy all of it: `flotilla swarm join-token worker` on a manager prints the command',
+      : 'copy all of it: `flotilla swarm join-token worker` (or `manager`) on a manager prints the command',
   });
 }
 

@@ -191,8 +191,8 @@ function notTrusted(address: NodeAddress, problem: string): AppError {
       `the node at ${addressText(address)} could not prove that it is a manager of this cluster: ` +
       `${problem}`,
     hint:
-      'compare the address and the clocks of both machines; this also happens with a join token of ' +
-      'another cluster',
+      'check the address, whose port is usually 2377, and compare the clocks of both machines; ' +
+      'this also happens with a join token of another cluster',
   });
 }
 

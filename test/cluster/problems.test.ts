@@ -377,10 +377,10 @@ describe('nodes', () => {
       );
     };
     expect(causes({ node2: ['node3'], node3: ['node2'] })).toEqual([
-      expect.stringMatching(/^node3 .* node2$/),
+      expect.stringMatching(/between node3 and node2 is/),
     ]);
     expect(causes({ node2: ['node3', node.hostname], node3: ['node2'] })).toEqual([
-      expect.stringMatching(/^node2 .*, node3$/),
+      expect.stringMatching(/between node2 and \S+, node3 is/),
     ]);
   });
 

@@ -4,6 +4,7 @@ import { describeStatus } from '../../src/actions/problems/status.ts';
 import { allActions } from '../../src/actions/all-actions.ts';
 import { asManager } from '../../src/actions/context.ts';
 import { createDispatch } from '../../src/actions/dispatch.ts';
+import { explain } from '../../src/actions/projects/explain-services.ts';
 import { files, syncedFiles } from './memory-files.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
@@ -93,6 +94,9 @@ test('status names what waits, and only counts what runs', async () => {
   expect(problems.filter((one) => one.kind === 'waits-for-leader').map((one) => one.cause)).toEqual([
     'app-copied-1 stays stopped until n2 reaches a leader, because another node may have taken over its data',
   ]);
+  const asked = { projectName: 'app', names: ['copied'], signal: new AbortController().signal };
+  const [{ lines }] = await explain(createDispatch(parts, allActions).context, asked);
+  expect(lines[0]).toBe('app-copied-1 is stopped, and waits for a leader');
 });
 
 test('a power cut does not undo the stop of a writer that the leader has heard of', async () => {

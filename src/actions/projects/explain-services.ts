@@ -11,7 +11,7 @@ import type { Context, ManagerContext } from '../context.ts';
 import { failedProbe, readOutput } from '../logs/read-output.ts';
 
 type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock' | 'manager'> &
-  Partial<Pick<ManagerContext, 'schedules'>>;
+  Partial<Pick<ManagerContext, 'schedules' | 'withheld'>>;
 
 /** `flotilla why`: what the manager knows about services, and the last output of their failed containers. */
 export async function explain(
@@ -45,10 +45,11 @@ export async function explain(
     ? await (await import('../ingress/routes.ts')).explainRoutes(parts, projectName, { signal })
     : null;
   const certificates = await certificateLines(parts, projectName);
+  const withheldIds = parts.withheld?.().map((one) => one.taskId) ?? [];
   return [...chosen].map((serviceName) => ({
     service: serviceName,
     lines: [
-      ...queries.explain({ projectName, serviceName, nowMs: clock.nowMs() }),
+      ...queries.explain({ projectName, serviceName, nowMs: clock.nowMs(), withheldIds }),
       ...(timed.get(serviceName) ?? []),
       ...(routes?.get(serviceName) ?? []),
       ...(certificates.get(serviceName) ?? []),

@@ -70,6 +70,7 @@ function withVerbs(store: Command): Command {
       .description(about)
       .action(() => undefined);
   }
+  store.commands.find((one) => one.name() === 'recover')?.addHelpText('after', () => recoverySteps);
   return store;
 }
 
@@ -164,11 +165,21 @@ async function runStore({ args, options }: Parsed, context: CliContext): Promise
           hint: 'if the majority is permanently lost: flotilla store recover --yes',
         });
       }
-      return show(await offline(['recover', dir], context));
+      show(await offline(['recover', dir], context));
+      return isJson ? undefined : context.err.write(`This is now the only manager.\n${afterRecovery}`);
   }
 }
 
 const inRepository = () => import('./backups/store-repository.ts');
+
+const afterRecovery =
+  'Start the daemon: systemctl start flotilla\n' +
+  'The other managers return as workers. Promote them again: flotilla node promote NODE\n';
+
+const recoverySteps =
+  '\nOnly recover if the other managers are lost, because changes that only they have are lost, too.\n' +
+  'Stop the daemon, which leaves containers running: systemctl stop flotilla\n' +
+  `Make this the only manager: flotilla store recover --yes\n${afterRecovery}`;
 
 const afterRejoin =
   'The store is set aside. To continue from a backup: flotilla store restore FILE\n' +

@@ -242,9 +242,9 @@ export function removalCommand(view: View, node: NodeObject): string {
 
 /** What to do if a node does not return. Its data is rescued first. `projectName`: as for `removalHint`. */
 export function lossAdvice(view: View, node: NodeObject, projectName?: string): string {
-  return rescuesOf(view, node).length > 0
-    ? removalHint(view, node, projectName)
-    : `if it is lost for good: \`${removalCommand(view, node)}\``;
+  if (rescuesOf(view, node).length > 0) return removalHint(view, node, projectName);
+  const loss = useRefusalOf(view, node, false) === null ? '' : ', which gives up any data on it';
+  return `if it is lost for good: \`${removalCommand(view, node)}\`${loss}`;
 }
 
 /** A manager has to be demoted first. */

@@ -26,10 +26,13 @@ export function explainService(
     projectName,
     serviceName,
     nowMs,
+    withheldIds = [],
   }: {
     readonly projectName: string;
     readonly serviceName: string;
     readonly nowMs: number;
+    /** The tasks that this node holds back without a leader. The store still has their former state. */
+    readonly withheldIds?: readonly string[];
   },
 ): string[] {
   const project = projectGraph(view, projectName);
@@ -43,7 +46,11 @@ export function explainService(
   const { order, reason } = updateOrderOf(project, service, image, false);
   const failure = lastStopFailure(view, { projectName, serviceName });
   return [
-    ...tasks.map((task) => `${task.containerName} ${situationOf({ project, service, task, since })}`),
+    ...tasks.map((task) =>
+      withheldIds.includes(task.id)
+        ? `${task.containerName} is stopped, and waits for a leader`
+        : `${task.containerName} ${situationOf({ project, service, task, since })}`,
+    ),
     ...(failure === undefined ? [] : [`a hook failed ${since(failure.timeMs)} ago: ${failure.message}`]),
     ...dataPlaces(view, service).map((place) => `it has data that other nodes don't: ${place}`),
     ...dataWaits(view, service),

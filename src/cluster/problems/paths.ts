@@ -1,6 +1,6 @@
 import { compareText } from '../../base/compare-text.ts';
 import type { NodeObject } from '../../model/objects.ts';
-import { narrowPathFix, silentNodeFix } from '../../model/problems/network-fixes.ts';
+import { narrowPathFix, tunnelFix } from '../../model/problems/network-fixes.ts';
 import { isNamedBy, isSettled } from '../../model/problems/silent-nodes.ts';
 import type { Facts, Finding } from './finding.ts';
 import { allOf } from '../state/view.ts';
@@ -38,8 +38,10 @@ export function* silentNetworks(facts: Facts): Iterable<Finding> {
       severity: 'critical',
       title: 'Cut off',
       subject: nodeSubject(node),
-      cause: `${node.hostname} does not answer: its containers can't be reached from ${names.join(', ')}`,
-      fix: silentNodeFix,
+      cause:
+        `the path between ${node.hostname} and ${names.join(', ')} is broken, ` +
+        "so their containers can't reach each other",
+      fix: `${tunnelFix}; until then, draining an end without data moves its containers away`,
     };
   }
 }

@@ -27,7 +27,8 @@ export function withReboots(facts: Facts, problems: readonly ClusterProblem[]): 
     if (!quiet.has(rootOf(problem))) return problem;
     if (!quiet.has(problem.id)) return { ...problem, isPlanned: true };
     const cause = `${problem.subject.name} has shut down, and is expected back within five minutes`;
-    return { ...problem, isPlanned: true, severity: 'warning', title: 'Shut down', cause };
+    const fix = 'wait for it to boot, or switch it on again';
+    return { ...problem, isPlanned: true, severity: 'warning', title: 'Shut down', cause, fix };
   });
 }
 

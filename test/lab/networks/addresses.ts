@@ -91,8 +91,8 @@ export async function joinWithTwoInterfaces({ machines }: Lab): Promise<void> {
     await flotilla(third, await joinLine(first, 'worker', second.address)),
     /ufw allow 2377.udp/,
   );
-  const status = await untilShown(first, 'status', /node3 does not answer.*node1, node2/);
-  assert.equal(status.match(/does not answer/g)?.length, 1);
+  const status = await untilShown(first, 'status', /between node3 and node1, node2/);
+  assert.equal(status.match(/is broken/g)?.length, 1);
   third.shell('nft delete table inet closed');
   await deployShop(first);
   await untilConnected(machines);

@@ -14,7 +14,7 @@ export async function breakPaths(lab: Lab): Promise<void> {
   lab.lose('node2', 'node3', 100);
   await sleep(5000);
   for (const one of [second, third]) assert.ok(!(await answersOn(one)).includes(''));
-  await untilShown(first, 'status', /node3 does not answer.* node2/);
+  await untilShown(first, 'status', /between node3 and node2/);
   await untilShown(second, 'doctor', /node3 .* does not answer/);
   assert.match(await deployShop(first), /on node node2, node3 .*does not answer/);
   lab.heal();
