@@ -96,7 +96,7 @@ export async function joinWithTwoInterfaces({ machines }: Lab): Promise<void> {
   third.shell('nft delete table inet closed');
   await deployShop(first);
   await untilConnected(machines);
-  await untilShown(first, 'status', /No problems/);
+  await untilShown(first, 'status', /^APPLICATION[^✘]*$/);
 
   await flotilla(first, 'service create --name free --replicas 3 --init busybox sleep 999');
   await flotilla(
