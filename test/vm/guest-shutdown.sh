@@ -10,8 +10,9 @@ start_peer() {
   ip netns add peer && ip link add lan type veth peer name lan netns peer &&
     ip address add 192.0.2.1/24 dev lan && ip link set lan up &&
     ip -n peer address add 192.0.2.2/24 dev lan && ip -n peer link set lan up && ip -n peer link set lo up &&
-    in_namespace -u peer -p Type=notify -p NotifyAccess=all -p TimeoutStartSec=10min -p Delegate=yes -p PrivateMounts=no \
-      unshare --uts sh -c "echo peer >/proc/sys/kernel/hostname; exec env ${peer_env[*]} flotilla daemon"
+    in_namespace -u peer -p Type=notify -p NotifyAccess=all -p TimeoutStartSec=10min -p Delegate=yes \
+      -p PrivateMounts=no unshare --uts \
+      sh -c "echo peer >/proc/sys/kernel/hostname; exec env ${peer_env[*]} flotilla daemon"
 }
 
 form_cluster() {
@@ -47,7 +48,7 @@ filter_peer() {
   ip netns exec peer nft "add table inet path; delete table inet path
     table inet path { chain in { type filter hook input priority -10; $1; }; }"
 }
-has_logged() { journalctl --no-pager -o cat -u flotilla | cat - /var/lib/flotilla/daemon.log 2>/dev/null | grep net.path-changed | tail -n 1 | grep -q "$1"; }
+has_logged() { grep net.path-changed /var/lib/flotilla/daemon.log | tail -n 1 | grep -q "$1"; }
 
 probe_paths() {
   ip -d link show type wireguard | grep -q wireguard &&
@@ -71,7 +72,7 @@ visit_until_stopped() {
   done
   exec >/dev/console
   echo
-  check "none of $(wc -l </run/visits) requests through the other node fails, during the shutdown or after it" all_served
+  check "none of $(wc -l </run/visits) requests through the other node fails, during or after the shutdown" all_served
   check 'the health path fails before the proxy stops' failed_before_its_end
   say end
 }

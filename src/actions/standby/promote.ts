@@ -73,7 +73,7 @@ export async function promote(
   if (!isAuto) await restarted(command, tasks.filter(isWanted), revision);
 }
 
-/** Nothing can stop the containers of a silent node without a fence, and only the operator can tell whether it is off. */
+/** Nothing can stop the containers of a silent node without a fence, and only the operator knows if it is off. */
 export async function secondWriterWarning(
   { queries, node, clock }: Command['context'],
   { group: { nodeId }, isFenced }: Promotion,
