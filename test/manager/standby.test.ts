@@ -530,8 +530,8 @@ describe('with backups of the application', () => {
     [
       'a dump',
       { 'x-backup': { dump: 'save', load: 'load' } },
-      '; then: flotilla compose -p shop-rescue restore --from shop, and copy the lost files from that application ' +
-        '(a restore of shop itself would put older data into shop_data); then: ',
+      '; then: flotilla volume rm shop_files && flotilla service scale shop_web=1 && flotilla volume restore shop_files --load ' +
+        "'THE LOAD COMMAND OF x-backup'; then: ",
     ],
   ] as const)(
     'no hint puts a backup with %s over the copy, before or after the promotion',

@@ -12,11 +12,12 @@ export const planCases = wikiCases({
     await run('compose -p wiki backup --init');
     for (const line of ['set wiki KEY=rotated', 'rm wiki OLD', 'rm wiki --for previews KEY'])
       await run(`env ${line}`);
-    await up({ db, web: { image: db.image } });
+    assert.doesNotMatch(await run('compose -p wiki restore --dry-run'), /Settings/);
+    await up({ db: { ...db, environment: { V: '9' } }, web: { image: db.image } });
     await write('wiki_db', 'later');
     await run(
       'compose -p wiki restore --dry-run',
-      /^ok[^]*backup: KEY[^]*wiki_db +gets the files[^]*added: OLD[^]*web +is removed/,
+      /^ok[^]*backup: KEY[^]*wiki_db +gets the files[^]*added: OLD[^]*change: environment.V\n[^]*web +is removed/,
     );
     await run('compose -p wiki restore --load cat', /has no dump/);
     await has('wiki_db', 'later');

@@ -72,6 +72,50 @@ export const protectionCases = wikiCases({
     await run('compose -p wiki restore');
     await status(/^ok[^]*scheduled backup: none[^]*restore: .* ago/);
   },
+  'damage is a problem of each schedule with that repository': async ({ world, up, run, schedule }) => {
+    const status = (expected: RegExp) => world.pass(5_000).then(() => run('status wiki', expected));
+    await up({ db });
+    await schedule('--rehearse --max-pause 90s');
+    await run("backup schedule v --cron '0 3 1 6 *' --volume wiki_db --skip-read-back");
+    await run('backup run n');
+    repository.damage = 'ciphertext verification failed';
+    await run('backup run n', /^failed/);
+    const fixes = (await status(/2 problems[^]*restore: never/)).match(/backup schedule .* --repo /g);
+    await run('backup run v', /^failed/);
+    repository.damage = null;
+    for (const [at, name] of ['n', 'v'].entries()) {
+      await status(/schedule v is damaged/);
+      await run(`${fixes[at]}/new`);
+      await run(`backup run ${name}`);
+    }
+    await status(/No problems[^]*restore: .* ago/);
+  },
+  'the hint for a lost dump leaves the surviving volume alone': async ({
+    operator,
+    world,
+    up,
+    run,
+    schedule,
+    write,
+    has,
+  }) => {
+    const web = { ...db, ...on('node.role==manager'), volumes: ['files:/f'] };
+    const healthcheck = { test: ['CMD', 'true'] };
+    await up(
+      { db: { ...onWorker, healthcheck }, web },
+      { db: { 'x-backup': { dump: 'dump', load: 'load' } }, files: {} },
+    );
+    await write('wiki_db', 'a');
+    await schedule();
+    await run('backup run n');
+    await write('wiki_files', 'newer');
+    operator.cluster.discard(machineWith(operator, 'wiki_db'));
+    await world.pass(15_000);
+    const [hint] = /flotilla service scale.*--load /.exec(await run('why wiki_db'));
+    for (const line of `${hint}load`.split(/ && |; then: /)) await run(line.replace('flotilla ', ''));
+    await has('wiki_db', 'a');
+    await has('wiki_files', 'newer');
+  },
   'a removed volume with a schedule can be put back, also on another node': async ({
     up,
     run,
@@ -89,7 +133,10 @@ export const protectionCases = wikiCases({
     const putBack = putBackIn(await run('volume rm wiki_db'));
     assert.doesNotMatch(await run('volume ls --all-nodes'), /wiki_db/);
     await run('volume ls --kept', /wiki_db.removed.* in [67] days/);
-    await up({ db: { ...db, ...on('node.role==manager') } });
+    assert.match(
+      await up({ db: { ...db, ...on('node.role==manager') } }),
+      /removed files are still kept/,
+    );
     await write('wiki_db', 'b');
     const undo = putBackIn(await run(putBack));
     await has('wiki_db', 'a');

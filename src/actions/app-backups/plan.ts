@@ -1,3 +1,4 @@
+import { isRecord } from '../../base/record.ts';
 import { humanSize } from '../../base/units.ts';
 import { type Manifest, partText } from '../../model/backups/manifest.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
@@ -69,6 +70,11 @@ export function reportPlan(
       partText(one),
       `gets ${one.dump === undefined ? 'the files' : 'the dump'} of ${text} (${humanSize(one.sizeBytes)})`,
     );
+  if (queries.services(project.name).length > 0)
+    say(
+      `Application ${project.name}`,
+      `stops, and starts with ${isDataOnly === true ? 'its present' : "the backup's"} revision`,
+    );
   if (isDataOnly === true) return;
   for (const [set, all] of Object.entries(backup.variables))
     if (Object.keys(all).length > 0)
@@ -82,14 +88,31 @@ export function reportPlan(
       project.services[name],
       backup.images[name],
     ];
-    const shortId = image?.id.replace('sha256:', '').slice(0, 12);
-    const imageText = `${after?.image}${shortId === undefined ? '' : ` (${shortId})`}`;
+    const imageText = withId(after?.image, image?.id);
     if (after === undefined) say(`Service ${name}`, 'is removed');
     else if (before === undefined) say(`Service ${name}`, `is created with the image ${imageText}`);
     else if (before.spec.image !== after.image || (before.image?.id ?? image?.id) !== image?.id)
-      say(`Service ${name}`, `changes its image from ${before.spec.image} to ${imageText}`);
+      say(
+        `Service ${name}`,
+        `changes its image from ${withId(before.spec.image, before.image?.id)} to ${imageText}`,
+      );
+    const keys = before && after ? changedKeys(before.spec, after) : [];
+    if (keys.length > 0) say(`Settings of ${name}`, `change: ${keys.join(', ')}`);
     const [had, gets] = [routesOf(before?.spec).map(routeText), routesOf(after).map(routeText)];
     for (const route of new Set(had).symmetricDifference(new Set(gets)))
       say(`Route ${route} of ${name}`, had.includes(route) ? 'is removed' : 'is added');
   }
+}
+
+function withId(name = '', id?: string): string {
+  return id === undefined ? name : `${name} (${id.replace('sha256:', '').slice(0, 12)})`;
+}
+
+/** The paths at which two definitions differ, such as `environment.V`. */
+function changedKeys(before: unknown, after: unknown, path: readonly string[] = []): string[] {
+  const [a, b] = [before, after].map((one) =>
+    Array.isArray(one) ? Object.fromEntries(one.entries()) : (one ?? {}),
+  );
+  if (!isRecord(a) || !isRecord(b)) return a === b ? [] : [path.join('.')];
+  return Object.keys({ ...a, ...b }).flatMap((key) => changedKeys(a[key], b[key], [...path, key]));
 }

@@ -33,7 +33,11 @@ export async function describeStatus(
     throw new AppError({
       code: 'CLUSTER_PROJECT_NOT_FOUND',
       message: `no such application: ${project}`,
-      hint: 'flotilla status lists all applications',
+      hint:
+        queries.applicationScheduleOf(project) === undefined
+          ? 'flotilla status lists all applications'
+          : 'flotilla volume ls --kept lists its removed volumes; ' +
+            `for its last backup: flotilla compose -p ${project} restore`,
     });
   const ports = (proxies.find((one) => one.node.id === nodeId) ?? proxies[0])?.report;
   const hasQuorum = !problems.some((one) => one.kind === 'no-quorum');

@@ -5,7 +5,12 @@ import { isAppError, messageOf } from '../../base/app-error.ts';
 import { counted, humanSize } from '../../base/units.ts';
 import { type BackupReport, clusterOfBackup } from '../../manager/store/ops/backup.ts';
 import { dueShares } from '../../model/backups/read-back.ts';
-import { type ReadBack, type SuspectedLoss, upkeepRecords } from '../../model/backups/records.ts';
+import {
+  lastBackupRecords,
+  type ReadBack,
+  type SuspectedLoss,
+  upkeepRecords,
+} from '../../model/backups/records.ts';
 import { decideRetention, type SizedBackup } from '../../model/backups/retention.ts';
 import { isBeforeVersion4 } from '../../model/node-version.ts';
 import { type BackupPlan, backupRecords } from '../../model/schedules/schedules.ts';
@@ -64,12 +69,16 @@ export async function performBackup(
       ? backUp(command, subject, { ...given, series })
       : backUpApplication(command, { ...given, series, project: subject }));
   }
-  const readBack = skipsReadBack ? undefined : await checkRepository(command, name, source);
+  const wasDamaged = context.queries.record(upkeepRecords, name)?.value.readBack?.damage !== undefined;
+  const readBack =
+    skipsReadBack && !wasDamaged ? undefined : await checkRepository(command, name, source);
   await (await schedules.backups()).noteUpkeep(name, { readBack });
-  if (readBack?.damage !== undefined)
+  if (readBack?.damage !== undefined) {
+    await shareDamage(context, source.repository, readBack);
     throw backupFailure(
       `saved as snapshot ${made}, but the repository is damaged (see flotilla status): ${readBack.damage}`,
     );
+  }
   if (source.kind === 'application' && source.rehearsal !== undefined) {
     const { rehearseRestore } = await import('../app-backups/rehearse.ts');
     const wanted = {
@@ -87,6 +96,28 @@ export async function performBackup(
     warn('its restore was rehearsed');
   }
   return [`saved as snapshot ${made}`, ...notes].join('; ');
+}
+
+/** Damage concerns every schedule with this repository, and voids the proofs of their restores. */
+function shareDamage(
+  { queries, records }: ManagerContext,
+  repository: Readonly<Record<string, string>>,
+  readBack: ReadBack,
+): Promise<void> {
+  return records.edit((table) => {
+    const applications = new Set<string>();
+    for (const { key, value } of queries.records(backupRecords)) {
+      const { source } = value.plan;
+      if (
+        source.kind === 'store' ||
+        source.repository['RESTIC_REPOSITORY'] !== repository['RESTIC_REPOSITORY']
+      )
+        continue;
+      table.put(upkeepRecords, key, { ...table.get(upkeepRecords, key), readBack });
+      if (source.kind === 'application') applications.add(source.name);
+    }
+    for (const name of applications) table.remove(lastBackupRecords, `proved/${name}`);
+  });
 }
 
 /** Reads back what is due. A run by hand always reads a share. */

@@ -11,7 +11,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { checkAutoscale, withAutoscaledCounts } from '../autoscale/deployment.ts';
 import { refuse } from '../lower/refuse.ts';
-import { abandonedSchedules } from '../schedules/backup-warnings.ts';
+import { abandonedSchedules, emptySuccessors } from '../schedules/backup-warnings.ts';
 import { checkTriggers } from '../schedules/job-deployment.ts';
 import { isAlive } from '../state/node-use.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
@@ -215,6 +215,7 @@ export function decideStack(
     ...freshVolumeWarnings(view, changes),
     ...severalWriterWarnings(view, changes, options.scale),
     ...architectureWarnings(view, changes),
+    ...emptySuccessors(view, changes),
     ...abandonedSchedules(view, changes),
   );
   return {

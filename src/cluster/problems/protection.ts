@@ -1,7 +1,7 @@
 import { upkeepRecords } from '../../model/backups/records.ts';
 import { runBackup } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
-import { backupRecords } from '../../model/schedules/schedules.ts';
+import { type BackupPlan, backupRecords, keepAll } from '../../model/schedules/schedules.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
@@ -9,8 +9,9 @@ import type { Facts, Finding } from './finding.ts';
 /** What a schedule has found after it had saved its backup. */
 export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
   for (const { key: name, value } of recordsOf(view, upkeepRecords)) {
-    const source = recordOf(view, backupRecords, name)?.value.plan.source;
-    if (source === undefined || source.kind === 'store') continue;
+    const plan = recordOf(view, backupRecords, name)?.value.plan;
+    if (plan === undefined || plan.source.kind === 'store') continue;
+    const { source } = plan;
     const volume = allOf(view, 'volume').find(
       (one) => source.kind === 'volume' && one.name === source.name,
     );
@@ -27,6 +28,7 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
         detail: value.removalFailure,
         fix: advice`remove the cause; for an append-only repository, schedule it again with --keep all; ${run}`,
       };
+    const anew = `flotilla backup schedule ${name} ${flagsOf(plan)} --init --repo NEW --password-file FILE`;
     if (value.readBack?.damage !== undefined)
       yield {
         ...about,
@@ -37,7 +39,34 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
         title: 'Backups damaged',
         cause: `the repository of schedule ${name} is damaged, so a restore may fail, even that of a new backup`,
         detail: value.readBack.damage,
-        fix: advice`schedule it again with a new --repo and --init, or repair the repository with restic; ${run}`,
+        fix: advice`repair the repository with restic, or begin a new one: \`${anew}\`; ${run}`,
       };
   }
+}
+
+/** The flags that repeat a schedule. Its shell commands are left to the user, because they may contain passwords. */
+function flagsOf({ cron, timezone, keep, skipsMissed, skipsReadBack, source }: BackupPlan): string {
+  const volume = source.kind === 'volume' ? source : undefined;
+  const application = source.kind === 'application' ? source : undefined;
+  const { name = true, isToStop, maxPauseMs } = volume ?? application ?? {};
+  const check = application?.rehearsal?.check;
+  const flags = {
+    cron: `'${cron}'`,
+    timezone,
+    keep: keep === keepAll ? 'all' : keep,
+    [source.kind]: name,
+    'skip-missed': skipsMissed,
+    'skip-read-back': skipsReadBack,
+    stop: isToStop,
+    'max-pause': maxPauseMs && `${maxPauseMs / 1000}s`,
+    dump: volume?.command && 'COMMAND',
+    container: volume?.container,
+    'all-images': application?.hasAllImages,
+    [check ? 'check' : 'rehearse']: check
+      ? `'${check.service}: COMMAND'`
+      : application?.rehearsal !== undefined,
+  };
+  return Object.entries(flags)
+    .flatMap(([flag, value]) => (value === true ? `--${flag}` : value ? `--${flag} ${value}` : []))
+    .join(' ');
 }

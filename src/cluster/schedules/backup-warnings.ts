@@ -1,10 +1,11 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { copyLabels, isSetAside } from '../../model/data/data-hold.ts';
 import { backupRecords } from '../../model/schedules/schedules.ts';
 import type { Change } from '../../model/transaction.ts';
 import { problem } from '../decide/stack-objects.ts';
 import { servicesUsing } from '../decide/users.ts';
 import { recordsOf } from '../state/records.ts';
-import { allOf, type View } from '../state/view.ts';
+import { allOf, get, type View } from '../state/view.ts';
 
 /** Warns if a deployment takes the last service away from a volume that has a backup schedule. */
 export function abandonedSchedules(view: View, changes: readonly Change[]): Diagnostic[] {
@@ -36,4 +37,30 @@ export function abandonedSchedules(view: View, changes: readonly Change[]): Diag
       }),
     ];
   });
+}
+
+/** Warns if a deployment creates an empty volume in place of one whose files are still kept. */
+export function emptySuccessors(view: View, changes: readonly Change[]): Diagnostic[] {
+  const created = changes.flatMap((one) =>
+    one.kind === 'put' &&
+    one.object.kind === 'volume' &&
+    get(view, 'volume', one.object.id) === undefined
+      ? one.object.name
+      : [],
+  );
+  return allOf(view, 'volume')
+    .filter(
+      (one) =>
+        isSetAside(one) &&
+        one.desired === 'present' &&
+        created.includes(one.labels[copyLabels.of] ?? ''),
+    )
+    .map(({ name, labels }) =>
+      problem({
+        severity: 'warning',
+        code: 'CLUSTER_VOLUME_KEPT',
+        message: `volume ${labels[copyLabels.of]} is new, but its removed files are still kept`,
+        hint: `to get them back: flotilla volume put-back ${name}`,
+      }),
+    );
 }

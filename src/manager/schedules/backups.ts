@@ -92,7 +92,10 @@ export function createBackups(parts: ScheduleParts): Backups {
           runs: known?.runs ?? [],
           ...(isSameTime && known.retry !== undefined && { retry: known.retry }),
         };
-        return { changes: [putRecord(backupRecords, name, record)], result: undefined };
+        // Storage that can't be read back looks damaged, until its schedule is told to skip that.
+        const isExcused = plan.skipsReadBack === true && recordOf(view, upkeepRecords, name) !== null;
+        const excused = isExcused ? [removeRecord(upkeepRecords, name)] : [];
+        return { changes: [putRecord(backupRecords, name, record), ...excused], result: undefined };
       }),
     remove: (name) =>
       records.write((view) => {

@@ -108,6 +108,7 @@ test('a restore in place keeps the former data', { timeout }, async () => {
   const { stderr } = await first.ok([...shop, 'restore']);
   expect(await greeting()).toBe('hello\n');
   expect(await read(first)).toBe(all('one'));
+  expect(stderr.match(/change: .*\w/g)).toEqual(['change: environment.GREETING']);
   expect(stderr.match(/ Kept /g)).toHaveLength(4);
   expect(stderr).toMatch(/Restored[^]*shop-db-1 {2}Healthy/);
   const { stdout } = await first.ok(['volume', 'ls', '--all-nodes']);

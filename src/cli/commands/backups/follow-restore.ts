@@ -1,4 +1,4 @@
-import { AppError } from '../../../base/app-error.ts';
+import { AppError, isAppError } from '../../../base/app-error.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../../context.ts';
 import { printModes, progressPrinter } from '../../print/modes.ts';
@@ -56,6 +56,8 @@ export async function followRestore(
   try {
     await runChange({ context, printer, signal: detached.signal, call: events });
   } catch (error) {
+    if (isRestoring && isAppError(error, 'WIRE_LOST'))
+      throw new AppError({ code: error.code, message: error.message, hint: unknown });
     throw isCancelling && isRestoring && error instanceof AppError ? new ExitWith(130, error) : error;
   } finally {
     unsubscribe();

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { backUpStoreToRepository } from '../../../api/app-backups.ts';
 import { AppError } from '../../../base/app-error.ts';
 import { rootDirOf, runDirOf } from '../../../base/daemon-dirs.ts';
-import { factOf, snapshotText, storeTag } from '../../../model/data/snapshots.ts';
+import { factOf, isRelated, snapshotText, storeTag } from '../../../model/data/snapshots.ts';
 import { ensureDir, removeTree } from '../../../os/files.ts';
 import { requireProgram } from '../../../os/programs/program-pipe.ts';
 import { listSnapshots, restoreFiles, type Snapshot } from '../../../os/programs/restic.ts';
@@ -62,10 +62,16 @@ export async function withStoreSnapshot<T>(
 }
 
 /** An empty machine can't know which cluster is meant. */
-function chosen(all: readonly Snapshot[], id: string | undefined): Snapshot {
+export function chosen(all: readonly Snapshot[], id: string | undefined): Snapshot {
   const found = all.findLast((one) => one.id.startsWith(id ?? ''));
   const lasts = [...new Map(all.map((one) => [factOf(one, 'installation'), one])).values()];
-  if (found !== undefined && (id !== undefined || lasts.length === 1)) return found;
+  // A restored or recovered store continues its cluster, unless the former one has made snapshots beside it.
+  const installations = all
+    .map((one) => factOf(one, 'installation'))
+    .filter((one, at, list) => at === 0 || one !== list[at - 1]);
+  const isOneCluster =
+    installations.length === lasts.length && lasts.every((one) => isRelated(one, installations[0]));
+  if (found !== undefined && (id !== undefined || isOneCluster)) return found;
   throw new AppError({
     code: 'ENGINE_VOLUME_BACKUP',
     message:

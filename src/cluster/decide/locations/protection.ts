@@ -53,7 +53,12 @@ export function protectionOf(view: View, projectName: string): Protection {
     );
   });
   const provedMs = recordOf(view, lastBackupRecords, `proved/${projectName}`)?.value.timeMs ?? null;
-  return { unsaved: [...new Set(unsaved.map(dataText))], provedMs, risks };
+  const first =
+    recordOf(view, lastBackupRecords, `application/${projectName}`) === null
+      ? applicationScheduleOf(view, projectName)
+      : undefined;
+  const note = first === undefined ? '' : ` (schedule ${first.name} has made none yet)`;
+  return { unsaved: [...new Set(unsaved.map((one) => dataText(one) + note))], provedMs, risks };
 }
 
 function isSaved(view: View, projectName: string, data: NodeData): boolean {

@@ -1,6 +1,6 @@
 import { isRecord } from '../../../base/record.ts';
 import { backupKey, isLeftOut, leftOutLabel } from '../../../model/backups/backup-key.ts';
-import { lastBackupRecords } from '../../../model/backups/records.ts';
+import { lastBackupRecords, restoreRecords } from '../../../model/backups/records.ts';
 import { dataText, type NodeData } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject, VolumeObject } from '../../../model/objects.ts';
 import type { Volume } from '../../../model/project.ts';
@@ -228,27 +228,32 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
     ...survivingVolumes(view, nodeId, projectName),
     ...survivingMounts(view, nodeId, projectName),
   ];
-  if (newer.length === 0) return { ...rescue, command: `flotilla compose -p ${projectName} restore` };
-  if (isRestorableAlone(view, data, users))
-    return { ...rescue, command: `flotilla volume restore ${data.name}` };
+  // Whoever has begun a restore of the application wants the older data.
+  if (newer.length === 0 || recordOf(view, restoreRecords, projectName) !== null)
+    return { ...rescue, command: `flotilla compose -p ${projectName} restore` };
+  const { kind, name } = data;
+  if (
+    kind === 'volume' &&
+    !allOf(view, 'volume').some((one) => one.name === name && hasCopies(view, one))
+  ) {
+    const restore = `flotilla volume restore ${name}`;
+    if (!users.some((one) => isRecord(declarationOf(view, one, name)?.[backupKey])))
+      return { ...rescue, command: restore };
+    // A dump needs its service on an empty volume.
+    const counts = users
+      .flatMap((one) => (one.run === undefined ? `${labelOf(view, one)}=1` : []))
+      .join(' ');
+    const start = `flotilla volume rm ${name} && flotilla service scale ${counts}`;
+    return {
+      ...rescue,
+      command: `${start} && ${restore} --load 'THE LOAD COMMAND OF ${backupKey}'`,
+      isByHand: true,
+    };
+  }
   const command =
     `flotilla compose -p ${projectName}-rescue restore --from ${projectName}, and copy the lost files from ` +
     `that application (a restore of ${projectName} itself would put older data into ${newer.join(', ')})`;
   return { ...rescue, command, isByHand: true };
-}
-
-/** Whether `volume restore` can take this data from the backup of its application. */
-function isRestorableAlone(
-  view: View,
-  { kind, name }: NodeData,
-  users: readonly ServiceObject[],
-): boolean {
-  const isDumped = users.some((one) => isRecord(declarationOf(view, one, name)?.[backupKey]));
-  return (
-    kind === 'volume' &&
-    !isDumped &&
-    !allOf(view, 'volume').some((one) => one.name === name && hasCopies(view, one))
-  );
 }
 
 /** The names of the volumes that `compose restore` would replace, although they outlive this node. */
