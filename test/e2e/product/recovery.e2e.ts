@@ -193,7 +193,9 @@ volumes: {data: {}}`;
     await up('tiny', tiny(image));
     await sh(first, 'tiny', 'echo 42 >/d/f');
     rmSync(dir, { recursive: true });
-    const [, whole] = /as snapshot (\w+)/.exec(await ok(first, 'compose -p tiny backup --all-images'));
+    const [, whole] = /as snapshot (\w+)/.exec(
+      await ok(first, 'compose -p tiny backup --init --all-images'),
+    );
     await schedule('tiny', '--application tiny --rehearse --skip-read-back');
     await expect(ok(first, 'backup run tiny')).rejects.toThrow('no longer has the image');
     await ok(first, 'compose -p tiny down -v --rmi all');
