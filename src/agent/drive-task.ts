@@ -387,9 +387,11 @@ export class TaskDriver {
     // The desired state changed in the meantime: take its first step immediately.
     if (failed.isOverruled) return;
     this.#failure = failure;
-    if (isRetried(this.#assigned, step)) this.#retry.later({ isDenied: failure.code === deniedCode });
-    else this.#retry.reset();
     const container = this.#container();
+    const isResumed = container?.state === 'exited' && this.#memory().fulfilled === 'prepared';
+    if (isRetried(this.#assigned, { step, isResumed }))
+      this.#retry.later({ isDenied: failure.code === deniedCode });
+    else this.#retry.reset();
     // A failed start counts as a run that was too short: the policy retries with a doubled delay while
     // it has attempts left.
     if (this.#isStartedByPolicy(step, container))

@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
+import { restartPolicyOf } from '../cluster/restart.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 
 const firstMs = 5_000;
@@ -60,9 +61,15 @@ export class Retry {
  * Whether a container that could not be created is tried again: the registry, another node or free disk space may
  * return. Not for commands that run a container, which report the failure. An update that has failed removes the
  * container, which ends the attempts.
+ * `isResumed`: the container has run before, and was held back, as after a reboot or for a backup. Nobody may be
+ * watching that start, so it is tried again if the container has a restart policy.
  */
-export function isRetried({ task, service }: AssignedTask, step: string): boolean {
+export function isRetried(
+  { task, service, spec }: AssignedTask,
+  { step, isResumed }: { readonly step: string; readonly isResumed: boolean },
+): boolean {
   if (service.run !== undefined || task.desired === 'removed' || task.desired === 'stopped')
     return false;
+  if (step === 'start') return isResumed && restartPolicyOf(spec ?? {}).condition !== 'no';
   return step === 'fetch' || step === 'prepare';
 }

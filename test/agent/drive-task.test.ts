@@ -410,6 +410,22 @@ describe('a failed start by the restart policy', () => {
     expect(one.told.at(-1)).toMatchObject({ state: 'exited', exitCode: 1 });
   });
 
+  test.for([
+    ['always', 'running'],
+    ['no', 'rejected'],
+  ])(
+    'a container with restart: %s whose start fails after a hold ends as %s',
+    async ([restart, state]) => {
+      const one = await running(restart);
+      await one.setDesired('prepared');
+      one.engine.failNext('start', transient);
+      await one.setDesired('running');
+      expect(one.told.at(-1)).toMatchObject({ state: 'rejected' });
+      if (one.isWaiting()) await one.wait();
+      expect(one.told.at(-1)).toMatchObject({ state });
+    },
+  );
+
   test('a failed start that a command requested is reported, and not retried automatically', async () => {
     const one = await running('always');
     await one.setDesired('stopped');
