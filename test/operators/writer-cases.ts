@@ -48,8 +48,14 @@ export const writerCases = wikiCases({
     await world.pass(15_000);
     const machine = machineWith(operator, 'wiki_db');
     lose(operator, machine, 'daemon');
+    const lostMs = world.nowMs;
     operator.oracle.forget(({ into }) => into.source === 'wiki_db');
-    assert.equal(await flotilla(operator, promotion, { waitsMs: leaseMs }), 'ok');
+    let promotedMs = 0;
+    const onLine = (line: string): void => {
+      if (line.includes('Promoted')) promotedMs = world.nowMs;
+    };
+    assert.equal(await flotilla(operator, promotion, { waitsMs: leaseMs, onLine }), 'ok');
+    assert.ok(promotedMs >= lostMs + leaseMs);
     await bringBack(operator, machine, 'daemon');
   },
 });

@@ -35,6 +35,7 @@ type Promoting = Command & {
 };
 
 const answerMsMax = 1_500;
+const fenceCheckMs = 500;
 
 /**
  * Until the promotion is stored, the volumes on the former node count, and the copy stays whole. An automatic one only
@@ -53,6 +54,7 @@ export async function promote(
     const message = await secondWriterWarning(context, promotion);
     if (message !== undefined) command.report({ kind: 'warning', code: 'CLUSTER_NODE_DOWN', message });
     const isUp = (): boolean => context.queries.get('node', group.nodeId)?.status === 'ready';
+    await awaitFence(promoting);
     if (isAuto || !isUp()) return takeOver(promoting, null);
     const wanted = { ...group, purpose: `promoted on ${copy.node.hostname}`, isStopping: false };
     return holding(command, wanted, {
@@ -62,6 +64,7 @@ export async function promote(
           if (!isAppError(error, 'CLUSTER_HOLD_LOST') || isUp()) throw error;
           if (message === undefined && !promotion.isFenced) throw stopNotConfirmed(name);
         });
+        await awaitFence(promoting);
         return takeOver(promoting, hold);
       },
     });
@@ -98,6 +101,23 @@ function stopNotConfirmed(name: string): AppError {
     message: `volume ${name} was not promoted: its node was lost before it had stopped the containers`,
     hint: `wait for that node or switch it off, and try again: flotilla volume promote ${name}`,
   });
+}
+
+/** Any service may mount a promoted volume at once, so the former writers must have stopped before. */
+async function awaitFence({ context, promotion, signal, report }: Promoting): Promise<void> {
+  const { name } = promotion.volume;
+  const standbys = await context.schedules.standbys();
+  const leftMs = (): number => standbys.plan(name).writesUntilMs - context.clock.nowMs();
+  if (leftMs() <= 0) return;
+  const details = `${Math.ceil(leftMs() / 1000)} s, until the lost node must have stopped its containers`;
+  report({ kind: 'progress', id: `Volume ${name}`, status: 'working', text: 'Waiting', details });
+  while (leftMs() > 0) await context.clock.sleep(fenceCheckMs, signal);
+  if (context.queries.get('node', promotion.group.nodeId)?.status === 'ready')
+    throw new AppError({
+      code: 'CLUSTER_PROMOTION_REFUSED',
+      message: `volume ${name} was not promoted: its node has returned with the newer data`,
+      hint: `flotilla volume inspect ${name}`,
+    });
 }
 
 async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Store> {

@@ -190,7 +190,7 @@ async function failOver(parts: RoundParts, { volume }: Standby): Promise<void> {
 }
 
 function storePromotion(
-  { records }: ScheduleParts,
+  { records, clock }: ScheduleParts,
   { name, promotion: planned }: { readonly name: string; readonly promotion: Promotion },
   { left, holdId, isAuto }: Parameters<Store>[0],
 ): ReturnType<Store> {
@@ -202,6 +202,7 @@ function storePromotion(
     if (
       group.nodeId !== planned.group.nodeId ||
       copy.generation !== planned.copy.generation ||
+      promotion.writesUntilMs > clock.nowMs() ||
       (isUp && !isHeld)
     )
       throw new AppError({

@@ -51,8 +51,7 @@ export function markSoleWriters(
       const node = get(view, 'node', task.nodeId ?? '');
       if (node?.status === 'down') {
         if (!isMarked || !isLeaving(task)) continue;
-        // If the node's daemon has died, only the end of its lease stops the container.
-        const dueMs = stoppedMs(view, node) + (task.awaitsLeader === true ? leaseMs : 0);
+        const dueMs = stoppedMs(view, node, task);
         if (dueMs > nowMs) wakeAtMs = Math.min(wakeAtMs, dueMs);
         else changes.push(patch<'task'>(task, { isSoleWriter: false }));
       } else if (!isLeaving(task)) {
@@ -68,8 +67,11 @@ export function markSoleWriters(
   return { changes, wakeAtMs: wakeAtMs === Infinity ? null : wakeAtMs };
 }
 
-/** NOTE: a node may hear the leader until that finds it down, and another leader until a restore. */
-function stoppedMs(view: View, node: NodeObject): number {
+/**
+ * When a sole writer on a node that is down must have stopped.
+ * NOTE: a node may hear the leader until that finds it down, and another leader until a restore.
+ */
+export function stoppedMs(view: View, node: NodeObject, task: TaskObject): number {
   const restoredMs = allOf(view, 'cluster')[0]?.restore?.timeMs ?? 0;
   const { silent, grace, margin } = soleWriterMs;
   return (
@@ -77,7 +79,9 @@ function stoppedMs(view: View, node: NodeObject): number {
     downAfterMs(view) +
     silent +
     grace +
-    margin
+    margin +
+    // If the node's daemon has died, only the end of its lease stops the container.
+    (task.awaitsLeader === true ? leaseMs : 0)
   );
 }
 

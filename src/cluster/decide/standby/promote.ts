@@ -11,6 +11,7 @@ import { type IdGenerator, patch } from '../draft.ts';
 import { findVolume, servicesOf } from '../locations/groups.ts';
 import { handOver, leftCopies, obstacleOn, tasksOfGroup } from '../locations/move.ts';
 import { restoreObstacle } from '../locations/restoring.ts';
+import { stoppedMs } from '../locations/sole-writers.ts';
 import { copyOf, type Standby, standbyNamed, uncopiedVolumes } from './groups.ts';
 import { withoutRuns } from './rounds.ts';
 
@@ -18,6 +19,8 @@ export type Promotion = Standby & {
   readonly copy: NonNullable<ReturnType<typeof copyOf>>;
   /** The volume's node stops the containers by itself when it loses contact. */
   readonly isFenced: boolean;
+  /** Until then, a fenced container may still write on the lost node. 0 if there is no such container. */
+  readonly writesUntilMs: number;
 };
 
 /** Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_PROMOTION_REFUSED. */
@@ -50,7 +53,14 @@ export function planPromotion(view: View, name: string): Promotion {
   if (obstacle !== null)
     throw refuse(`its copy is on ${copy.node.hostname}, and ${obstacle.reason}`, obstacle.hint);
   const isFenced = standby.policy.failover === 'auto' && unfencedWriter(view, standby) === undefined;
-  return { ...standby, copy, isFenced };
+  return { ...standby, copy, isFenced, writesUntilMs: writesUntilMs(view, standby) };
+}
+
+function writesUntilMs(view: View, { group }: Standby): number {
+  const node = get(view, 'node', group.nodeId);
+  if (node?.status !== 'down') return 0;
+  const fenced = tasksOfGroup(view, group).filter((task) => task.isSoleWriter === true);
+  return Math.max(0, ...fenced.map((task) => stoppedMs(view, node, task)));
 }
 
 function unfencedWriter(view: View, { group }: Standby): TaskObject | undefined {

@@ -205,10 +205,9 @@ const failover: Scene = {
     await awaitCopy(site);
     await home.powerOff();
     await expect.poll(() => site.ok('node ls'), patiently).toContain('Down');
-    // The services wait for the node, which may still be running them.
-    const promoted = site.ok('volume promote --yes ledger_data');
-    await expect.poll(() => site.ok('volume ls --all-nodes'), patiently).toContain('.former-');
-    await Promise.all([promoted, boot(home)]);
+    // The promotion waits for the node, which may still be running the container.
+    await site.manager.ok(['volume', 'promote', '--yes', 'ledger_data'], { timeoutMs: 300_000 });
+    await boot(home);
     return async () => site.ok(/`flotilla (volume rm .*)`/.exec((await site.run('status')).stdout)[1]);
   },
 };
