@@ -18,6 +18,8 @@ type Failed = {
   readonly kind: 'failed';
   readonly reason: string;
   readonly hint?: string;
+  /** The container of the dependency that has failed. */
+  readonly task?: TaskObject;
 };
 
 const holds: Verdict = { kind: 'holds' };
@@ -138,8 +140,10 @@ function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
   const verdicts = awaited.map(
     (task) => unconfirmed(project, task) ?? verdictOfTask(dependency, task, edge),
   );
-  const failed = verdicts.find((one) => one.kind === 'failed');
-  if (failed !== undefined) return edge.isRequired ? failed : holds;
+  for (const [index, task] of awaited.entries()) {
+    const verdict = verdicts[index];
+    if (verdict?.kind === 'failed') return edge.isRequired ? { ...verdict, task } : holds;
+  }
   if (!isSteady(dependency, tasks)) return { kind: 'waits', reason: `${edge.to} is being replaced` };
   return verdicts.find((one) => one.kind === 'waits') ?? holds;
 }

@@ -7,17 +7,17 @@ import { storedNameOf } from '../../model/services/names.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { isLeaving } from '../decide/facts.ts';
+import { isLeaving, projectGraph } from '../decide/facts.ts';
 import { lossAdvice } from '../decide/nodes.ts';
 import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
 import { isPaused, presentUpdate } from '../decide/update.ts';
 import { updateError } from '../decide/updates/update-text.ts';
+import { verdictOf } from '../decide/verdict.ts';
 import {
   allOf,
   get,
   revisionsOfProject,
   servicesOfProject,
-  tasksOfNode,
   tasksOfService,
   type View,
 } from '../state/view.ts';
@@ -199,15 +199,17 @@ function recentKillOf(task: TaskObject, nowMs: number): Failure | null {
 }
 
 /** The lost node that has this container, or the dependency whose error keeps it from starting. */
-function awaitedNode(view: View, { nodeId, status: { error } }: TaskObject): NodeObject | undefined {
-  const own = get(view, 'node', nodeId ?? '');
-  if (own?.status === 'down') return own;
-  if (error?.code !== 'CLUSTER_DEPENDENCY_FAILED') return undefined;
-  const isCause = ({ status }: TaskObject): boolean =>
-    status.error?.code === 'CLUSTER_NODE_DOWN' && error.message.endsWith(status.error.message);
-  return allOf(view, 'node').find(
-    (one) => one.status === 'down' && tasksOfNode(view, one.id).some(isCause),
-  );
+function awaitedNode(view: View, task: TaskObject): NodeObject | undefined {
+  const chain = new Set([task]);
+  for (const { nodeId, serviceId, projectName, status } of chain) {
+    const node = get(view, 'node', nodeId ?? '');
+    if (node?.status === 'down') return node;
+    if (status.error?.code !== 'CLUSTER_DEPENDENCY_FAILED') continue;
+    const service = get(view, 'service', serviceId);
+    const verdict = service && verdictOf(projectGraph(view, projectName), service);
+    if (verdict?.kind === 'failed' && verdict.task !== undefined) chain.add(verdict.task);
+  }
+  return undefined;
 }
 
 export function* failedUpdates({ view, nowMs }: Facts): Iterable<Finding> {
