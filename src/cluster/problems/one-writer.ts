@@ -1,4 +1,6 @@
 import { copyLabels } from '../../model/data/data-hold.ts';
+import { removeLostWrites } from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
 import type { WithheldTask } from '../../model/problems/node-report.ts';
 import { lostWritesText } from '../../model/standby/standby.ts';
 import { volumeNamed } from '../decide/node-bindings.ts';
@@ -48,7 +50,7 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
       projectName: volumeNamed(view, original)?.projectName ?? undefined,
       sinceMs: createdMs,
       cause: `the standby copy of volume ${original} has taken over from ${from}, ${lostWritesText(period)}`,
-      fix: `volume ${name} on ${from} has these writes; once you no longer need them: \`flotilla volume rm ${name}\``,
+      fix: advice`volume ${name} on ${from} has these writes; once you no longer need them: \`${removeLostWrites(name)}\``,
     };
   }
 }

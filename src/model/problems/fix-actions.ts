@@ -108,3 +108,11 @@ export const acceptVolumeLoss = (name: string): FixAction => ({
   operation: 'acceptVolumeLoss',
   input: { name },
 });
+
+export const removeLostWrites = (name: string): FixAction => ({
+  command: `flotilla volume rm ${name}`,
+  label: 'Remove the former volume',
+  loss: 'The writes that the standby copy lacked are deleted.',
+  operation: 'removeVolume',
+  input: { name },
+});

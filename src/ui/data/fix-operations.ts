@@ -6,6 +6,7 @@ import type { Operation } from '../../api/operation.ts';
 import { restartProject, rollbackProject, startProject } from '../../api/projects.ts';
 import { acceptBackupLoss, resumeBackupSchedule, runBackupSchedule } from '../../api/schedules.ts';
 import { acceptVolumeLoss, promoteVolume } from '../../api/standby.ts';
+import { removeVolume } from '../../api/volumes.ts';
 
 /** The operations that fixes name, by ID. A fix with another operation only shows its command. */
 export const fixOperations: Readonly<Record<string, Operation>> = {
@@ -13,6 +14,7 @@ export const fixOperations: Readonly<Record<string, Operation>> = {
   acceptVolumeLoss,
   promoteVolume,
   removeContainer,
+  removeVolume,
   renewHostCertificate,
   restartContainer,
   restartProject,
