@@ -13,7 +13,7 @@ import { execAction } from './containers/exec.ts';
 import { ownProcessActions } from './containers/own-processes.ts';
 import { connectToPortAction } from './containers/port-forward.ts';
 import { runActions } from './containers/runs.ts';
-import { usageSamplesAction } from './containers/usage-history.ts';
+import { historyActions } from './history/actions.ts';
 import { dataActions } from './data.ts';
 import type { Actions } from './dispatch.ts';
 import { buildActions } from './images/builds.ts';
@@ -104,7 +104,7 @@ export const allActions: Actions = {
     ...swarmActions,
     ...swarmSettingActions,
     ...systemActions,
-    usageSamplesAction,
+    ...historyActions,
     ...userActions,
     ...webActions,
     ...volumeActions,

@@ -25,7 +25,7 @@ import type { NodeFacts } from '../wire/session.ts';
 import type { Access } from './access/access.ts';
 import type { Audit } from './access/audit.ts';
 import type { LateRemovals } from './containers/late-removals.ts';
-import type { UsageSample } from '../api/usage-samples.ts';
+import type { OwnHistory } from './history/own-history.ts';
 import type { EventLog } from './events/event-log.ts';
 import type { Leader, Node, OnBehalf } from './node.ts';
 import type { Vitals } from './problems/vitals.ts';
@@ -49,7 +49,7 @@ export type NodeParts = {
   readonly assigned: () => NodeObjects;
   readonly eventLog: EventLog;
   readonly audit: Audit;
-  readonly usage: { readonly of: (containerId: string) => UsageSample[] };
+  readonly history: OwnHistory;
   readonly vitals: Vitals;
   readonly clock: Clock;
   readonly random: Random;

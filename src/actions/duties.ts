@@ -8,6 +8,7 @@ import { standbyLabel } from '../model/standby/policy.ts';
 import { standbyRecords } from '../model/standby/standby.ts';
 import { asManager, type Context } from './context.ts';
 import type { Dispatch } from './dispatch.ts';
+import { historyDuty } from './history/actions.ts';
 import { standbyNodes } from './standby/actions.ts';
 
 /** The leader's work that needs actions. */
@@ -21,6 +22,7 @@ export function dutiesOf(
       isNeeded: (objects) => hasRecordOf(objects, receiverRecords),
       load: async (term) => (await import('./notifications/lead.ts')).lead(context, term),
     },
+    history: historyDuty(context),
     backups: {
       isNeeded: (objects) => hasRecordOf(objects, backupRecords),
       load: async () =>

@@ -9,6 +9,7 @@ import * as deploy from './deploy.ts';
 import * as events from './events.ts';
 import * as imagePolicies from './image-policies.ts';
 import * as git from './git.ts';
+import * as history from './history.ts';
 import * as imageTransfers from './image-transfers.ts';
 import * as images from './images.ts';
 import * as ingress from './ingress.ts';
@@ -54,7 +55,7 @@ export const operations: Readonly<Record<string, Named>> = {
   Applications: operationsIn(deploy, projects, revisions, sources),
   Services: operationsIn(services, serviceDetails),
   'Jobs and backups': operationsIn(schedules, appBackups),
-  'Status and notifications': operationsIn(status, notifications),
+  'Status and notifications': operationsIn(status, history, notifications),
   Routes: operationsIn(ingress),
   'Nodes and tasks': operationsIn(nodes, tasks),
   Containers: operationsIn(runs, containers, sessions, portForward, previousLogs, usageSamples),

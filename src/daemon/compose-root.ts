@@ -55,7 +55,7 @@ export type Daemon = {
 /** Together with `vacateNode`, less than `TimeoutStopSec` in packaging/flotilla.service. */
 const endMsMax = 60_000;
 
-/** For the last entries of the audit log, which are also in the daemon's log. */
+/** For the last entries of the audit log, which are also in the daemon's log, and for those of the history. */
 const auditMsMax = 500;
 
 type DaemonOptions = {
@@ -220,7 +220,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       await git.close();
       await web.close();
       await Promise.race([
-        parts.audit.flush(),
+        Promise.all([parts.audit.flush(), parts.history.close()]),
         new Promise<void>((resolve) => clock.after(auditMsMax, resolve, true)),
       ]);
       if (membership !== null && !member.isLeaving())

@@ -15,7 +15,7 @@ import { withImageEvents } from '../actions/events/image-events.ts';
 import type { OwnMember } from './own-member.ts';
 import type { RoleParts } from './role-parts.ts';
 import { LateRemovals } from '../actions/containers/late-removals.ts';
-import { UsageHistory } from '../actions/containers/usage-history.ts';
+import { historyOnDemand } from '../actions/history/on-demand.ts';
 import { createVitals, type Vitals } from '../actions/problems/vitals.ts';
 import type { Clock } from '../base/clock.ts';
 import { createUsageMeter } from '../os/machine-usage.ts';
@@ -46,7 +46,14 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
   agent.then((one) => (started = one)).catch(() => undefined);
   const assigned: NodeParts['assigned'] = () => started?.objects ?? noObjects;
   const queries = wiring.manager?.queries ?? queriesOf(assigned);
-  const usage = new UsageHistory(engine.containers, clock);
+  const ingress: NodeParts['ingress'] = async () => (await agent).ingress;
+  const history = historyOnDemand({
+    ...wiring,
+    assigned,
+    ingress,
+    machineUsage: createUsageMeter(config.rootDir),
+    path: `${config.rootDir}/history.db`,
+  });
   const audit = createAudit({ ...role, clock, log, facts });
   const { HOME, PATH, DOCKER_CONFIG } = wiring.env;
   return {
@@ -61,18 +68,17 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     etcd: member.etcd,
     ...withEvents(wiring, queries),
     ...role,
-    usage,
+    history,
     vitals: vitalsOf(config, clock),
     audit,
     close: () => {
       role.close();
-      usage.close();
       audit.close();
     },
     builder: engine.builder,
     isolated: wiring.isolated,
     proxy: wiring.proxy,
-    ingress: async () => (await agent).ingress,
+    ingress,
     proxies: config.registries.proxies,
     lateRemovals: wiring.manager === null ? null : new LateRemovals(clock, queries, engine.containers),
     assigned,

@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { readTextIfThere, writeFileWhole } from '../os/files.ts';
 import { ask } from './master-socket.ts';
+import type { NewLines } from './proxy.ts';
 
 const earlierLengthMax = 2 * 1024 * 1024;
 const againMs = 500;
@@ -34,21 +35,27 @@ export class AccessLog {
     });
   }
 
-  /** New lines are those after the end of the last reading. If that is gone, the ring has only new ones. */
   async *lines(following: AbortSignal | null): AsyncGenerator<readonly string[]> {
-    let text = await this.#inTurn(() => this.#read());
-    yield linesOf(text);
+    let last = await this.after('');
+    yield last.lines;
     while (following?.aborted === false) {
       await this.#clock.sleep(againMs);
-      const end = text.slice(-endLength);
-      const [earlier, current] = await this.#inTurn(() =>
-        Promise.all([this.#earlier(), this.#current()]),
-      );
-      if (current === '') continue;
-      text = `${earlier}${current}`;
-      const at = end === '' ? 0 : text.lastIndexOf(end);
-      yield linesOf(at < 0 ? current : text.slice(at + end.length));
+      last = await this.after(last.mark);
+      yield last.lines;
     }
+  }
+
+  /** The mark is the end of the last reading. If that is gone, the ring has only new lines. */
+  async after(mark: string): Promise<NewLines> {
+    const [earlier, current] = await this.#inTurn(() => Promise.all([this.#earlier(), this.#current()]));
+    const text = `${earlier}${current}`;
+    const at = mark === '' ? 0 : text.lastIndexOf(mark);
+    const lines = linesOf(at < 0 ? current : text.slice(at + mark.length));
+    return {
+      lines,
+      mark: lines.length === 0 ? mark : text.slice(-endLength),
+      hasGap: at < 0 || mark === '',
+    };
   }
 
   /** During a reload, ring and file don't belong together. */

@@ -8,7 +8,7 @@ import { buildConfig, type ProxyConfig, type ProxyHost } from './haproxy-config.
 import { Haproxy } from './haproxy.ts';
 import { ask } from './master-socket.ts';
 import { ProxyFiles } from './proxy-files.ts';
-import type { Proxy, ProxyOptions, ProxyStatus } from './proxy.ts';
+import type { NewLines, Proxy, ProxyOptions, ProxyStatus } from './proxy.ts';
 import { hostPortsFor, listenAddresses, portError, workerUser } from './requirements.ts';
 import { RouteWatch } from './route-watch.ts';
 import { parseServers, serverCommands, withReachableServers } from './servers.ts';
@@ -81,6 +81,10 @@ export class NodeProxy implements Proxy {
 
   accessLog(following: AbortSignal | null): AsyncIterable<readonly string[]> {
     return this.#accessLog.lines(following);
+  }
+
+  accessLogAfter(mark: string): Promise<NewLines> {
+    return this.#accessLog.after(mark);
   }
 
   async close(): Promise<void> {

@@ -18,6 +18,7 @@ export function proxyOnDemand(options: ProxyOptions): Proxy {
     async *accessLog(following) {
       yield* (await (following === null ? ifThere() : load()))?.accessLog(following) ?? [];
     },
+    accessLogAfter: async (mark) => (await load()).accessLogAfter(mark),
     remove: async () => (await ifThere())?.remove(),
     close: async () => (await loaded)?.close(),
   };

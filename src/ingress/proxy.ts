@@ -23,10 +23,19 @@ export type Proxy = {
   readonly history: () => Promise<readonly RouteHistory[]>;
   /** The lines of the access log: all past ones together; with a signal, new ones until it is aborted. */
   readonly accessLog: (following: AbortSignal | null) => AsyncIterable<readonly string[]>;
+  /** The lines after the `mark` of an earlier call; all of them for ''. */
+  readonly accessLogAfter: (mark: string) => Promise<NewLines>;
   /** Ends it, and removes its files. */
   readonly remove: () => Promise<void>;
   /** Stops watching it; it keeps running. */
   readonly close: () => Promise<void>;
+};
+
+/** `hasGap`: lines before these may have been overwritten. */
+export type NewLines = {
+  readonly lines: readonly string[];
+  readonly mark: string;
+  readonly hasGap: boolean;
 };
 
 export type ProxyStatus = { readonly isRunning: boolean; readonly error: AppError | null };

@@ -101,3 +101,9 @@ function parseRows(csv: string, worker: string): ServerRow[] {
       };
     });
 }
+
+/** In: the CSV of `show stat`. Out: the fields of each backend, by name. */
+export function backendsOf(table: string): ReadonlyMap<string, (name: string) => number> {
+  const [names = [], ...rows] = table.split('\n').map((line) => line.split(','));
+  return new Map(rows.map((row) => [row[0] ?? '', (name) => Number(row[names.indexOf(name)] ?? 0)]));
+}

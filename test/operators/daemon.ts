@@ -145,8 +145,8 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
   serveSourceProcesses(cluster, machine, dispatch);
   void git.start();
   if (manager !== null) {
-    // No message may leave the simulation.
-    const { notifications: _, ...duties } = dutiesOf(dispatch);
+    // No message may leave the simulation, and it has no files for SQLite.
+    const { notifications: _, history: _history, ...duties } = dutiesOf(dispatch);
     manager.runDuties(Object.values(duties).map((one) => onMachine(one, machine)));
   }
   return {

@@ -3,6 +3,8 @@ import type { ProjectLogEvent } from '../../api/projects.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import type { ValueOf } from '../../base/shape.ts';
+import { goneBeforeMs } from '../../engine/logs/log-rotation.ts';
+import { goneNote } from '../../engine/logs/previous-logs.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import type { Context } from '../context.ts';
 
@@ -24,7 +26,7 @@ const linesForOlderLeader = 2_000;
 export const previousLogActions: readonly Action[] = [
   action(
     previousLogsOnNode,
-    async function* ({ engine }, { project, service = [], tail, since, until }) {
+    async function* ({ engine, queries, clock }, { project, service = [], tail, since, until }) {
       const tailLines = since === undefined ? linesForOlderLeader : (tail ?? null);
       const range = { tailLines, sinceMs: since ?? null, untilMs: until ?? null };
       for await (const { serviceName, slot, removedMs, lines } of engine.containers.previousLogs(
@@ -33,6 +35,12 @@ export const previousLogActions: readonly Action[] = [
       ))
         if (service.length === 0 || service.includes(serviceName))
           for await (const line of lines) yield { serviceName, slot, removedMs, line };
+      if (!since && until === undefined) return;
+      // The stream of a present container is also Docker's, and has no place for such a note.
+      for (const { containerId: id, projectName, serviceName, slot } of queries.tasks(null))
+        if (projectName === project && engine.containers.get(id) !== null)
+          for (const line of goneNote(goneBeforeMs(engine.containers.paths(id).log), range))
+            yield { serviceName, slot, removedMs: clock.nowMs(), line };
     },
   ),
   managerAction(

@@ -1,4 +1,5 @@
 import { isAppError } from '../../base/app-error.ts';
+import { backendsOf } from '../../ingress/traffic.ts';
 import type { NodeParts } from '../context.ts';
 import { type Metric, metricsOf } from './metric.ts';
 
@@ -49,10 +50,4 @@ export async function ingressMetrics(parts: NodeParts): Promise<Metric[]> {
       ['ingress_sent_bytes_total', 'Bytes to its clients.', ({ field }) => field('bout')],
     ]),
   ];
-}
-
-/** In: the CSV of `show stat`. Out: the fields of each backend, by name. */
-function backendsOf(table: string): ReadonlyMap<string, (name: string) => number> {
-  const [names = [], ...rows] = table.split('\n').map((line) => line.split(','));
-  return new Map(rows.map((row) => [row[0] ?? '', (name) => Number(row[names.indexOf(name)] ?? 0)]));
 }

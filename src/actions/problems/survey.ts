@@ -29,10 +29,13 @@ const reusedMs = 4_000;
 
 const memoryOf = derived<object, Memory>(() => ({ problems: [], round: null }));
 
-/** The problems of the cluster, from this manager's store and from the answers of the nodes. */
-export async function survey(context: ManagerContext): Promise<Survey> {
+/**
+ * The problems of the cluster, from this manager's store and from the answers of the nodes. A caller with an `owner`
+ * of its own shares no answers, so its rounds don't make those of a command older.
+ */
+export async function survey(context: ManagerContext, owner: object = context.store): Promise<Survey> {
   const { store, clock, queries, daemon } = context;
-  const memory = memoryOf(store);
+  const memory = memoryOf(owner);
   const answers = await recentAnswers(context, memory);
   const hasRepositories = queries.records(sourceRecords).length > 0;
   const routes = queries.all('node').some((one) => one.status === 'down')

@@ -70,6 +70,8 @@ export const daemonCodes = {
   DAEMON_NOT_READY: 'A node has joined a cluster, but the leader has not recorded it as ready in time.',
   DAEMON_NOTIFY_REFUSED: 'The settings of a receiver of notifications are not valid.',
   DAEMON_NOTIFY_NOT_FOUND: 'There is no receiver of notifications with this name.',
+  DAEMON_BAD_PERIOD: 'The period ends before it begins, or is outside of the last two weeks.',
+  DAEMON_HISTORY_FAILED: "The history of a node can't be read.",
   DAEMON_NOTIFY_FAILED: 'A receiver has not accepted a notification.',
   DAEMON_CLOCKS_DIFFER: 'The clocks of two nodes are too far apart for certificates.',
   DAEMON_MEMBERSHIP_DAMAGED: "The file with this node's cluster membership can't be read.",

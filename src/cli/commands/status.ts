@@ -1,28 +1,50 @@
+import { readHistory } from '../../api/history.ts';
 import { getStatus } from '../../api/status.ts';
-import { wordOf } from '../compose/options.ts';
+import { timeFlag, wordOf } from '../compose/options.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
+import { historyText } from '../print/history-text.ts';
 import { statusText } from '../print/status-text.ts';
 
 export const statusCommand: Definition = defineCommand('status', runStatus, (command) =>
   command
     .description('Show the applications and all that is wrong; exit with 1 if there is a problem')
     .argument('[application]')
+    .option('--since <time>', 'also show what has happened since a time, or for a duration such as 12h')
+    .option('--until <time>', 'the end of that period')
     .option('--format <format>', 'pretty or json', 'pretty'),
 );
 
 function runStatus({ args: [project], options }: Parsed, context: CliContext): Promise<void> {
-  return printStatus(context, { project, format: String(options['format']) });
+  const [since, until] = ['since', 'until'].map(
+    (name) => timeFlag(`--${name}`, options[name], context.nowMs()) ?? undefined,
+  );
+  return printStatus(context, { project, format: String(options['format']), since, until });
 }
+
+type Wanted = {
+  readonly project: string | undefined;
+  readonly format: string;
+  readonly since?: number | undefined;
+  readonly until?: number | undefined;
+};
 
 export async function printStatus(
   context: CliContext,
-  { project, format }: { readonly project: string | undefined; readonly format: string },
+  { project, format, since, until }: Wanted,
 ): Promise<void> {
   wordOf('--format', format, ['pretty', 'json']);
-  const status = await (await context.daemon()).call(getStatus, { project });
+  const client = await context.daemon();
+  const status = await client.call(getStatus, { project });
+  const history =
+    (since ?? until) === undefined
+      ? undefined
+      : await client.call(readHistory, { project, since, until });
+  const past = history === undefined ? '' : `${historyText(history, project)}\nNow:\n\n`;
   await context.out.write(
-    format === 'json' ? `${JSON.stringify(status)}\n` : statusText(status, context.nowMs()),
+    format === 'json'
+      ? `${JSON.stringify({ ...status, history })}\n`
+      : `${past}${statusText(status, context.nowMs())}`,
   );
   if (status.problems.length > 0) throw new ExitWith(1);
 }

@@ -53,7 +53,9 @@ export class NodeContainers implements Containers {
     this.#endings = new ExecEndings(context);
     this.#freezes = new Freezes({ endings: this.#endings, context, entries, locked: this.#locked });
     this.renewLeases = leasesOf(context, entries);
-    this.#stopPruning = keepPruning(context.layout.previousLogs, context);
+    this.#stopPruning = keepPruning(context.layout.previousLogs, context, () =>
+      this.list().map(({ id }) => context.layout.log(id)),
+    );
     this.#runs = new ContainerRuns({
       context,
       entries,

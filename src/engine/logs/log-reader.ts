@@ -1,12 +1,12 @@
 import { dirname } from 'node:path';
 import { limits } from '../../base/limits.ts';
 import type { LogLine } from '../../model/container.ts';
-import { pathExistsSync, statFileSync } from '../../os/sync-files.ts';
+import { pathExistsSync } from '../../os/sync-files.ts';
 import { watchDir } from '../../os/watch-dir.ts';
 import type { LogOptions } from '../engine.ts';
 import { LineJoiner } from './line-joiner.ts';
 import { lineSplitter, parseRecord } from './log-format.ts';
-import { logFiles } from './log-rotation.ts';
+import { positionBefore } from './log-search.ts';
 import { tailStart, type TailStart } from './log-tail.ts';
 import { LogWalker } from './log-walker.ts';
 
@@ -60,14 +60,7 @@ async function startOf(path: string, options: LogOptions): Promise<TailStart> {
   if (cursor !== undefined && cursor.position !== null)
     return { position: cursor.position, skippedLines: 0 };
   if (tailLines !== null) return tailStart(path, tailLines, turn);
-  // Files that were finished before the requested time can be skipped.
-  const first = logFiles(path)
-    .map(statFileSync)
-    .find((facts) => facts !== null && (sinceMs === null || facts.modifiedMs >= sinceMs));
-  return {
-    position: first === undefined || first === null ? null : { inode: first.inode, offset: 0 },
-    skippedLines: 0,
-  };
+  return { position: sinceMs === null ? null : positionBefore(path, sinceMs), skippedLines: 0 };
 }
 
 /** Lets other work in this process run. */

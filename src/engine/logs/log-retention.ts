@@ -12,6 +12,11 @@ const reserve = { share: 0.15, bytes: 25e9 };
 /** Even on a full disk, the output of a version that has just failed is worth this. */
 const bytesMin = 10e6;
 
+/** Then the logs of present containers give way, too. */
+export function isNearlyFull({ sizeBytes, freeBytes }: Disk): boolean {
+  return freeBytes < Math.min(0.05 * sizeBytes, 1e9);
+}
+
 export function serviceKeyOf({ projectName, serviceName }: KeptLog): string {
   return `${projectName},${serviceName}`;
 }

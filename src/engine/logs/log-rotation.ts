@@ -1,3 +1,4 @@
+import { isDiskFull } from '../../os/disk-full.ts';
 import { fdFiles } from '../../os/fd-files.ts';
 import {
   pathExistsSync,
@@ -5,6 +6,7 @@ import {
   linkFileSync,
   removeTreeSync,
   renamePathSync,
+  appendTextSync,
 } from '../../os/sync-files.ts';
 import { headBytesMax } from './log-format.ts';
 
@@ -33,11 +35,35 @@ export function rotateLogs(options: {
 }
 
 function shift(path: string, keep: string, filesMax: number): void {
-  if (filesMax <= 1) return removeTreeSync(keep);
-  removeTreeSync(`${path}.${filesMax - 1}`);
+  if (filesMax <= 1) return drop(path, keep);
+  drop(path, `${path}.${filesMax - 1}`);
   for (let index = filesMax - 2; index >= 1; index -= 1)
     if (pathExistsSync(`${path}.${index}`)) renamePathSync(`${path}.${index}`, `${path}.${index + 1}`);
   renamePathSync(keep, `${path}.1`);
+}
+
+/** Frees the oldest file of a log, unless it is the one that is being written. */
+export function dropOldestFile(path: string): void {
+  const [oldest = path] = logFiles(path);
+  if (oldest !== path) drop(path, oldest);
+}
+
+/** An empty file says that the log has lost its beginning. */
+function drop(path: string, file: string): void {
+  if (!pathExistsSync(file)) return;
+  removeTreeSync(file);
+  try {
+    appendTextSync(`${path}.gone`, '');
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+  }
+}
+
+/** The time before which lines were dropped; null if the log is complete. */
+export function goneBeforeMs(path: string): number | null {
+  const [mark, [oldest]] = [statFileSync(`${path}.gone`), logFiles(path)];
+  if (mark === null || oldest === undefined) return null;
+  return Date.parse(firstTimeIn(oldest)) || mark.modifiedMs;
 }
 
 /** The files of a log, oldest first; the last one is being written. */

@@ -14,8 +14,8 @@ import {
 import { statFileSync } from '../../os/sync-files.ts';
 import type { LogRange } from '../engine.ts';
 import { readLogs } from './log-reader.ts';
-import { logFiles } from './log-rotation.ts';
-import { type KeptLog, logsToRemove, serviceKeyOf } from './log-retention.ts';
+import { dropOldestFile, goneBeforeMs, logFiles } from './log-rotation.ts';
+import { isNearlyFull, type KeptLog, logsToRemove, serviceKeyOf } from './log-retention.ts';
 
 /*
  * The logs of containers that were replaced. Each has the name `TIME,PROJECT,SERVICE,SLOT,ID.FORM`. FORM is
@@ -44,16 +44,19 @@ export async function keepPreviousLog(
   await prunePreviousLogs(dir, of.removedMs);
 }
 
-/** A disk also fills while no container is replaced. Out: ends that. */
+/** A disk also fills while no container is replaced. `present`: the logs of all containers. Out: ends that. */
 export function keepPruning(
   dir: string,
   { clock, log }: { readonly clock: Clock; readonly log: Log },
+  present: () => readonly string[],
 ): () => void {
+  const makeRoom = async (): Promise<void> => {
+    await prunePreviousLogs(dir, clock.nowMs());
+    if (isNearlyFull(await diskSpace(dirname(dir)))) present().forEach(dropOldestFile);
+  };
   const prune = (): void => {
     cancel = clock.after(pruneMs, prune, true);
-    prunePreviousLogs(dir, clock.nowMs()).catch((error: unknown) =>
-      log.warn('engine.logs-not-pruned', { error: String(error) }),
-    );
+    makeRoom().catch((error: unknown) => log.warn('engine.logs-not-pruned', { error: String(error) }));
   };
   let cancel = clock.after(pruneMs, prune, true);
   return () => cancel();
@@ -94,18 +97,25 @@ async function* linesOf(
   range: LogRange,
 ): AsyncGenerator<LogLine> {
   const path = join(dir, `${stem}.${form}`);
-  if (form === 'gone') {
-    const timeMs = Math.min(removedMs, range.untilMs ?? Infinity);
-    const text = `[flotilla: some output before ${new Date(removedMs).toISOString()} was removed for its age or size]`;
-    yield { stream: 'stderr', timeMs, time: new Date(timeMs).toISOString(), text, isPartial: false };
-  } else if (form === 'json') {
+  if (form === 'gone') yield* goneNote(removedMs, range);
+  else if (form === 'json') {
     const text = await readTextIfThere(path);
     // A power cut may have left it incomplete.
     if (text?.startsWith('[') === true && text.endsWith('}]')) yield* JSON.parse(text) as LogLine[];
   } else {
     const ended = { hasLog: true, hasEnded: () => true, onEnd: () => () => undefined };
-    yield* readLogs({ ...ended, path: join(path, 'container.log') }, { ...range, follow: false });
+    const file = join(path, 'container.log');
+    yield* goneNote(goneBeforeMs(file), range);
+    yield* readLogs({ ...ended, path: file }, { ...range, follow: false });
   }
+}
+
+/** A line that says so, if output of this range is gone. */
+export function goneNote(beforeMs: number | null, { sinceMs, untilMs }: LogRange): LogLine[] {
+  if (beforeMs === null || beforeMs < (sinceMs ?? 0)) return [];
+  const timeMs = Math.min(beforeMs, untilMs ?? Infinity);
+  const text = `[flotilla: some output before ${new Date(beforeMs).toISOString()} was removed for its age or size]`;
+  return [{ stream: 'stderr', timeMs, time: new Date(timeMs).toISOString(), text, isPartial: false }];
 }
 
 async function entriesOf(dir: string): Promise<Entry[]> {

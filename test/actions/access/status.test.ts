@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { readHistory } from '../../../src/api/history.ts';
 import { getStatus } from '../../../src/api/status.ts';
 import { team } from './team.ts';
 
@@ -20,7 +21,14 @@ const status = {
   ],
   nodes: [],
 };
-const { call, tokenOf } = team({ all: [{ operation: getStatus, run: async () => status }], direct: [] });
+const history = { incidents: status.problems.map((one) => ({ kind: 'problem', problem: one })) };
+const { call, tokenOf } = team({
+  all: [
+    { operation: getStatus, run: async () => status },
+    { operation: readHistory, run: async () => history },
+  ],
+  direct: [],
+});
 
 test.for([
   ['viewer', undefined],
@@ -42,3 +50,10 @@ test.for([
     ]);
   },
 );
+
+test('the history shows a viewer what the status does, and nothing of other applications', async () => {
+  const as = { token: tokenOf({ name: 'eve', role: 'viewer', projects: ['shop'] }) };
+  const { incidents } = await call(readHistory, {}, as);
+  expect(incidents.map((one) => one.problem)).toEqual((await call(getStatus, {}, as)).problems);
+  await expect(call(readHistory, { project: 'bank' }, as)).rejects.toThrow();
+});

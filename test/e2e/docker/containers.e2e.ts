@@ -279,6 +279,8 @@ test('abandoned requests leave no descriptor behind', async () => {
   await run('quiet', { OpenStdin: true });
   await logged('quiet', 'ready');
   const pid = await world.daemonPid();
+  // The daemon opens the files of its history at a time of its own, unless somebody asks first.
+  await world.run(['status', '--since', '1m']);
   const open = () => readdirSync(`/proc/${pid}/fd`).length;
   const abandonAll = async () => {
     const { Id } = await ok('POST', '/containers/quiet/exec', { Cmd: ['cat'], AttachStdin: true });

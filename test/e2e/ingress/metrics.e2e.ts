@@ -154,11 +154,38 @@ test('Prometheus sees nodes, replicas, usage, the update, the store, requests an
     await expect.poll(() => valueOf(text), { ...patiently, message: text }).toBe(expected);
 }, 300_000);
 
+test('the history has the requests and crashes of both nodes, also after a restart of a daemon', async () => {
+  const story = async () => (await manager.run(['status', 'shop', '--since', '1h'])).stdout;
+  const requests = async () => Number(/^web +\d+% +\S+ +\S+ +(\d+)/m.exec(await story())?.[1]);
+  const name = (await worker.ok(['ps', '--format', '{{.Names}}'])).trim();
+  for (const machine of lab.machines)
+    await curl(
+      machine,
+      '-X',
+      'DELETE',
+      '-H',
+      'Host: shop.localhost',
+      `http://127.0.0.1/${machine.name}?secret`,
+    );
+  await expect.poll(story, patiently).toMatch(/501 .* DELETE shop.localhost\/node1\n.*\/node2\n/);
+  const before = await requests();
+  manager.signalDaemon('SIGKILL');
+  await curl(manager, '-H', 'Host: shop.localhost', 'http://127.0.0.1/');
+  await expect.poll(requests, patiently).toBe(before + 1);
+  const pid = (await worker.ok(['inspect', '-f', '{{.State.Pid}}', name])).trim();
+  await exec(worker, ['sh', '-c', `kill -9 ${pid}`]);
+  await expect.poll(story, patiently).toContain(`${name} on node2 exited with code 137`);
+  expect((await story()).match(/on node\d exited|deployment of revision/g)).toHaveLength(3);
+}, 300_000);
+
 test('the rules notice a node that is lost, and a stopped service has no containers', async () => {
   await worker.powerOff();
   await expect
     .poll(() => valueOf('ALERTS{alertname="FlotillaNodeDown",node="node2"}'), patiently)
     .toBe(1);
+  expect((await manager.run(['status', '--since', '1h'])).stdout).toContain(
+    'history of node node2 is missing',
+  );
   await manager.ok(['compose', '-p', 'shop', 'stop']);
   await expect.poll(() => valueOf('flotilla_service_desired_replicas'), patiently).toBe(0);
   await expect.poll(() => scrape(manager, '127.0.0.1'), patiently).not.toContain('flotilla_container_');

@@ -1,4 +1,6 @@
+import { readHistory } from '../../../api/history.ts';
 import { getStatus, silenceApplication } from '../../../api/status.ts';
+import type { Incident } from '../../../model/history/incident.ts';
 import type { ClusterProblem } from '../../../model/problems/problem.ts';
 import { ofProject, type Rule } from '../rule.ts';
 import type { Scope } from '../scope.ts';
@@ -12,6 +14,16 @@ export const statusRules: readonly Rule[] = [
       ...(status.silences && {
         silences: status.silences.filter((one) => one.type === 'node' || scope.has(one.name)),
       }),
+    }),
+  }),
+  ofProject(readHistory, {
+    show: (history, scope) => ({
+      ...history,
+      incidents: history.incidents.flatMap((one): Incident[] =>
+        one.kind === 'problem'
+          ? shown(one.problem, scope).map((problem) => ({ ...one, problem }))
+          : [one],
+      ),
     }),
   }),
   ofProject(silenceApplication),
