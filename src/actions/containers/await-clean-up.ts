@@ -19,7 +19,7 @@ export async function awaitCleanUp(context: Context, signal: AbortSignal): Promi
     const isAgentDone =
       tasks.every(({ task }) => queries.get('task', task.id) !== null) &&
       networks.every(({ id }) => queries.get('network', id) !== null);
-    if (isStoreDone && isAgentDone) return context.networkApplied(0);
+    if (isStoreDone && isAgentDone) break;
     if (clock.monotonicMs() > endMs)
       throw new AppError({
         code: 'DAEMON_TIMEOUT',
@@ -28,4 +28,6 @@ export async function awaitCleanUp(context: Context, signal: AbortSignal): Promi
       });
     await clock.sleep(pollMs, signal);
   }
+  await context.networkApplied(0);
+  await (await context.ingress()).whenApplied();
 }
