@@ -147,7 +147,7 @@ lab-kubernetes: build  ## Run the manifests of examples/fullstack in a real Kube
 	scripts/lab.sh kubernetes
 
 .PHONY: lab-week
-lab-week: build  ## Play a company's week of pushes, previews and rollbacks on three machines, under load (root)
+lab-week: build  ## Play a company's week of pushes, rollbacks and a bad night on three machines: [ONLY=night] [KEEP=1] (root)
 	scripts/lab.sh week
 
 .PHONY: lab-routes

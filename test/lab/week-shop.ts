@@ -31,6 +31,7 @@ services:
   worker:
     <<: *app
     command: node worker.js
+    mem_limit: 128m
     restart: unless-stopped
     depends_on: {migrate: {condition: service_completed_successfully}}
 
@@ -61,7 +62,7 @@ const database = `module.exports = (statement) => new Promise((resolve, reject) 
     length.writeInt32BE(body.length + 4);
     socket.write(Buffer.concat([Buffer.from(kind), length, body]));
   };
-  send('', '\\0\\x03\\0\\0user\\0postgres\\0');
+  send('', '\\0\\x03\\0\\0user\\0postgres\\0lock_timeout\\0' + '5s\\0');
   let [rest, isAsked, rows] = [Buffer.alloc(0), false, []];
   socket.on('data', (chunk) => {
     for (rest = Buffer.concat([rest, chunk]); rest.length > 4 && rest.length > rest.readInt32BE(1); ) {
@@ -69,7 +70,7 @@ const database = `module.exports = (statement) => new Promise((resolve, reject) 
       rest = rest.subarray(body.length + 5);
       if (kind === 'R' && body.readInt32BE() === 3) send('p', process.env.DB_PASSWORD);
       if (kind === 'D') rows.push(body.toString('utf8', 6, 6 + body.readInt32BE(2)));
-      if (kind === 'E') return reject(new Error(body.toString())), socket.end();
+      if (kind === 'E') return reject(new Error(/\\0M([^\\0]*)/.exec(body)[1])), socket.end();
       if (kind === 'Z' && isAsked) return resolve(rows), socket.end('X\\0\\0\\0\\x04');
       if (kind === 'Z') (isAsked = true), send('Q', statement);
     }
@@ -93,6 +94,16 @@ require('http').createServer(async (request, response) => {
 }).listen(3000);
 `;
 
+/** A signal starts an export, which keeps all that it reads. */
+const worker = `const ship = () => require('./db')('update orders set is_shipped = true where not is_shipped');
+setInterval(() => ship().catch((error) => console.error(error.message)), 1000);
+process.on('SIGUSR2', () => {
+  console.log('exporting all orders');
+  const pages = [];
+  setInterval(() => pages.push(Buffer.alloc(2e6, 'x')), 1000);
+});
+`;
+
 export function release(
   version: string,
   flaw: 'crashes' | 'errors' | null = null,
@@ -113,7 +124,7 @@ export const shopFiles: Record<string, string> = {
     create table if not exists reports (orders integer);
     create table if not exists migrations (version text);
     insert into migrations values ('\${require('./release.json').version}')\`);\n`,
-  'worker.js': `setInterval(() => require('./db')('update orders set is_shipped = true where not is_shipped'), 1000);\n`,
+  'worker.js': worker,
   'report.js': `require('./db')('insert into reports select count(*) from orders');\n`,
   ...release('monday'),
 };

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Gitea, startGitea } from '../e2e/gitea.ts';
 import { eventually } from '../e2e/product/world.ts';
 import { runProcess } from '../run-process.ts';
@@ -14,6 +16,8 @@ import { release, shopFiles, shopHost } from './week-shop.ts';
 // No request may fail except those that a bad version answers, and no order may be lost.
 // In: a registry on this host's loopback.
 const [mirror = ''] = process.argv.slice(2);
+const [only = '', isKept] = [process.env['ONLY'], process.env['KEEP'] === '1'];
+assert.ok(['', 'night'].includes(only), 'usage: make lab-week [ONLY=night] [KEEP=1]');
 const stepMsMax = 300_000;
 const preview = 'shop_git-preview-feature-cart';
 const previewHost = 'feature-cart.preview.example.com';
@@ -220,11 +224,71 @@ async function checkBooks(
   return others.length === 0 && lost.length === 0;
 }
 
+/** It prints nothing about its faults, so that somebody else can look for them. */
+async function night(company: Company, lab: Lab, urls: readonly string[]): Promise<void> {
+  day('A bad night, two pushes and a reboot');
+  const { desk, run, rows, repository } = company;
+  const since = new Date().toISOString();
+  const load = startLoad(desk, [`--host=${shopHost}`, '--clients=1', ...urls], 'post-load.ts');
+  const story = async () => (await desk.run(['status', 'shop', '--since', since])).stdout;
+  const kill = /shop-worker-1 on \S+ was killed because it ran out of memory/;
+  await sleep(30_000);
+  await rows('begin; lock table orders; select pg_sleep(70); commit');
+  await run('compose -p shop exec -T worker node -e', 'process.kill(1, "SIGUSR2")');
+  await sleep(45_000);
+  await eventually(story, (text) => kill.test(text), stepMsMax);
+  await load.end();
+  for (const version of ['morning', 'noon'])
+    await company.expectRun(await repository.push(release(version)), 'deployed');
+  await Promise.all(lab.machines.map((one) => one.powerOff()));
+  for (const one of lab.machines) await one.powerOn();
+  await Promise.all(lab.machines.map((one) => one.run(['info'])));
+  await eventually(
+    () => company.page(shopHost),
+    (text) => text.startsWith('noon'),
+    stepMsMax,
+  );
+  const told = await eventually(
+    story,
+    (text) => text.includes('Now:') && !text.includes('is missing'),
+    stepMsMax,
+  );
+  for (const trace of [
+    kill,
+    /web: \d+ requests, [1-9]\d* failed/,
+    /507 .* POST shop/,
+    /^\S+ +\S+ +route /m,
+  ])
+    assert.match(told, trace);
+  assert.equal(told.match(/ {2}deployment of revision/g)?.length, 2, told);
+  const logs = await run(`compose -p shop logs --since ${since}`);
+  for (const trace of [/web-\d.*lock timeout/, /exporting all orders/]) assert.match(logs, trace);
+  print('the history and the logs have both causes');
+}
+
+async function keepRunning({ machines }: Lab): Promise<void> {
+  const [first] = machines as [Machine];
+  const link = new URL((await first.ok(['ui', '--no-open'])).trim());
+  link.port = String((await forwardPort(first, Number(link.port))).port);
+  print(`\nA shell on each machine:\n${machines.map((one) => `  ${one.dir}/shell`).join('\n')}`);
+  print(
+    `The web UI: ${link.href}\nFor another link, run flotilla ui on ${first.name}, and use the port ${link.port}.`,
+  );
+  print(`Ctrl-C or kill ${process.pid} removes the machines.`);
+  await Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((signal) => once(process, signal)));
+}
+
 async function playWeek(lab: Lab, gitea: Gitea): Promise<boolean> {
   const company = await openCompany(lab, gitea);
   const hooks = await forwardPort(company.desk, 7381);
   await monday(company, `http://${lab.relay(gitea.port)}/team/shop.git`, gitea.token, hooks.port);
   const urls = lab.machines.map((one) => `http://${one.address}/`);
+  const isGood = only === 'night' || (await playDays(company, urls));
+  await night(company, lab, urls);
+  return isGood;
+}
+
+async function playDays(company: Company, urls: readonly string[]): Promise<boolean> {
   const load = startLoad(company.desk, [`--host=${shopHost}`, '--clients=1', ...urls], 'post-load.ts');
   // The week goes on after a bad day, so that one run shows all faults.
   let badDays = 0;
@@ -245,6 +309,7 @@ try {
   printFailure(error);
   process.exitCode = 1;
 } finally {
+  if (isKept) await keepRunning(lab).catch(printFailure);
   await Promise.all([lab.close(), gitea.close()]);
 }
 process.exit();

@@ -1,0 +1,144 @@
+import assert from 'node:assert/strict';
+import { appendFileSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { addEntries, addReadings, schema } from '../../src/actions/history/tables.ts';
+import { historyMs, measures, minuteMs } from '../../src/model/history/series.ts';
+import { openLab } from '../lab/lab.ts';
+import type { Machine } from '../lab/machine.ts';
+import { readOfProcess } from '../processes.ts';
+import { rawClient } from '../raw-client.ts';
+import { type Bench, line, median, processCpuMs, processMemory, secondsOf } from './harness.ts';
+import { image, serveImage } from './pair.ts';
+
+// One node with 50 running services, each with requests in every minute of two weeks.
+const names = Array.from({ length: 50 }, (_, index) => `s${index}`);
+const linesPerMinute = 1_000;
+
+function writeHistory(path: string, nowMs: number): void {
+  using sql = new DatabaseSync(path);
+  sql.exec(`${schema} begin`);
+  const figures = {
+    cpuMs: 20_000,
+    memoryBytes: 3e8,
+    ioBytes: 1e7,
+    requests: 2_000,
+    failed: 3,
+    slow: 9,
+    durationMs: 2e5,
+    slowestMs: 1_500,
+  };
+  addReadings(
+    sql,
+    names.map((name) => ({ project: 'app', name, timeMs: nowMs, figures })),
+  );
+  sql.exec(`create temp table last as select * from figures; delete from figures;
+    with recursive ages (age) as (select ${historyMs / minuteMs} union all select age - 1 from ages where age > 0)
+    insert into figures select step, minute - age, series, ${measures.join()} from ages cross join last where age % step = 0`);
+  const request = {
+    kind: 'failed',
+    node: 'node1',
+    serviceName: 's0',
+    method: 'GET',
+    host: 'shop.example.com',
+    path: '/a'.repeat(100),
+    status: 500,
+    durationMs: 9,
+  } as const;
+  addEntries(
+    sql,
+    Array.from({ length: 50_000 }, (_, index) => ({
+      project: 'app',
+      key: String(index),
+      incident: { ...request, timeMs: nowMs - index * 24_000 },
+    })),
+  );
+  sql.exec('commit');
+}
+
+/** One file of 1 GB, with 5,000 minutes. */
+function writeLog(path: string, nowMs: number): void {
+  for (let age = 5_000; age > 0; age -= 1)
+    appendFileSync(
+      path,
+      `${`${new Date(nowMs - age * minuteMs).toISOString()} stdout F `.padEnd(199, 'x')}\n`.repeat(
+        linesPerMinute,
+      ),
+    );
+}
+
+/** The history is first used 20 s after the start of the daemon. The CPU time is that of the whole daemon. */
+async function idleCosts(machine: Machine) {
+  await machine.ok(['info']);
+  const own = readFileSync(join(machine.dir, 'run/daemon.pid'), 'utf8').trim();
+  const pid = machine
+    .processes()
+    .find((one) => new RegExp(`^NSpid:.*\\s${own}$`, 'm').test(readOfProcess(one, 'status')));
+  assert.ok(pid);
+  await sleep(15_000);
+  const before = processMemory(pid).rssBytes;
+  await sleep(25_000);
+  const cpuMs = processCpuMs(pid);
+  await sleep(60_000);
+  return {
+    megabytes: (processMemory(pid).rssBytes - before) / 1e6,
+    percent: (processCpuMs(pid) - cpuMs) / 600,
+  };
+}
+
+const run: Bench['run'] = async ({ runs }) => {
+  const timeOf = async (work: () => Promise<void>) => {
+    const all: number[] = [];
+    while (all.length < runs) all.push(await secondsOf(work));
+    return median(all);
+  };
+  const lab = await openLab({ nodes: 1, mirror: await serveImage() });
+  try {
+    const [machine] = lab.machines as [Machine];
+    const [path, nowMs] = [join(machine.dir, 'root/history.db'), Date.now()];
+    const services = Object.fromEntries(names.map((name) => [name, { image, command: 'sleep 9999' }]));
+    await machine.ok(['compose', '-p', 'app', '-f', '-', 'up', '-d'], {
+      input: JSON.stringify({ services }),
+      timeoutMs: 300_000,
+    });
+    writeHistory(`${path}.new`, nowMs);
+    machine.signalDaemon('SIGKILL');
+    await sleep(1_000);
+    rmSync(`${path}-wal`, { force: true });
+    renameSync(`${path}.new`, path);
+    const idle = await idleCosts(machine);
+    const api = rawClient(join(machine.dir, 'run/flotilla.sock'));
+    const week = await timeOf(async () => {
+      const { series } = await api.call('GET', `/v1/history?project=app&since=${nowMs - historyMs / 2}`);
+      assert.equal(series.length, names.length * 8);
+    });
+    writeLog(`${(await machine.ok(['inspect', '-f', '{{.LogPath}}', 'app-s0-1'])).trim()}.1`, nowMs);
+    const ago = (minutes: number) => new Date(nowMs - minutes * minuteMs).toISOString();
+    const logs = await timeOf(async () => {
+      const text = await machine.ok([
+        'compose',
+        '-p',
+        'app',
+        'logs',
+        '--since',
+        ago(1_004),
+        '--until',
+        ago(1_000),
+      ]);
+      assert.equal(text.trimEnd().split('\n').length, 5 * linesPerMinute);
+    });
+    const bytes = statSync(path).size + statSync(`${path}-wal`).size;
+    return [
+      line({ name: 'history/week', unit: 's', ours: week, bar: '<= 0.3' }),
+      line({ name: 'history/logs', unit: 's', ours: logs, bar: '<= 1' }),
+      line({ name: 'history/memory', unit: 'MB', ours: idle.megabytes, bar: '<= 8' }),
+      line({ name: 'history/idle', unit: '% of a core', ours: idle.percent, bar: '<= 1' }),
+      line({ name: 'history/disk', unit: 'MB', ours: bytes / 1e6, bar: '<= 200' }),
+    ];
+  } finally {
+    await lab.close();
+  }
+};
+
+export const benches: readonly Bench[] = [{ name: 'history', needsRoot: true, run }];
