@@ -22,15 +22,20 @@ const fields: Readonly<Record<string, string>> = {
 const hints: Wordings = {
   'wrong-input': ({ input }) => fields[input],
   'bad-field': () => 'correct that field',
-  'variable-required': () => 'set it in the tab Variables',
-  'content-unset': () => 'set it in the tab Variables, or use a file',
-  'dotenv-missing': () => 'set `required: false`, or press “Paste a .env file” in the tab Variables',
-  'permit-missing': ({ permit, advice }) => `${advice}an admin can add \`${permit}\` in the tab Permits`,
+  'variable-required': () => 'set it under Configuration › Variables',
+  'content-unset': () => 'set it under Configuration › Variables, or use a file',
+  'dotenv-missing': () =>
+    'set `required: false`, or press “Paste a .env file” under Configuration › Variables',
+  'permit-missing': ({ permit, advice }) =>
+    `${advice}an admin can add \`${permit}\` under Configuration › Permits`,
 };
 
 /** The daemon's hints name commands and flags. Where the page has a control for the same, this names the control. */
 export function pageHintOf(problem: Problem): string | undefined {
   if (problem.code === 'ENGINE_PULL_DENIED')
-    return 'check the name; if it is private, log in: “Registry login” in the tab Editor, or “Settings” in the tab Repository';
+    return (
+      'check the name; if it is private, log in: “Registry login” under Configuration › Editor, ' +
+      'or “Settings” under Deployments › Repository'
+    );
   return wordingOf(problem, hints) ?? problem.hint ?? undefined;
 }

@@ -1,7 +1,6 @@
 import { ChartLine } from 'lucide-react';
-import { type ReactNode, useEffect, useRef } from 'react';
+import { type ReactNode, useRef } from 'react';
 import UPlot from 'uplot';
-import 'uplot/dist/uPlot.min.css';
 import { listUsageSamples, type UsageSample } from '../../api/usage-samples.ts';
 import { listedSize } from '../../base/units.ts';
 import { client } from '../data/client.ts';
@@ -9,15 +8,10 @@ import { useRead } from '../data/query.ts';
 import { type Rates, ratesOf } from '../data/rates.ts';
 import type { Replica } from '../data/status.ts';
 import { Empty, Loaded } from '../parts/page.tsx';
+import { Chart, colours, type Scale } from './chart.tsx';
 
 type Line = { readonly name: string; readonly rates: readonly Rates[] };
-type Measure = {
-  readonly title: string;
-  readonly key: Exclude<keyof Rates, 'seconds'>;
-  readonly format: (value: number) => string;
-  /** The least that the axis shows, so that noise looks small. */
-  readonly top: number;
-};
+type Measure = Scale & { readonly key: Exclude<keyof Rates, 'seconds'> };
 
 const perSecond = (value: number): string => `${listedSize(Math.round(value))}/s`;
 const measures: readonly Measure[] = [
@@ -26,9 +20,6 @@ const measures: readonly Measure[] = [
   { title: 'Network in', key: 'received', format: perSecond, top: 1000 },
   { title: 'Network out', key: 'sent', format: perSecond, top: 1000 },
 ];
-/** A canvas can't follow the theme, so these suit both. */
-const colours = ['#3b82f6', '#14a38b', '#d9822b', '#a667e8', '#e0569b', '#7f9a1f'];
-const grey = '#7c8796';
 const hourMs = 60 * 60_000;
 
 /** The last hour of these containers, a line for each. */
@@ -77,7 +68,7 @@ export function Charts({ tasks }: { readonly tasks: readonly Replica[] }): React
             </p>
             <div className="charts">
               {measures.map((measure) => (
-                <Chart key={measure.key} measure={measure} lines={lines} />
+                <UsageChart key={measure.key} measure={measure} lines={lines} />
               ))}
             </div>
           </>
@@ -87,89 +78,20 @@ export function Charts({ tasks }: { readonly tasks: readonly Replica[] }): React
   );
 }
 
-function Chart({
+function UsageChart({
   measure,
   lines,
 }: {
   readonly measure: Measure;
   readonly lines: readonly Line[];
 }): ReactNode {
-  const element = useRef<HTMLDivElement>(null);
-  const plot = useRef<UPlot>(null);
-  const names = lines.map((one) => one.name);
-  useEffect(() => {
-    const target = element.current;
-    if (target === null) return undefined;
-    const made = new UPlot(optionsOf(measure, names, target.clientWidth), [[]], target);
-    const observer = new ResizeObserver(() =>
-      made.setSize({ width: target.clientWidth, height: made.height }),
-    );
-    observer.observe(target);
-    plot.current = made;
-    return () => {
-      observer.disconnect();
-      made.destroy();
-    };
-  }, [measure, names.join()]);
-  useEffect(() => {
-    const tables = lines.map(({ rates }): UPlot.AlignedData => [
-      rates.map((one) => one.seconds),
-      rates.map((one) => one[measure.key]),
-    ]);
-    plot.current?.setData(UPlot.join(tables));
-  }, [measure, lines]);
+  const tables = lines.map(({ rates }): UPlot.AlignedData => [
+    rates.map((one) => one.seconds),
+    rates.map((one) => one[measure.key]),
+  ]);
   const latest = lines.flatMap(({ rates }) => rates.at(-1)?.[measure.key] ?? []);
+  const summary = latest.length === 0 ? '–' : measure.format(latest.reduce((sum, one) => sum + one));
   return (
-    <figure className="card chart" aria-label={measure.title}>
-      <figcaption>
-        {measure.title}
-        <strong>
-          {latest.length === 0 ? '–' : measure.format(latest.reduce((sum, one) => sum + one))}
-        </strong>
-      </figcaption>
-      <div ref={element} />
-    </figure>
+    <Chart scale={measure} lines={lines} data={UPlot.join(tables)} summary={summary} height={180} />
   );
-}
-
-function optionsOf({ format, top }: Measure, names: readonly string[], width: number): UPlot.Options {
-  const axis = {
-    font: `11px ${getComputedStyle(document.body).fontFamily}`,
-    gap: 10,
-    stroke: grey,
-    grid: { stroke: `${grey}28`, width: 1 },
-    ticks: { show: false },
-  };
-  const time = (seconds: number): string =>
-    new Date(seconds * 1000).toLocaleTimeString([], { timeStyle: 'short' });
-  return {
-    width,
-    height: 180,
-    cursor: { y: false, drag: { x: false } },
-    scales: {
-      x: { range: (_, min, max) => [Math.min(min, max - 300), max] },
-      y: { range: (_, _min, max) => [0, Math.max(top, max * 1.15)] },
-    },
-    axes: [
-      {
-        ...axis,
-        size: 30,
-        space: 80,
-        incrs: [60, 120, 300, 600, 900, 1800],
-        values: (_, all) => all.map(time),
-      },
-      { ...axis, size: 68, values: (_, all) => all.map(format) },
-    ],
-    series: [
-      { value: (_, seconds: number | null) => (seconds === null ? '' : time(seconds)) },
-      ...names.map((label, index) => ({
-        label,
-        stroke: colours[index] ?? grey,
-        fill: `${colours[index] ?? grey}14`,
-        width: 1.5,
-        points: { size: 4 },
-        value: (_: UPlot, value: number | null) => (value === null ? '' : format(value)),
-      })),
-    ],
-  };
 }

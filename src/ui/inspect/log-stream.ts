@@ -1,14 +1,20 @@
 import { useEffect, useState } from 'react';
 import { containerLogs } from '../../api/containers.ts';
 import { previousProjectLogs } from '../../api/previous-logs.ts';
-import { projectLogs } from '../../api/projects.ts';
+import { type ProjectLogEvent, projectLogs } from '../../api/projects.ts';
 import { client } from '../data/client.ts';
-import { LogBuffer, type LogEntry } from '../data/log-buffer.ts';
+import { LogBuffer, type LogEntry, logLinesMax } from '../data/log-buffer.ts';
 import { type Problem, problemOf } from '../data/problem.ts';
 import { sleep } from '../data/store.ts';
+import type { Period } from './period.ts';
 
 export type LogSource =
-  | { readonly project: string; readonly service?: string; readonly isPrevious?: boolean }
+  | {
+      readonly project: string;
+      readonly service?: string;
+      readonly isPrevious?: boolean;
+      readonly period?: Period;
+    }
   | { readonly container: string };
 
 type Log = { readonly entries: readonly LogEntry[]; readonly problem: Problem | null };
@@ -24,8 +30,11 @@ export function useLog(source: LogSource, tail: number): Log {
     const buffer = new LogBuffer();
     let problem: Problem | null = null;
     let isChanged = true;
+    const isOfPeriod = 'project' in source && source.period !== undefined;
+    const entries = (): LogEntry[] =>
+      isOfPeriod ? buffer.entries().sort((a, b) => a.timeMs - b.timeMs) : buffer.entries();
     const timer = setInterval(() => {
-      if (isChanged) setLog({ entries: buffer.entries(), problem });
+      if (isChanged) setLog({ entries: entries(), problem });
       isChanged = false;
     }, showMs);
     const run = async (): Promise<void> => {
@@ -43,6 +52,7 @@ export function useLog(source: LogSource, tail: number): Log {
           problem = problemOf(error);
         }
         isChanged = true;
+        if (isOfPeriod) return;
         if (problem === null && 'project' in source && source.isPrevious === true) return;
         await sleep(2_000);
         isChanged = problem !== null;
@@ -72,20 +82,25 @@ async function* entriesOf(
       yield { timeMs: Math.floor(timeMs), container, text, stream };
     return;
   }
-  const { project, service } = source;
+  const { project, service, period } = source;
   const input = { project, service: service === undefined ? [] : [service] };
   const events =
-    source.isPrevious === true
-      ? client.events(previousProjectLogs, { ...input, tail: range.tail, since: range.since }, signal)
-      : client.events(projectLogs, { ...input, attach: true, ...range }, signal);
+    period !== undefined
+      ? eventsOfPeriod({ ...input, ...period }, signal)
+      : source.isPrevious === true
+        ? client.events(previousProjectLogs, { ...input, tail: range.tail, since: range.since }, signal)
+        : client.events(projectLogs, { ...input, attach: true, ...range }, signal);
   const note = (container: string, text: string): LogEntry => ({
     timeMs: Date.now(),
     container,
     text,
     stream: 'event',
   });
+  let count = 0;
   for await (const event of events)
-    if (event.kind === 'line')
+    if (period !== undefined && ++count >= logLinesMax)
+      return yield note(project, 'further lines are left out: choose a shorter period, or one service');
+    else if (event.kind === 'line')
       yield {
         timeMs: Date.parse(event.time),
         container: event.container,
@@ -96,4 +111,12 @@ async function* entriesOf(
     else if (event.kind === 'recreated') yield note(event.container, 'was replaced');
     else if (event.kind === 'unreachable')
       yield note(event.node, "this node's output is missing: it does not respond");
+}
+
+async function* eventsOfPeriod(
+  input: Period & { readonly project: string; readonly service: readonly string[] },
+  signal: AbortSignal,
+): AsyncGenerator<ProjectLogEvent> {
+  yield* client.events(previousProjectLogs, input, signal);
+  yield* client.events(projectLogs, input, signal);
 }

@@ -34,6 +34,7 @@ export function Logs({ source }: { readonly source: LogSource }): ReactNode {
           ),
     [entries, word],
   );
+  const isLive = !('project' in source) || source.period === undefined;
   const name = 'container' in source ? source.container : (source.service ?? source.project);
   const save = (): void =>
     download(
@@ -50,7 +51,7 @@ export function Logs({ source }: { readonly source: LogSource }): ReactNode {
           value={search}
           onChange={(event) => setSearch(event.target.value)}
         />
-        {'project' in source && (
+        {isLive && 'project' in source && (
           <select
             aria-label="Containers"
             value={of}
@@ -63,24 +64,28 @@ export function Logs({ source }: { readonly source: LogSource }): ReactNode {
             <option value="replaced">Replaced containers</option>
           </select>
         )}
-        <select
-          aria-label="Earlier lines of each container"
-          value={tail}
-          onChange={(event) => setTail(event.target.value)}
-        >
-          {tails.map((one) => (
-            <option key={one} value={one}>
-              Last {one.toLocaleString('en')}
-            </option>
-          ))}
-        </select>
+        {isLive && (
+          <select
+            aria-label="Earlier lines of each container"
+            value={tail}
+            onChange={(event) => setTail(event.target.value)}
+          >
+            {tails.map((one) => (
+              <option key={one} value={one}>
+                Last {one.toLocaleString('en')}
+              </option>
+            ))}
+          </select>
+        )}
         <span className="muted count">{counted(shown.length, 'line')}</span>
         <button aria-pressed={isWrapped} onClick={() => setWrap(isWrapped ? 'off' : 'on')}>
           <WrapText /> Wrap
         </button>
-        <button onClick={() => setPaused(paused === null ? entries : null)}>
-          {paused === null ? <Pause /> : <Play />} {paused === null ? 'Pause' : 'Resume'}
-        </button>
+        {isLive && (
+          <button onClick={() => setPaused(paused === null ? entries : null)}>
+            {paused === null ? <Pause /> : <Play />} {paused === null ? 'Pause' : 'Resume'}
+          </button>
+        )}
         <button onClick={save}>
           <Download /> Download
         </button>
@@ -92,7 +97,7 @@ export function Logs({ source }: { readonly source: LogSource }): ReactNode {
         entries={shown}
         word={word}
         hasNames={!('container' in source)}
-        isFollowing={paused === null}
+        isFollowing={isLive && paused === null}
         onScrollUp={() => setPaused(entries)}
       />
     </>

@@ -9,11 +9,12 @@ import { useClusterStatus, useJobs, useNodes, useProblems, useReplicas } from '.
 import { useQuery } from '../data/query.ts';
 import { useCan } from '../data/session.ts';
 import { nodeStatus, type Replica } from '../data/status.ts';
+import { Timeline } from '../inspect/views.ts';
 import { DialogButton } from '../parts/dialog.tsx';
 import { Choice } from '../parts/fields.tsx';
 import { Ago, Badge } from '../parts/marks.tsx';
 import { Note } from '../parts/notes.tsx';
-import { Loaded, Page } from '../parts/page.tsx';
+import { Loaded, Page, Section } from '../parts/page.tsx';
 import { containerPath } from '../paths.ts';
 import { AddNodeButton, StartClusterButton } from './add-node.tsx';
 import { FreeSpaceButton } from './free-space.tsx';
@@ -63,6 +64,9 @@ export function ClusterPage(): ReactNode {
           </>
         )}
       </Loaded>
+      <Section title="History">
+        <Timeline />
+      </Section>
     </Page>
   );
 }

@@ -119,8 +119,8 @@ function NewSecret(): ReactNode {
       </div>
       <ContentFields />
       <p className="muted">
-        For a password that changes, set a variable in the application's tab Variables instead, and use
-        it as <code>{'secrets: {db: {environment: DB_PASSWORD}}'}</code>.
+        For a password that changes, set a variable in the application's tab Configuration instead, and
+        use it as <code>{'secrets: {db: {environment: DB_PASSWORD}}'}</code>.
       </p>
     </DialogButton>
   );

@@ -44,8 +44,13 @@ export function Page({ title, parents = [], badge, about, actions, children }: P
   );
 }
 
-/** `path`: below that of the page; empty for the first tab. */
-export type Tab = { readonly path: string; readonly title: string; readonly view: ReactNode };
+/** `path`: below that of the page; empty for the first tab. Those of a `group` share one tab. */
+export type Tab = {
+  readonly path: string;
+  readonly title: string;
+  readonly view: ReactNode;
+  readonly group?: string;
+};
 
 type TabsProps = {
   readonly base: string;
@@ -55,19 +60,28 @@ type TabsProps = {
 
 export function Tabs({ base, current, tabs }: TabsProps): ReactNode {
   const shown = tabs.filter((one) => one !== false);
+  const groups = [...Map.groupBy(shown, (one) => one.group ?? one.title)];
+  const [open, siblings = []] =
+    groups.find(([, some]) => some.some((one) => one.path === current)) ?? [];
+  const link = (title: string, path: string, isCurrent: boolean): ReactNode => (
+    <Link
+      key={title}
+      href={path === '' ? base : `${base}/${path}`}
+      aria-current={isCurrent ? 'page' : undefined}
+    >
+      {title}
+    </Link>
+  );
   return (
     <>
       <nav className="tabs" aria-label="Views">
-        {shown.map(({ path, title }) => (
-          <Link
-            key={path}
-            href={path === '' ? base : `${base}/${path}`}
-            aria-current={path === current ? 'page' : undefined}
-          >
-            {title}
-          </Link>
-        ))}
+        {groups.map(([title, [first]]) => link(title, first?.path ?? '', title === open))}
       </nav>
+      {siblings.length > 1 && (
+        <nav className="tab-parts" aria-label={open}>
+          {siblings.map(({ title, path }) => link(title, path, path === current))}
+        </nav>
+      )}
       <Suspense key={current} fallback={<Loading />}>
         {shown.find((one) => one.path === current)?.view ?? (
           <Empty icon={Compass} title="This view is not available">

@@ -161,7 +161,7 @@ test('an update that fails says why, and is rolled back', async () => {
 });
 
 test("the editor does not replace someone else's revision unasked", async () => {
-  await press(page, 'Editor');
+  await press(page, 'Configuration');
   await edit(page, `# mine\n${serves}`);
   await world.ok(['service', 'update', '-d', '--env-add', 'THEIRS=1', 'shop_db']);
   await press(page, 'Review the plan');

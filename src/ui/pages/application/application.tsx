@@ -10,7 +10,7 @@ import { useApplications, useJobs, useProblems } from '../../data/cluster.ts';
 import { useQuery } from '../../data/query.ts';
 import { useCan } from '../../data/session.ts';
 import type { Application } from '../../data/status.ts';
-import { Logs } from '../../inspect/views.ts';
+import { Logs, Timeline } from '../../inspect/views.ts';
 import { Badge, ImageName, Ports, replicasText } from '../../parts/marks.tsx';
 import { Note } from '../../parts/notes.tsx';
 import { Loaded, Loading, NotFound, Page, Tabs } from '../../parts/page.tsx';
@@ -111,23 +111,32 @@ export function ApplicationPage({
             exists && {
               path: 'history',
               title: 'History',
+              group: 'Deployments',
               view: <History project={project} source={source} />,
             },
             source !== undefined && {
               path: 'repository',
               title: 'Repository',
+              group: 'Deployments',
               view: <Runs source={source} />,
             },
             source !== undefined &&
               hasPreviews && {
                 path: 'previews',
                 title: 'Previews',
+                group: 'Deployments',
                 view: <Previews source={source} />,
               },
-            canEdit && { path: 'edit', title: 'Editor', view: <Editor project={project} /> },
+            canEdit && {
+              path: 'edit',
+              title: 'Editor',
+              group: 'Configuration',
+              view: <Editor project={project} />,
+            },
             canEdit && {
               path: 'variables',
               title: 'Variables',
+              group: 'Configuration',
               view: <Variables project={project} source={source} />,
             },
             canEdit && { path: 'backups', title: 'Backups', view: <Backups project={project} /> },
@@ -135,6 +144,7 @@ export function ApplicationPage({
               isAdmin && {
                 path: 'permits',
                 title: 'Permits',
+                group: 'Configuration',
                 view: <Permits project={project} hasPreviews={hasPreviews} />,
               },
           ]}
@@ -181,6 +191,7 @@ function Services({
           </div>
         </Note>
       )}
+      <Timeline project={project} />
       <Graph services={services} urlsOf={urlsOf} />
       <Table
         label="Services"

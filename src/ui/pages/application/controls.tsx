@@ -158,7 +158,8 @@ export function RemoveApplication({
       </p>
       {hasRepository && (
         <Note tone="info">
-          The next push deploys {project} again, unless you press “Disconnect” in the tab Repository.
+          The next push deploys {project} again, unless you press “Disconnect” under Deployments ›
+          Repository.
         </Note>
       )}
       <VolumeChoice project={project} />

@@ -60,7 +60,8 @@ export async function draftRoute(project: string, route: Route): Promise<void> {
   );
   if (texts === null)
     throw new Error(
-      `the service ${route.service} or its routes come from an alias or another file: add x-ingress in the tab Editor`,
+      `the service ${route.service} or its routes come from an alias or another file: ` +
+        `add x-ingress under Configuration › Editor`,
     );
   const files = draft.files.map((one, index) => ({ ...one, text: texts[index] ?? one.text }));
   keepDraft(project, { ...draft, files, isEdited: true });
