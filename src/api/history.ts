@@ -8,7 +8,7 @@ const recorded = { series: listOf(seriesShape), incidents: listOf(incidentShape)
 export type History = ValueOf<typeof history>;
 const history = named(
   'History',
-  'A period in steps of `stepMs`, from `startMs` on. The failed and slow requests among the `incidents` are examples. ' +
+  'A period in steps of `stepMs`, from `startMs` on. The requests among the `incidents` are examples. ' +
     '`isPartial`: there were too many other incidents to list them all. `missing`: nodes whose part is not included.',
   object({
     startMs: number,

@@ -35,7 +35,8 @@ function writeHistory(path: string, nowMs: number): void {
   );
   sql.exec(`create temp table last as select * from figures; delete from figures;
     with recursive ages (age) as (select ${historyMs / minuteMs} union all select age - 1 from ages where age > 0)
-    insert into figures select step, minute - age, series, ${measures.join()} from ages cross join last where age % step = 0`);
+    insert into figures select step, minute - age, series, ${measures.join()}
+    from ages cross join last where age % step = 0`);
   const request = {
     kind: 'failed',
     node: 'node1',
