@@ -72,7 +72,7 @@ function writeLog(path: string, nowMs: number): void {
 /** The history is first used 20 s after the start of the daemon. The CPU time is that of the whole daemon. */
 async function idleCosts(machine: Machine) {
   await machine.ok(['info']);
-  const own = readFileSync(join(machine.dir, 'run/daemon.pid'), 'utf8').trim();
+  const own = readFileSync(machine.pathOnHost(join(machine.dir, 'run/daemon.pid')), 'utf8').trim();
   const pid = machine
     .processes()
     .find((one) => new RegExp(`^NSpid:.*\\s${own}$`, 'm').test(readOfProcess(one, 'status')));
@@ -109,7 +109,7 @@ const run: Bench['run'] = async ({ runs }) => {
     rmSync(`${path}-wal`, { force: true });
     renameSync(`${path}.new`, path);
     const idle = await idleCosts(machine);
-    const api = rawClient(join(machine.dir, 'run/flotilla.sock'));
+    const api = rawClient(machine.pathOnHost(join(machine.dir, 'run/flotilla.sock')));
     const week = await timeOf(async () => {
       const { series } = await api.call('GET', `/v1/history?project=app&since=${nowMs - historyMs / 2}`);
       assert.equal(series.length, names.length * 8);
