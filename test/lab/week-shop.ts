@@ -94,13 +94,13 @@ require('http').createServer(async (request, response) => {
 }).listen(3000);
 `;
 
-/** A signal starts an export, which keeps all that it reads. */
+/** A signal starts an export, which keeps all that it reads. With small steps alone, it would stall at its limit. */
 const worker = `const ship = () => require('./db')('update orders set is_shipped = true where not is_shipped');
 setInterval(() => ship().catch((error) => console.error(error.message)), 1000);
 process.on('SIGUSR2', () => {
   console.log('exporting all orders');
   const pages = [];
-  setInterval(() => pages.push(Buffer.alloc(2e6, 'x')), 1000);
+  setInterval(() => pages.push(Buffer.alloc(pages.length < 30 ? 2e6 : 1e9, 'x')), 1000);
 });
 `;
 
