@@ -18,7 +18,9 @@ test.for([
 
 test('the page names its own control for a hint with a fact, and shows any other hint as it is', () => {
   const refusal = notPermitted('shop', { kind: 'capability', value: 'SYS_NICE' }, 'cap_add');
-  expect(pageHintOf(refusal)).toBe('an admin can add `capability=SYS_NICE` under Configuration › Permits');
+  expect(pageHintOf(refusal)).toBe(
+    'an admin can add `capability=SYS_NICE` under Configuration › Permits',
+  );
   const hint = 'to leave the data as it is: flotilla compose -p shop restore --give-up';
   expect(pageHintOf({ message: '', hint })).toBe(hint);
   expect(pageHintOf({ message: '', hint, fact: { kind: 'wrong-input', input: '--give-up' } })).toBe(
