@@ -6,8 +6,15 @@ import { deployment, service, World } from './world.ts';
 const path = (source: string) => ({ volumes: [{ type: 'bind', source, target: '/data' }] });
 const volume = { volumes: [{ type: 'volume', source: 'data', target: '/data' }] };
 const two = { deploy: { replicas: 2, placement: {} } };
+const startFirst = { deploy: { placement: {}, update_config: { order: 'start-first' } } };
+const overlap = 'with order: start-first, the old and the new container both write to';
 
 test.for([
+  [volume, startFirst, `${overlap} volume shop_data`],
+  [{ ...volume, ...startFirst }, { command: ['new'] }, `${overlap} volume shop_data`],
+  [{ ...volume, ...startFirst }, {}, null],
+  [path('/srv/{{.Task.Slot}}'), startFirst, `${overlap} /srv/{{.Task.Slot}}`],
+  [{ volumes: [{ ...volume.volumes[0], read_only: true }] }, startFirst, null],
   [
     volume,
     { 'x-autoscale': { max: 3, cpu: 70 } },

@@ -18,13 +18,19 @@ export function commonWrites(
 ): string[] {
   // A second container would run on another node, with its own files.
   if (isGlobal({ spec }) || isCopy('', spec, 2)) return [];
+  return writesOf({ spec, refs }, nameOf).filter((one) => !/\{\{\s*\.Task\./.test(one));
+}
+
+function writesOf(
+  { spec, refs }: Pick<ServiceObject, 'spec' | 'refs'>,
+  nameOf: (volumeId: string) => string | undefined,
+): string[] {
   const volumes = (spec.volumes ?? []).flatMap(({ type, source = '', read_only: isReadOnly }) =>
     type === 'volume' && source !== '' && isReadOnly !== true
       ? [`volume ${nameOf(refs.volumes[source] ?? '') ?? source}`]
       : [],
   );
-  const all = new Set([...volumes, ...writtenPaths(spec).map((one) => one.source)]);
-  return [...all].filter((one) => !/\{\{\s*\.Task\./.test(one));
+  return [...new Set([...volumes, ...writtenPaths(spec).map((one) => one.source)])];
 }
 
 /**
@@ -40,16 +46,45 @@ export function severalWriterWarnings(
   const newVolumes = new Map(objects.filter((one) => one.kind === 'volume').map((one) => [one.id, one]));
   const nameOf = (id: string): string | undefined =>
     (newVolumes.get(id) ?? get(view, 'volume', id))?.name;
-  const writesOf = (service: ServiceObject | undefined): string[] =>
+  const sharedBy = (service: ServiceObject | undefined): string[] =>
     service !== undefined && mostContainers(service) > 1 ? commonWrites(service, nameOf) : [];
   return objects.flatMap((next) => {
     if (next.kind !== 'service') return [];
     const before = get(view, 'service', next.id);
+    if (sharedBy(next).length === 0) return overlapWarnings(next, before, writesOf(next, nameOf));
     if (before === undefined && !Object.hasOwn(counts, next.name)) return [];
-    const known = writesOf(before);
-    const added = writesOf(next).filter((one) => !known.includes(one));
+    const known = sharedBy(before);
+    const added = sharedBy(next).filter((one) => !known.includes(one));
     return added.length === 0 ? [] : [warningOf(next, added)];
   });
+}
+
+/** Warns when a service gets `start-first`, and before each of its updates. */
+function overlapWarnings(
+  { name, spec, specHash, forceCount, run }: ServiceObject,
+  before: ServiceObject | undefined,
+  writes: readonly string[],
+): Diagnostic[] {
+  const isUpdated = before?.specHash !== specHash || before.forceCount !== forceCount;
+  const key = (['update_config', 'rollback_config'] as const).find(
+    (one) =>
+      spec.deploy?.[one]?.order === 'start-first' &&
+      (isUpdated || before.spec.deploy?.[one]?.order !== 'start-first'),
+  );
+  // Both containers have the same slot.
+  const written = writes.filter((one) => !/\{\{\s*\.Task\.(?!Slot)/.test(one));
+  if (key === undefined || run !== undefined || written.length === 0) return [];
+  return [
+    problem({
+      severity: 'warning',
+      code: 'CLUSTER_SEVERAL_WRITERS',
+      message:
+        `service ${name}: with order: start-first, the old and the new container both write to ` +
+        written.join(' and '),
+      hint: `this can destroy the files of a database; if ${name} is one, use stop-first`,
+      path: `services.${name}.deploy.${key}.order`,
+    }),
+  ];
 }
 
 function mostContainers({ spec, replicas }: ServiceObject): number {

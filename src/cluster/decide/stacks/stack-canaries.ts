@@ -26,11 +26,17 @@ export function checkCanaries(chosen: readonly (readonly [string, Service])[]): 
         'add x-ingress, or remove x-canary',
       );
     const { order, reason } = updateOrderOf({ services: new Map() }, { name, spec }, plainImage, false);
+    const caveat = spec.volumes?.some(
+      (one) => ['volume', 'bind'].includes(one.type) && one.read_only !== true,
+    )
+      ? '. Both copies would write to the same files, which suits uploads but destroys a database, so updates warn'
+      : '';
     return order === 'start-first'
       ? []
       : refusal(
           `x-canary needs two versions side by side, but the update is stop-first: ${reason}`,
-          'if two copies can run at once, set `deploy.update_config.order: start-first`; otherwise, remove x-canary',
+          'if two copies can run at once, set `deploy.update_config.order: start-first`; otherwise, remove x-canary' +
+            caveat,
         );
   });
 }
