@@ -18,6 +18,7 @@ import {
 } from '../cluster/decide/locations/holds.ts';
 import { decideMove, planMove } from '../cluster/decide/locations/move.ts';
 import { unmetConstraint } from '../cluster/decide/schedule/filters.ts';
+import { nodesForUsers } from '../cluster/decide/schedule/schedule.ts';
 import { servicesUsing } from '../cluster/decide/users.ts';
 import { allOf, get, type View } from '../cluster/state/view.ts';
 import type { DataGroup, DataHold, DataMove, LeftVolume } from '../model/data/data-hold.ts';
@@ -33,8 +34,8 @@ export type Holds = {
   readonly volume: (name: string) => VolumeObject;
   /** Whether other nodes have their own files for it. */
   readonly hasCopies: (volume: VolumeObject) => boolean;
-  /** The nodes that are ready, and whose labels permit the services of a volume. */
-  readonly nodesFor: (volume: VolumeObject) => readonly NodeObject[];
+  /** The nodes that are ready, and whose labels permit the services of a volume. The most suitable is first. */
+  readonly nodesFor: (volume: VolumeObject, preferredId?: string) => readonly NodeObject[];
   readonly groupsNamed: (name: string) => readonly DataGroup[];
   readonly groupsOnNode: (nodeId: string) => readonly DataGroup[];
   readonly planMove: (group: DataGroup, to: NodeObject | null) => DataMove;
@@ -73,16 +74,20 @@ export function createHolds(parts: Parts): Holds {
   return {
     volume: (name) => findVolume(store.view(), name),
     hasCopies: (volume) => hasCopies(store.view(), volume),
-    nodesFor: (volume) => {
-      const constraints = servicesUsing(store.view(), 'volumes', volume.id).flatMap(
-        ({ spec }) => spec.deploy?.placement?.constraints ?? [],
-      );
-      return allOf(store.view(), 'node').filter(
-        (one) =>
-          one.status === 'ready' &&
-          one.availability === 'active' &&
-          unmetConstraint(constraints, one) === undefined,
-      );
+    nodesFor: (volume, preferredId) => {
+      const users = servicesUsing(store.view(), 'volumes', volume.id);
+      const suitable = nodesForUsers(store.view(), users);
+      const rankOf = ({ id }: NodeObject): number =>
+        (suitable.includes(id) ? 0 : 2) + Number(id !== preferredId);
+      const constraints = users.flatMap(({ spec }) => spec.deploy?.placement?.constraints ?? []);
+      return allOf(store.view(), 'node')
+        .filter(
+          (one) =>
+            one.status === 'ready' &&
+            one.availability === 'active' &&
+            unmetConstraint(constraints, one) === undefined,
+        )
+        .toSorted((a, b) => rankOf(a) - rankOf(b));
     },
     groupsNamed: (name) => groupsNamed(store.view(), name),
     groupsOnNode: (nodeId) => groupsOnNode(store.view(), nodeId),

@@ -180,8 +180,7 @@ function nodeFor({ holds, nodeOf }: Command, volume: VolumeObject, wanted: strin
     );
   }
   const { id } = nodeOf(wanted ?? 'self');
-  const possible = holds.nodesFor(volume);
-  const node = possible.find((one) => one.id === id) ?? (wanted === undefined ? possible[0] : undefined);
+  const node = holds.nodesFor(volume, id).find((one) => wanted === undefined || one.id === id);
   if (node !== undefined) return node.id;
   throw backupFailure(
     `${wanted ?? 'no node'} ${wanted === undefined ? 'can' : "can't"} run the services of volume ${volume.name}`,

@@ -52,11 +52,12 @@ export function pickPreferred(
 ): Pick {
   if (preferred.length === 0) return pickNode(demand, candidates);
   const tied = { ...demand, ties: [...demand.ties, ...preferred] };
-  const couldFit = candidates.some(
-    ({ node: { shutdown: _, ...node }, ...one }) =>
-      refusalOf(tied, { ...one, node: { ...node, status: 'ready', availability: 'active' } }) === null,
-  );
+  const couldFit = candidates.some((one) => refusalOf(tied, asAvailable(one)) === null);
   return pickNode(couldFit ? tied : demand, candidates);
+}
+
+export function asAvailable({ node: { shutdown: _, ...node }, ...one }: Candidate): Candidate {
+  return { ...one, node: { ...node, status: 'ready', availability: 'active' } };
 }
 
 type Load = Omit<Candidate, 'free' | 'usedPorts'>;

@@ -19,6 +19,7 @@ import { neighboursOf } from '../neighbours.ts';
 import { PortBook } from '../port-book.ts';
 import { isReachable, networksOfService } from '../spans.ts';
 import { hasArchitecture, neededArchitecture } from './architectures.ts';
+import { commonNodes } from './common-nodes.ts';
 import { DataBook } from './data-book.ts';
 import { unmetConstraint } from './filters.ts';
 import { homeOf, tieTo } from './home.ts';
@@ -45,8 +46,7 @@ export function* scheduleInSteps(
 ): Steps<Change[]> {
   const pass = new Pass(view);
   const services = activeServices(view, projectName, resting);
-  // Services that only read a path follow those that write to it.
-  for (const service of services.toSorted((a, b) => Number(isReader(a)) - Number(isReader(b)))) {
+  for (const service of services.toSorted((a, b) => pass.turnOf(a) - pass.turnOf(b))) {
     const own = tasksOfService(view, service.id);
     const tasksWithoutNode = own.filter((task) => task.nodeId === null && task.desired === 'fetched');
     if (tasksWithoutNode.length > 0) yield* pass.place(service, own, tasksWithoutNode);
@@ -73,6 +73,11 @@ export function possibleNodes(view: View): (service: ServiceObject) => string[] 
   return (service) => (service.replicas === 0 && !isGlobal(service) ? [] : pass.possible(service));
 }
 
+/** The nodes that suit a volume which has none yet. `users`: the services that mount it. */
+export function nodesForUsers(view: View, users: readonly ServiceObject[]): string[] {
+  return new Pass(view).common(users.filter((one) => !isGlobal(one)));
+}
+
 /** Decisions so far for the services of one project. */
 class Pass {
   readonly changes: Change[] = [];
@@ -93,6 +98,13 @@ class Pass {
     this.#volumes = new VolumeBook(view);
   }
 
+  /** Services that only read a path follow those that write to it. A global one lets others place a new volume. */
+  turnOf(service: ServiceObject): number {
+    return isGlobal(service) && this.#volumes.followersOf([service]).length > 0
+      ? 2
+      : Number(isReader(service));
+  }
+
   *place(
     service: ServiceObject,
     own: readonly TaskObject[],
@@ -110,13 +122,14 @@ class Pass {
     );
     const ranking = this.#ranking(service, own, ports);
     const general = this.#demandOf(service);
+    let shared = this.#newVolumeTie([service, ...neighbours]);
     const occupied = new Set(own.filter((one) => one.nodeId !== null).map((one) => one.slot));
     /** Thousands of tasks may wait for the same reason. */
     const refusals = new Map<string, NodePick>();
     for (const [index, task] of sortTasks(tasksWithoutNode).entries()) {
       if (index % 100 === 0) yield;
       const demand = { ...general, ties: this.#tiesOf(service, task.slot) };
-      const { preferred } = this.#data.tiesOf(service)(task.slot);
+      const preferred = withTie(this.#data.tiesOf(service)(task.slot).preferred, shared);
       const key = JSON.stringify([demand.ties, preferred, occupied.has(task.slot) && task.slot]);
       const pick: NodePick =
         refusals.get(key) ??
@@ -133,6 +146,7 @@ class Pass {
         continue;
       }
       refusals.clear();
+      shared = null;
       occupied.add(task.slot);
       const next = this.#assign(service, task, pick.nodeId);
       ranking.add(next);
@@ -171,6 +185,30 @@ class Pass {
       .filter((node) => recentKey === null || !lacksKey(node, recentKey))
       .map((node) => node.id)
       .filter((id) => ties.every((tie) => tie.nodeIds.includes(id)));
+  }
+
+  common(services: readonly ServiceObject[]): string[] {
+    const view = this.#view;
+    return commonNodes(
+      [...services, ...this.#volumes.followersOf(services)].map((one) => {
+        const ports = claimsAtStart(one) ? [] : fixedPorts(one, isReachable(view, one));
+        const candidates = this.#ranking(one, tasksOfService(view, one.id), ports).all(1);
+        return { demand: this.#demandOf(one), replicas: one.replicas, candidates };
+      }),
+    );
+  }
+
+  /** The first container decides the node of a new volume, for all services that mount it. */
+  #newVolumeTie(services: readonly ServiceObject[]): Tie | null {
+    const names = services.some(isGlobal)
+      ? []
+      : this.#volumes.followersOf(services).map((one) => one.name);
+    const nodeIds = names.length === 0 ? [] : this.common(services);
+    if (nodeIds.length === 0) return null;
+    return {
+      nodeIds,
+      reason: `it shares a new volume with ${names.join(', ')}, which can't join it there`,
+    };
   }
 
   #ranking(service: ServiceObject, own: readonly TaskObject[], ports: readonly TaskPort[]): Ranking {
@@ -313,6 +351,12 @@ class Pass {
   #hostname(nodeId: string): string {
     return get(this.#view, 'node', nodeId)?.hostname ?? nodeId;
   }
+}
+
+/** Adds a preference that overrules those which contradict it. */
+function withTie(preferred: readonly Tie[], tie: Tie | null): readonly Tie[] {
+  if (tie === null) return preferred;
+  return [tie, ...preferred.filter((one) => one.nodeIds.some((id) => tie.nodeIds.includes(id)))];
 }
 
 /** The reasons of a refusal name all nodes. */

@@ -10,6 +10,7 @@ import { isCopy } from '../locations/copies.ts';
 import { isLocalVolume } from '../locations/mounts.ts';
 import { type Location, locationsOf } from '../locations/record.ts';
 import { lossTies } from '../locations/rescue.ts';
+import { isGlobal, neighboursOf } from '../neighbours.ts';
 import { volumeNamed } from '../node-bindings.ts';
 import { servicesUsing } from '../users.ts';
 import type { Tie } from './types.ts';
@@ -49,6 +50,28 @@ export class VolumeBook {
       if (volume !== undefined && awaitsRestore(volume)) return lossTies(this.#view, service, volume);
       return this.#tie(volume, this.#nodes.get(volume?.id ?? '') ?? volume?.nodeId ?? null);
     });
+  }
+
+  /** The other services that have to follow these to their node, because of volumes that have no node yet. */
+  followersOf(services: readonly ServiceObject[]): ServiceObject[] {
+    const view = this.#view;
+    if (view.tables.node.size < 2) return [];
+    const found = new Map(services.map((one) => [one.id, one]));
+    const seen = new Set<string>();
+    for (const { refs } of found.values())
+      for (const id of Object.values(refs.volumes)) {
+        if (seen.has(id) || !this.#isUnplaced(id)) continue;
+        seen.add(id);
+        for (const user of servicesUsing(view, 'volumes', id))
+          if (!found.has(user.id) && !isGlobal(user))
+            for (const one of [user, ...neighboursOf(view, user)]) found.set(one.id, one);
+      }
+    return [...found.values()].slice(services.length);
+  }
+
+  #isUnplaced(id: string): boolean {
+    const volume = get(this.#view, 'volume', id);
+    return volume?.nodeId === null && !this.#nodes.has(id) && !isTemplate(id) && isLocalVolume(volume);
   }
 
   /** A task got a node: so do its volumes that have none, and those that templates name are created. */
