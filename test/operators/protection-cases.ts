@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { slotLabel, targetLabel } from '../../src/engine/volume/local-volumes.ts';
 import { repository } from './fake-restic.ts';
 import { turnOn } from './faults.ts';
+import { publish } from './registry.ts';
 import { space } from './transfers.ts';
 import { machineWith } from './volume-backups.ts';
 import { db, on, wikiCases } from './wiki.ts';
@@ -27,6 +28,30 @@ export const protectionCases = wikiCases({
     await run('compose -p wiki restore');
     await has('wiki_old', 'a');
     await run('volume ls --all-nodes', /wiki_old +wiki /);
+  },
+  'all images are saved, whichever node has them': async ({ operator, up, run }) => {
+    const { registry, leader } = operator.cluster;
+    for (const name of ['idle', 'gone', 'arm'])
+      publish(registry, { name, tag: 'latest', version: 1, behaviour: 'serves', volumes: [] });
+    // The worker gets another variant than the one whose ID the leader has pinned.
+    const arm = registry.get('arm:latest');
+    registry.set(arm.repoDigests[0], { ...arm, id: `sha256:${'a'.repeat(64)}` });
+    await up({
+      db: onWorker,
+      arm: { image: 'arm:latest', ...on(`node.hostname!=${leader.machine.name}`) },
+      idle: { image: 'idle:latest', scale: 0 },
+      gone: { image: 'gone:latest', scale: 0 },
+    });
+    registry.delete(registry.get('gone:latest').repoDigests[0]);
+    await run('compose -p wiki backup --init --all-images', /^ok[^]*lacks the image of gone/);
+    const { images } = repository.manifests.at(-1);
+    assert.deepEqual(
+      Object.keys(images)
+        .filter((name) => images[name].snapshot)
+        .sort(),
+      ['arm', 'db', 'idle'],
+    );
+    assert.notEqual(images.arm.id, arm.id);
   },
   'a partial backup pushes out no complete one': async ({ operator, world, up, run, schedule }) => {
     await up(
@@ -81,6 +106,9 @@ export const protectionCases = wikiCases({
     repository.damage = 'ciphertext verification failed';
     await run('backup run n', /^failed/);
     const fixes = (await status(/2 problems[^]*restore: never/)).match(/backup schedule .* --repo /g);
+    await run("backup schedule v --cron '0 4 1 6 *' --volume wiki_db --skip-read-back");
+    await schedule("--rehearse --cron '0 4 1 6 *'");
+    await status(/schedule n is damaged[^]*schedule v is damaged/);
     await run('backup run v', /^failed/);
     repository.damage = null;
     for (const [at, name] of ['n', 'v'].entries()) {

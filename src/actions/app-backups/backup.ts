@@ -15,7 +15,6 @@ import { variableSets } from '../../model/revisions/variables.ts';
 import { awaitWritable, backUp, openRepository, repositoryIdOf } from '../../os/programs/restic.ts';
 import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
-import { copyFromAnyNode, imagesOn } from '../images/node-images.ts';
 import type { Node } from '../node.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { variablesOf } from '../revisions/variables.ts';
@@ -26,6 +25,7 @@ import { tidySeries } from '../volume-data/old-snapshots.ts';
 import { noteBackup, saveWithPause } from '../volume-data/pause.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
 import { removeOld } from './retention.ts';
+import { saveImages } from './save-images.ts';
 import { ask, warn } from './steps.ts';
 
 type Wanted = ValueOf<typeof backUpProject.body.shape> & {
@@ -69,7 +69,7 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
   const tags = tagsOf({ application: project, installation: archive.installation, set: id });
   const saving = { ...command, archive, wanted, tags };
   for (const one of data.lacks) warn(command, `the backup lacks ${one}`);
-  const images = await saveImages(saving, data.images);
+  const images = await saveImages(saving, data, wanted.hasAllImages === true);
   const saved: (readonly [Part, Saved])[] = [];
   for (const [nodeId, pieces] of Map.groupBy(data.pieces, (one) => one.nodeId))
     saved.push(...(await saveOn(saving, context.node(nodeId), pieces)));
@@ -180,33 +180,6 @@ export function requireReady({ nodeOf }: Command, nodeId: string, project: strin
       message: `${project} has data on ${hostname}, which is down`,
       hint: 'start that node, or see "Data on a lost machine" in docs/recovery.md',
     });
-}
-
-/** By default, only the images that no registry has. A restore asks no registry for a saved image. */
-async function saveImages(
-  { context, archive, wanted, tags, signal, report }: Saving,
-  images: Manifest['images'],
-): Promise<Manifest['images']> {
-  const here = imagesOn(context.node(null));
-  const snapshots = new Map<string, string>();
-  for (const [serviceName, { id, digest }] of Object.entries(images)) {
-    if ((digest !== null && wanted.hasAllImages !== true) || snapshots.has(id)) continue;
-    const event = { kind: 'progress', id: `Image of ${serviceName}` } as const;
-    report({ ...event, status: 'working', text: 'Saving' });
-    if ((await here.find(id, [], signal)).id !== id)
-      await copyFromAnyNode(context, { id, node: context.nodeId, signal });
-    snapshots.set(
-      id,
-      (await backUp(archive.repository, { name: 'image', input: here.save(id, [], signal) }, tags)).id,
-    );
-    report({ ...event, status: 'done', text: 'Saved' });
-  }
-  return Object.fromEntries(
-    Object.entries(images).map(([name, one]) => [
-      name,
-      snapshots.has(one.id) ? { ...one, digest: null, snapshot: snapshots.get(one.id) } : one,
-    ]),
-  );
 }
 
 /** The files of one node are of one moment. Dumps come first, so that no row refers to a missing file. */

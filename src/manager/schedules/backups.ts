@@ -93,7 +93,11 @@ export function createBackups(parts: ScheduleParts): Backups {
           ...(isSameTime && known.retry !== undefined && { retry: known.retry }),
         };
         // Storage that can't be read back looks damaged, until its schedule is told to skip that.
-        const isExcused = plan.skipsReadBack === true && recordOf(view, upkeepRecords, name) !== null;
+        // A schedule that has skipped it all along knows of damage from another one.
+        const isExcused =
+          plan.skipsReadBack === true &&
+          known?.plan.skipsReadBack !== true &&
+          recordOf(view, upkeepRecords, name) !== null;
         const excused = isExcused ? [removeRecord(upkeepRecords, name)] : [];
         return { changes: [putRecord(backupRecords, name, record), ...excused], result: undefined };
       }),

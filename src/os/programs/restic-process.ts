@@ -142,14 +142,21 @@ export function resticFailure(repository: Repository, text: string): AppError {
     message: withoutSecrets(repository, text),
     hint,
     fact: wrongInput(input),
-    isTemporary: temporary.test(text) && !refused.test(text),
+    isTemporary: (outage.test(text) || temporary.test(text)) && !refused.test(text),
   });
 }
 
+/** Whether restic has failed for a reason that says nothing about the data in the repository. */
+export function isOutage({ message }: AppError): boolean {
+  return outage.test(message);
+}
+
+/** These may pass, too. But restic also repeats the request for a file that is missing or cut off. */
+const temporary = /keeps failing|unexpected EOF/i;
 /** The network, a busy server, a lock or a full disk. */
-const temporary = new RegExp(
-  'already locked|dial tcp|no progress|keeps failing|connection (?:refused|reset|closed|lost)|broken pipe|' +
-    'timeout|timed out|unexpected EOF|no route to host|network is unreachable|could not resolve|no space left|' +
+const outage = new RegExp(
+  'already locked|dial tcp|no progress|connection (?:refused|reset|closed|lost)|broken pipe|' +
+    'timeout|timed out|no route to host|network is unreachable|could not resolve|no space left|' +
     'too many requests|internal server error|bad gateway|service unavailable|\\((?:429|50[0234])\\)',
   'i',
 );

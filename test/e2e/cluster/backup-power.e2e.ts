@@ -143,11 +143,13 @@ test.runIf(cuts === everyCut)(
       ports: ['8007:80'],
       deploy: { mode: 'global' },
     };
+    const far = { image: 'nginx', deploy: { placement: { constraints: ['node.role==worker'] } } };
     await manager.ok(['compose', '-p', 'site', '-f', '-', 'up', '-d'], {
-      input: JSON.stringify({ services: { web } }),
+      input: JSON.stringify({ services: { web, far } }),
     });
-    for (const line of ['site backup', 'copy restore --from site'])
+    for (const line of ['site backup --all-images', 'copy restore --from site'])
       await manager.ok(['compose', '-p', ...line.split(' '), ...flags], { timeoutMs: 180_000 });
+    expect((await manager.ok(['compose', '-p', 'copy', 'ps', 'far'])).stdout).toMatch(/ copy-far /);
     const get = (name: string, host: string) =>
       manager.ok(['compose', '-p', name, 'exec', '-T', 'web', 'wget', '-qO-', `${host}/hosts`]);
     for (const host of ['copy-web-1', 'copy-web-2']) await get('copy', host);

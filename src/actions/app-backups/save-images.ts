@@ -1,0 +1,89 @@
+import { isAppError } from '../../base/app-error.ts';
+import type { Manifest, SavedApplication } from '../../model/backups/manifest.ts';
+import type { ImageInfo } from '../../model/container.ts';
+import { backUp } from '../../os/programs/restic.ts';
+import { credentialsOf } from '../images/image-transfers.ts';
+import { copyFromAnyNode, imagesOn } from '../images/node-images.ts';
+import { loginsOfApplication } from '../revisions/logins.ts';
+import type { Command } from '../volume-data/command.ts';
+import { backupFailure } from '../volume-data/container-command.ts';
+import type { Archive } from './repository.ts';
+import { warn } from './steps.ts';
+
+/** By default, only the images that no registry has. A restore asks no registry for a saved image. */
+export async function saveImages(
+  saving: Command & { readonly archive: Archive; readonly tags: readonly string[] },
+  application: SavedApplication,
+  hasAllImages: boolean,
+): Promise<Manifest['images']> {
+  const { context, archive, tags, signal, report } = saving;
+  const here = imagesOn(context.node(null));
+  const images = { ...application.images };
+  const snapshots = new Map<string, string>();
+  for (const name of Object.keys({ ...application.deployment.project.services, ...images })) {
+    const isNeeded = images[name]?.digest === null;
+    if (!isNeeded && !hasAllImages) continue;
+    const event = { kind: 'progress', id: `Image of ${name}` } as const;
+    report({ ...event, status: 'working', text: 'Saving' });
+    const image = await fetchImage(saving, application, name).catch((error: unknown) => {
+      if (isNeeded || !isAppError(error) || signal.aborted) throw error;
+      warn(
+        saving,
+        `the backup lacks the image of ${name}, which a restore has to pull: ${error.message}`,
+      );
+      return null;
+    });
+    if (image !== null) {
+      const { id, architecture } = image;
+      const snapshot =
+        snapshots.get(id) ??
+        (await backUp(archive.repository, { name: 'image', input: here.save(id, [], signal) }, tags)).id;
+      snapshots.set(id, snapshot);
+      const platform = !isNeeded && /^\w{1,20}$/.test(architecture) && { architecture };
+      images[name] = { ...images[name], ...platform, id, digest: null, snapshot };
+    }
+    report({ ...event, status: 'done', text: image === null ? 'Skipped' : 'Saved' });
+  }
+  return images;
+}
+
+/** Brings the image of a service to this node. In a cluster, no node has it before a container needs it. */
+async function fetchImage(
+  command: Command,
+  application: SavedApplication,
+  name: string,
+): Promise<ImageInfo> {
+  const { context, signal } = command;
+  const { images } = context.engine;
+  const { project } = application.deployment;
+  const id = imageIdOf(command, application, name);
+  if (id === undefined) throw backupFailure(`service ${name} has no container yet`);
+  try {
+    if ((await images.get(id)) === null)
+      await copyFromAnyNode(context, { id, node: context.nodeId, signal });
+    const image = await images.get(id);
+    if (image === null) throw backupFailure(`the image ${id} was removed during the backup`);
+    return image;
+  } catch (error) {
+    const reference = application.images[name]?.digest ?? null;
+    if (reference === null || !isAppError(error, 'DAEMON_IMAGE_NOT_FOUND')) throw error;
+    const credentials = credentialsOf(loginsOfApplication(context, project));
+    return images.pull({ reference, platform: project.services[name]?.platform, credentials, signal });
+  }
+}
+
+/** A service may have no pin. And on another architecture than the leader's, the pinned digest has another ID. */
+function imageIdOf(
+  { context: { queries } }: Command,
+  { deployment: { project }, images }: SavedApplication,
+  name: string,
+): string | undefined {
+  const pin = images[name];
+  const service = queries.services(project.name).find((one) => one.name === name);
+  if (service === undefined || pin?.digest === null || service.image?.id !== pin?.id) return pin?.id;
+  const used = queries
+    .tasks(project.name)
+    .filter((one) => one.serviceId === service.id && one.specHash === service.specHash)
+    .flatMap((one) => one.status.image?.id ?? []);
+  return used.find((id) => id === pin?.id) ?? used[0] ?? pin?.id;
+}
