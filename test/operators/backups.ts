@@ -23,7 +23,7 @@ export async function backUp(operator: Operator): Promise<void> {
 
 /**
  * As docs/recovery.md says: on the same machine, or on a new one after the loss of the managers or of all machines.
- * `absent`: a worker that is turned off meanwhile. `recover`: all machines are lost, and this brings their data back.
+ * `absent`: a worker that is turned off meanwhile. `recover`: all others are lost, and this brings their data back.
  */
 export async function restore(
   operator: Operator,
@@ -37,7 +37,7 @@ export async function restore(
   const losses = [new Set<Machine>(), former.members, cluster.machines];
   const lost = [
     ...(recover ? cluster.machines : pick(random, absent === undefined ? losses : losses.slice(0, 2))),
-  ];
+  ].filter((one) => !recover || one !== absent);
   const manager = lost.length === 0 ? pick(random, [...former.members]) : cluster.newMachine();
   world.note(
     `${lost.map((one) => one.name).join(', ') || 'no machine'} lost; ${manager.name}$ flotilla store restore`,

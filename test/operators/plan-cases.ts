@@ -33,12 +33,43 @@ export const planCases = wikiCases({
     await up({ db });
     await write('wiki_db', 'a');
     await run('compose -p wiki backup --init');
-    await run('compose -p copy restore --from wiki', /^ok[^]*differ from the backup: KEY/);
-    await run('compose -p copy down -v');
+    await run('compose -p copy restore --from wiki', /^failed[^]*variables of its own/);
     await up({ db }, { db: { name: 'staged' } }, { name: 'copy' });
     await run('compose -p copy restore --from wiki', /^ok[^]*only gets the data/);
     await has('staged', 'a');
     await run('env ls copy', /sandbox/);
+    for (const line of ['compose -p copy down', 'env rm copy KEY']) await run(line);
+    await run('compose -p copy restore --from wiki', /^failed[^]*volumes of its own/);
+    await run('compose -f wiki.yaml -p copy create');
+    await run('compose -p copy restore --from wiki', /^ok[^]*only gets the data/);
+    assert.doesNotMatch(await run('env ls copy'), /KEY/);
+  },
+  'a copy that is down is made again, unless it has had a file of its own': async ({ up, run }) => {
+    const copy = 'compose -p copy restore --from wiki';
+    await run('env set wiki KEY=live');
+    await up({ db });
+    for (const line of ['compose -p wiki backup --init', copy, 'compose -p copy down', copy])
+      await run(line);
+    await up({ db }, undefined, { name: 'copy' });
+    await run('compose -p copy down');
+    await run(copy, /^failed[^]*volumes of its own/);
+    await run('compose -p copy down -v');
+    await run(copy);
+  },
+  'a copy stays isolated when it is restored again': async ({ up, run }) => {
+    const copy = 'restore --from wiki';
+    await up({ db });
+    await run('compose -p wiki backup --init');
+    for (const lines of [[copy, `${copy} --isolated`], [copy], ['down', copy], ['backup', 'restore']]) {
+      for (const line of lines) await run(`compose -p copy ${line}`);
+      await run('network inspect copy_default', /"Internal": true/);
+    }
+    await run('network create -d overlay --attachable open');
+    const networks = { default: { name: 'open', external: true } };
+    files.set('/srv/open.yaml', JSON.stringify({ services: { db }, volumes: { db: {} }, networks }));
+    await run('compose -f /srv/open.yaml -p copy up -d', /^failed[^]*open allows outgoing/);
+    for (const line of ['down -v', copy]) await run(`compose -p copy ${line}`);
+    await run('network inspect copy_default', /"Internal": false/);
   },
   'a copy of version 0.3.0 is replaced as a whole': async ({ operator, up, run }) => {
     await up({ db });

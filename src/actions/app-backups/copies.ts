@@ -1,11 +1,15 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import { writtenBy } from '../../model/backups/data-alone.ts';
+import type { Manifest } from '../../model/backups/manifest.ts';
 import { asideSuffix, copyRecords } from '../../model/backups/records.ts';
+import { usedKeys } from '../../model/confine/needs.ts';
+import { isOldCopy } from '../../model/data/data-hold.ts';
 import type { Deployment } from '../../model/deployment.ts';
-import type { Project } from '../../model/project.ts';
+import { variableSets } from '../../model/revisions/variables.ts';
 import type { ManagerContext } from '../context.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
+import { variablesOf } from '../revisions/variables.ts';
 
 /** Whether an application is deployed from a definition of its own, and is no mere copy. */
 export function isOwnApplication({ queries }: ManagerContext, name: string): boolean {
@@ -14,6 +18,41 @@ export function isOwnApplication({ queries }: ManagerContext, name: string): boo
   // A copy of version 0.3.0 has no record. Unlike the services of Docker's clients, it has a directory.
   return (
     configFiles.length > 0 || (queries.record(copyRecords, name) === null && workingDir.length <= 1)
+  );
+}
+
+/** An application that is down still exists, so it must not become a copy. Errors: CLUSTER_BACKUP_REFUSED. */
+export function requireFreeName({ queries }: ManagerContext, copy: Manifest, from: string): void {
+  const { name: project } = copy.deployment.project;
+  const record = queries.record(copyRecords, project)?.value;
+  if (queries.services(project).length > 0 || (record !== undefined && record.hasOwnFile !== true))
+    return;
+  const hasVolumes = queries
+    .all('volume')
+    .some((one) => one.projectName === project && one.desired === 'present' && !isOldCopy(one));
+  const hasVariables = variableSets.some(
+    (set) => Object.keys(variablesOf(queries, { project, set })).length > 0,
+  );
+  const [own, saved] = [variablesOf(queries, { project }), copy.variables['production'] ?? {}];
+  const names = Object.keys({ ...own, ...saved });
+  // A removed copy leaves the variables of its original.
+  const isLeftover = names.length > 0 && names.every((name) => own[name]?.value === saved[name]?.value);
+  if (hasVolumes || (hasVariables && !isLeftover))
+    throw new AppError({
+      code: 'CLUSTER_BACKUP_REFUSED',
+      message:
+        `${project} is not deployed, but has ${hasVolumes ? 'volumes' : 'variables'} of its own, ` +
+        `so it must not get the keys of ${from}`,
+      hint:
+        `to give it only the data, first run \`flotilla compose -p ${project} create\` in the directory of its ` +
+        'compose file; to make a copy, choose a new name with -p',
+    });
+}
+
+/** Only the removal of a copy ends its isolation. */
+export function isIsolatedCopy(context: ManagerContext, name: string): boolean {
+  return (
+    context.queries.record(copyRecords, name)?.value.isIsolated === true && !isRemoved(context, name)
   );
 }
 
@@ -44,7 +83,7 @@ export function dataOf(
 /** The original's compose file must not connect a copy to the original. Errors: CLUSTER_BACKUP_REFUSED. */
 export async function keepCopyApart(
   context: ManagerContext,
-  project: Project,
+  { project, configFiles, run }: Deployment,
   isDryRun: boolean,
 ): Promise<void> {
   const { queries } = context;
@@ -75,6 +114,27 @@ export async function keepCopyApart(
         [...new Set(shared)].join(', '),
       hint: "run the command in a directory without a compose file, so that it uses the copy's own definition",
     });
+  if (isIsolated) refuseOpenNetworks(context, project);
+  if (!isDryRun && run === undefined && configFiles.length > 0)
+    await context.records.edit((table) => {
+      const record = table.get(copyRecords, name);
+      if (record !== null) table.put(copyRecords, name, { ...record, hasOwnFile: true });
+    });
+}
+
+/** The copy's own networks are made internal, but those of others stay as they are. */
+function refuseOpenNetworks({ queries }: ManagerContext, project: Deployment['project']): void {
+  for (const key of usedKeys(project).networks) {
+    const { name = key, external = false } = project.networks?.[key] ?? {};
+    const known = queries.all('network').find((one) => one.name === name);
+    const isOfOthers = external || (known !== undefined && known.projectName !== project.name);
+    if (isOfOthers && name !== 'none' && known?.isInternal !== true)
+      throw new AppError({
+        code: 'CLUSTER_BACKUP_REFUSED',
+        message: `${project.name} is an isolated copy, and network ${name} allows outgoing traffic`,
+        hint: 'use a network of the copy, or an internal one',
+      });
+  }
 }
 
 /**

@@ -20,7 +20,7 @@ export function awaitRelease(command: Command, project: string): Promise<void> {
   return waitWhile(command, 'Open release', isOpen);
 }
 
-async function waitWhile(
+export async function waitWhile(
   { context, signal, report }: Command,
   id: string,
   isBusy: () => boolean,

@@ -1,5 +1,7 @@
 import { removeNode } from '../../api/nodes.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { derived } from '../../base/derived.ts';
+import type { Records } from '../../manager/records.ts';
 import { awaitsRestore, isOldCopy } from '../../model/data/data-hold.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { BackupPlan } from '../../model/schedules/schedules.ts';
@@ -7,11 +9,25 @@ import type { Caller } from '../caller.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { restore } from '../volume-data/restore.ts';
+import { awaitEarlier, waitWhile } from './preconditions.ts';
 import { restoreApplication } from './restore-backup.ts';
 import { warn } from './steps.ts';
 
+const recoveriesOf = derived((_records: Records) => new Set<Command>());
+
 /** `backup recover`. A schedule is resumed once its data is back, so the command can be repeated after a failure. */
 export async function recover(command: Command, caller: Caller): Promise<void> {
+  const queue = recoveriesOf(command.context.records).add(command);
+  try {
+    // One that was interrupted may still be undoing its last restore.
+    await waitWhile(command, 'Previous recovery', () => [...queue][0] !== command);
+    await recoverPaused(command, caller);
+  } finally {
+    queue.delete(command);
+  }
+}
+
+async function recoverPaused(command: Command, caller: Caller): Promise<void> {
   const { context, signal, report } = command;
   const backups = await context.schedules.backups();
   const paused = backups.list().filter((one) => one.pausedMs !== undefined);
@@ -20,32 +36,30 @@ export async function recover(command: Command, caller: Caller): Promise<void> {
       'no backup schedule waits for its data',
       'this command follows flotilla store restore',
     );
-  const formerIds = context.queries.all('cluster')[0]?.restore?.nodeIds ?? [];
-  const former = context.queries.all('node').filter(({ id }) => formerIds.includes(id));
-  const survivor = former.find((one) => one.status === 'ready' && one.isAwaited !== true);
-  if (survivor !== undefined)
-    throw backupFailure(
-      `${survivor.hostname} has survived, and may have newer data than the backups`,
-      'restore only what is lost, as flotilla status shows',
-    );
-  await giveUp(command, former);
+  await giveUp(command, await lostNodes(command));
   const failed: string[] = [];
   // The backup of an application also brings the volumes that have schedules of their own.
   const order = paused.toSorted(
     (a, b) =>
       Number(b.plan.source.kind === 'application') - Number(a.plan.source.kind === 'application'),
   );
-  const restored = new Set<string>();
+  const waiting = new Set(order);
   for (const {
     name,
     plan: { source },
-  } of order)
+  } of waiting)
     try {
-      if (source.kind !== 'application' || !restored.has(source.name))
-        await bringBack(command, source, caller);
-      if (source.kind === 'application') restored.add(source.name);
-      await backups.resume(name);
-      report({ kind: 'progress', id: `Schedule ${name}`, status: 'done', text: 'Resumed' });
+      signal.throwIfAborted();
+      const resume = async (): Promise<void> => {
+        for (const one of waiting) {
+          if (one.name !== name && !isSameApplication(one.plan.source, source)) continue;
+          await backups.resume(one.name);
+          waiting.delete(one);
+          report({ kind: 'progress', id: `Schedule ${one.name}`, status: 'done', text: 'Resumed' });
+        }
+      };
+      await bringBack(command, source, { caller, close: resume });
+      await resume();
     } catch (error) {
       if (!isAppError(error) || signal.aborted) throw error;
       warn(
@@ -54,11 +68,40 @@ export async function recover(command: Command, caller: Caller): Promise<void> {
       );
       failed.push(name);
     }
-  if (failed.length > 0)
+  if (waiting.size > 0)
     throw backupFailure(
-      `these schedules stay paused: ${failed.join(', ')}`,
+      `these schedules stay paused: ${Array.from(waiting, (one) => one.name).join(', ')}`,
       'remove the causes, and run the command again; or restore that data by hand, and use flotilla backup resume',
     );
+  if (failed.length > 0)
+    throw backupFailure(
+      `all data is back, but there were errors with these schedules: ${failed.join(', ')}`,
+      'flotilla status',
+    );
+}
+
+function isSameApplication(a: BackupPlan['source'], b: BackupPlan['source']): boolean {
+  return a.kind === 'application' && b.kind === 'application' && a.name === b.name;
+}
+
+/** The nodes of the restored store. Errors: ENGINE_VOLUME_BACKUP if one has connected since, even if it is down now. */
+async function lostNodes(command: Command): Promise<NodeObject[]> {
+  const { queries } = command.context;
+  const ids = queries.all('cluster')[0]?.restore?.nodeIds ?? [];
+  const former = (): NodeObject[] => queries.all('node').filter(({ id }) => ids.includes(id));
+  const hasSurvived = (one: NodeObject): boolean => one.isAwaited !== true || one.role === 'manager';
+  await waitWhile(
+    command,
+    'Time for former nodes to connect',
+    () => !former().some(hasSurvived) && former().some((one) => one.status === 'unknown'),
+  );
+  const survivor = former().find(hasSurvived);
+  if (survivor === undefined) return former();
+  throw backupFailure(
+    `${survivor.hostname} has survived, and may have newer data than the backups`,
+    'restore only what is lost, as flotilla status shows' +
+      (survivor.status === 'down' ? `; if it has been lost since: flotilla node rm ${survivor.id}` : ''),
+  );
 }
 
 /** Services wait for a lost volume that has a backup of its files. Others are stopped, or they would start empty. */
@@ -95,15 +138,21 @@ async function giveUp(command: Command, nodes: readonly NodeObject[]): Promise<v
       );
   }
   for (const { id, hostname } of nodes) {
+    signal.throwIfAborted();
     await context.node(null).call(removeNode, { node: id, force: true }, signal);
     report({ kind: 'progress', id: `Lost node ${hostname}`, status: 'done', text: 'Removed' });
   }
 }
 
-async function bringBack(command: Command, source: BackupPlan['source'], caller: Caller): Promise<void> {
+async function bringBack(
+  command: Command,
+  source: BackupPlan['source'],
+  { caller, close }: { readonly caller: Caller; readonly close: () => Promise<void> },
+): Promise<void> {
   const { queries } = command.context;
   if (source.kind === 'application') {
     const { name: project, repository } = source;
+    await awaitEarlier(command, project);
     const isAtWork = queries
       .applicationData(project)
       .pieces.some(({ volumeId, owner }) =>
@@ -120,7 +169,7 @@ async function bringBack(command: Command, source: BackupPlan['source'], caller:
           ),
       );
     if (isAtWork) throw backupFailure(`${project} already runs with data, which is left alone`);
-    await restoreApplication(command, { project, repository }, caller);
+    await restoreApplication(command, { project, repository, close }, caller);
   } else if (source.kind === 'volume') {
     const { name, repository } = source;
     const volume = command.holds.volume(name);

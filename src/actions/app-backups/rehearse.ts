@@ -42,7 +42,9 @@ export async function rehearseRestore(
   const source = await sourceOf(quiet, { project, from, repository, isIsolated: true }, caller);
   await requireImages(command, from, source.backup);
   await requireRoom(context, { from, backup: source.backup }, caller);
-  await context.records.edit((table) => table.put(copyRecords, project, { from, schedule }));
+  await context.records.edit((table) =>
+    table.put(copyRecords, project, { from, schedule, isIsolated: true }),
+  );
   await restoreFrom(
     quiet,
     { ...source, backup: { ...beside(context, from, source.backup), variables: {} } },

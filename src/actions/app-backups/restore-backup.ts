@@ -12,7 +12,7 @@ import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup } from '../volume-data/pause.ts';
 import { chooseBackup } from './choose.ts';
-import { forgetRemovedCopy, isOwnApplication } from './copies.ts';
+import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication, requireFreeName } from './copies.ts';
 import { differingVariables, reportPlan, variablesToAdd, withLoads } from './plan.ts';
 import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
@@ -26,7 +26,7 @@ type Wanted = ValueOf<typeof restoreProject.body.shape> & { readonly project: st
 /** `compose restore`: a restore whose source is a backup in a repository. */
 export async function restoreApplication(
   command: Command,
-  wanted: Wanted,
+  wanted: Wanted & Pick<RestoreSource, 'close'>,
   caller: Caller,
 ): Promise<void> {
   const { context } = command;
@@ -42,10 +42,10 @@ export async function restoreApplication(
   if (wanted.isDryRun === true) return;
   if (from !== project && !isDataOnly)
     await context.records.edit((table) =>
-      table.put(copyRecords, project, { from, isIsolated: wanted.isIsolated }),
+      table.put(copyRecords, project, { from, isIsolated: source.isIsolated }),
     );
   else await forgetRemovedCopy(context, project);
-  await restoreFrom(command, source, caller).catch((error: unknown) => {
+  await restoreFrom(command, { ...source, close: wanted.close }, caller).catch((error: unknown) => {
     if (
       isAppError(error) &&
       [error, ...error.reasons].some(({ code }) => /^ENGINE_(PULL|IMAGE|REGISTRY)_/.test(code))
@@ -67,7 +67,7 @@ export async function sourceOf(
   command: Command,
   wanted: Wanted,
   caller: Caller,
-): Promise<RestoreSource> {
+): Promise<RestoreSource & { readonly isIsolated: boolean }> {
   const { context } = command;
   const { project, from = project, loads = [] } = wanted;
   const archive = archiveOf(command, { project: from, given: wanted.repository, user: caller.user });
@@ -81,12 +81,20 @@ export async function sourceOf(
       command,
       `${project} exists, so it keeps its revision and its variables, and only gets the data of ${from}`,
     );
+  const isIsolated = wanted.isIsolated === true || isIsolatedCopy(context, project);
+  if (isIsolated && wanted.isIsolated !== true)
+    warn(
+      command,
+      `${project} stays isolated until it is removed: flotilla compose -p ${project} down -v`,
+    );
   const { backup, text, savedMs } = await chooseBackup(command, archive, {
     ...wanted,
     from,
     caller,
     isDataOnly,
+    isIsolated,
   });
+  if (from !== project && !isDataOnly) requireFreeName(context, backup, from);
   const differing = differingVariables(command, backup).join(', ');
   if (differing !== '')
     warn(
@@ -101,6 +109,7 @@ export async function sourceOf(
       variables: from !== project && differing !== '' ? {} : variablesToAdd(command, backup),
     },
     isDataOnly,
+    isIsolated,
     text: `snapshot ${text}`,
     savedMs,
     backupMs: from === project ? savedMs : undefined,

@@ -36,6 +36,8 @@ export type RestoreSource = {
   readonly fetch: (restoring: Restoring, part: Part, target: Target) => Promise<string>;
   /** Gives the leader the images that no registry has. */
   readonly loadImages: (restoring: Restoring) => Promise<void>;
+  /** Follows as soon as the application has the data, even if the command was cancelled. */
+  readonly close?: (() => Promise<void>) | undefined;
 };
 
 export type Restoring = Command &
@@ -98,6 +100,7 @@ export async function restoreFrom(
     );
     const response = await endRestore(command, project);
     report({ ...event, status: 'done', text: 'Restored' });
+    await source.close?.();
     if (cancelled.aborted) warn(command, `it was too late to cancel: ${project} has the restored data`);
     return response;
   });
@@ -170,6 +173,7 @@ async function replace(restoring: Restoring): Promise<void> {
   await note(() => ({
     phase: 'changing',
     lostVolumeIds,
+    ...(!isDataOnly && { nodeId: caller.nodeId }),
     formerRevisionId: services.length === 0 ? null : (presentRevisionOf(queries, project)?.id ?? ''),
     former: Object.fromEntries(
       services.map((one) => [

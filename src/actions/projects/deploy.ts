@@ -83,7 +83,7 @@ export async function* up(
     caller,
   );
   if (!isRestore && context.queries.record(copyRecords, given.project.name) !== null)
-    await (await import('../app-backups/copies.ts')).keepCopyApart(context, given.project, isDryRun);
+    await (await import('../app-backups/copies.ts')).keepCopyApart(context, given, isDryRun);
   if (!isRestore && asideSuffix.test(given.workingDir))
     (await import('../app-backups/copies.ts')).refuseFormerDirectory(context, given);
   if (!isDryRun) context.engine.containers.expectStart();

@@ -8,6 +8,7 @@ import { leaveFailingNodes } from './failing-nodes.ts';
 import { gate } from './gate.ts';
 import { stopHeld } from './locations/holds.ts';
 import { recordData } from './locations/record.ts';
+import { isRestoredWhileStopped } from './locations/restoring.ts';
 import { markSoleWriters } from './locations/sole-writers.ts';
 import { orchestrate, type Orchestration } from './orchestrate.ts';
 import { reap } from './reap.ts';
@@ -142,6 +143,7 @@ export function concernedProjects(view: View, events: readonly StoreEvent[]): Se
   let isForAll = false;
   for (const event of events) {
     const { object } = event;
+    if (object.kind === 'record' && isRestoredWhileStopped(view, object.key)) names.add(object.key);
     if (object.kind === 'record' || isOnlyDataRecorded(event)) continue;
     if (object.kind === 'project') names.add(object.name);
     else if (object.kind === 'node' || object.kind === 'cluster' || object.projectName === null)

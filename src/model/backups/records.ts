@@ -44,6 +44,8 @@ const restoreRecord = object({
   former: mapOf(object({ replicas: integer, isRunning: flag })),
   /** The IDs of the volumes that were waiting for a restore. After an undo, they wait again. */
   lostVolumeIds: optional(listOf(text)),
+  /** The node that deploys the backup, and gets the files of the project. */
+  nodeId: optional(text),
   /** The external secrets, configs and networks that the restore has created, by ID. */
   created: listOf(object({ kind: oneOf('secret', 'config', 'network'), id: text })),
   /** Once it is done: the time of the backup, unless that was of another application. */
@@ -108,5 +110,11 @@ export const upkeepRecords = collection(
 /** By application: a restore has made it as a copy of `from`. `schedule`: it only exists for that one's rehearsal. */
 export const copyRecords = collection(
   'restored-copies',
-  object({ from: text, schedule: optional(text), isIsolated: optional(flag) }),
+  object({
+    from: text,
+    schedule: optional(text),
+    isIsolated: optional(flag),
+    /** It has been deployed from a compose file since. */
+    hasOwnFile: optional(flag),
+  }),
 );

@@ -1,8 +1,29 @@
 import { restoreRecords } from '../../../model/backups/records.ts';
 import type { DataGroup } from '../../../model/data/data-hold.ts';
-import { recordsOf } from '../../state/records.ts';
-import type { View } from '../../state/view.ts';
+import { recordOf, recordsOf } from '../../state/records.ts';
+import { get, servicesOfProject, type View } from '../../state/view.ts';
 import { servicesOf, volumesOf } from './groups.ts';
+
+/** The node with the files of a project. A restore places lost volumes before it deploys from its own node. */
+export function projectNodeOf(view: View, projectName: string): string | undefined {
+  const restore = recordOf(view, restoreRecords, projectName)?.value;
+  return (
+    (restore?.phase === 'changing' ? restore.nodeId : undefined) ??
+    get(view, 'project', projectName)?.nodeId
+  );
+}
+
+/** Whether only its record tells the scheduler that lost volumes need nodes, because a restore has nothing to stop. */
+export function isRestoredWhileStopped(view: View, projectName: string): boolean {
+  const { phase, lostVolumeIds = [] } = recordOf(view, restoreRecords, projectName)?.value ?? {};
+  return (
+    phase === 'changing' &&
+    lostVolumeIds.length > 0 &&
+    servicesOfProject(view, projectName).every(
+      (one) => one.desired !== 'running' || one.run !== undefined,
+    )
+  );
+}
 
 /**
  * While a restore changes an application, its volumes may be empty or half loaded, and only their own node can put the

@@ -5,6 +5,7 @@ import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
 import { type BoundPath, boundPaths, isOverlapping } from './mounts.ts';
 import { type Location, ownerName } from './record.ts';
+import { projectNodeOf } from './restoring.ts';
 
 /**
  * `required`: the container doesn't start anywhere else. `preferred`: it only starts elsewhere if its own requirements
@@ -75,10 +76,10 @@ function newcomerTies(
     path,
     locations.filter((one) => one.serviceName !== name),
   );
-  const project = get(view, 'project', service.projectName);
-  if (project?.nodeId !== undefined && isProjectFile(view, service, path.source)) {
+  const nodeId = projectNodeOf(view, service.projectName);
+  if (nodeId !== undefined && isProjectFile(view, service, path.source)) {
     // Only the node that has deployed it has the files of the project.
-    const found = own.length > 0 ? own : others.length > 0 ? others : [{ nodeId: project.nodeId }];
+    const found = own.length > 0 ? own : others.length > 0 ? others : [{ nodeId }];
     return { required: [pathTie(view, path.source, found)], preferred: [] };
   }
   // A one-off container is often bound to the node that got the command, which must not overrule the data.
