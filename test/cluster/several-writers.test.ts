@@ -6,7 +6,7 @@ import { deployment, service, World } from './world.ts';
 const path = (source: string) => ({ volumes: [{ type: 'bind', source, target: '/data' }] });
 const volume = { volumes: [{ type: 'volume', source: 'data', target: '/data' }] };
 const two = { deploy: { replicas: 2, placement: {} } };
-const startFirst = { deploy: { placement: {}, update_config: { order: 'start-first' } } };
+const startFirst = { deploy: { resources: {}, placement: {}, update_config: { order: 'start-first' } } };
 const overlap = 'with order: start-first, the old and the new container both write to';
 
 test.for([
