@@ -2,7 +2,15 @@
  * After a reload, the former worker keeps its clients' connections, but takes no commands, so its servers become
  * outdated. It therefore passes each further request to the current worker, through a socket in their common jail.
  */
-const socketName = 'handover.sock';
+
+/** A way from a backend into the frontend that keeps the client's address. `name` has to begin with `handover`. */
+export function innerBind(name: string, uid: number): string {
+  return `bind unix@jail/${name}.sock name ${name} accept-proxy uid ${uid} mode 600`;
+}
+
+export function innerServer(name: string): string {
+  return `server ${name} unix@/${name}.sock send-proxy-v2`;
+}
 
 /** The lines of the frontend, in the order in which they have to appear. */
 export function handoverLines({
@@ -11,15 +19,16 @@ export function handoverLines({
   readonly uid: number;
 }): Readonly<Record<'bind' | 'scheme' | 'rule', string>> {
   return {
-    bind: `bind unix@jail/${socketName} name handover accept-proxy uid ${uid} mode 600`,
-    scheme: 'http-request set-var(txn.scheme) req.hdr(x-forwarded-proto) if { so_name handover }',
+    bind: innerBind('handover', uid),
+    scheme: 'http-request set-var(txn.scheme) req.hdr(x-forwarded-proto) if { so_name -m beg handover }',
     rule: 'use_backend handover if { stopping }',
   };
 }
 
-export const handoverBackendLines: readonly string[] = [
+export const innerBackendLines: readonly string[] = [
   'timeout server 1h',
   'http-reuse never',
   'http-request set-log-level silent',
-  `server current unix@/${socketName} send-proxy-v2`,
 ];
+
+export const handoverBackendLines: readonly string[] = [...innerBackendLines, innerServer('handover')];

@@ -21,6 +21,14 @@ import { type RouteMaps, routeMaps } from './route-maps.ts';
 import { type ServedRoute, servedRoutes } from './served-routes.ts';
 import { serverLine, serversOf, type WantedServer } from './servers.ts';
 import { waitingBackends, waitingFiles, waitingGlobalLine, waitingRules } from './waiting.ts';
+import {
+  versionFiles,
+  versionLines,
+  versionsBackendLines,
+  versionServerLine,
+  type VersionServers,
+  versionServers,
+} from './versions.ts';
 
 /** What the configuration depends on besides routes and certificates. */
 export type ProxyHost = {
@@ -34,6 +42,8 @@ export type ProxyHost = {
   readonly user: { readonly uid: number; readonly gid: number };
   readonly threads: number;
   readonly isShuttingDown?: boolean;
+  /** The IDs of tasks that only answer requests for the files of their version. */
+  readonly lingering?: readonly string[];
 };
 
 export type ProxyConfig = {
@@ -44,6 +54,7 @@ export type ProxyConfig = {
   readonly servers: readonly WantedServer[];
   /** The backends whose requests wait for a server; not part of `structure` either. */
   readonly waiting: readonly string[];
+  readonly versions: VersionServers;
 };
 
 export const configFile = 'haproxy.cfg';
@@ -73,6 +84,7 @@ export function buildConfig(
     section('frontend web', frontendLines(host, { maps, routes }, tls)),
     section('backend unknown', [`http-request return ${reply('404')}`]),
     section('backend handover', handoverBackendLines),
+    section('backend versions', versionsBackendLines),
     ...guardSections(routes),
     ...routes.flatMap((route) => routeSections(route, host.settings, withServers)),
   ];
@@ -81,12 +93,15 @@ export function buildConfig(
   const structure = sha256Hex(JSON.stringify([globalLines(host), sections(false), lists, protocols]));
   const global = section('global', [...globalLines(host), `description ${structure}`]);
   const waiting = waitingBackends(services);
+  const versions = versionServers(routes, host.lingering ?? []);
   return {
     waiting,
+    versions,
     files: {
       ...lists,
       ...pageFiles(routes.map((one) => one.ownPages)),
       ...waitingFiles(waiting),
+      ...versionFiles(versions),
       [configFile]: [global, ...sections(true)].join('\n'),
     },
     structure,
@@ -154,6 +169,7 @@ function frontendLines(
   const strict = certificates.length === 0 ? ' strict-sni' : '';
   const tls = `ssl crt-list ${quoted(`${dir}/certificates.list`)}${strict} alpn h2,http/1.1`;
   const handover = handoverLines(host.user);
+  const versions = versionLines(host.user);
   return [
     ...addresses.flatMap((address) => {
       const only = address === '::' ? ' v6only' : '';
@@ -173,7 +189,9 @@ function frontendLines(
     ...lookupLines(maps),
     ...maintenanceLines(routes),
     ...waitingRules,
+    ...versions.rules,
     handover.rule,
+    versions.choice,
     'use_backend %[var(txn.route)]',
     'default_backend unknown',
   ];
@@ -216,7 +234,11 @@ function lookupLines({ hosts, paths }: RouteMaps): string[] {
 function routeSections(route: ServedRoute, settings: IngressSettings, withServers: boolean): string[] {
   const servers = withServers ? serversOf(route).map(serverLine) : [];
   return [
-    section(`backend ${backendOf(route)}`, [...backendLines(route, settings), ...servers]),
+    section(`backend ${backendOf(route)}`, [
+      ...backendLines(route, settings),
+      versionServerLine,
+      ...servers,
+    ]),
     ...(route.redirectFrom.length === 0
       ? []
       : [section(`backend ${redirectorOf(route)}`, redirectorLines(route, settings))]),

@@ -14,6 +14,8 @@ import { RouteWatch } from './route-watch.ts';
 import { parseServers, serverCommands, withReachableServers } from './servers.ts';
 import { aroundServerCommands, showWaiting } from './waiting.ts';
 import { UiSocket } from './ui-socket.ts';
+import { Lingering } from './lingering.ts';
+import { showVersions, withVersionCommands } from './versions.ts';
 
 const checkMs = 250;
 const retryMsMax = 5_000;
@@ -29,6 +31,7 @@ export class NodeProxy implements Proxy {
   readonly #accessLog: AccessLog;
   readonly #uiSocket: UiSocket;
   readonly #watch: RouteWatch;
+  readonly #lingering = new Lingering();
   #host: ProxyHost | null = null;
   #state: IngressState = { services: [], tls: null };
   /** The configuration that HAProxy is known to match; null: it has to be compared again. */
@@ -121,7 +124,8 @@ export class NodeProxy implements Proxy {
   #checkLater(): void {
     if (this.#isClosed) return;
     const check = async (): Promise<void> => {
-      const isDue = this.#matched === null || this.#isUpdateCheckDue();
+      const isDue =
+        this.#matched === null || this.#lingering.taskIds.length > 0 || this.#isUpdateCheckDue();
       if (isDue || !(await this.#haproxy.isRunning())) await this.apply(this.#state);
       else this.#checkLater();
     };
@@ -151,8 +155,10 @@ export class NodeProxy implements Proxy {
       routes: one.routes.map((route) => withReachableServers(route, isReachable)),
     }));
     this.#host ??= await this.#readHost();
-    const config = buildConfig(reachable, certificates, { ...this.#host, isShuttingDown });
-    const text = JSON.stringify([config.structure, config.servers, config.waiting]);
+    const served = this.#lingering.addTo(reachable, this.#options.clock.monotonicMs());
+    const lingering = this.#lingering.taskIds;
+    const config = buildConfig(served, certificates, { ...this.#host, isShuttingDown, lingering });
+    const text = JSON.stringify([config.structure, config.servers, config.waiting, config.versions]);
     const isRunning = await this.#haproxy.isRunning();
     const isUpdated = isRunning && (await this.#isUpdated());
     if (isRunning && !isUpdated && text === this.#matched) return;
@@ -210,10 +216,11 @@ export class NodeProxy implements Proxy {
   }
 
   /** Returns false if servers remain that can't be deleted yet. */
-  async #matchServers({ servers, waiting }: ProxyConfig): Promise<boolean> {
+  async #matchServers({ servers, waiting, versions }: ProxyConfig): Promise<boolean> {
     const missing = async (): Promise<string[]> => {
-      const shown = await this.#haproxy.tell(['show servers state', showWaiting]);
-      return aroundServerCommands(shown, waiting, serverCommands(parseServers(shown), servers));
+      const shown = await this.#haproxy.tell(['show servers state', showWaiting, showVersions]);
+      const ofServers = serverCommands(parseServers(shown), servers);
+      return aroundServerCommands(shown, waiting, withVersionCommands(shown, versions, ofServers));
     };
     const commands = await missing();
     if (commands.length === 0) return true;

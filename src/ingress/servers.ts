@@ -96,6 +96,10 @@ export function serverCommands(present: readonly Server[], wanted: readonly Want
     ...[...enabled]
       .filter((key) => known.get(key)?.isEnabled !== true)
       .map((key) => `enable server ${key}`),
+    // A backend must never be left with enabled servers that have no weight.
+    ...wanted
+      .filter((one) => one.weight === 0 && (known.get(keyOf(one))?.weight ?? 0) > 0)
+      .map((one) => `set server ${keyOf(one)} weight 0`),
     ...present
       .filter((one) => one.isEnabled && !enabled.has(keyOf(one)))
       .map((one) => `disable server ${keyOf(one)}`),
@@ -111,7 +115,9 @@ function preparing(wanted: WantedServer, present: Server | undefined): string[] 
   const isMoved = present.ip !== wanted.ip || present.port !== wanted.port;
   return [
     ...(isMoved ? [`set server ${key} addr ${wanted.ip} port ${wanted.port}`] : []),
-    ...(present.weight === wanted.weight ? [] : [`set server ${key} weight ${wanted.weight}`]),
+    ...(present.weight === wanted.weight || wanted.weight === 0
+      ? []
+      : [`set server ${key} weight ${wanted.weight}`]),
   ];
 }
 

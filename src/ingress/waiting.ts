@@ -74,5 +74,5 @@ export async function takeWaitedRoutes(command: Proxy['command']): Promise<strin
 }
 
 function backendsIn(shown: string): string[] {
-  return Array.from(shown.matchAll(/^0x[\da-f]+ (r_\S+) 1$/gm), ([, backend = '']) => backend);
+  return Array.from(shown.matchAll(/^0x[\da-f]+ (r_\w+) 1$/gm), ([, backend = '']) => backend);
 }

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import * as http from 'node:http';
 import * as http2 from 'node:http2';
 import * as https from 'node:https';
 import { expect, test } from 'vitest';
@@ -21,6 +22,7 @@ import {
   grpc,
   held,
   httpsPort,
+  listen,
   namesOf,
   patiently,
   plain,
@@ -182,4 +184,47 @@ test('HAProxy accepts the configuration of any valid routes', async () => {
     .split('\n')
     .filter((one) => /^\[(ALERT|WARNING)/.test(one) && !one.includes('no SSL certificate'));
   expect([status, complaints]).toEqual([0, []]);
+});
+
+test('while a route has two versions, a static file comes from the one that has it', async () => {
+  const asked: string[] = [];
+  const [v1, v2] = await Promise.all(
+    ['v1', 'v2'].map((name) =>
+      listen(
+        http.createServer(({ url = '', headers }, response) => {
+          asked.push(url);
+          if (url.includes(name)) response.end(JSON.stringify({ name, ...headers }));
+          else
+            response
+              .writeHead(url.startsWith('/spa') ? 200 : 404, { 'content-type': 'text/html' })
+              .end('page');
+        }),
+      ),
+    ),
+  );
+  const old = ['a', 'b', 'c', 'd', 'e', 'f'].map((id) => server(id, v1));
+  const site = (...servers: typeof old) => routed('web', [{ host: 'shop.test' }], servers);
+  const attempts = async (path: string, options = {}) => {
+    asked.length = 0;
+    expect(await get(`https://shop.test${path}`, options)).toMatchObject({ status: 404, text: 'page' });
+    return asked.length;
+  };
+  await apply(site(...old));
+  const pid = await workerPid();
+  const next = server('n', v2, { specHash: 'v2' });
+  await apply(site(...old, next));
+  for (const name of ['v1', 'v2'])
+    for (const path of [`/app-${name}.js?a=1`, `/spa/${name}.css`])
+      expect(await namesOf(`https://shop.test${path}`)).toEqual([name]);
+  expect((await get('https://shop.test/v2.js')).seen).toMatchObject({
+    'x-forwarded-for': '127.0.0.1',
+    'x-forwarded-proto': 'https',
+  });
+  expect(await attempts('/none.js')).toBe(3);
+  expect(await attempts('/none.js', { method: 'POST' })).toBe(1);
+  expect(await attempts('/orders/1')).toBe(1);
+  await apply(site(server('a', v1, { state: 'leaving' }), next));
+  expect(await namesOf('https://shop.test/v1/v2')).toEqual(['v2']);
+  await expect.poll(() => attempts('/none.js'), patiently).toBe(1);
+  expect(await workerPid()).toBe(pid);
 });
