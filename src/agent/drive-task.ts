@@ -17,6 +17,7 @@ import { startWithSecrets } from './start-with-secrets.ts';
 import { nextStep, type Step, type TaskMemory } from './step.ts';
 import { stepError } from './step-error.ts';
 import { exitCodeOf, taskStatusOf } from './task-status.ts';
+import { UntouchedData } from './untouched-data.ts';
 
 /**
  * Brings the container of one task to its desired state, one operation at a time. `setDesired` may be
@@ -36,6 +37,7 @@ export class TaskDriver {
   #isAdjusted = false;
   readonly #evidence: EvidenceReader;
   readonly #volumes: EmptyVolumes;
+  readonly #data: UntouchedData;
   readonly #hooks: TaskHooks;
   readonly #ports: RoutedPorts;
   #preparing: AbortController | null = null;
@@ -53,6 +55,7 @@ export class TaskDriver {
     this.#ports = new RoutedPorts(parts, () => this.kick());
     this.#retry = new Retry(parts, () => this.kick());
     this.#evidence = new EvidenceReader(parts.engine.containers, () => this.#report());
+    this.#data = new UntouchedData(parts);
     this.#volumes = new EmptyVolumes(parts.engine, () => this.kick());
   }
 
@@ -233,9 +236,12 @@ export class TaskDriver {
           );
           this.#remember({ fulfilled: 'stopped' });
           break;
-        case 'consider-restart':
-          this.#considerRestart();
+        case 'consider-restart': {
+          const looking = this.#data.look(this.#assigned, this.#container());
+          if (looking === null) this.#considerRestart();
+          else await looking;
           break;
+        }
         case 'remove':
           this.#begin('stopping');
           await this.#remove();
@@ -322,7 +328,7 @@ export class TaskDriver {
       return false;
     }
     this.#cancelRestart = this.#parts.clock.after(
-      decision.delayMs,
+      this.#data.delayMsOf(this.#assigned, { ...decision, restarts: memory.restarts }),
       () => {
         this.#cancelRestart = null;
         this.#failure = null;
@@ -431,9 +437,10 @@ export class TaskDriver {
   }
 
   #report(): void {
+    if (this.#data.isLooking) return;
     const { task } = this.#assigned;
     const status = this.#evidence.addTo(task, this.#volumes.addTo(this.#id(), this.#status()));
-    if (status !== null) this.#parts.reporter.report(task.id, status);
+    if (status !== null) this.#parts.reporter.report(task.id, this.#data.addTo(status));
   }
 
   #status(): TaskStatus {

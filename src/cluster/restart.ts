@@ -32,6 +32,12 @@ const healthyRunMs = 10_000;
 const jitterShare = 0.1;
 
 /**
+ * The number of restarts after which `--wait` gives up on a container that keeps exiting. With the usual
+ * backoff, that takes 13 seconds.
+ */
+export const awaitedRestartsMax = 7;
+
+/**
  * `deploy.restart_policy` takes precedence over `restart`, as in Compose. Without either, nothing is
  * restarted, except for jobs that fail. Only the former restarts unhealthy containers (docs/decisions/0221).
  * Source: Compose spec, `restart` and `deploy.restart_policy`.

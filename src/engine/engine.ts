@@ -404,6 +404,12 @@ export type Volumes = {
   readonly get: (name: string) => Promise<VolumeInfo | null>;
   /** Whether its directory on this node has no entries. */
   readonly isEmpty: (name: string) => Promise<boolean>;
+  /** Whether nothing in a volume or a path of the host has changed since a time; false if that can't be proven. */
+  readonly isUnchangedSince: (
+    data: { readonly volumeName: string } | { readonly source: string },
+    sinceMs: number,
+    signal: AbortSignal,
+  ) => Promise<boolean>;
   /** The names of the containers that mount it, running or not. */
   readonly usersOf: (name: string) => readonly string[];
   /** ENGINE_VOLUME_IN_USE if a container mounts it, running or not. */

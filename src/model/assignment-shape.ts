@@ -194,6 +194,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
     }),
   ),
   areVolumesEmpty: optional(flag),
+  isDataUntouched: optional(flag),
   stopFailure: optional(struct<NonNullable<TaskStatus['stopFailure']>>({ timeMs: time, message: text })),
   lastFailure: optional(failedRunShape),
 });

@@ -76,6 +76,8 @@ export type TaskStatus = {
   readonly closedPort?: ClosedPort;
   /** It has exited with 0, and has anonymous volumes, which are all empty. */
   readonly areVolumesEmpty?: boolean;
+  /** It is new, has exited without a change to its data, and stays down for at least `untouchedHoldMs`. */
+  readonly isDataUntouched?: boolean;
   /** The last failure of a `pre_stop` hook. Only in reports: the manager stores it as a record. */
   readonly stopFailure?: { readonly timeMs: number; readonly message: string };
   /**
@@ -100,6 +102,7 @@ export function isClosedFor(closed: ClosedPort | null | undefined, port?: number
 }
 
 export const listenMsMax = 60_000;
+export const untouchedHoldMs = 10_000;
 
 export type TaskImage = {
   readonly id: string;

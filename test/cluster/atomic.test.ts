@@ -130,7 +130,7 @@ describe('a release', () => {
     expect(shop.started).not.toContain('migrate:1');
     expect(presentRevision(shop.view, 'shop').number).toBe(1);
     expect(shop.problems()).toEqual([
-      'warning: the last release of shop has failed, and the application has returned to revision 1',
+      'warning: the last deployment of shop has failed, and the application has returned to revision 1',
     ]);
     shop.deploy(shopOf(3), false);
     expect(shop.problems()).toEqual([]);

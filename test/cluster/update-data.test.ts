@@ -116,8 +116,10 @@ describe('a new version that has opened data', () => {
     expect(shop.result()).toBe(
       'service app failed after its update: container shop-app-1 exited (3); it is not rolled back, ' +
         'because the new version has opened the data in /data; the failed containers keep the new version\n' +
+        '  if both versions can use the same data, set `failure_action: rollback` in `deploy.update_config`; ' +
+        'if they can do so at the same time, add `order: start-first`\n' +
         'correct the service and run `flotilla compose up` again; or, if the previous version can read ' +
-        'the data: flotilla service rollback shop_app',
+        'the data: flotilla compose -p shop rollback 1',
     );
     shop.deploy({ app: app(2) });
     expect(shop.result()).toContain('exited (3)');
@@ -248,7 +250,7 @@ test('`why` names the reason of a replacement, and what a failure has caused or 
     explainService(shop.view, { projectName: 'shop', serviceName: 'app', nowMs: shop.nowMs }).join('\n');
   expect(why()).toContain('if that update fails, it is left as it is once it has started');
   shop.deploy({ app: app(2) });
-  expect(why()).toMatch(/is not rolled back.*\n.*image: app:1 → app:2\n.*service rollback shop_app/);
+  expect(why()).toMatch(/is not rolled back.*\n.*image: app:1 → app:2\n.*compose -p shop rollback 1/);
   shop.deploy({ app: app(3, { volumes: [] }) });
   expect(why()).toMatch(/if that update fails, it is rolled back$/m);
   const name = { projectName: 'shop', serviceName: 'app' };

@@ -384,6 +384,7 @@ export function fakeEngine(options: {
     get: async (name) => volumes.get(name) ?? null,
     // Containers are assumed to write to all their volumes.
     isEmpty: async () => false,
+    isUnchangedSince: async () => false,
     rename: async ({ name, createdMs }, to) => {
       const found = volumes.get(name);
       if (found?.createdMs !== createdMs) return;

@@ -32,6 +32,7 @@ import type { ServiceUpdate } from '../../model/service-update.ts';
 import { isJob } from '../../model/services/service-kinds.ts';
 import type { Goal } from '../../model/progress.ts';
 import { hasLeavingGuests } from './docker-clients/guests.ts';
+import { awaitedRestartsMax } from '../restart.ts';
 
 export type GoalScope = {
   readonly projectName: string;
@@ -340,12 +341,6 @@ export function provenAtMs(view: View, scope: GoalScope): number {
   return Math.max(0, ...unproven.map((task) => (task.status.startedMs ?? 0) + provenRunMs));
 }
 
-/**
- * The number of restarts after which `--wait` gives up on a container that keeps exiting. With the usual
- * backoff, that takes 13 seconds.
- */
-const restartsMax = 7;
-
 /** The error that permanently prevents a task from reaching the goal, if there is one. */
 export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError | null {
   const { status } = task;
@@ -369,7 +364,11 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
   if (status.error !== null && status.error.code.startsWith('CLUSTER_') && !isAlive(task))
     return status.error;
   if (goal !== 'healthy') return null;
-  if (status.state === 'restarting' && status.restarts >= restartsMax && !isAnyStarting(view, task))
+  if (
+    status.state === 'restarting' &&
+    status.restarts >= awaitedRestartsMax &&
+    !isAnyStarting(view, task)
+  )
     return {
       code: 'CLUSTER_TASK_FAILED',
       message:

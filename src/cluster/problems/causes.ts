@@ -24,7 +24,7 @@ const ofServices: readonly string[] = [
 ] satisfies ProblemKind[];
 
 /** A failure that begins this long after another one has a reason of its own, and needs a message of its own. */
-const apartMsMax = 10 * 60_000;
+export const apartMsMax: number = 10 * 60_000;
 
 /**
  * Ties the failures of services to the problem that they follow from, and gives them its fix. A cause that makes

@@ -12,6 +12,7 @@ import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { mergedSlots, type RequestFailure, requestFailureOf } from './request-failures.ts';
 import { aboutService, failureOfService, orRestart, startOfDependency, whyHint } from './services.ts';
+import { isOfCompose } from '../../model/services/service-kinds.ts';
 
 /** Pulling an image and passing the first health check may take this long. */
 const startMsMax = 5 * 60_000;
@@ -82,7 +83,10 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
       const { title, cause } = symptomTexts[symptom];
       const { name } = aboutService(view, service).subject;
       const culprits = culpritsText(view, route, new Set(seen?.flatMap((one) => one.failingTaskIds)));
-      const correction = `correct what \`flotilla service logs --tail 50 ${name}\` shows`;
+      const logs = isOfCompose(service, get(view, 'project', service.projectName))
+        ? `compose -p ${service.projectName} logs --tail 50 ${service.name}`
+        : `service logs --tail 50 ${name}`;
+      const correction = `correct what \`flotilla ${logs}\` shows`;
       yield {
         kind: 'route-failing',
         key: 'route-dead',

@@ -190,7 +190,7 @@ export function* failedGitRuns({ view }: Facts): Iterable<Finding> {
         projectName,
         sinceMs: last.endedMs,
         cause: `run ${last.number} has failed to deploy ${last.commit?.slice(0, 7) ?? 'the newest commit'}`,
-        detail: last.message,
+        detail: last.message?.split('\n')[0],
         fix: advice`${correction}; if that needs no push, run \`${deployBranch(projectName)}\``,
       };
   }

@@ -21,6 +21,7 @@ import {
   tasksOfService,
   type View,
 } from '../state/view.ts';
+import { apartMsMax } from './causes.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId } from './nodes.ts';
 import { releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts';
@@ -77,6 +78,25 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
         ? first.cause
         : `${more.length + 1} of ${tasks.length} containers fail; ${first.cause}`,
     fix: fixOfFailure(view, service, { ...first, containerName: name }),
+    ...(first.causedBy === undefined &&
+      first.isOfMemory !== true &&
+      asEffectOfRelease(view, service, first)),
+  };
+}
+
+/** A failure that has made an atomic deployment fail is no problem of its own, and has the same fix. */
+function asEffectOfRelease(
+  view: View,
+  { projectName, name }: ServiceObject,
+  { sinceMs = 0 }: Failure,
+): Pick<Finding, 'causedBy' | 'fix'> | null {
+  const { state, failure } = releaseOf(view, projectName) ?? {};
+  if (state !== 'failed' || failure === undefined || !Object.hasOwn(failure.held, name)) return null;
+  if (sinceMs - failure.failedMs > apartMsMax) return null;
+  const subject = { type: 'application', name: projectName };
+  return {
+    causedBy: idOf({ subject, kind: 'release-failed' }),
+    fix: releaseAdvice(projectName, failure),
   };
 }
 
@@ -235,7 +255,10 @@ export function* failedUpdates({ view, nowMs }: Facts): Iterable<Finding> {
       cause: `the update of ${service.name} has failed, and ${isRolledBack ? 'was rolled back' : 'is paused'}`,
       detail: update.message ?? undefined,
       causedBy: isOfRelease ? idOf({ subject, kind: 'release-failed' }) : undefined,
-      fix: updateError(view, service, update).hint ?? whyHint(view, service),
+      fix:
+        isOfRelease && release.failure !== undefined
+          ? releaseAdvice(service.projectName, release.failure)
+          : (updateError(view, service, update).hint ?? whyHint(view, service)),
     };
   }
 }
@@ -267,11 +290,11 @@ export function* failedReleases({ view }: Facts): Iterable<Finding> {
     yield {
       kind: 'release-failed',
       severity: staying === '' ? 'warning' : 'critical',
-      title: 'Release failed',
+      title: 'Deployment failed',
       subject: { type: 'application', name },
       projectName: name,
       sinceMs: failedMs,
-      cause: `the last release of ${name} has failed, and ${outcome}`,
+      cause: `the last deployment of ${name} has failed, and ${outcome}`,
       detail: error.message.split('\n')[0],
       fix: releaseAdvice(name, release.failure),
     };

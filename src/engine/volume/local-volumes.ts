@@ -99,6 +99,13 @@ export function localVolumes(options: {
       return stored === null ? null : toInfo(name, stored);
     },
     isEmpty: (name) => isEmpty(files, name),
+    isUnchangedSince: async (data, sinceMs, signal) => {
+      const { isUnchangedSince } = await import('../../os/unchanged-tree.ts');
+      if ('source' in data) return isUnchangedSince(data.source, sinceMs, signal);
+      // What its options mount may not be mounted now.
+      const isPlain = Object.keys((await read(data.volumeName))?.options ?? {}).length === 0;
+      return isPlain && isUnchangedSince(dataOf(data.volumeName), sinceMs, signal);
+    },
     list: async () => {
       const found: VolumeInfo[] = [];
       for (const name of await listDir(options.root)) {

@@ -1,4 +1,4 @@
-import type { ServiceObject } from '../objects.ts';
+import type { ProjectObject, ServiceObject } from '../objects.ts';
 import type { Service } from '../project.ts';
 
 /** The containers of a job run once, until they succeed. Source: Swarm, replicated-job and global-job. */
@@ -28,6 +28,11 @@ export const stackLabel = 'com.docker.stack.namespace';
 
 export function isOfStack({ deploy }: Pick<Service, 'deploy'>): boolean {
   return deploy?.labels?.[stackLabel] !== undefined;
+}
+
+/** Hints for it name `compose`, and not `service`. `service create` makes an application without a directory. */
+export function isOfCompose({ spec }: ServiceObject, project: ProjectObject | undefined): boolean {
+  return project?.workingDir !== '' && !isOfStack(spec);
 }
 
 /** It is on the network `bridge`, with the containers of `run`. Swarm ignores `network_mode`, and so do stacks here. */

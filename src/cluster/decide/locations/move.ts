@@ -26,6 +26,7 @@ import { boundPaths, isOverlapping } from './mounts.ts';
 import { serviceLabel } from './node-data.ts';
 import { locationsOf, recordOf } from './record.ts';
 import { restoreObstacle } from './restoring.ts';
+import { rollbackCommand } from '../updates/update-text.ts';
 
 /**
  * The move of a group to a node; without one, to the least busy node that can run its services.
@@ -122,7 +123,7 @@ function pauseObstacle(view: View, service: ServiceObject): Obstacle | null {
   return isPaused(service) && tasksOfService(view, service.id).some(isBehind)
     ? {
         reason: `the update of ${name} is paused, and its new containers would get the version that failed`,
-        hint: `deploy a version that works, or: flotilla service rollback ${name}`,
+        hint: `deploy a version that works, or: ${rollbackCommand(view, service)}`,
       }
     : null;
 }

@@ -6,6 +6,7 @@ import { get, servicesOfProject, type View } from '../../state/view.ts';
 import { projectGraph, tasksInReach } from '../facts.ts';
 import { type GoalVerdict, judgeGoal } from '../goals.ts';
 import { isMigrating } from './one-offs.ts';
+import { reasonAgainstRollback, rollbackKeysText } from '../updates/opened-data.ts';
 
 /* What commands and the list of problems say about a release. */
 
@@ -29,11 +30,19 @@ export function releaseError(view: View, projectName: string, failure: ReleaseFa
     message: [
       `${first}; ${outcomeText(failure, verdict)}`,
       ...Object.entries(failure.held).map(([name, why]) => `  ${name} stays on the new version: ${why}`),
+      ...(isHeldForData(view, projectName, failure) ? [`  ${rollbackKeysText}`] : []),
       ...(again === undefined ? [] : [`  with the previous revision, ${again}`]),
       ...evidence,
     ].join('\n'),
     hint: releaseAdvice(projectName, failure).text,
   };
+}
+
+function isHeldForData(view: View, projectName: string, { held }: ReleaseFailure): boolean {
+  const project = projectGraph(view, projectName);
+  return [...project.services.values()].some(
+    (one) => Object.hasOwn(held, one.name) && reasonAgainstRollback(project, one, one.previous) !== null,
+  );
 }
 
 function outcomeText({ returnedTo, held }: ReleaseFailure, { kind }: GoalVerdict): string {

@@ -1,7 +1,7 @@
 import { writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
 import type { FormerVersion, ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Mount, Service } from '../../../model/project.ts';
-import type { TaskImage, TaskObject } from '../../../model/task-object.ts';
+import { type TaskImage, type TaskObject, untouchedHoldMs } from '../../../model/task-object.ts';
 import { get, revisionsOfProject, type View } from '../../state/view.ts';
 import { isDeployedMount } from '../../lower/project-files.ts';
 import { mayHaveRun, type ProjectGraph } from '../facts.ts';
@@ -36,6 +36,29 @@ function openedData({ spec, specHash }: ServiceObject, tasks: readonly TaskObjec
   return data;
 }
 
+/** The tasks of a service, without those whose node has proven that they have changed no data. */
+export function possibleWriters(
+  { view, tasks }: ProjectGraph,
+  { name, update }: ServiceObject,
+): TaskObject[] {
+  return (tasks.get(name) ?? []).filter(
+    ({ status, desired, updatedMs, rollout, specHash, former = [] }) => {
+      const staysDown = status.state === 'exited' || view.timeMs - updatedMs < untouchedHoldMs / 2;
+      // The proof says nothing about an earlier container of the same version.
+      const isFirst =
+        rollout?.from.specHash !== specHash &&
+        former.filter((one) => one.endedMs >= (update?.startedMs ?? 0)).length <= 1;
+      const isToStart = desired === 'running' && status.desired !== 'running';
+      return status.isDataUntouched !== true || !staysDown || !isFirst || isToStart;
+    },
+  );
+}
+
+/** For the error of a service that stays on its new version because of its data. */
+export const rollbackKeysText: string =
+  'if both versions can use the same data, set `failure_action: rollback` in `deploy.update_config`; ' +
+  'if they can do so at the same time, add `order: start-first`';
+
 /** Notes in the former versions that the current one has opened their data, because its containers may not stay. */
 export function withSuperseded(service: ServiceObject, tasks: readonly TaskObject[]): ServiceObject {
   if (openedData(service, tasks) === null) return service;
@@ -54,7 +77,7 @@ export function reasonAgainstRollback(
   service: ServiceObject,
   former: FormerVersion | null,
 ): string | null {
-  const own = openedData(service, project.tasks.get(service.name) ?? []);
+  const own = openedData(service, possibleWriters(project, service));
   if (own !== null) return `the new version has opened ${own}`;
   if (former === null) return null;
   if (former.isSuperseded === true) return 'an earlier update has opened its data';
@@ -68,7 +91,7 @@ export function sharedDataOpened(
   former: ServiceVersion,
 ): string | null {
   const others = newWriters(project, service, former);
-  const other = others.find(({ name }) => project.tasks.get(name)?.some(mayHaveRun) === true);
+  const other = others.find((one) => possibleWriters(project, one).some(mayHaveRun));
   return other === undefined ? null : `a new version of ${other.name} has opened data that they share`;
 }
 

@@ -7,8 +7,14 @@ import type {
 } from '../../../model/service-update.ts';
 import { listenMsMax, type TaskObject } from '../../../model/task-object.ts';
 import { hasEnded } from '../../state/node-use.ts';
+import { get } from '../../state/view.ts';
 import type { ProjectGraph } from '../facts.ts';
-import { mayBeConverting, reasonAgainstRollback, withSuperseded } from './opened-data.ts';
+import {
+  mayBeConverting,
+  possibleWriters,
+  reasonAgainstRollback,
+  withSuperseded,
+} from './opened-data.ts';
 import type { UpdatePolicy } from '../update-config.ts';
 import { onPresentNetworks, versionOf, withFormerVersion } from '../versions.ts';
 
@@ -29,7 +35,9 @@ export function reasonOfFailure(task: TaskObject, policy: UpdatePolicy, nowMs: n
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
   if (status.desired !== 'running' || task.desired !== 'running') return null;
   if (hasEnded(task) && !task.isDone) return `exited (${code})`;
-  if (status.restarts >= policy.restartsMax) return `keeps exiting (${code})`;
+  // Its node holds this restart back, so that the data stays as it is.
+  const isHeld = status.state === 'restarting' && status.isDataUntouched === true;
+  if (status.restarts + Number(isHeld) >= policy.restartsMax) return `keeps exiting (${code})`;
   const deafness = reasonOfClosedPort(task);
   if (deafness !== null || rollout.isHealthIgnored === true) return deafness;
   return status.state === 'running' && status.health === 'unhealthy' ? 'is unhealthy' : null;
@@ -68,8 +76,10 @@ export function fail(
   const { policy, nowMs } = state;
   const tasks = project.tasks.get(service.name) ?? [];
   const update = withFailures(service, state);
+  // An atomic deployment returns the service at once. Otherwise, its containers may start again.
+  const isAtomic = get(project.view, 'project', service.projectName)?.release?.state === 'open';
   const staying = (fields: Partial<ServiceUpdate>): Partial<ServiceObject> => ({
-    ...withSuperseded(service, tasks),
+    ...withSuperseded(service, isAtomic ? possibleWriters(project, service) : tasks),
     update: { ...update, ...fields },
   });
   const all = failuresOf(update);

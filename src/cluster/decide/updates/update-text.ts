@@ -2,16 +2,19 @@ import { counted } from '../../../base/units.ts';
 import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import { evidenceLines, type ServiceUpdate } from '../../../model/service-update.ts';
 import type { ObjectError, TaskImage } from '../../../model/task-object.ts';
-import { get, type View } from '../../state/view.ts';
+import { get, revisionsOfProject, type View } from '../../state/view.ts';
 import { trialLines } from './canary.ts';
 import { versionChanges } from '../changed-fields.ts';
 import { withoutSecrets } from '../revisions/hidden-secrets.ts';
 import type { ProjectGraph } from '../facts.ts';
-import { newWriters, writtenData } from './opened-data.ts';
+import { newWriters, rollbackKeysText, writtenData } from './opened-data.ts';
 import { updatePolicyOf } from '../update-config.ts';
 import { canResume, presentUpdate } from '../update.ts';
 import { presentVersion } from '../versions.ts';
 import { storedNameOf } from '../../../model/services/names.ts';
+import { isOfCompose } from '../../../model/services/service-kinds.ts';
+import { rollBack } from '../../../model/problems/fix-actions.ts';
+import { hasFailed, versionsOf } from '../revisions.ts';
 
 /** What commands, `why` and `--plan` say about updates. */
 
@@ -30,7 +33,7 @@ export function failureOutlook(
   if (failureAction === 'rollback')
     return `it is rolled back${beyond}, as the file says${data === null ? '' : `, even if it has changed ${data}`}`;
   if (data !== null)
-    return `it is left as it is once it has started, because it may have changed ${data}`;
+    return `it is left as it is once it has started, unless it exits without a change to ${data}`;
   const [writer] = former === null ? [] : newWriters(project, service, former);
   if (writer !== undefined)
     return `it is not rolled back once ${writer.name} has started, which may change data that they share`;
@@ -79,6 +82,7 @@ export function updateError(view: View, service: ServiceObject, update: ServiceU
     message: [
       `service ${service.name} ${result}: ${message ?? ''}; ${outcomeOf(update)}`,
       ...evidenceText(update),
+      ...(update.heldBecause === undefined ? [] : [`  ${rollbackKeysText}`]),
     ].join('\n'),
     hint: adviceOf(view, service, update),
   };
@@ -113,15 +117,26 @@ function adviceOf(view: View, service: ServiceObject, update: ServiceUpdate): st
   const isOfPush = project?.release?.commit !== undefined && project.release.state === 'failed';
   const again = isOfPush ? 'push a correction' : `correct the service and run \`${command}\` again`;
   if (!hasNewVersion(update) && update.heldBecause === undefined) return again;
-  const rollback = `flotilla service rollback ${storedNameOf(service, project)}`;
   const isSlow =
     canResume(service, update) && update.kept?.some((one) => one.reason === 'is unhealthy') === true;
   return [
     ...(isSlow
       ? ['if it only needs more time, wait: the update continues once it is healthy; otherwise, ']
       : []),
-    `${again}; or, if the previous version can read the data: ${rollback}`,
+    `${again}; or, if the previous version can read the data: ${rollbackCommand(view, service)}`,
   ].join('');
+}
+
+/** The command that undoes the last update of a service. */
+export function rollbackCommand(view: View, service: ServiceObject): string {
+  const { projectName, name, update } = service;
+  const project = get(view, 'project', projectName);
+  const revision = revisionsOfProject(view, projectName).find(
+    (one) => !hasFailed(one) && versionsOf(view, one)[name]?.specHash === update?.from.specHash,
+  );
+  return revision !== undefined && isOfCompose(service, project)
+    ? rollBack(projectName, revision.number).command
+    : `flotilla service rollback ${storedNameOf(service, project)}`;
 }
 
 /** What the failed containers of an update have printed, as lines. */

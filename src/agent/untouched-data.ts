@@ -1,0 +1,84 @@
+import { isOfEveryNode } from '../cluster/decide/locations/mounts.ts';
+import { updatePolicyOf } from '../cluster/decide/update-config.ts';
+import { awaitedRestartsMax } from '../cluster/restart.ts';
+import type { AssignedTask } from '../model/assignment.ts';
+import type { ContainerMount } from '../model/container-spec.ts';
+import type { ContainerInfo } from '../model/container.ts';
+import { releaseStallMsMax } from '../model/revisions/release.ts';
+import { type TaskStatus, untouchedHoldMs } from '../model/task-object.ts';
+import type { DriverParts } from './driver-parts.ts';
+
+/** The restart and the report of a container wait for the answer. */
+const lookMsMax = 3_000;
+
+/**
+ * Finds out whether a new container that has exited left its data as it was, so that the previous version may return.
+ * That is only reported while the container stays down, because its next run could write.
+ */
+export class UntouchedData {
+  readonly #parts: Pick<DriverParts, 'engine' | 'clock'>;
+  /** The end of the last run after which the data was as before. */
+  #provenMs: number | null = null;
+  #mayBeTouched = false;
+  #staysDown = false;
+  /** An exit must not be reported meanwhile, because the restart policy has not decided yet. */
+  isLooking: boolean = false;
+
+  constructor(parts: Pick<DriverParts, 'engine' | 'clock'>) {
+    this.#parts = parts;
+  }
+
+  /** Call it after an exit, before the restart policy. null: there is nothing to find out. */
+  look({ task, spec }: AssignedTask, container: ContainerInfo | null): Promise<void> | null {
+    if (container === null || task.rollout === undefined || this.#mayBeTouched) return null;
+    const { id, createdMs, finishedMs } = container;
+    if (finishedMs === null || finishedMs === this.#provenMs) return null;
+    this.#provenMs = null;
+    const isNew = finishedMs >= createdMs && finishedMs - createdMs < releaseStallMsMax;
+    if (!isNew || spec?.deploy?.update_config?.failure_action !== undefined) return null;
+    const mounts = this.#parts.engine.containers.mounts(id).filter(isWrittenData);
+    return mounts.length === 0 ? null : this.#prove(mounts, container);
+  }
+
+  /** The delay of a restart. After an exit that fails the deployment, the leader gets the time to decide. */
+  delayMsOf(
+    { task, spec }: AssignedTask,
+    { delayMs, restarts }: { readonly delayMs: number; readonly restarts: number },
+  ): number {
+    if (this.#provenMs === null || spec === null) return delayMs;
+    const { restartsMax, monitorMs } = updatePolicyOf(spec, false);
+    const isMonitored = (task.rollout?.readyMs ?? Infinity) + monitorMs >= this.#provenMs;
+    const isDecisive = restarts === (isMonitored ? restartsMax - 1 : awaitedRestartsMax);
+    this.#staysDown = isDecisive || delayMs >= untouchedHoldMs;
+    return isDecisive ? Math.max(delayMs, untouchedHoldMs) : delayMs;
+  }
+
+  addTo(status: TaskStatus): TaskStatus {
+    const isDown = status.state === 'exited' || (status.state === 'restarting' && this.#staysDown);
+    const isProven = this.#provenMs !== null && this.#provenMs === status.finishedMs;
+    return isDown && isProven ? { ...status, isDataUntouched: true } : status;
+  }
+
+  async #prove(mounts: readonly DataMount[], { createdMs, finishedMs }: ContainerInfo): Promise<void> {
+    const { engine, clock } = this.#parts;
+    this.isLooking = true;
+    const end = new AbortController();
+    const looks = mounts.map((one) => engine.volumes.isUnchangedSince(one, createdMs, end.signal));
+    // Data that can't be read counts as changed, and so does a mount that doesn't answer.
+    const late = clock.sleep(lookMsMax, end.signal).then(() => [false]);
+    const results = await Promise.race([Promise.all(looks), late]).catch(() => [false]);
+    end.abort();
+    this.isLooking = false;
+    this.#mayBeTouched = results.includes(false);
+    if (!this.#mayBeTouched) this.#provenMs = finishedMs;
+  }
+}
+
+type DataMount = Extract<ContainerMount, { readonly kind: 'bind' | 'volume' }>;
+
+function isWrittenData(mount: ContainerMount): mount is DataMount {
+  return (
+    (mount.kind === 'volume' || (mount.kind === 'bind' && !isOfEveryNode(mount.source))) &&
+    !mount.readOnly
+  );
+}

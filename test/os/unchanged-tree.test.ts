@@ -1,0 +1,25 @@
+import { execSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { isUnchangedSince } from '../../src/os/unchanged-tree.ts';
+
+test.for<[string, boolean]>([
+  ['cat a/b/file; ls -R', true],
+  ['touch ../outside', true],
+  ['echo new >a/b/file; touch -d 2001-01-01 a/b/file', false],
+  ['rm a/b/file', false],
+  ['mv a/b/file a/b/other', false],
+  ['chmod 600 a/b/file', false],
+  ['touch a/lock; rm a/lock', false],
+])('after `%s`, a tree is unchanged: %s', async ([script, expected]) => {
+  // NOTE: /tmp may be a tmpfs, whose times prove nothing.
+  const dir = mkdtempSync('/var/tmp/flotilla-tree-');
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  execSync('mkdir -p data/a/b; echo old >data/a/b/file; ln -s .. data/link', { cwd: dir });
+  const [cwd, { signal }] = [`${dir}/data`, new AbortController()];
+  await expect.poll(() => isUnchangedSince(cwd, Date.now(), signal), { timeout: 30_000 }).toBe(true);
+  const sinceMs = Date.now();
+  execSync(script, { cwd });
+  expect(await isUnchangedSince(cwd, sinceMs, signal)).toBe(expected);
+  expect(await isUnchangedSince(cwd, Infinity, AbortSignal.abort())).toBe(false);
+});
