@@ -47,6 +47,7 @@ export const plan: Shape<Plan> = named(
       ),
     ),
     unchanged: listOf(text),
+    variables: optional(listOf(text)),
     warnings: optional(listOf(text)),
     steps: listOf(
       struct<PlannedStep>({

@@ -85,11 +85,11 @@ async function* send(
   client: Client<unknown>,
 ): Reporting {
   const project = deployment.project.name;
-  if (mode === 'plan')
-    return yield {
-      kind: 'plan',
-      plan: await planWithLogins({ client, signal }, deployment, await logins()),
-    };
+  if (mode === 'plan') {
+    const plan = await planWithLogins({ client, signal }, deployment, await logins());
+    const variables = Object.keys(deployment.loadedFrom?.stored ?? {}).sort();
+    return yield { kind: 'plan', plan: variables.length === 0 ? plan : { ...plan, variables } };
+  }
   if (mode === 'change' && sharedImages.length > 0)
     for await (const event of client.events(shareImages, { body: { names: sharedImages } }, signal))
       yield { kind: 'progress', step: 'share', event };

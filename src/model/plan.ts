@@ -10,6 +10,8 @@ export type Plan = {
   readonly unchanged: readonly string[];
   /** What happens to containers, in order. */
   readonly steps: readonly PlannedStep[];
+  /** The names of the stored variables that the files use. Absent if there are none. */
+  readonly variables?: readonly string[];
   /** Dangers to data. Absent if there are none. */
   readonly warnings?: readonly string[];
 };

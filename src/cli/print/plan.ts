@@ -29,6 +29,7 @@ export function planText(plan: Plan): string {
       ...reasons.map((reason) => `    ${reason}`),
     ]),
     plan.unchanged.length === 0 ? [] : [`= unchanged: ${plan.unchanged.join(', ')}`],
+    plan.variables === undefined ? [] : [`Stored variables in use: ${plan.variables.join(', ')}`],
     plan.steps.length === 0 ? [] : ['In this order:', ...plan.steps.map(stepLine)],
     (plan.warnings ?? []).map((one) => `warning: ${one}`),
   ];

@@ -99,6 +99,9 @@ test('a variable that is not in effect is marked, and one command applies it', a
   await world.ok(['compose', 'up', '-d'], { cwd });
   await ok('env set keys KEY=rotated TYPO=1');
   expect(await ok('env ls keys')).toMatch(/KEY .* not applied yet\nTYPO .* not used/);
+  expect((await world.run(['compose', 'up', '--plan'], { cwd })).stdout).toContain(
+    'variables in use: KEY\n',
+  );
   writeFileSync(join(cwd, 'compose.yaml'), 'half an edit');
   await world.ok(['env', 'apply', 'keys'], { cwd, env: { KEY: 'shell' } });
   expect(await ok('compose -p keys exec -T app env')).toContain('KEY=rotated');

@@ -1,8 +1,10 @@
 import { type Command, Option } from 'commander';
 import { changeVariables, listVariables, readRevision } from '../../../api/revisions.ts';
 import { AppError } from '../../../base/app-error.ts';
+import { hideSecrets } from '../../../base/hide-secrets.ts';
 import {
   effectTexts,
+  valuesOf,
   type Variable,
   type VariableSet,
   variableSets,
@@ -121,11 +123,14 @@ async function runApply({ args: [project = ''] }: Parsed, context: CliContext): 
 async function runLs(parsed: Parsed, context: CliContext): Promise<void> {
   const all = await (await context.daemon()).call(listVariables, placeOf(parsed));
   const columns = { Name: 'NAME', Value: 'VALUE', Note: 'NOTE' };
+  // Scripts and `--format` get the values.
+  const isOnScreen = context.out.isTty && parsed.options['format'] === 'table';
+  const values = isOnScreen ? hideSecrets(valuesOf(all)) : valuesOf(all);
   const rows = Object.entries(all)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, { value, isSecret, isInherited, notInEffect }]) => ({
+    .map(([name, { isSecret, isInherited, notInEffect }]) => ({
       Name: name,
-      Value: isSecret === true ? '***' : value,
+      Value: isSecret === true ? '***' : (values[name] ?? ''),
       Note: [isSecret && 'secret', isInherited && 'inherited', notInEffect && effectTexts[notInEffect]]
         .filter(Boolean)
         .join(', '),

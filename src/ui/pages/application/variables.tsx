@@ -4,6 +4,7 @@ import { Link } from 'wouter';
 import type { GitSource } from '../../../api/git.ts';
 import { changeVariables, listVariables } from '../../../api/revisions.ts';
 import { compareText } from '../../../base/compare-text.ts';
+import { hideSecrets } from '../../../base/hide-secrets.ts';
 import { stateText } from '../../../model/git.ts';
 import {
   effectTexts,
@@ -139,9 +140,9 @@ export function Variables({ project, source }: Props): ReactNode {
                 { title: 'Name', cell: ([name]) => <span className="mono">{name}</span> },
                 {
                   title: 'Value',
-                  cell: ([, one]) => (
+                  cell: ([name, one]) => (
                     <>
-                      {valueOf(one)}
+                      {valueOf(name, one)}
                       {one.notInEffect && <small>{effectTexts[one.notInEffect]}</small>}
                     </>
                   ),
@@ -185,12 +186,12 @@ function NextStep({ project, source, set }: Props & { readonly set: VariableSet 
   );
 }
 
-function valueOf({ value, isSecret, isInherited }: Variable): ReactNode {
+function valueOf(name: string, { value, isSecret, isInherited }: Variable): ReactNode {
   if (isInherited === true) return <span className="tag">As in production</span>;
   return isSecret === true ? (
     <span className="tag">Secret</span>
   ) : (
-    <span className="mono breaks">{value}</span>
+    <span className="mono breaks">{hideSecrets({ [name]: value })[name]}</span>
   );
 }
 
