@@ -169,7 +169,7 @@ export const cancelGitRuns = operation({
   permission: 'change',
   runsOn: 'leader',
   summary:
-    'Cancel the runs in progress, and wait until they have ended. A release returns to the previous revision',
+    'Cancel the runs in progress, and wait until they have ended. The services return to the previous revision',
   parameters: project,
   response: message(listOf(gitRun)),
 });

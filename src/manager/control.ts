@@ -208,7 +208,7 @@ export function createControl(options: {
       await change((view, idGenerator) => {
         const error = {
           code: 'CLUSTER_RELEASE_CANCELLED',
-          message: 'the release was cancelled',
+          message: 'the deployment was cancelled',
           hint: null,
         };
         const failing = { error, idGenerator, nowMs: options.clock.nowMs() };

@@ -185,7 +185,7 @@ test('a restore lets an open release end first', async () => {
     onLine: () => undefined,
   });
   expect(queries.get('project', 'app').release.state).toBe('open');
-  expect(await run('compose restore')).toContain('Open release Waiting');
+  expect(await run('compose restore')).toContain('Running deployment Waiting');
   expect(queries.get('project', 'app').release.state).toBe('succeeded');
 });
 

@@ -17,7 +17,7 @@ export function awaitEarlier(command: Command, project: string): Promise<void> {
 export function awaitRelease(command: Command, project: string): Promise<void> {
   const isOpen = (): boolean =>
     command.context.queries.get('project', project)?.release?.state === 'open';
-  return waitWhile(command, 'Open release', isOpen);
+  return waitWhile(command, 'Running deployment', isOpen);
 }
 
 export async function waitWhile(

@@ -131,7 +131,7 @@ export class CommitRun {
     const { project, source, run: found } = this.#subject;
     this.reconsider();
     if (this.#releaseId !== undefined) {
-      this.log.add('The leader has changed during the release, and the earlier output is lost');
+      this.log.add('The leader has changed during the deployment, and the earlier output is lost');
       return this.#awaitRelease(this.#releaseId);
     }
     if (found.state === 'running') this.log.add('Starting again: the last attempt was interrupted');

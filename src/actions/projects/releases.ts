@@ -13,7 +13,7 @@ export async function* awaitMigrations(
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const names = queries.runningMigrations(project.name).join(', ');
   if (names === '') return;
-  const id = 'Previous release';
+  const id = 'Previous deployment';
   yield { kind: 'progress', id, status: 'working', text: 'Waiting', details: `for ${names} to finish` };
   while (queries.runningMigrations(project.name).length > 0) await clock.sleep(lookEveryMs, signal);
   yield { kind: 'progress', id, status: 'done', text: 'Finished', details: names };

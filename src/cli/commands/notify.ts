@@ -15,9 +15,9 @@ const add = defineCommand('notify add', runAdd, (command) =>
     .argument('<name>')
     .argument('<url>', 'An http(s) or smtp(s) URL; - reads it from standard input')
     .option('--type <type>', `${receiverTypes.join(', ')} (default: by the URL)`)
-    .option('--app <application>', 'Only this application; can be repeated', collectText)
+    .option('-p, --app <application>', 'Only this application; can be repeated', collectText)
     .option('--severity <severity>', 'critical leaves out warnings (default: warning)')
-    .option('--releases', 'Also send a message for each release')
+    .option('--releases', 'Also send a message for each deployment')
     .option('--to <address>', 'Where e-mail goes; can be repeated', collectText)
     .option('--from <address>', 'The sender of e-mail (default: the user in the URL)')
     .option('--certificate <file>', 'Trust this certificate of the mail server, or of its authority'),

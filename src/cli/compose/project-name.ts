@@ -173,5 +173,9 @@ export async function checkServices(
   const serviceNames =
     project.serviceNames ??
     (await client.call(listServices, { project: project.name })).map((one) => one.serviceName);
-  checkServiceNames(serviceNames, others);
+  if (others.every((name) => serviceNames.includes(name))) return;
+  const { listJobs } = await import('../../api/schedules.ts');
+  const jobs =
+    project.serviceNames === null ? await client.call(listJobs, { project: project.name }) : [];
+  checkServiceNames([...serviceNames, ...jobs.map((one) => one.name)], others);
 }

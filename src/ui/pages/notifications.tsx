@@ -129,7 +129,7 @@ function Receivers({ receivers }: { readonly receivers: readonly api.ListedRecei
 
 function subjectsText({ type, severity, withReleases, projects }: api.ListedReceiver): string {
   if (type === 'heartbeat') return 'Regular calls';
-  const what = `${severity === 'critical' ? 'Critical' : 'All'} problems${withReleases ? ' and releases' : ''}`;
+  const what = `${severity === 'critical' ? 'Critical' : 'All'} problems${withReleases ? ' and deployments' : ''}`;
   return projects.length === 0 ? what : `${what} of ${projects.join(', ')}`;
 }
 
@@ -173,7 +173,7 @@ function ReceiverFields(): ReactNode {
         <>
           <Field label="Applications" name="projects" placeholder="All, and the cluster itself" />
           <Choice name="critical">Only critical problems</Choice>
-          <Choice name="releases">Also each release</Choice>
+          <Choice name="releases">Also each deployment</Choice>
         </>
       )}
     </>

@@ -11,7 +11,7 @@ export const auditCommand: Definition = defineCommand('audit', runAudit, (comman
       'Show who did or was refused what, when and from where. The log begins with the first user or policy for images',
     )
     .option('--user <name>', 'Only entries of this user')
-    .option('--project <name>', 'Only entries of this project')
+    .option('-p, --project <name>', 'Only entries of this project')
     .option('--action <text>', 'Only actions that contain this text, such as exec')
     .option('--outcome <outcome>', `Only entries with this outcome: ${auditOutcomes.join(', ')}`)
     .option('--since <string>', 'Only entries since a timestamp, or a time ago ("42m")')

@@ -52,7 +52,7 @@ export const userCommand: Definition = defineGroup({
     ...verb('user create', 'Create a user, and print their token', runCreate, (command) =>
       forToken(command)
         .option('--role <role>', roleHelp)
-        .option('--project <name>', 'Limit the role to this project; can be repeated', collectText),
+        .option('-p, --project <name>', 'Limit the role to this project; can be repeated', collectText),
     ),
     ...verb(
       'user invite',
@@ -62,7 +62,7 @@ export const userCommand: Definition = defineGroup({
         command
           .argument('<user>')
           .option('--role <role>', `Create the user, as ${roleHelp}`)
-          .option('--project <name>', 'Limit the role to this project; can be repeated', collectText)
+          .option('-p, --project <name>', 'Limit the role to this project; can be repeated', collectText)
           .option('--expires <duration>', 'Validity period of the link, such as 12h or 7d', '3d'),
     ),
     ...verb('user ls', 'List users', runList, (command) => forList(command, 'Only display names')),
@@ -70,7 +70,7 @@ export const userCommand: Definition = defineGroup({
       command
         .argument('<user>')
         .option('--role <role>', roleHelp)
-        .option('--project <name>', 'Replace the projects; can be repeated', collectText)
+        .option('-p, --project <name>', 'Replace the projects; can be repeated', collectText)
         .option('--project-add <name>', 'Add a project', collectText)
         .option('--project-rm <name>', 'Remove a project', collectText)
         .option('--all-projects', 'Give the role in all projects'),

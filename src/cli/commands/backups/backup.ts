@@ -42,7 +42,7 @@ const schedule = defineCommand('backup schedule', runSchedule, (command) =>
         .option('--keep <count>', 'Number of backups to keep, or "all"', '7')
         .option('--skip-read-back', "Don't read a share of the repository back after a backup")
         .option('--skip-missed', 'Make no backup for times at which no manager was running')
-        .option('--application <name>', 'Back up this application with restic')
+        .option('-p, --application <name>', 'Back up this application with restic')
         .option(
           '--rehearse',
           'With --application: restore each backup into an isolated copy, and remove that',
