@@ -91,8 +91,8 @@ export const listProjects = operation({
 export type Revision = ValueOf<typeof revision>;
 const revision = named(
   'Revision',
-  'An application as it was deployed, and what was changed then. `subject` is that of the commit, and `run` has ' +
-    'the log of a push. `restores`: the revision that a rollback has restored.',
+  'An application as it was deployed, and what was changed then. `subject` and `author` are those of the commit, ' +
+    'and `run` has the log of a push. `restores`: the revision that a rollback has restored.',
   object({
     number: integer,
     deployedMs: number,
@@ -101,6 +101,7 @@ const revision = named(
     result: optional(oneOf(...deploymentResults)),
     user: optional(text),
     subject: optional(text),
+    author: optional(text),
     run: optional(integer),
     restores: optional(integer),
     failedService: optional(text),
@@ -116,6 +117,17 @@ export const listRevisions = operation({
   summary: 'List the last ten revisions of an application, the newest first',
   parameters: project,
   response: message(listOf(revision)),
+});
+
+export const inspectDeployment = operation({
+  method: 'GET',
+  path: '/v1/projects/{project}/revisions/{revision}/deployment',
+  // Builds and tests may print variables.
+  permission: 'change',
+  runsOn: 'leader',
+  summary: 'Show the log of the last deployment of a revision, and what a rollback to it would warn of',
+  parameters: { ...project, revision: integer },
+  response: message(object({ log: texts, rollbackWarnings: texts })),
 });
 
 export type ServiceExplanation = ValueOf<typeof serviceExplanation>;

@@ -30,6 +30,8 @@ import { type HeldImage, unneededImages } from '../cluster/decide/unneeded-image
 import {
   revisionProject,
   type RevisionSummary,
+  type DeploymentDetails,
+  deploymentDetails,
   summarizeRevisions,
   type Rollback,
   rollbackDeployment,
@@ -152,6 +154,8 @@ export type Queries = {
   /** Errors: those of `servicePut`. */
   readonly servicePut: (wanted: ServicePut) => PreparedDeployment;
   /** The newest first. */
+  /** Errors: CLUSTER_PROJECT_NOT_FOUND, CLUSTER_REVISION_NOT_FOUND. */
+  readonly deploymentDetails: (projectName: string, number: number) => DeploymentDetails;
   readonly revisions: (projectName: string) => readonly RevisionSummary[];
   /** Errors: those of `revisionProject`. */
   readonly revisionProject: (projectName: string, number: number) => ReturnType<typeof revisionProject>;
@@ -266,6 +270,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     rollbackDeployment: (rollback) => rollbackDeployment(store.view(), rollback),
     serviceRollback: (name) => serviceRollback(store.view(), name),
     servicePut: (wanted) => servicePut(store.view(), wanted),
+    deploymentDetails: (projectName, number) => deploymentDetails(store.view(), projectName, number),
     revisions: (projectName) => summarizeRevisions(store.view(), projectName),
     revisionProject: (projectName, number) => revisionProject(store.view(), projectName, number),
     storedRevision: (projectName, number) => storedRevision(store.view(), projectName, number),

@@ -27,6 +27,7 @@ export type GitRun = {
   /** What the branch had when it was fetched; until then, what it is expected to have. */
   readonly commit?: string | undefined;
   readonly subject?: string | undefined;
+  readonly author?: string | undefined;
   /** The tag or commit that it deploys in place of the branch, and what the branch had then. */
   readonly ref?: string | undefined;
   readonly tip?: string | undefined;
@@ -50,6 +51,7 @@ export const gitRun: Shape<GitRun> = named(
     ending: optional(oneOf('unreachable', 'cancelled', 'paused', 'overruled', 'rolled-back')),
     commit: optional(text),
     subject: optional(text),
+    author: optional(text),
     ref: optional(text),
     tip: optional(text),
     releaseId: optional(text),

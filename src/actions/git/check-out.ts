@@ -35,11 +35,12 @@ export class CheckOut {
     this.#options = options;
   }
 
-  async perform(): Promise<{ readonly commit: string; readonly subject: string }> {
+  async perform(): Promise<Readonly<Record<'commit' | 'subject' | 'author', string>>> {
     const { url = '' } = this.#access.settings;
     const { gitDir, commit } = await this.#checkOut({ url, wanted: this.#options.wanted, place: '' });
-    const subject = await this.#git({ url, place: '' }, [gitDir, 'log', '-1', '--format=%s', commit]);
-    return { commit, subject: subject.trimEnd().slice(0, 100) };
+    const shown = await this.#git({ url, place: '' }, [gitDir, 'log', '-1', '--format=%an%n%s', commit]);
+    const [author = '', subject = ''] = shown.split('\n').map((line) => line.trimEnd().slice(0, 100));
+    return { commit, subject, author };
   }
 
   async #checkOut(part: Part): Promise<Fetched> {

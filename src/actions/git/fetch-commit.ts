@@ -27,6 +27,7 @@ type Fetching = {
 export type FetchedCommit = {
   readonly commit: string;
   readonly subject: string;
+  readonly author: string;
   readonly tip: string | undefined;
   readonly knownHosts: string;
 };

@@ -5,6 +5,7 @@ import {
   listProjects,
   listRevisions,
   projectLogs,
+  inspectDeployment,
   removeServices,
   restartProject,
   startProject,
@@ -25,6 +26,7 @@ import { startConfirmed, warningOfUnstopped } from './lost-nodes.ts';
 import { pausedIn, refusePaused } from './paused-containers.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { includingGuests, type Selection } from './including-guests.ts';
+import { logOfPush, warningOfPushes } from './pushes.ts';
 
 export const projectActions: readonly Action[] = [
   managerAction(listProjects, async (context) =>
@@ -33,26 +35,34 @@ export const projectActions: readonly Action[] = [
       .map(({ name, workingDir, configFiles }) => ({ name, workingDir, configFiles })),
   ),
   managerAction(listRevisions, async (context, { project }) => [...context.queries.revisions(project)]),
+  managerAction(inspectDeployment, async ({ queries }, { project, revision }) => {
+    const details = queries.deploymentDetails(project, revision);
+    return { ...details, log: logOfPush(queries, project, revision) ?? details.log };
+  }),
   managerAction(explainServices, (context, { project, service }, { signal }) =>
     explain(context, { projectName: project, names: service ?? [], signal }),
   ),
   managerAction(stopProject, (context, { project, body }, caller) =>
-    includingGuests(context.queries, selectionOf(project, body), {
-      effect: 'ends',
-      run: (selection) =>
-        warningOfUnstopped(
-          context.queries,
-          selection,
-          follow(
-            dryIfAsked(context, body),
-            caller,
-            selection.projectName,
-            'stopped',
-            null,
-            ({ control }) => control.stop({ ...selection, stopGraceMs: body.graceMs ?? null }),
+    warningOfPushes(
+      context.queries,
+      project,
+      includingGuests(context.queries, selectionOf(project, body), {
+        effect: 'ends',
+        run: (selection) =>
+          warningOfUnstopped(
+            context.queries,
+            selection,
+            follow(
+              dryIfAsked(context, body),
+              caller,
+              selection.projectName,
+              'stopped',
+              null,
+              ({ control }) => control.stop({ ...selection, stopGraceMs: body.graceMs ?? null }),
+            ),
           ),
-        ),
-    }),
+      }),
+    ),
   ),
   managerAction(startProject, (context, { project, body }, caller) =>
     includingGuests(context.queries, selectionOf(project, body), {
@@ -110,7 +120,7 @@ export const projectActions: readonly Action[] = [
     }),
   ),
   managerAction(downProject, (context, { project, body }, caller) =>
-    down(dryIfAsked(context, body), caller, project, body),
+    warningOfPushes(context.queries, project, down(dryIfAsked(context, body), caller, project, body)),
   ),
   managerAction(removeServices, (context, { project, body }, caller) =>
     includingGuests(context.queries, selectionOf(project, body), {

@@ -78,6 +78,8 @@ export const clusterCodes = {
   CLUSTER_UPDATE_FAILED:
     'A new version of a service failed while its containers were being replaced; the previous version ' +
     'keeps running.',
+  CLUSTER_PUSH_RESTARTS:
+    'The next push starts the services that `stop` or `down` has stopped (warning).',
   CLUSTER_ROLLBACK_RISK:
     'A rollback brings back a revision that has failed or was undone, or the old value of a variable (warning).',
   CLUSTER_ROLLED_BACK:
@@ -89,7 +91,7 @@ export const clusterCodes = {
   CLUSTER_PARTLY_DEPLOYED:
     'A deployment has failed, and some services stay on the new version (warning).',
   CLUSTER_RELEASE_CANCELLED:
-    'A release was cancelled, and its services return to the previous revision.',
+    'An atomic deployment was cancelled, and its services return to the previous revision.',
   CLUSTER_OVERRULED: 'Another command replaced, stopped or removed what this one was waiting for.',
   CLUSTER_TIED_TO_NODE:
     'A service writes to files that only one node has, so it only runs there (warning).',

@@ -101,3 +101,10 @@ function yearlessMsOf(date: string, nowMs: number): number | null {
   const times = [year + 1, year, year - 1].map((one) => Date.parse(`${date} ${one}`));
   return times.find((ms) => ms <= nowMs + aheadMsMax) ?? null;
 }
+
+export function revisionArgument(given: string | undefined): number | undefined {
+  const revision = given === undefined ? undefined : Number(given);
+  if (revision !== undefined && (!Number.isSafeInteger(revision) || revision < 1))
+    throw usage(`a revision is a number of \`flotilla compose history\`, not "${given ?? ''}"`);
+  return revision;
+}

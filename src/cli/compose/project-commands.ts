@@ -299,11 +299,11 @@ export function addReading(program: Command, flags: () => ComposeFlags, context:
     .description('Explain what services wait for, and why they were restarted or replaced')
     .action(async (services: string[]) => (await import('./why.ts')).why(context, flags(), services));
   program
-    .command('history')
-    .description('List the last revisions of the application, and what changed')
+    .command('history [revision]')
+    .description('List the last deployments and what they changed, or show the log of one')
     .option('--format <format>', 'Format output: table or json', 'table')
-    .action(async (options: Record<string, unknown>) =>
-      (await import('./history.ts')).history(context, flags(), options),
+    .action(async (revision: string | undefined, options: Record<string, unknown>) =>
+      (await import('./history.ts')).history(context, flags(), revision, options),
     );
   program
     .command('source [revision]')

@@ -4,7 +4,7 @@ import { printModes, progressPrinter } from '../print/modes.ts';
 import { runChange } from '../run-change.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
-import { secondsFlag, usage } from './options.ts';
+import { revisionArgument, secondsFlag } from './options.ts';
 
 export async function rollback(
   context: CliContext,
@@ -12,9 +12,7 @@ export async function rollback(
   given: string | undefined,
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const revision = given === undefined ? undefined : Number(given);
-  if (revision !== undefined && (!Number.isSafeInteger(revision) || revision < 1))
-    throw usage(`a revision is a number of \`flotilla compose history\`, not "${given ?? ''}"`);
+  const revision = revisionArgument(given);
   const timeoutMs = secondsFlag('--wait-timeout', options['waitTimeout']);
   const { name } = await projectNameOf(context, flags);
   const client = await context.daemon();

@@ -118,12 +118,13 @@ function newRecord(
 ): DeploymentRecord {
   const runs = commit === undefined ? [] : recordOf(view, runRecords, project.name)?.value;
   const run = runs?.find((one) => one.commit === commit && one.state === 'running');
-  const subject = (commit === undefined ? origin?.deployment : run)?.subject;
+  const { subject, author } = (commit === undefined ? origin?.deployment : run) ?? {};
   const goal = options.noStart ? 'created' : (request?.goal ?? 'started');
   return {
     result: 'running',
     ...(request?.user === undefined ? {} : { user: request.user }),
     ...(subject === undefined ? {} : { subject }),
+    ...(author === undefined ? {} : { author }),
     ...(run === undefined ? {} : { run: run.number }),
     ...(restores === undefined ? {} : { restores }),
     ...(options.isAtomic === true

@@ -17,6 +17,7 @@ import { decideStack, type StackDecision } from './stack.ts';
 import { projectGraph } from './facts.ts';
 import { changedSince } from './releases/begin-release.ts';
 import { oneOffsOf } from './releases/one-offs.ts';
+import { logOf } from './revisions/deployment-log.ts';
 import { resultOf } from './revisions/deployment-result.ts';
 import { rollbackWarnings } from './revisions/rollback-warnings.ts';
 
@@ -190,7 +191,7 @@ export function revisionProject(view: View, projectName: string, number: number)
   };
 }
 
-export type RevisionSummary = Omit<DeploymentRecord, 'awaited' | 'startedMs'> & {
+export type RevisionSummary = Omit<DeploymentRecord, 'awaited' | 'startedMs' | 'log'> & {
   readonly number: number;
   readonly deployedMs: number;
   readonly isPresent: boolean;
@@ -216,11 +217,22 @@ export function summarizeRevisions(view: View, projectName: string): RevisionSum
   }));
 }
 
+export type DeploymentDetails = Readonly<Record<'log' | 'rollbackWarnings', readonly string[]>>;
+
+/** Errors: as `decideRollback`. */
+export function deploymentDetails(view: View, projectName: string, number: number): DeploymentDetails {
+  const revision = chosenRevision(view, projectName, number);
+  return {
+    log: logOf(view, revision),
+    rollbackWarnings: rollbackWarnings(view, revision).map((one) => one.message),
+  };
+}
+
 function shownRecord(
   view: View,
   revision: RevisionObject,
-): Omit<DeploymentRecord, 'awaited' | 'startedMs'> {
-  const { awaited: _awaited, startedMs: _startedMs, ...shown } = revision.deployment ?? {};
+): Omit<DeploymentRecord, 'awaited' | 'startedMs' | 'log'> {
+  const { awaited: _awaited, startedMs: _startedMs, log: _log, ...shown } = revision.deployment ?? {};
   return { ...shown, result: resultOf(view, revision) };
 }
 

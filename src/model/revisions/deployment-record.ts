@@ -1,4 +1,5 @@
 import { unnamed } from '../access/audit.ts';
+import type { GitRun } from '../git.ts';
 import type { Goal } from '../progress.ts';
 
 /** `interrupted`: another command has deployed or stopped its services before it had a result. */
@@ -12,12 +13,15 @@ export type DeploymentRequest = { readonly user?: string | undefined; readonly g
 export type DeploymentRecord = {
   readonly result: DeploymentResult;
   readonly user?: string;
-  /** The subject of the revision's commit, and the run of the repository that has the log. */
+  /** The subject and the author of the revision's commit, and the run of the repository that has the log. */
   readonly subject?: string;
+  readonly author?: string;
   readonly run?: number;
   /** A rollback has restored the revision with this number. */
   readonly restores?: number;
   readonly failedService?: string;
+  /** Set with the result. It can quote the output of containers. */
+  readonly log?: readonly string[];
   /** Set with the result. Until then, it is the time of the revision's last change. */
   readonly startedMs?: number;
   /** What a running deployment waits for. An atomic one waits for its release instead. */
@@ -31,10 +35,12 @@ export type DeploymentRecord = {
 type Shown = { readonly [Key in keyof DeploymentRecord]?: DeploymentRecord[Key] | undefined };
 
 /** Where a deployment has come from, in a few words each. */
-export function originTexts({ user, subject, run, restores }: Shown): string[] {
+export function originTexts({ user, subject, author, run, restores }: Shown): string[] {
   return [
     ...(restores === undefined ? [] : [`rollback to revision ${restores}`]),
-    ...(subject === undefined ? [] : [`commit: ${subject}`]),
+    ...(subject === undefined
+      ? []
+      : [`commit${author === undefined ? '' : ` by ${author}`}: ${subject}`]),
     ...(run === undefined ? [] : [`from run ${run} of the repository`]),
     ...(run !== undefined || user === undefined || user === unnamed.socket ? [] : [`by ${user}`]),
   ];
@@ -42,3 +48,33 @@ export function originTexts({ user, subject, run, restores }: Shown): string[] {
 
 /** The last of the `changes` of a revision whose update has failed. */
 export const updateFailedText = 'its update failed';
+
+type Listed = Shown & { readonly deployedMs: number; readonly commit?: string | undefined };
+
+/** A push that has failed before it made a revision. */
+export type FailedPush = Listed & {
+  readonly number: null;
+  readonly run: number;
+  readonly reason: string;
+};
+
+/** All deployments of an application, the newest first. In: its revisions and its runs, both in that order. */
+export function withFailedPushes<Revision extends Listed>(
+  revisions: readonly Revision[],
+  runs: readonly GitRun[],
+): (Revision | FailedPush)[] {
+  const all: (Revision | FailedPush)[] = [...revisions];
+  for (const { number: run, state, releaseId, commit, subject, author, ...rest } of runs) {
+    if (state !== 'failed' || releaseId !== undefined) continue;
+    if (revisions.some((one) => one.run === run && one.commit === commit)) continue;
+    const deployedMs = rest.startedMs ?? rest.createdMs;
+    const outcome = rest.ending === 'cancelled' ? 'was cancelled' : 'failed';
+    const reason = [
+      `${outcome} before it changed anything`,
+      ...(rest.message?.split('\n', 1) ?? []),
+    ].join(': ');
+    const index = all.findLastIndex((one) => one.deployedMs >= deployedMs) + 1;
+    all.splice(index, 0, { number: null, run, deployedMs, commit, subject, author, reason });
+  }
+  return all;
+}

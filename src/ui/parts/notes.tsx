@@ -49,7 +49,7 @@ export function ProblemNote({
 /** The daemon's messages are written to follow `error:`. Those that begin with a name keep it as it is. */
 export function sentence(text: string): string {
   const isWord =
-    /^(the|this|that|an?|no|nothing|you|your|too|there|it|service|container|node|signing|only)\s/.test(
+    /^(the|this|these|that|an?|no|nothing|you|your|too|there|it|service|container|node|revision|signing|only)\s/.test(
       text,
     );
   const begun = isWord ? text.charAt(0).toUpperCase() + text.slice(1) : text;

@@ -72,8 +72,41 @@ services:
   expect(lastHour).toMatch(/^worker 1\nworker 2\n[^]*worker 1\n$/);
   expect(await ok('compose -p half logs --no-log-prefix worker')).toBe('worker 1\n');
   expect(await ok('service logs --previous --raw half_worker')).toContain('worker 1\nworker 2\n');
-  expect((await run('status')).stdout).toContain('the last release of half has failed');
+  expect((await run('status')).stdout).toContain('the last deployment of half has failed');
+  expect(await ok('compose -p half history 1')).toMatch(/s half-migrate-1 exited \(0\)/);
+  expect(await ok('compose -p half history 2')).toMatch(/failed[^]*error: service web[^]* web 2\n/);
+  expect(await ok('compose -p half history 4')).toMatch(/failed[^]*error: service web[^]* web 3\n/);
   await ok('compose -p half down -t 0');
+}, 240_000);
+
+test('a version that crashes is rolled back, unless it has changed its volume', async () => {
+  const cwd = world.project({
+    'compose.yaml': `name: files
+services:
+  web:
+    image: busybox
+    stop_signal: KILL
+    restart: unless-stopped
+    command: [sh, -c, '$SCRIPT']
+    environment: [WORD]
+    healthcheck: {test: 'test -e /ready', start_period: 5m, start_interval: 200ms}
+    volumes: ['uploads:/uploads']
+jobs:
+  report: {image: busybox, triggers: {manual: true}}
+volumes: {uploads: {}}
+`,
+  });
+  const up = (SCRIPT: string) => world.run(['compose', 'up', '--atomic'], { cwd, env: { SCRIPT } });
+  await ok('env set files --secret WORD=sesame');
+  expect(await up('touch /uploads/a /ready; exec sleep 600')).toMatchObject({ code: 0 });
+  await ok('compose -p files logs report');
+  expect((await up('cat /uploads/a; exit 1')).stderr).toContain('revision 1 is running again');
+  const { stderr } = await up('echo $WORD | tee /uploads/a; exit 1');
+  expect(stderr).toMatch(
+    /web stays on the new version.*\n.*failure_action: rollback.*order: start-first/,
+  );
+  expect(await ok('compose -p files history 3')).toMatch(/the last output of .*\n +\*\*\*\n/);
+  await ok('compose -p files down -v -t 0');
 }, 240_000);
 
 const composeFile = (more = '') => `services:
@@ -103,6 +136,9 @@ test('one run reports all refusals before it builds, and its hint works', async 
   for (const part of ['acme/backend', "the host's path data", 'add `:ro`', 'isolation'])
     expect(stdout).toContain(part);
   expect(stdout).not.toContain('COPY');
+  expect(await ok('compose -p shop history')).toMatch(
+    /^- .*failed before it changed anything: .*\n +commit by .*\n +from run 1 /m,
+  );
   await ok(/flotilla (permit add shop path=\S+)/.exec(stdout)?.[1] ?? '');
 }, 240_000);
 
@@ -136,6 +172,8 @@ test('a checkout has its files in LFS and its submodules, and leaves the overrid
   expect(await ok('compose -p shop exec -T web cat /src/near/file /src/far/file /src/logo.png')).toBe(
     'near far a picture',
   );
+  expect(await ok('compose -p shop history 1')).toContain('Files: compose.yaml\n');
+  expect((await run('compose -p shop --dry-run stop')).stderr).toContain('flotilla git pause shop');
   await shop.git('tag', '-am', 'first', 'v1');
 }, 240_000);
 

@@ -22,6 +22,7 @@ import { previousProjectLogs } from '../../../api/previous-logs.ts';
 export const projectRules: readonly Rule[] = [
   rule(projects.listProjects, { show: (all, scope) => all.filter((one) => scope.has(one.name)) }),
   ofProject(projects.listRevisions),
+  ofProject(projects.inspectDeployment),
   ofProject(projects.explainServices),
   ofProject(projects.projectLogs),
   ofProject(previousProjectLogs),

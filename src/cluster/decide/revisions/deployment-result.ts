@@ -5,10 +5,15 @@ import { get, revisionsOfProject, servicesOfProject, type View } from '../../sta
 import { patch } from '../draft.ts';
 import { judgeGoal, provenAtMs } from '../goals.ts';
 import type { Orchestration } from '../orchestrate.ts';
+import { releaseError } from '../releases/release-outcome.ts';
 import { deployedMsOf, hasFailed } from '../revisions.ts';
 import type { Resting } from '../updates/resting.ts';
+import { writeLog } from './deployment-log.ts';
 
-type Outcome = Pick<DeploymentRecord, 'result' | 'failedService'> & { readonly wakeAtMs?: number };
+type Outcome = Pick<DeploymentRecord, 'result' | 'failedService'> & {
+  readonly wakeAtMs?: number;
+  readonly error?: string | undefined;
+};
 type Now = { readonly nowMs: number; readonly resting: Resting };
 
 const resultsOfReleases: Readonly<Record<Release['state'], DeploymentResult>> = {
@@ -34,10 +39,11 @@ export function resultOf(view: View, revision: RevisionObject): DeploymentResult
 export function recordResult(view: View, projectName: string, now: Now): Orchestration {
   const [revision] = revisionsOfProject(view, projectName);
   if (revision?.deployment?.result !== 'running') return { changes: [], wakeAtMs: null };
-  const { wakeAtMs = null, ...outcome } = outcomeOf(view, revision, now);
+  const { wakeAtMs = null, error, ...outcome } = outcomeOf(view, revision, now);
   if (outcome.result === 'running') return { changes: [], wakeAtMs };
   const { awaited: _, ...rest } = revision.deployment;
-  const deployment = { ...rest, ...outcome, startedMs: deployedMsOf(revision) };
+  const log = writeLog(view, revision, error);
+  const deployment = { ...rest, ...outcome, log, startedMs: deployedMsOf(revision) };
   return { changes: [patch<'revision'>(revision, { deployment })], wakeAtMs };
 }
 
@@ -46,10 +52,13 @@ function outcomeOf(
   { projectName, deployment }: RevisionObject,
   { nowMs, resting }: Now,
 ): Outcome {
-  if (deployment?.awaited === undefined)
+  if (deployment?.awaited === undefined) {
+    const { state = 'overruled', failure } = get(view, 'project', projectName)?.release ?? {};
     return {
-      result: resultsOfReleases[get(view, 'project', projectName)?.release?.state ?? 'overruled'],
+      result: resultsOfReleases[state],
+      error: failure && releaseError(view, projectName, failure).message,
     };
+  }
   const scope = { ...deployment.awaited, projectName };
   const names = new Set(scope.services);
   const services = servicesOfProject(view, projectName).filter(
@@ -63,7 +72,8 @@ function outcomeOf(
   if (verdict.kind === 'open') return { result: 'running' };
   if (verdict.kind === 'failed') {
     const failedService = verdict.failures[0]?.task.serviceName;
-    return { result: 'failed', ...(failedService === undefined ? {} : { failedService }) };
+    const error = [...new Set(verdict.failures.map((one) => one.error.message))].join('\n');
+    return { result: 'failed', error, ...(failedService === undefined ? {} : { failedService }) };
   }
   const wakeAtMs = provenAtMs(view, scope);
   return wakeAtMs > nowMs ? { result: 'running', wakeAtMs } : { result: 'succeeded' };

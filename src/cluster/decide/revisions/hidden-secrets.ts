@@ -23,6 +23,16 @@ export function withoutSecrets(view: View, projectName: string, lines: readonly 
   });
 }
 
+/** Replaces the secret variables of all revisions of the application in the output of a container. */
+export function maskSecrets(view: View, projectName: string, text: string): string {
+  return revisionsOfProject(view, projectName)
+    .flatMap((one) => secretsOf(view, one))
+    .flatMap((one) => one.split('\n').map((line) => line.trim()))
+    .filter((one) => one.length >= secretCharsMin)
+    .sort((a, b) => b.length - a.length)
+    .reduce((shown, secret) => shown.replaceAll(secret, '***'), text);
+}
+
 function secretsOf(view: View, revision: RevisionObject): readonly string[] {
   const cached = known.get(revision);
   if (cached !== undefined) return cached;

@@ -1,7 +1,7 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import type { RevisionObject } from '../../../model/objects.ts';
 import { revisionsOfProject, type View } from '../../state/view.ts';
-import { isSameContent, presentRevision } from '../revisions.ts';
+import { hasFailed, isSameContent, presentRevision } from '../revisions.ts';
 import { problem } from '../stack-objects.ts';
 import { resultOf } from './deployment-result.ts';
 import { sourceOfRevision } from './kept-source.ts';
@@ -22,7 +22,9 @@ function badVersion(view: View, revision: RevisionObject): Warning | null {
   const hint = `\`flotilla compose -p ${projectName} history\` lists the other revisions`;
   if (resultOf(view, revision) === 'failed')
     return { message: `revision ${number} has failed before`, hint };
-  const next = revisionsOfProject(view, projectName).find((one) => one.number === number + 1);
+  const next = revisionsOfProject(view, projectName).findLast(
+    (one) => one.number > number && !hasFailed(one),
+  );
   return next?.deployment?.restores === undefined || isSameContent(next, revision)
     ? null
     : { message: `this brings back revision ${number}, which an earlier rollback has undone`, hint };

@@ -1,36 +1,57 @@
 import { structuredPatch } from 'diff';
 import { Undo2 } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { type GitSource, pauseGitSource } from '../../../api/git.ts';
-import { listRevisions, type Revision, rollbackProject } from '../../../api/projects.ts';
+import { type GitSource, listGitRuns, pauseGitSource } from '../../../api/git.ts';
+import {
+  listRevisions,
+  inspectDeployment,
+  type Revision,
+  rollbackProject,
+} from '../../../api/projects.ts';
 import { hideSecrets } from '../../../base/hide-secrets.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
-import { originTexts, updateFailedText } from '../../../model/revisions/deployment-record.ts';
+import {
+  type FailedPush,
+  originTexts,
+  updateFailedText,
+  withFailedPushes,
+} from '../../../model/revisions/deployment-record.ts';
 import { startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
-import { useQuery, useRead } from '../../data/query.ts';
+import { type Freshness, useQuery, useRead } from '../../data/query.ts';
 import { useCan } from '../../data/session.ts';
 import { DialogButton } from '../../parts/dialog.tsx';
 import { Choice } from '../../parts/fields.tsx';
 import { Ago, Badge } from '../../parts/marks.tsx';
 import { Loaded, useParameter } from '../../parts/page.tsx';
 import { revisionText } from './revision-text.ts';
+import { styledText } from '../../data/styled-text.ts';
+import { Note, sentence } from '../../parts/notes.tsx';
+import { OutputButton } from '../git/output.tsx';
 
 const badges = {
   running: { tone: 'busy', label: 'Deploying' },
-  failed: { tone: 'bad', label: 'Update failed' },
+  failed: { tone: 'bad', label: 'Failed' },
   interrupted: { tone: 'idle', label: 'Interrupted' },
 } as const;
+
+const freshness: Freshness = { kinds: ['revision', 'task', 'record'] };
 
 type Origin = { readonly source: GitSource | undefined };
 
 export function History({ project, source }: { readonly project: string } & Origin): ReactNode {
   const [opened, setOpened] = useParameter('revision');
   const canChange = useCan('change');
+  const readRuns = async (signal: AbortSignal) =>
+    source === undefined ? [] : client.call(listGitRuns, { project }, signal);
+  const runs = useRead(`pushes ${project} ${source?.url}`, readRuns, { kinds: ['record'] }).data ?? [];
   return (
     <Loaded result={useQuery(listRevisions, { project }, { kinds: ['revision', 'service'] })}>
       {(revisions) =>
-        revisions.map((revision, index) => {
+        withFailedPushes(revisions, runs).map((revision) => {
+          if (revision.number === null)
+            return <PushCard key={`run ${revision.run}`} project={project} push={revision} />;
+          const index = revisions.indexOf(revision);
           const { number, deployedMs, isPresent, result = 'succeeded' } = revision;
           const changes = revision.changes.filter((one) => one !== updateFailedText);
           const oldest = number === 1 ? 'First deployment' : 'Oldest revision that is kept';
@@ -52,6 +73,15 @@ export function History({ project, source }: { readonly project: string } & Orig
                   <button aria-expanded={isOpen} onClick={() => setOpened(isOpen ? '' : String(number))}>
                     Differences
                   </button>
+                  {canChange && (
+                    <DialogButton
+                      label="Output"
+                      name={`Output of revision ${number}`}
+                      title={`Deployment of revision ${number}`}
+                    >
+                      <Log project={project} revision={number} />
+                    </DialogButton>
+                  )}
                   {canChange && !isPresent && (
                     <RollBack project={project} source={source} from={present} to={revision} />
                   )}
@@ -74,6 +104,66 @@ export function History({ project, source }: { readonly project: string } & Orig
   );
 }
 
+function PushCard({
+  project,
+  push,
+}: {
+  readonly project: string;
+  readonly push: FailedPush;
+}): ReactNode {
+  const canChange = useCan('change');
+  return (
+    <article className="card revision" aria-label={`Run ${push.run}`}>
+      <div className="card-head">
+        <h2>Push</h2>
+        <span className="mono">{push.commit?.slice(0, 7)}</span>
+        <Badge status={badges.failed} />
+        <span className="muted">
+          <Ago timeMs={push.deployedMs} />
+        </span>
+        <div className="actions">
+          {canChange && (
+            <OutputButton
+              project={project}
+              run={push.run}
+              name={`Output of the failed push ${push.run}`}
+            />
+          )}
+        </div>
+      </div>
+      <ul className="why">
+        {[push.reason, ...originTexts(push)].map((text) => (
+          <li key={text}>{hideSecrets(text)}</li>
+        ))}
+      </ul>
+    </article>
+  );
+}
+
+function Log(input: { readonly project: string; readonly revision: number }): ReactNode {
+  return (
+    <Loaded result={useQuery(inspectDeployment, input, freshness)}>
+      {({ log }) => (
+        <pre className="card listing output" tabIndex={0}>
+          <span>
+            {log.map((one) => styledText(one).text).join('\n') || 'This deployment has no log.'}
+          </span>
+        </pre>
+      )}
+    </Loaded>
+  );
+}
+
+/** What the rollback would warn of, while it can still be cancelled. */
+function Risks({ project, to }: Omit<Pair, 'from'>): ReactNode {
+  const { data } = useQuery(inspectDeployment, { project, revision: to.number }, freshness);
+  return data?.rollbackWarnings.map((text) => (
+    <Note key={text} tone="warn">
+      {sentence(text)}
+    </Note>
+  ));
+}
+
 type Pair = { readonly project: string; readonly from: Revision | undefined; readonly to: Revision };
 
 function RollBack({ project, source, from, to }: Pair & Origin): ReactNode {
@@ -94,6 +184,10 @@ function RollBack({ project, source, from, to }: Pair & Origin): ReactNode {
       verb="Roll back"
       onConfirm={run}
     >
+      <Risks project={project} to={to} />
+      {to.subject !== undefined && to.commit !== from?.commit && (
+        <p>This returns to the commit “{to.subject}”.</p>
+      )}
       <p>
         Changed services get new containers, and services that this revision lacks are removed. Volumes
         keep their present data.{' '}
