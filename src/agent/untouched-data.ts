@@ -1,5 +1,5 @@
-import { isOfEveryNode } from '../cluster/decide/locations/mounts.ts';
-import { updatePolicyOf } from '../cluster/decide/update-config.ts';
+import { isOfEveryNode } from '../model/data/node-paths.ts';
+import { updatePolicyOf } from '../model/services/update-policy.ts';
 import { awaitedRestartsMax } from '../cluster/restart.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import type { ContainerMount } from '../model/container-spec.ts';

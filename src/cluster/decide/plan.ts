@@ -13,7 +13,8 @@ import { withoutSecrets } from './revisions/hidden-secrets.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { dataPlaces } from './locations/explain.ts';
 import type { SimulatedCommit } from './simulate.ts';
-import { updateOrderOf, updatePolicyOf } from './update-config.ts';
+import { updateOrderOf } from './update-config.ts';
+import { updatePolicyOf } from '../../model/services/update-policy.ts';
 import { failureOutlook } from './updates/update-text.ts';
 import { presentVersion, versionOf } from './versions.ts';
 

@@ -11,7 +11,8 @@ import {
 import { versionChanges } from './changed-fields.ts';
 import { isCurrent, isLeaving, isSettled, type ProjectGraph, wantedSlots } from './facts.ts';
 import { isAlive } from '../state/node-use.ts';
-import { hasHealthcheck, updatePolicyOf, type UpdatePolicy } from './update-config.ts';
+import { hasHealthcheck } from './update-config.ts';
+import { updatePolicyOf, type UpdatePolicy } from '../../model/services/update-policy.ts';
 import { fail, failuresOf, reasonOfFailure } from './updates/update-failure.ts';
 import { presentVersion, versionOf } from './versions.ts';
 

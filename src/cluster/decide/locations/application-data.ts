@@ -23,7 +23,8 @@ import { isGlobal } from '../neighbours.ts';
 import { versionsOf } from '../revisions.ts';
 import { definitionOf, storedRevision } from '../revisions/stored-revision.ts';
 import { hasCopies, slotOf } from './groups.ts';
-import { isDeclaredShared, isLocalVolume, isOfEveryNode, writtenPaths } from './mounts.ts';
+import { isDeclaredShared, isLocalVolume, writtenPaths } from './mounts.ts';
+import { isOfEveryNode } from '../../../model/data/node-paths.ts';
 import { locationsOf } from './record.ts';
 import { isVolumeLeftOut } from './rescue.ts';
 

@@ -6,6 +6,7 @@ import type { ServiceVersion, VolumeObject } from '../../../model/objects.ts';
 import type { Extensions, Mount, Service } from '../../../model/project.ts';
 import type { TaskImage } from '../../../model/task-object.ts';
 import { isDeployedMount } from '../../lower/project-files.ts';
+import { isOfEveryNode } from '../../../model/data/node-paths.ts';
 
 /** Which mounts of a service can have data that only one node has. */
 
@@ -18,17 +19,6 @@ export type BoundPath = {
 
 /** Mounts of these types are remote: every node can reach the same files. */
 const sharedTypes: ReadonlySet<string> = new Set(['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'glusterfs']);
-
-/** Sockets, kernel file systems and the time zone exist on every node, and contain no data. */
-const pathsOfEveryNode: readonly string[] = [
-  '/run',
-  '/var/run',
-  '/dev',
-  '/proc',
-  '/sys',
-  '/etc/localtime',
-  '/etc/timezone',
-];
 
 /** Whether the volume's data is on a single node. */
 export function isLocalVolume(volume: Pick<VolumeObject, 'options' | 'labels'>): boolean {
@@ -63,10 +53,6 @@ function hostPaths(mounts: readonly Mount[]): BoundPath[] {
       isWritable: one.read_only !== true,
     }))
     .filter(({ source }) => !isOfEveryNode(source));
-}
-
-export function isOfEveryNode(path: string): boolean {
-  return pathsOfEveryNode.some((root) => isWithin(root, path));
 }
 
 /**

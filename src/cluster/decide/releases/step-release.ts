@@ -8,7 +8,7 @@ import { type IdGenerator, patch } from '../draft.ts';
 import { isCurrent, projectGraph, type ProjectGraph } from '../facts.ts';
 import { type GoalScope, judgeGoal, obstaclesOf, provenAtMs } from '../goals.ts';
 import type { Orchestration } from '../orchestrate.ts';
-import { updatePolicyOf } from '../update-config.ts';
+import { updatePolicyOf } from '../../../model/services/update-policy.ts';
 import { isReady, presentUpdate } from '../update.ts';
 import { isOnTrial } from '../updates/canary.ts';
 import { evidenceText } from '../updates/update-text.ts';

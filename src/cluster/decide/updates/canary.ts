@@ -6,7 +6,8 @@ import type { Change } from '../../../model/transaction.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { patch } from '../draft.ts';
 import { isCurrent, type ProjectGraph } from '../facts.ts';
-import { updateOrderOf, type UpdatePolicy } from '../update-config.ts';
+import { updateOrderOf } from '../update-config.ts';
+import { type UpdatePolicy } from '../../../model/services/update-policy.ts';
 
 /*
  * The trial of a new version in an update. Its first containers run beside those that they replace, and only count as

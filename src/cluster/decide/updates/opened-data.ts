@@ -5,7 +5,8 @@ import { type TaskImage, type TaskObject, untouchedHoldMs } from '../../../model
 import { get, revisionsOfProject, type View } from '../../state/view.ts';
 import { isDeployedMount } from '../../lower/project-files.ts';
 import { mayHaveRun, type ProjectGraph } from '../facts.ts';
-import { hasAnonymousVolumes, isOfEveryNode } from '../locations/mounts.ts';
+import { hasAnonymousVolumes } from '../locations/mounts.ts';
+import { isOfEveryNode } from '../../../model/data/node-paths.ts';
 import { hasFailed, versionsOf } from '../revisions.ts';
 
 /** Which data a new version has opened. It may have converted that data, which an older version then can't read. */

@@ -15,7 +15,7 @@ import {
   reasonAgainstRollback,
   withSuperseded,
 } from './opened-data.ts';
-import type { UpdatePolicy } from '../update-config.ts';
+import type { UpdatePolicy } from '../../../model/services/update-policy.ts';
 import { onPresentNetworks, versionOf, withFormerVersion } from '../versions.ts';
 
 /** A new container that has failed, and the old one if that is still there. */

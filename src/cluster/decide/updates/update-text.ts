@@ -8,7 +8,7 @@ import { versionChanges } from '../changed-fields.ts';
 import { withoutSecrets } from '../revisions/hidden-secrets.ts';
 import type { ProjectGraph } from '../facts.ts';
 import { newWriters, rollbackKeysText, writtenData } from './opened-data.ts';
-import { updatePolicyOf } from '../update-config.ts';
+import { updatePolicyOf } from '../../../model/services/update-policy.ts';
 import { canResume, presentUpdate } from '../update.ts';
 import { presentVersion } from '../versions.ts';
 import { storedNameOf } from '../../../model/services/names.ts';

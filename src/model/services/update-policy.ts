@@ -1,0 +1,40 @@
+import { durationMs } from '../../base/duration.ts';
+import type { Service } from '../project.ts';
+
+/**
+ * How containers are replaced. Source: Compose spec, `deploy.update_config`; defaults as in
+ * docs/decisions/0220-updates.md.
+ */
+export type UpdatePolicy = {
+  /** How many containers are replaced at a time; Infinity: all at once. */
+  readonly parallelism: number;
+  readonly delayMs: number;
+  /** How long a new container is monitored after it has become ready. */
+  readonly monitorMs: number;
+  /** `safe-rollback`: a rollback, unless a new version has opened the data; then a pause. */
+  readonly failureAction: 'pause' | 'continue' | 'rollback' | 'safe-rollback';
+  readonly maxFailureRatio: number;
+  /** The number of restarts after which a new container counts as failed. */
+  readonly restartsMax: number;
+};
+
+const monitorDefaultMs = 5_000;
+/** Without an `update_config`, a program that crashes until its database is available gets a few attempts. */
+const defaultRestartsMax = 3;
+
+export function updatePolicyOf(spec: Service, isRollback: boolean): UpdatePolicy {
+  const config = isRollback ? spec.deploy?.rollback_config : spec.deploy?.update_config;
+  const fallback = isRollback ? 'pause' : config === undefined ? 'safe-rollback' : 'pause';
+  return {
+    parallelism: config?.parallelism === 0 ? Infinity : (config?.parallelism ?? 1),
+    delayMs: durationMs(config?.delay) ?? 0,
+    monitorMs: durationMs(config?.monitor) ?? (config === undefined ? 0 : monitorDefaultMs),
+    failureAction: actionOf(config?.failure_action) ?? fallback,
+    maxFailureRatio: config?.max_failure_ratio ?? 0,
+    restartsMax: config === undefined ? defaultRestartsMax : 1,
+  };
+}
+
+function actionOf(text: string | undefined): UpdatePolicy['failureAction'] | null {
+  return text === 'pause' || text === 'continue' || text === 'rollback' ? text : null;
+}
