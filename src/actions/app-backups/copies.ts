@@ -35,8 +35,9 @@ export function requireFreeName({ queries }: ManagerContext, copy: Manifest, fro
   );
   const [own, saved] = [variablesOf(queries, { project }), copy.variables['production'] ?? {}];
   const names = Object.keys({ ...own, ...saved });
-  // A removed copy leaves the variables of its original.
+  // A copy leaves the variables of its original. One of version 0.3.0 has no record, even if its volumes are left.
   const isLeftover = names.length > 0 && names.every((name) => own[name]?.value === saved[name]?.value);
+  if (isLeftover && record === undefined) return;
   if (hasVolumes || (hasVariables && !isLeftover))
     throw new AppError({
       code: 'CLUSTER_BACKUP_REFUSED',
