@@ -339,10 +339,10 @@ describe('scripts and installers', { timeout: 120_000 }, () => {
 
   test('can link containers', async () => {
     const printed = await script(`docker run -d --init --name data busybox sleep 900 >/dev/null
-      found=$(docker run --rm --link data:db --entrypoint getent nginx hosts db)
-      test "\${found%% *}" = "$(docker exec data hostname -i)"
+      docker run --rm --link data:db --entrypoint getent nginx hosts db || echo "getent: $?"
+      docker exec data hostname -i || echo "hostname: $?"
       docker rm -f data`);
-    expect(printed).toBe('data\n');
+    expect(printed).toMatch(/^([\d.]+) +db\S*\n\1\ndata\n$/);
   });
 
   test('can ask registries about images, and images about their platform', async () => {
