@@ -57,14 +57,16 @@ lint-exempt:     ## Update scripts/lint-exempt.txt after files were moved or rem
 unit: build         ## Run the tests that don't need root
 	vitest run
 
-.PHONY: test-long suites
+.PHONY: test-long test-ci suites
 test: suites        ## Run the checks, the unit tests and an end-to-end test of each capability, as far as this machine allows
 	@:
 test-long: suites   ## Run all other tests: simulations, recorded cases and the remaining end-to-end tests
 	@:
+test-ci: suites     ## Run `test`, and as much of `test-long` as fits into 45 minutes
+	@:
 # `make test test-long` is one run, with one result.
 suites: build
-	scripts/test.sh $(filter test test-long,$(MAKECMDGOALS))
+	scripts/test.sh $(filter test test-long test-ci,$(MAKECMDGOALS))
 
 .PHONY: demo-images
 demo-images: node_modules  ## Build base images for the examples from Debian packages, and serve them on loopback as a mirror of docker.io

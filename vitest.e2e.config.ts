@@ -1,16 +1,18 @@
 import { defineConfig } from 'vitest/config';
 import type { ViteUserConfig } from 'vitest/config';
+import { ciSuite } from './test/e2e/ci-suite.ts';
 import { isolatedPool } from './test/e2e/isolated-pool.ts';
 import { shortSuite } from './test/e2e/short-suite.ts';
 import { SlowFirst } from './test/e2e/slow-first.ts';
 
-// `make test` sets SUITE=short, and `make test-long` SUITE=long. Otherwise, all files run.
-const suite = process.env['SUITE'];
+// `make test` sets SUITE=short, `make test-long` SUITE=long, and `make test-ci` SUITE=ci. Otherwise, all files run.
+const suite = process.env['SUITE'] ?? 'all';
+const listed: Record<string, string[]> = { short: [...shortSuite], ci: [...shortSuite, ...ciSuite] };
 
 // The tests that need root, the kernel, a runtime or a registry.
 const config: ViteUserConfig = defineConfig({
   test: {
-    include: suite === 'short' ? [...shortSuite] : ['test/e2e/**/*.e2e.ts'],
+    include: listed[suite] ?? ['test/e2e/**/*.e2e.ts'],
     exclude: suite === 'long' ? [...shortSuite] : [],
     globalSetup: ['test/e2e/prepare-machine.ts'],
     // Later runs don't transform the files that haven't changed.

@@ -1,7 +1,7 @@
 #!/bin/bash
-# test.sh [test] [test-long]: runs the suites of these make targets. It skips the tests that this machine can't run;
-# with NEED_E2E=1, skipping those with containers or a browser is a failure. It ends with a summary that is short enough
-# for logs that keep only their last lines. The last line is: N passed, N failed.
+# test.sh [test] [test-long | test-ci]: runs the suites of these make targets. It skips the tests that this machine
+# can't run; with NEED_E2E=1, skipping those with containers or a browser is a failure. It ends with a summary that is
+# short enough for logs that keep only their last lines. The last line is: N passed, N failed.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/node_modules/.bin:$PATH
@@ -138,7 +138,8 @@ case $(printf '%s\n' "$@" | sort -u | xargs) in
   test) SUITE=short ;;
   test-long) SUITE=long ;;
   'test test-long') SUITE=all ;;
-  *) echo 'usage: test.sh [test] [test-long]' >&2; exit 2 ;;
+  test-ci | 'test test-ci') SUITE=ci ;;
+  *) echo 'usage: test.sh [test] [test-long | test-ci]' >&2; exit 2 ;;
 esac
 # Why tests can't start containers here. It stays empty if they can.
 obstacle=
