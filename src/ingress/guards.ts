@@ -1,5 +1,6 @@
 import { isStricter, routesBelow } from '../model/ingress/route-options.ts';
 import { section, subnetAcl, word } from './config-words.ts';
+import { isRepeated } from './handover.ts';
 import { reply } from './pages.ts';
 import type { ServedRoute } from './served-routes.ts';
 
@@ -76,9 +77,10 @@ function rateLines({ route, when, counter }: Guard): string[] {
   if (route.rateLimit === undefined) return [];
   const { requests, periodMs } = route.rateLimit;
   const table = `rate_${word('id', route.id)}`;
+  const ifNew = `if${when} !${isRepeated}`;
   return [
-    `${tooMany(route, periodMs / 1000)} if${when} { ${client},table_http_req_rate(${table}) ge ${requests} }`,
-    `http-request track-${counter} ${client} table ${table} if${when} TRUE`,
+    `${tooMany(route, periodMs / 1000)} ${ifNew} { ${client},table_http_req_rate(${table}) ge ${requests} }`,
+    `http-request track-${counter} ${client} table ${table} ${ifNew}`,
   ];
 }
 

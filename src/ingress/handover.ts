@@ -3,6 +3,10 @@
  * outdated. It therefore passes each further request to the current worker, through a socket in their common jail.
  */
 
+/** The ways of a request for a static file while its route has two versions (versions.ts). */
+export const passes = ['handover-any', 'handover-0', 'handover-1'] as const;
+export const isRepeated: string = `{ so_name ${passes.slice(1).join(' ')} }`;
+
 /** A way from a backend into the frontend that keeps the client's address. `name` has to begin with `handover`. */
 export function innerBind(name: string, uid: number): string {
   return `bind unix@jail/${name}.sock name ${name} accept-proxy uid ${uid} mode 600`;

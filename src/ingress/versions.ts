@@ -2,7 +2,7 @@ import { compareText } from '../base/compare-text.ts';
 import type { AssignedRoute, RouteServer } from '../model/ingress/ingress.ts';
 import { backendOf } from './backend-config.ts';
 import { word } from './config-words.ts';
-import { innerBackendLines, innerBind, innerServer } from './handover.ts';
+import { innerBackendLines, innerBind, innerServer, passes } from './handover.ts';
 
 /*
  * Bundlers put a hash into the names of files, so only the version that has sent a page has its scripts. While a route
@@ -10,7 +10,6 @@ import { innerBackendLines, innerBind, innerServer } from './handover.ts';
  * after each status 404 to a container of one version. A plain `retry-on` could ask the wrong version every time.
  */
 const mapFile = 'versions.map';
-const passes = ['handover-any', 'handover-0', 'handover-1'] as const;
 const [anyPass, firstPass, lastPass] = passes;
 const endings =
   '.js .mjs .css .map .wasm .woff .woff2 .ttf .otf .svg .png .jpg .jpeg .gif .webp .avif .ico';
@@ -35,6 +34,8 @@ export function versionLines({ uid }: { readonly uid: number }): {
       // The server of a single-page application answers with its page for any file that it lacks.
       `http-response set-status 404 if { so_name ${anyPass} ${firstPass} } { status 200 } ` +
         '{ res.hdr(content-type) -m beg text/html }',
+      // The log, and so the history, only has the answer that the client gets.
+      `http-response set-log-level silent if { so_name ${anyPass} ${firstPass} } { status 404 }`,
     ],
     choice:
       `use_backend versions if { ${serverOf(lastPass)} -m found } METH_GET ` +

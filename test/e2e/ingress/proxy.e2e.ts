@@ -227,4 +227,10 @@ test('while a route has two versions, a static file comes from the one that has 
   expect(await namesOf('https://shop.test/v1/v2')).toEqual(['v2']);
   await expect.poll(() => attempts('/none.js'), patiently).toBe(1);
   expect(await workerPid()).toBe(pid);
+  await apply(routed('web', [{ host: 'shop.test', rate_limit: '2/h' }], [...old, next]));
+  expect([await attempts('/once.js'), await attempts('/once.js')]).toEqual([3, 3]);
+  expect((await get('https://shop.test/once.js')).status).toBe(429);
+  const logged = async () => (await Array.fromAsync(proxy.accessLog(null))).flat().join('\n');
+  await expect.poll(logged, patiently).toMatch(/ 429 .*once.js/);
+  expect((await logged()).match(/once.js/g)).toHaveLength(3);
 });
