@@ -6,7 +6,7 @@ import { watchDir } from '../../os/watch-dir.ts';
 import type { LogOptions } from '../engine.ts';
 import { LineJoiner } from './line-joiner.ts';
 import { lineSplitter, parseRecord } from './log-format.ts';
-import { positionBefore } from './log-search.ts';
+import { isSetBackAfter, positionBefore } from './log-search.ts';
 import { tailStart, type TailStart } from './log-tail.ts';
 import { LogWalker } from './log-walker.ts';
 
@@ -69,16 +69,20 @@ function turn(): Promise<void> {
 }
 
 class RecordReader {
+  readonly #path: string;
   readonly #walker: LogWalker;
   readonly #options: LogOptions;
   readonly #splitter = lineSplitter(recordBytesMax);
   readonly #joiner = new LineJoiner();
   #skippedLines: number;
   #sinceTurnBytes = 0;
-  /** There may be lines after the requested range. */
+  #lastMs = 0;
+  #isSetBack = false;
+  /** The last line was after the requested range. */
   isPastEnd = false;
 
   constructor(path: string, start: TailStart, options: LogOptions) {
+    this.#path = path;
     this.#walker = new LogWalker(path, start.position);
     this.#skippedLines = start.skippedLines;
     this.#options = options;
@@ -92,9 +96,13 @@ class RecordReader {
         if (record === null) continue;
         if ('nextRunMs' in record) {
           yield* this.rest();
-          this.#options.onNextRun?.(record.nextRunMs);
+          if (!this.isPastEnd) this.#options.onNextRun?.(record.nextRunMs);
         } else yield* this.#wanted(this.#joiner.take(record));
-        if (this.isPastEnd || this.#options.signal?.aborted === true) return;
+        if (this.#options.signal?.aborted === true) return;
+      }
+      if (this.isPastEnd) {
+        this.#isSetBack ||= isSetBackAfter(this.#path, this.#walker.position(), this.#lastMs);
+        if (!this.#isSetBack) return;
       }
       this.#sinceTurnBytes += chunk.length;
       if (this.#sinceTurnBytes < limits.logBytesPerTurn) continue;
@@ -135,9 +143,9 @@ class RecordReader {
         if (!line.isPartial) this.#skippedLines -= 1;
         continue;
       }
-      this.isPastEnd ||= untilMs !== null && line.timeMs > untilMs;
-      if (this.isPastEnd) return;
-      if (sinceMs === null || line.timeMs >= sinceMs) yield line;
+      this.#lastMs = line.timeMs;
+      this.isPastEnd = untilMs !== null && line.timeMs > untilMs;
+      if (!this.isPastEnd && (sinceMs === null || line.timeMs >= sinceMs)) yield line;
     }
   }
 }
