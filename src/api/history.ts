@@ -9,14 +9,14 @@ export type History = ValueOf<typeof history>;
 const history = named(
   'History',
   'A period in steps of `stepMs`, from `startMs` on. The requests among the `incidents` are examples. ' +
-    '`isPartial`: there were too many other incidents to list them all. `missing`: nodes whose part is not included.',
+    '`isPartial`: there were too many other incidents to list them all. `missing`: nodes whose part is absent or has gaps.',
   object({
     startMs: number,
     untilMs: number,
     stepMs: number,
     nowMs: number,
     ...recorded,
-    missing: listOf(object({ node: text, reason: text })),
+    missing: listOf(object({ node: text, reason: text, isPartial: optional(flag) })),
   }),
 );
 
@@ -41,5 +41,5 @@ export const readHistoryOnNode = operation({
   runsOn: 'here',
   summary: "This node's part of the history",
   parameters: { project: optional(text), since: number, until: number },
-  response: message(object(recorded)),
+  response: message(object({ ...recorded, failure: optional(text) })),
 });

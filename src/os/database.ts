@@ -79,7 +79,7 @@ export class Database {
     if (this.#isClosed) throw new Error(`${this.#path} is closed`);
     // SQLite would make the file readable for everybody.
     if (!pathExistsSync(this.#path)) writeFresh(this.#path, '');
-    const sql = new (loadSqlite().DatabaseSync)(this.#path);
+    const sql = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(this.#path);
     try {
       sql.exec(`${settings}${this.#schema}`);
       return sql;
@@ -99,15 +99,4 @@ function isDamage(error: unknown): boolean {
   return (
     error instanceof Error && 'errcode' in error && damageCodes.includes(Number(error.errcode) & 0xff)
   );
-}
-
-/** Early releases of Node 24 warn that the module is experimental. */
-function loadSqlite(): { readonly DatabaseSync: typeof DatabaseSync } {
-  const emitWarning = process.emitWarning.bind(process);
-  process.emitWarning = () => undefined;
-  try {
-    return process.getBuiltinModule('node:sqlite');
-  } finally {
-    process.emitWarning = emitWarning;
-  }
 }

@@ -122,7 +122,9 @@ test('a damaged file is replaced by one that only its owner reads', async () => 
   const node = newNode(path);
   await node.rounds(2);
   expect([node.warnings, statSync(path).mode & 0o777]).toEqual([['history.not-written'], 0o600]);
-  expect((await node.read()).series).not.toEqual([]);
+  expect((await node.read()).series.map((one) => one.measure)).toEqual(['cpuMs', 'memoryBytes']);
+  expect((await node.read()).failure).toContain('file is not a database');
+  expect((await node.read(10_000)).failure).toBeUndefined();
 });
 
 test('a full file refuses a write, and keeps what it has', async () => {

@@ -6,7 +6,7 @@ import { createPacer } from '../../base/pacer.ts';
 import { endOf, type Incident, mergedIncidents } from '../../model/history/incident.ts';
 import { axisOf, historyMs, minuteMs, type Series, totalOf } from '../../model/history/series.ts';
 import type { ManagerContext } from '../context.ts';
-import { survey } from '../problems/survey.ts';
+import { recentProblems } from '../problems/survey.ts';
 import type { Entry, Question } from './tables.ts';
 
 type Wanted = { readonly [key in keyof Question]?: Question[key] | undefined };
@@ -32,11 +32,12 @@ export async function historyOfCluster(
   using late = timeout(clock, answerMsMax);
   const asked = nodes.map(async ({ id, hostname }): Promise<NodeHistory[]> => {
     try {
-      return [
-        await context
-          .node(id)
-          .call(readHistoryOnNode, { project, since, until }, AbortSignal.any([signal, late])),
-      ];
+      const part = await context
+        .node(id)
+        .call(readHistoryOnNode, { project, since, until }, AbortSignal.any([signal, late]));
+      if (part.failure !== undefined)
+        missing.push({ node: hostname, reason: part.failure, isPartial: true });
+      return [part];
     } catch (error) {
       if (!late.aborted && !isAppError(error)) throw error;
       missing.push({ node: hostname, reason: late.aborted ? 'it does not answer' : messageOf(error) });
@@ -115,7 +116,7 @@ const notedRevisions = new WeakSet<object>();
 /** Notes the present problems, and the deployments that have ended: the store only keeps the last ten. */
 export async function noteIncidents(context: ManagerContext): Promise<void> {
   const { queries, clock, history } = context;
-  const { problems } = await survey(context, history);
+  const problems = await recentProblems(context);
   // A detail can quote the value of a variable, and this file is not encrypted.
   const entries = problems.map(({ detail: _detail, actions: _actions, ...problem }): Entry => ({
     project: problem.projectName ?? '',

@@ -50,7 +50,12 @@ export function createLoadMeter(parts: LoadParts, startMs: number): () => Promis
       if (owner != null)
         tally.add(
           { ...owner, timeMs },
-          { cpuMs: grown('cpuMs'), ioBytes: grown('ioBytes'), memoryBytes: usage.memoryBytes },
+          {
+            cpuMs: grown('cpuMs'),
+            memoryBytes: usage.memoryBytes,
+            // With cgroup v1, the kernel may count nothing on a disk that has no limit.
+            ...(now.ioBytes > 0 && { ioBytes: grown('ioBytes') }),
+          },
         );
     }
     known = next;

@@ -1,3 +1,4 @@
+import type { DatabaseSync } from 'node:sqlite';
 import type { NodeHistory } from '../../api/history.ts';
 import type { UsageSample } from '../../api/usage-samples.ts';
 import { AppError, messageOf } from '../../base/app-error.ts';
@@ -20,7 +21,7 @@ const freshMs = 2_000;
 const measureMsMax = 1_000;
 const stepsPerTurn = 20;
 
-/** Writes and reads the history of this node. What can't be written is dropped, with one line in the log. */
+/** Writes and reads the history of this node. What can't be written is dropped, and readers are told so. */
 export class Recorder {
   readonly #parts: RecorderParts;
   readonly #database: Database;
@@ -29,6 +30,7 @@ export class Recorder {
   readonly #requests: ReturnType<typeof createRequestMeter>;
   readonly #running = new Map<string, Promise<void>>();
   readonly #failing = new Set<string>();
+  #lastFailure = { timeMs: -Infinity, text: '' };
   #measuredMs = -Infinity;
   #rounds = 0;
 
@@ -47,21 +49,19 @@ export class Recorder {
   async round(): Promise<void> {
     await this.#measure({ withSamples: true });
     if (this.#rounds++ % roundsPerPrune !== 0) return;
-    await this.#attempt('prune', () =>
-      this.#database.use((sql) => tables.prune(sql, this.#parts.clock.nowMs())),
-    );
+    await this.#attempt('prune', () => this.#use((sql) => tables.prune(sql, this.#parts.clock.nowMs())));
     await this.#attempt('checkpoint', () => this.#database.checkpoint());
   }
 
   add(entries: readonly tables.Entry[]): Promise<void> {
-    return this.#attempt('problems', () => this.#database.use((sql) => tables.addEntries(sql, entries)));
+    return this.#attempt('problems', () => this.#use((sql) => tables.addEntries(sql, entries)));
   }
 
   async samples(containerId: string): Promise<UsageSample[]> {
     const { engine, clock } = this.#parts;
-    const kept = await this.#database
-      .use((sql) => tables.samplesOf(sql, containerId, clock.nowMs()))
-      .catch(() => []);
+    const kept = await this.#use((sql) => tables.samplesOf(sql, containerId, clock.nowMs())).catch(
+      () => [],
+    );
     const usage = engine.containers.usage(containerId);
     return usage === null ? kept : [...kept, sampleOf(usage, clock.nowMs())];
   }
@@ -73,7 +73,9 @@ export class Recorder {
       await Promise.race([this.#measure({ withSamples: false }), clock.sleep(measureMsMax)]);
     try {
       const series = await this.#series(question);
-      return { series, ...(await this.#database.use((sql) => tables.incidentsIn(sql, question))) };
+      const incidents = await this.#use((sql) => tables.incidentsIn(sql, question));
+      const { timeMs, text } = this.#lastFailure;
+      return { series, ...incidents, ...(timeMs >= question.since && { failure: text }) };
     } catch (cause) {
       throw new AppError({
         code: 'DAEMON_HISTORY_FAILED',
@@ -95,7 +97,7 @@ export class Recorder {
     const byName = new Map<unknown, (Series & { readonly values: (number | null)[] })[]>();
     for (const { 0: startMs = 0, length } of slicesOf(times, stepsPerTurn)) {
       const part = { ...axis, startMs, untilMs: startMs + length * axis.stepMs };
-      for (const row of await this.#database.use((sql) => tables.figuresIn(sql, project, part))) {
+      for (const row of await this.#use((sql) => tables.figuresIn(sql, project, part))) {
         const name = project === '' ? facts.hostname : String(row['name']);
         if (!byName.has(name))
           byName.set(
@@ -115,7 +117,7 @@ export class Recorder {
     this.#measuredMs = this.#parts.clock.monotonicMs();
     await this.#attempt('load', async () => {
       const [{ readings, samples }, crashes] = [await this.#load(), [...this.#crashes]];
-      await this.#database.use((sql) => {
+      await this.#use((sql) => {
         tables.addReadings(sql, readings);
         tables.addEntries(sql, crashes);
         if (withSamples) tables.addSamples(sql, samples);
@@ -123,13 +125,24 @@ export class Recorder {
       this.#crashes.splice(0, crashes.length);
     });
     await this.#attempt('requests', async () => {
-      const counted = await this.#requests(await this.#database.use(tables.logMark));
+      const counted = await this.#requests(await this.#use(tables.logMark));
       if (counted === null) return;
-      await this.#database.use((sql) => {
+      await this.#use((sql) => {
         tables.addReadings(sql, counted.readings);
         tables.addEntries(sql, counted.entries);
         tables.setLogMark(sql, counted.mark);
       });
+    });
+  }
+
+  #use<T>(work: (sql: DatabaseSync) => T): Promise<T> {
+    const { clock, path } = this.#parts;
+    return this.#database.use(work).catch((error: unknown) => {
+      this.#lastFailure = {
+        timeMs: clock.nowMs(),
+        text: `${path} could not be written: ${messageOf(error)}`,
+      };
+      throw error;
     });
   }
 

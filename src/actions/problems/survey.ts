@@ -20,23 +20,37 @@ export type Survey = Answers & { readonly problems: readonly ClusterProblem[] };
 type Memory = {
   addressesOf?: ReturnType<typeof hostRecords>;
   problems: readonly ClusterProblem[];
+  foundMs: number;
   round: { readonly basis: string; readonly answers: Promise<Answers>; untilMs: number } | null;
 };
 
 const answerMsMax = 3_000;
 /** Open pages, scrapes and notifications share the answers, so that nodes are not asked more often than this. */
 const reusedMs = 4_000;
+const recentMs = 10_000;
 
-const memoryOf = derived<object, Memory>(() => ({ problems: [], round: null }));
+const memoryOf = derived<object, Memory>(() => ({ problems: [], foundMs: -Infinity, round: null }));
 
-/**
- * The problems of the cluster, from this manager's store and from the answers of the nodes. A caller with an `owner`
- * of its own shares no answers, so its rounds don't make those of a command older.
- */
-export async function survey(context: ManagerContext, owner: object = context.store): Promise<Survey> {
+/** The problems of the cluster, from this manager's store and from the answers of the nodes. */
+export async function survey(context: ManagerContext): Promise<Survey> {
+  const answers = await recentAnswers(context, memoryOf(context.store));
+  return { ...answers, problems: await problemsFrom(context, answers) };
+}
+
+/** Those that notifications, a page or a command have just found. Otherwise, it asks the nodes itself. */
+export async function recentProblems(context: ManagerContext): Promise<readonly ClusterProblem[]> {
+  const { problems, foundMs } = memoryOf(context.store);
+  if (context.clock.monotonicMs() - foundMs < recentMs) return problems;
+  // These answers are not shared, so that the next command gets new ones.
+  return problemsFrom(context, await recentAnswers(context, { round: null }));
+}
+
+async function problemsFrom(
+  context: ManagerContext,
+  answers: Answers,
+): Promise<readonly ClusterProblem[]> {
   const { store, clock, queries, daemon } = context;
-  const memory = memoryOf(owner);
-  const answers = await recentAnswers(context, memory);
+  const memory = memoryOf(store);
   const hasRepositories = queries.records(sourceRecords).length > 0;
   const routes = queries.all('node').some((one) => one.status === 'down')
     ? queries.routed().flatMap((one) => one.routes)
@@ -59,10 +73,11 @@ export async function survey(context: ManagerContext, owner: object = context.st
     proxyErrors: problemsOf(answers.proxies.filter((one) => one.report !== null || one.isOutdated)),
   };
   memory.problems = await createPacer(clock)(() => problemsOfStore(store, facts, memory.problems));
-  return { ...answers, problems: memory.problems };
+  memory.foundMs = clock.monotonicMs();
+  return memory.problems;
 }
 
-function recentAnswers(context: ManagerContext, memory: Memory): Promise<Answers> {
+function recentAnswers(context: ManagerContext, memory: Pick<Memory, 'round'>): Promise<Answers> {
   const { store, queries, clock, nodeId } = context;
   // Other nodes are reached through the leader.
   const hasLeader = store.leadership().leaderId !== null;

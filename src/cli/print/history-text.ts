@@ -9,7 +9,13 @@ import {
   totalOf,
   type Values,
 } from '../../model/history/series.ts';
-import { type Episode, periodAround, responseTimeText, storyOf } from '../../model/history/story.ts';
+import {
+  type Episode,
+  missingText,
+  periodAround,
+  responseTimeText,
+  storyOf,
+} from '../../model/history/story.ts';
 import { plainLine } from './plain-text.ts';
 import { formatTable } from './table.ts';
 
@@ -24,7 +30,7 @@ export function historyText(history: History, project: string | undefined): stri
     text,
   ]);
   const notes = [
-    ...history.missing.map(({ node, reason }) => `The history of node ${node} is missing: ${reason}`),
+    ...history.missing.map(missingText),
     ...(history.isPartial ? ['Some events are left out. Choose a shorter period to see all.'] : []),
     ...(project === undefined ? [] : logsHint(project, story)),
   ];
@@ -55,7 +61,7 @@ function loadTable(history: History, isOfNodes: boolean): string {
       const traffic = [String(requests), String(sumOf(of('failed'))), ...times];
       return [
         ...load,
-        listedSize(sumOf(of('ioBytes'))),
+        of('ioBytes').length === 0 ? '-' : listedSize(sumOf(of('ioBytes'))),
         ...traffic.map((one) => (requests > 0 ? one : '-')),
       ];
     },

@@ -105,3 +105,13 @@ function runsOf<T>(list: readonly T[], isNext: (before: T, one: T) => boolean): 
   }
   return runs;
 }
+
+type Missing = {
+  readonly node: string;
+  readonly reason: string;
+  readonly isPartial?: boolean | undefined;
+};
+
+export function missingText({ node, reason, isPartial }: Missing): string {
+  return `The history of node ${node} is ${isPartial === true ? 'incomplete' : 'missing'}: ${reason}`;
+}

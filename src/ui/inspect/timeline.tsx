@@ -1,7 +1,13 @@
 import { lazy, type ReactNode, Suspense, useState } from 'react';
 import { type History, readHistory } from '../../api/history.ts';
 import { type BadRequest, isRequest } from '../../model/history/incident.ts';
-import { type Episode, periodAround, responseTimeText, storyOf } from '../../model/history/story.ts';
+import {
+  type Episode,
+  periodAround,
+  responseTimeText,
+  storyOf,
+  missingText,
+} from '../../model/history/story.ts';
 import { client } from '../data/client.ts';
 import { useRead } from '../data/query.ts';
 import { Badge } from '../parts/marks.tsx';
@@ -130,9 +136,9 @@ function Recorded({ history, only, hasRequests, choose }: RecordedProps): ReactN
   ];
   return (
     <>
-      {history.missing.map(({ node, reason }) => (
-        <Note key={node} tone="info">
-          The history of node {node} is missing: {reason}
+      {history.missing.map((one) => (
+        <Note key={one.node} tone="info">
+          {missingText(one)}
         </Note>
       ))}
       <HistoryCharts
