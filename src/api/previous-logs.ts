@@ -16,7 +16,8 @@ export const previousProjectLogs = operation({
   path: '/v1/projects/{project}/previous-logs',
   permission: 'read',
   runsOn: 'leader',
-  summary: 'Read the output of containers that were replaced, one container after the other',
+  summary:
+    'Read the output of containers that were replaced: sorted by time for a period, and otherwise by container',
   parameters: { ...range, index: optional(integer) },
   response: events(projectLogEvent),
 });

@@ -1,5 +1,6 @@
 import { type ProjectLogEvent, projectLogs } from '../api/projects.ts';
 import { isAppError } from '../base/app-error.ts';
+import { mergeByTime } from '../model/history/merge-by-time.ts';
 import type { ApiClient, CliContext, Output } from './context.ts';
 import { LogPrinter, type LogPrinterOptions } from './print/log-lines.ts';
 import { plainText } from './print/plain-text.ts';
@@ -18,7 +19,7 @@ export type FollowOptions = {
   readonly follow?: boolean;
   /** The output of replaced containers, in place of that of the present ones. */
   readonly isPrevious?: boolean;
-  /** The output of replaced containers comes first. */
+  /** Adds the output of replaced containers. */
   readonly withPrevious?: boolean;
   readonly tail?: number | null;
   /** `now` for new output only, including that of containers that start later. */
@@ -47,10 +48,9 @@ export async function followProject(options: FollowOptions): Promise<void> {
     index: options.index ?? undefined,
   };
   const following = { follow: options.follow !== false, attach: untilAllExited === true };
-  async function* events(): AsyncGenerator<ProjectLogEvent> {
-    if (options.isPrevious === true) return yield* client.events(previousProjectLogs, range, signal);
+  async function* previous(): AsyncGenerator<ProjectLogEvent> {
     try {
-      if (options.withPrevious === true) yield* client.events(previousProjectLogs, range, signal);
+      yield* client.events(previousProjectLogs, range, signal);
     } catch (error) {
       // Only the leader has them, and the present containers can be read without it.
       if (!isAppError(error)) throw error;
@@ -58,7 +58,14 @@ export async function followProject(options: FollowOptions): Promise<void> {
         `warning: the output of replaced containers is missing: ${plainText(error.message)}\n`,
       );
     }
-    yield* client.events(projectLogs, { ...range, ...following }, signal);
+  }
+  async function* events(): AsyncGenerator<ProjectLogEvent> {
+    if (options.isPrevious === true) return yield* client.events(previousProjectLogs, range, signal);
+    const present = client.events(projectLogs, { ...range, ...following }, signal);
+    const logs = options.withPrevious === true ? [previous(), present] : [present];
+    // A merge would hold old lines back until a present container prints its next one.
+    if (following.follow || logs.length === 1) for (const log of logs) yield* log;
+    else yield* mergeByTime(logs, (one) => (one.kind === 'line' ? one : null));
   }
   // Docker Compose leaves the project name out, too.
   const shortName = (name: string): string =>

@@ -1,5 +1,5 @@
-import { partitionPoint } from '../../base/partition-point.ts';
 import type { LogLine } from '../../model/container.ts';
+import { mergeByTime } from '../../model/history/merge-by-time.ts';
 
 /** The log lines of one container: first the existing ones, then new ones. */
 export class ContainerLines {
@@ -55,24 +55,12 @@ export class ContainerLines {
 export type MergedLine<S> = { readonly source: S; readonly line: LogLine };
 
 /** Merges the existing lines of several containers by time. The order of each container's lines is kept. */
-export async function* mergePast<S extends Pick<ContainerLines, 'nextPast'>>(
+export function mergePast<S extends Pick<ContainerLines, 'nextPast'>>(
   sources: readonly S[],
 ): AsyncGenerator<MergedLine<S>, void, undefined> {
-  const firsts = await Promise.all(
-    sources.map(async (source) => ({ source, line: await source.nextPast() })),
-  );
-  // The next line of each container, the oldest last.
-  const heads = firsts.flatMap(({ source, line }) => (line === null ? [] : [{ source, line }]));
-  heads.sort((a, b) => (a.line.time > b.line.time ? -1 : 1));
-  for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
-    yield head;
-    const { source } = head;
-    const line = await source.nextPast();
-    if (line === null) continue;
-    // The rest of a long line follows immediately.
-    const position = head.line.isPartial
-      ? heads.length
-      : partitionPoint(heads, (one) => one.line.time > line.time);
-    heads.splice(position, 0, { source, line });
+  async function* pastOf(source: S): AsyncGenerator<MergedLine<S>> {
+    for (let line = await source.nextPast(); line !== null; line = await source.nextPast())
+      yield { source, line };
   }
+  return mergeByTime(sources.map(pastOf), (one) => one.line);
 }

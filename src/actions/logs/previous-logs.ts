@@ -5,10 +5,13 @@ import { timeout } from '../../base/clock.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { goneBeforeMs } from '../../engine/logs/log-rotation.ts';
 import { goneNote } from '../../engine/logs/previous-logs.ts';
+import type { LogLine } from '../../model/container.ts';
+import { mergeByTime } from '../../model/history/merge-by-time.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import type { Context } from '../context.ts';
 
 type KeptLine = ValueOf<typeof previousLogsOnNode.response.shape>;
+type Log = Omit<KeptLine, 'line'> & { readonly lines: AsyncIterable<LogLine> | Iterable<LogLine> };
 type Question = {
   readonly node: string;
   readonly project: string;
@@ -22,25 +25,36 @@ const firstLineMsMax = 20_000;
 /** A leader of version 0.3.0 names no time, and holds all lines in its memory. */
 const linesForOlderLeader = 2_000;
 
-/** `logs --previous`, and the first part of `logs --since`. */
+/** `logs --previous`, and the replaced containers of `logs --since`. */
 export const previousLogActions: readonly Action[] = [
   action(
     previousLogsOnNode,
     async function* ({ engine, queries, clock }, { project, service = [], tail, since, until }) {
       const tailLines = since === undefined ? linesForOlderLeader : (tail ?? null);
       const range = { tailLines, sinceMs: since ?? null, untilMs: until ?? null };
-      for await (const { serviceName, slot, removedMs, lines } of engine.containers.previousLogs(
-        project,
-        range,
-      ))
-        if (service.length === 0 || service.includes(serviceName))
-          for await (const line of lines) yield { serviceName, slot, removedMs, line };
-      if (!since && until === undefined) return;
+      const logs: AsyncIterable<KeptLine>[] = [];
+      for await (const log of engine.containers.previousLogs(project, range)) {
+        if (service.length > 0 && !service.includes(log.serviceName)) continue;
+        if (!isPeriod({ since, until })) yield* keptLines(log);
+        else
+          for await (const first of keptLines(log)) {
+            logs.push(reopened(log, first));
+            break;
+          }
+      }
+      if (!isPeriod({ since, until })) return;
       // The stream of a present container is also Docker's, and has no place for such a note.
       for (const { containerId: id, projectName, serviceName, slot } of queries.tasks(null))
         if (projectName === project && engine.containers.get(id) !== null)
-          for (const line of goneNote(goneBeforeMs(engine.containers.paths(id).log), range))
-            yield { serviceName, slot, removedMs: clock.nowMs(), line };
+          logs.push(
+            keptLines({
+              serviceName,
+              slot,
+              removedMs: clock.nowMs(),
+              lines: goneNote(goneBeforeMs(engine.containers.paths(id).log), range),
+            }),
+          );
+      yield* mergeByTime(logs, (one) => one.line);
     },
   ),
   managerAction(
@@ -56,7 +70,10 @@ export const previousLogActions: readonly Action[] = [
         slot === (index ?? slot) &&
         line.timeMs >= since &&
         line.timeMs <= (until ?? Infinity);
-      for (const { id, hostname } of context.queries.all('node')) {
+      const logs = context.queries.all('node').map(async function* ({
+        id,
+        hostname,
+      }): AsyncGenerator<ProjectLogEvent> {
         const question = { node: id, project, service: services, tail, since, until };
         const held: KeptLine[] = [];
         try {
@@ -69,16 +86,39 @@ export const previousLogActions: readonly Action[] = [
           if (signal.aborted || !isAppError(error)) throw error;
           yield { kind: 'unreachable', node: hostname };
         }
-        for (const all of Map.groupBy(
-          held,
-          (one) => `${one.serviceName} ${one.slot} ${one.removedMs}`,
-        ).values())
-          for (const one of all.slice(Math.max(0, all.length - (tail ?? 0))))
-            yield eventOf(project, one);
-      }
+        for (const one of lastOfEach(held, tail ?? 0)) yield eventOf(project, one);
+      });
+      if (isPeriod(input)) yield* mergeByTime(logs, (one) => (one.kind === 'line' ? one : null));
+      else for (const log of logs) yield* log;
     },
   ),
 ];
+
+function isPeriod({
+  since = 0,
+  until,
+}: Partial<Record<'since' | 'until', number | undefined>>): boolean {
+  return since > 0 || until !== undefined;
+}
+
+async function* keptLines({ serviceName, slot, removedMs, lines }: Log): AsyncGenerator<KeptLine> {
+  for await (const line of lines) yield { serviceName, slot, removedMs, line };
+}
+
+/** A node has up to 1,000 logs. Each stays closed until a merge has reached its first line. */
+async function* reopened(log: Log, first: KeptLine): AsyncGenerator<KeptLine> {
+  yield first;
+  const lines = keptLines(log);
+  await lines.next();
+  yield* lines;
+}
+
+/** The last lines of each container, in their order. */
+function lastOfEach(lines: readonly KeptLine[], count: number): KeptLine[] {
+  const logs = Map.groupBy(lines, (one) => `${one.serviceName} ${one.slot} ${one.removedMs}`);
+  const last = new Set(logs.values().flatMap((all) => all.slice(Math.max(0, all.length - count))));
+  return lines.filter((one) => last.has(one));
+}
 
 async function* linesOnNode(
   { node, clock }: Context,

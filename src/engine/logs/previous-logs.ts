@@ -78,7 +78,7 @@ export async function prunePreviousLogs(dir: string, nowMs: number): Promise<voi
     if (one.form !== 'gone') await writeFileWhole(join(dir, `${one.stem}.gone`), '');
 }
 
-/** The oldest first. A log is only opened when its lines are read. */
+/** The oldest first. A log is only opened when its lines are read, and they can be read again. */
 export async function* readPreviousLogs(
   dir: string,
   projectName: string,
@@ -86,8 +86,9 @@ export async function* readPreviousLogs(
 ): AsyncGenerator<PreviousLog> {
   for (const entry of await entriesOf(dir)) {
     const { serviceName, slot, removedMs } = entry;
+    const lines = { [Symbol.asyncIterator]: () => linesOf(dir, entry, range) };
     if (entry.projectName === projectName && removedMs >= (range.sinceMs ?? 0))
-      yield { projectName, serviceName, slot, removedMs, lines: linesOf(dir, entry, range) };
+      yield { projectName, serviceName, slot, removedMs, lines };
   }
 }
 

@@ -2,6 +2,7 @@ import { useEffect, useState } from 'react';
 import { containerLogs } from '../../api/containers.ts';
 import { previousProjectLogs } from '../../api/previous-logs.ts';
 import { type ProjectLogEvent, projectLogs } from '../../api/projects.ts';
+import { mergeByTime } from '../../model/history/merge-by-time.ts';
 import { client } from '../data/client.ts';
 import { LogBuffer, type LogEntry, logLinesMax } from '../data/log-buffer.ts';
 import { type Problem, problemOf } from '../data/problem.ts';
@@ -31,10 +32,8 @@ export function useLog(source: LogSource, tail: number): Log {
     let problem: Problem | null = null;
     let isChanged = true;
     const isOfPeriod = 'project' in source && source.period !== undefined;
-    const entries = (): LogEntry[] =>
-      isOfPeriod ? buffer.entries().sort((a, b) => a.timeMs - b.timeMs) : buffer.entries();
     const timer = setInterval(() => {
-      if (isChanged) setLog({ entries: entries(), problem });
+      if (isChanged) setLog({ entries: buffer.entries(), problem });
       isChanged = false;
     }, showMs);
     const run = async (): Promise<void> => {
@@ -113,10 +112,12 @@ async function* entriesOf(
       yield note(event.node, "this node's output is missing: it does not respond");
 }
 
-async function* eventsOfPeriod(
+function eventsOfPeriod(
   input: Period & { readonly project: string; readonly service: readonly string[] },
   signal: AbortSignal,
 ): AsyncGenerator<ProjectLogEvent> {
-  yield* client.events(previousProjectLogs, input, signal);
-  yield* client.events(projectLogs, input, signal);
+  return mergeByTime(
+    [client.events(previousProjectLogs, input, signal), client.events(projectLogs, input, signal)],
+    (one) => (one.kind === 'line' ? one : null),
+  );
 }
