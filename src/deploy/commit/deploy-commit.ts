@@ -87,6 +87,8 @@ async function* loadCheckout(
     const set = `flotilla env set ${owner}`;
     throw withHints(error, (hint, fact) => {
       if (fact?.kind === 'variable-required') return `${set} ${fact.name}=VALUE`;
+      if (fact?.kind === 'env-file-missing')
+        return `commit it; or name \`.env\` in \`env_file\`, and store its variables: ${set} --env-file FILE`;
       return fact?.kind === 'dotenv-missing' ? `store its variables: ${set} --env-file FILE` : hint;
     });
   }
