@@ -44,6 +44,10 @@ export function dismissChange(id: number): void {
   changes.set(changes.get().filter((one) => one.id !== id));
 }
 
+export function dismissFailedChanges(): void {
+  changes.set(changes.get().filter((one) => one.state !== 'failed'));
+}
+
 /** Never fails: the last state has the problem. */
 export async function followChange(
   title: string,

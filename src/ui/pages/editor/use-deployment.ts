@@ -4,7 +4,7 @@ import { listRevisions } from '../../../api/projects.ts';
 import { deploySource, type SourceEvent, type SourceRequest } from '../../../api/sources.ts';
 import type { Plan } from '../../../model/plan.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
-import { type Change, followChange } from '../../data/changes.ts';
+import { type Change, dismissFailedChanges, followChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { type Problem, problemOf } from '../../data/problem.ts';
 import type { Finding } from './code.tsx';
@@ -74,6 +74,8 @@ export function useDeployment(
     }
     setFindings(found);
   };
+  // Their corner of the page is where the editor has its buttons.
+  useEffect(dismissFailedChanges, []);
   const check = useRef(0);
   useEffect(() => {
     const controller = (untilEdit.current = new AbortController());
@@ -117,6 +119,7 @@ export function useDeployment(
   };
   const plan: Deployment['plan'] = ({ revision }) => {
     clearTimeout(check.current);
+    dismissFailedChanges();
     setStep({ kind: 'planning' });
     return run({ files: texts, mode: 'plan', baseRevision: revision });
   };
