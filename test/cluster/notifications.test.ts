@@ -109,6 +109,11 @@ test('another kind is reported if it begins anew, but not if a lasting problem t
   expect(brief(sent(100, turning(20)))).toEqual(['30 problem disk', '90 problem disk']);
 });
 
+test('each push that fails is reported, although the problem of the last one is still open', () => {
+  const failing = (second) => [problem({ kind: 'git-run-failed', cause: `run ${second < 60 ? 1 : 2}` })];
+  expect(sent(100, failing).map((one) => one.second)).toEqual([30, 60]);
+});
+
 test('a route that fails anew is reported if it needs another fix', () => {
   const subject = { type: 'route', name: 'shop.test' };
   const failing = (fix) => (second) =>
