@@ -153,9 +153,9 @@ export type Queries = {
   readonly serviceRollback: (name: Parameters<typeof serviceRollback>[1]) => PreparedDeployment;
   /** Errors: those of `servicePut`. */
   readonly servicePut: (wanted: ServicePut) => PreparedDeployment;
-  /** The newest first. */
   /** Errors: CLUSTER_PROJECT_NOT_FOUND, CLUSTER_REVISION_NOT_FOUND. */
   readonly deploymentDetails: (projectName: string, number: number) => DeploymentDetails;
+  /** The newest first. */
   readonly revisions: (projectName: string) => readonly RevisionSummary[];
   /** Errors: those of `revisionProject`. */
   readonly revisionProject: (projectName: string, number: number) => ReturnType<typeof revisionProject>;
