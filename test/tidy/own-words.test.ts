@@ -21,6 +21,7 @@ const ofOthers = [
   'manager/etcd/connection.ts',
   'manager/etcd/errors.ts',
   'os/pack-folder.ts',
+  'os/programs/restic-process.ts',
   'os/programs/restic.ts',
   'spec/source/read-yaml.ts',
   'spec/source/yaml-errors.ts',
