@@ -1,6 +1,7 @@
 import { AppError, isAppError } from '../base/app-error.ts';
 import { type Clock, timeout } from '../base/clock.ts';
 import { durationMs } from '../base/duration.ts';
+import { seeLogs } from '../base/error-fact.ts';
 import type { Log } from '../base/log.ts';
 import { sha256Hex } from '../base/sha256.ts';
 import type { Containers } from '../engine/engine.ts';
@@ -105,7 +106,7 @@ function conclude(
   throw new AppError({
     code: 'AGENT_HOOK_FAILED',
     message: `${task.serviceName} hook exited with status ${exitCode} (${name} of ${task.containerName})${quoted}`,
-    hint: `flotilla logs ${task.containerName}`,
+    ...seeLogs(task.containerName),
   });
 }
 

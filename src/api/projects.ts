@@ -133,8 +133,8 @@ export const inspectDeployment = operation({
 export type ServiceExplanation = ValueOf<typeof serviceExplanation>;
 const serviceExplanation = named(
   'ServiceExplanation',
-  'Why the containers of a service are as they are, in sentences.',
-  object({ service: text, lines: texts }),
+  'Why the containers of a service are as they are, in sentences. `brief`: the same for a few containers.',
+  object({ service: text, lines: texts, brief: optional(texts) }),
 );
 
 export const explainServices = operation({

@@ -13,6 +13,7 @@ type FieldsOfKind = {
   'bad-container-name': never;
   'bad-volume-name': 'name';
   'bad-project-name': 'name' | 'rule';
+  'bad-archive': 'reason';
   'bad-json': never;
   'bad-field': 'path' | 'reason';
   'bad-value': 'key' | 'value' | 'reason';
@@ -37,6 +38,8 @@ type FieldsOfKind = {
   'mount-source-missing': 'path';
   'path-missing': 'container' | 'path';
   'run-failed': 'command' | 'exitCode';
+  /** The hint is the command that shows the container's output. */
+  'see-logs': 'container';
   'no-compose-file': 'directory';
   'variable-unset': 'name';
   'variable-required': 'name';
@@ -94,4 +97,8 @@ export function noSuch(
 
 export function wrongInput(input: string | undefined): ErrorFact | undefined {
   return input === undefined ? undefined : { kind: 'wrong-input', input };
+}
+
+export function seeLogs(container: string): { readonly hint: string; readonly fact: ErrorFact } {
+  return { hint: `flotilla logs ${container}`, fact: { kind: 'see-logs', container } };
 }

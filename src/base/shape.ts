@@ -51,6 +51,8 @@ export type Problem = {
   readonly message: string;
   /** A newer version may know this key. */
   readonly isNewKey?: true;
+  /** The message without the value, if that may be a URL with a password. */
+  readonly redacted?: string;
 };
 export type Parse<T> =
   | { readonly kind: 'parsed'; readonly value: T }
@@ -203,13 +205,15 @@ function pathText(path: Path): string {
   return text.length <= 300 ? text : `${text.slice(0, 200)}…${text.slice(-60)}`;
 }
 
-function report(at: Place, message: string, more: Pick<Problem, 'isNewKey'> = {}): void {
+function report(at: Place, message: string, more: Pick<Problem, 'isNewKey' | 'redacted'> = {}): void {
   const { problems } = at.report;
   if (problems.length < problemsMax) problems.push({ path: pathText(at), message, ...more });
 }
 
 function mismatch(at: Place, expected: string, value: unknown): void {
-  report(at, `must be ${expected}, not ${shown(value)}`);
+  const redacted = `must be ${expected}`;
+  const mayBeUrl = typeof value === 'string' && value.includes(':');
+  report(at, `${redacted}, not ${shown(value)}`, mayBeUrl ? { redacted } : {});
 }
 
 function shown(value: unknown): string {

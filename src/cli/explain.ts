@@ -2,6 +2,7 @@ import { explainServices } from '../api/projects.ts';
 import { getStatus } from '../api/status.ts';
 import { isAppError } from '../base/app-error.ts';
 import type { ClusterProblem } from '../model/problems/problem.ts';
+import { withoutWhy } from '../model/released-texts.ts';
 import type { ApiClient, CliContext } from './context.ts';
 import { explanationText } from './print/explanation.ts';
 import { problemTexts } from './print/status-text.ts';
@@ -20,14 +21,8 @@ export async function explain(
     (one) =>
       services.length === 0 || one.projectName === null || services.includes(one.serviceName ?? ''),
   );
-  return [explanationText(explanations), ...problemTexts(own.map(withoutWhy), context.nowMs())].join(
-    '\n',
-  );
-}
-
-/** A fix must not send its reader to the command that prints it. */
-export function withoutWhy(problem: ClusterProblem): ClusterProblem {
-  return { ...problem, fix: problem.fix.replace(/`flotilla why \S+` shows/, 'is shown above') };
+  const shown = own.map((one) => ({ ...one, fix: withoutWhy(one.fix) }));
+  return [explanationText(explanations), ...problemTexts(shown, context.nowMs())].join('\n');
 }
 
 /** A daemon of version 0.2 has no list. */

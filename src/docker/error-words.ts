@@ -66,8 +66,3 @@ function badValueWords(value: string, reason: string): Readonly<Record<string, s
 export function dockerWordsOf(error: Worded): string {
   return wordingOf(error, engineWords) ?? error.message;
 }
-
-/** A standalone container has a service of its own, which its user does not know. */
-export function withoutServiceName(message: string): string {
-  return message.replace(/^service \S+: /gm, '');
-}

@@ -1,6 +1,7 @@
 import { AppError } from '../base/app-error.ts';
 import type { ErrorCode } from '../base/error-codes.ts';
-import { dockerWordsOf, withoutServiceName } from './error-words.ts';
+import { withoutServiceName } from '../model/released-texts.ts';
+import { dockerWordsOf } from './error-words.ts';
 
 export type Statuses = Readonly<Partial<Record<ErrorCode, number>>>;
 

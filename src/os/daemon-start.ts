@@ -95,7 +95,7 @@ export function isDaemonStarting(runDir: string): boolean {
   return holder !== Number(readText(`${runDir}/daemon.pid`)) && processId(holder) !== null;
 }
 
-/** Runs `flotilla daemon --check-network` or `--check-config`. Errors: OS_DAEMON_START. */
+/** Runs `flotilla daemon --check-network` or `--check-config`. Errors: DAEMON_BAD_CONFIG, OS_DAEMON_START. */
 export function checkWithDaemonProgram(
   script: string,
   subject: 'network' | 'config',
@@ -107,7 +107,11 @@ export function checkWithDaemonProgram(
       [script, 'daemon', `--check-${subject}`],
       { env },
       (error, stdout, stderr) => {
+        // The daemon prints the code of its error before the message.
+        const code = 'DAEMON_BAD_CONFIG';
+        const [, mistakes] = stderr.trim().split(`${code}: `);
         if (error === null) resolve(JSON.parse(stdout || '[]'));
+        else if (mistakes !== undefined) reject(new AppError({ code, message: mistakes }));
         else reject(new AppError({ code: 'OS_DAEMON_START', message: stderr.trim() || error.message }));
       },
     );

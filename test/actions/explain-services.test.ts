@@ -8,11 +8,11 @@ import type { Send } from '../../src/membership/send.ts';
 import { realClock } from '../../src/os/real-clock.ts';
 import { deployment, service, World } from '../cluster/world.ts';
 
-/** What `why` says about two unhealthy containers on another node. */
-async function why(send: Send): Promise<readonly string[]> {
+/** What `why` says about unhealthy containers on another node. */
+async function why(send: Send, scale = 2) {
   const world = new World();
   world.behaviours['web'] = { health: 'unhealthy' };
-  world.up(deployment({ web: service({ scale: 2, healthcheck: { test: ['CMD', 'false'] } }) }));
+  world.up(deployment({ web: service({ scale, healthcheck: { test: ['CMD', 'false'] } }) }));
   world.settle();
   const clock = { ...realClock, nowMs: () => world.nowMs };
   const parts = {
@@ -25,12 +25,12 @@ async function why(send: Send): Promise<readonly string[]> {
     names: [],
     signal: new AbortController().signal,
   });
-  return web?.lines ?? [];
+  return web;
 }
 
 test('`why` shows the last output and health check of containers on other nodes', async () => {
   let slot = 0;
-  const lines = await why(async (operation) => {
+  const { lines } = await why(async (operation) => {
     if (operation === inspectContainer)
       return { State: { Health: { Log: [{ ExitCode: 1, Output: 'connection refused\n' }] } } };
     slot += 1;
@@ -45,7 +45,7 @@ test('`why` shows the last output and health check of containers on other nodes'
 
 test('`why` asks a silent node once, and says that the output is missing', async () => {
   let calls = 0;
-  const lines = await why(async () => {
+  const { lines } = await why(async () => {
     calls += 1;
     throw new AppError({ code: 'DAEMON_NODE_UNREACHABLE', message: 'no answer' });
   });
@@ -53,5 +53,20 @@ test('`why` asks a silent node once, and says that the output is missing', async
   expect(lines.slice(-2)).toEqual([
     'the last output of shop-web-1 is on node far, which does not respond',
     'the last output of shop-web-2 is on node far, which does not respond',
+  ]);
+});
+
+test('the brief answer has three of many containers, and one output', async () => {
+  let slot = 0;
+  const { brief } = await why(async (operation) => {
+    if (operation === inspectContainer) return { State: { Health: { Log: [] } } };
+    slot += 1;
+    return slot === 1 ? [] : [{ kind: 'line', line: { text: 'no database\n' } }];
+  }, 8);
+  expect(brief).toEqual([
+    ...Array(3).fill(expect.stringContaining('its health check fails')),
+    'and 5 more',
+    'the last output of shop-web-2:',
+    '  no database',
   ]);
 });

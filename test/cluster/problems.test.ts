@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { statusRules } from '../../src/actions/access/rules/status.ts';
-import { withoutWhy } from '../../src/cli/explain.ts';
+import { explainService } from '../../src/cluster/decide/why.ts';
+import { withoutWhy } from '../../src/model/released-texts.ts';
 import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { applyChanges } from '../../src/cluster/state/apply.ts';
 import { decideOutbox } from '../../src/cluster/notifications/decide.ts';
@@ -48,9 +49,9 @@ const problemsOf = (world: World, facts = {}, before = []) =>
 const kinds = (world: World, facts = {}) =>
   problemsOf(world, facts).map((one) => `${one.severity} ${one.kind}`);
 
-/** Changes the first container, without the deciders. */
-function withTask(world: World, status: object, fields = {}): World {
-  const task = world.task('shop-web-1');
+/** Changes a container, without the deciders. */
+function withTask(world: World, status: object, fields = {}, name = 'shop-web-1'): World {
+  const task = world.task(name);
   const changed = { ...task, ...fields, status: { ...task.status, ...status } };
   world.view = applyChanges(world.view, {
     ...world.view,
@@ -125,9 +126,16 @@ describe('containers', () => {
     expect(kinds(world, { nowMs: 55_100 })).toEqual(['critical crash-loop']);
   });
 
+  test('a brief `why` begins with the container that fails', () => {
+    const world = deployed({ scale: 5 });
+    withTask(world, { health: 'unhealthy' }, {}, 'shop-web-5');
+    const asked = { projectName: 'shop', serviceName: 'web', nowMs: world.nowMs, isBrief: true };
+    expect(explainService(world.view, asked)[0]).toMatch(/^shop-web-5 .* fails$/);
+  });
+
   test('`why` does not refer to itself', () => {
     const [problem] = problemsOf(withTask(deployed(), { health: 'unhealthy' }));
-    expect(withoutWhy(problem).fix).toMatch(/^correct what is shown above, and deploy again;/);
+    expect(withoutWhy(problem.fix)).toMatch(/^correct what is shown above, and deploy again;/);
   });
 
   test('the fix for an unhealthy container names a restart, which a deployment would not make', () => {

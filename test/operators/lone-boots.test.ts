@@ -97,6 +97,7 @@ test('status names what waits, and only counts what runs', async () => {
   const asked = { projectName: 'app', names: ['copied'], signal: new AbortController().signal };
   const [{ lines }] = await explain(createDispatch(parts, allActions).context, asked);
   expect(lines[0]).toBe('app-copied-1 is stopped, and waits for a leader');
+  expect(lines).toContainEqual(expect.stringMatching(/^this node has no leader/));
 });
 
 test('a power cut does not undo the stop of a writer that the leader has heard of', async () => {

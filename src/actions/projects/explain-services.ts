@@ -13,6 +13,9 @@ import { failedProbe, readOutput } from '../logs/read-output.ts';
 type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock' | 'manager'> &
   Partial<Pick<ManagerContext, 'schedules' | 'withheld'>>;
 
+const noLeaderText =
+  'this node has no leader, so containers may have stopped or started since these states were stored';
+
 /** `flotilla why`: what the manager knows about services, and the last output of their failed containers. */
 export async function explain(
   parts: ExplainParts,
@@ -46,16 +49,23 @@ export async function explain(
     : null;
   const certificates = await certificateLines(parts, projectName);
   const withheldIds = parts.withheld?.().map((one) => one.taskId) ?? [];
-  return [...chosen].map((serviceName) => ({
-    service: serviceName,
-    lines: [
-      ...queries.explain({ projectName, serviceName, nowMs: clock.nowMs(), withheldIds }),
+  const caveat = parts.manager?.store.leadership().leaderId === null ? [noLeaderText] : [];
+  return [...chosen].map((serviceName) => {
+    const facts = (isBrief: boolean): string[] => [
+      ...queries.explain({ projectName, serviceName, nowMs: clock.nowMs(), withheldIds, isBrief }),
+      ...caveat,
       ...(timed.get(serviceName) ?? []),
       ...(routes?.get(serviceName) ?? []),
       ...(certificates.get(serviceName) ?? []),
-      ...(byService.get(serviceName) ?? []).flatMap((task) => outputs.get(task) ?? []),
-    ],
-  }));
+    ];
+    const evidence = (byService.get(serviceName) ?? []).map((task) => outputs.get(task) ?? []);
+    const [fullest = []] = evidence.toSorted((a, b) => b.length - a.length);
+    return {
+      service: serviceName,
+      lines: [...facts(false), ...evidence.flat()],
+      brief: [...facts(true), ...fullest],
+    };
+  });
 }
 
 function hasFailed({ state, health, exitCode }: TaskStatus): boolean {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { runContainer } from '../../api/runs.ts';
 import { AppError } from '../../base/app-error.ts';
-import { withoutServiceName } from '../../docker/error-words.ts';
+import { withoutServiceName } from '../../model/released-texts.ts';
 import type { StandaloneContainer } from '../../model/deployment.ts';
 import type { Service } from '../../model/project.ts';
 import { pathExistsSync, writeFresh } from '../../os/sync-files.ts';

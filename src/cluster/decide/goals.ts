@@ -1,3 +1,4 @@
+import { seeLogs } from '../../base/error-fact.ts';
 import {
   isCurrent,
   isLeaving,
@@ -136,7 +137,7 @@ function failureOfHeir(view: View, task: TaskObject, lender: ServiceObject): Obj
   const exit = {
     code: 'CLUSTER_TASK_FAILED',
     message: `container ${name} exited (0)`,
-    hint: `flotilla logs ${name}`,
+    ...seeLogs(name),
   };
   const error = task.isDone ? exit : failureOf(view, task, 'healthy');
   return (
@@ -374,13 +375,13 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
       message:
         `container ${task.containerName} keeps exiting (${status.exitCode ?? '?'}): it was ` +
         `restarted ${status.restarts} times`,
-      hint: `flotilla logs ${task.containerName}`,
+      ...seeLogs(task.containerName),
     };
   if (hasEnded(task) && !task.isDone && status.exitCode !== 0)
     return {
       code: 'CLUSTER_TASK_FAILED',
       message: `container ${task.containerName} exited (${status.exitCode ?? '?'})`,
-      hint: `flotilla logs ${task.containerName}`,
+      ...seeLogs(task.containerName),
     };
   if (isRunningAsDesired(task) && status.health === 'unhealthy')
     return {

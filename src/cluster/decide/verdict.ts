@@ -1,3 +1,4 @@
+import { type ErrorFact, seeLogs } from '../../base/error-fact.ts';
 import type { Edge } from '../../graph/graph.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
@@ -18,6 +19,9 @@ type Failed = {
   readonly kind: 'failed';
   readonly reason: string;
   readonly hint?: string;
+  readonly fact?: ErrorFact;
+  /** How a job has ended, if that is the reason. */
+  readonly ending?: string;
   /** The container of the dependency that has failed. */
   readonly task?: TaskObject;
 };
@@ -102,10 +106,8 @@ export function skippedDependencies(project: ProjectGraph, service: ServiceObjec
   return needsOf(project, service).flatMap((edge) => {
     const verdict = edge.isRequired ? holds : verdictOfEdge(project, { ...edge, isRequired: true });
     if (verdict.kind !== 'failed') return [];
-    const isJob = edge.condition === 'service_completed_successfully';
-    return isJob && verdict.reason.startsWith('service ')
-      ? [verdict.reason.replace('service', 'optional dependency')]
-      : [`optional dependency "${edge.to}" failed to start: ${verdict.reason}`];
+    const outcome = verdict.ending ?? `failed to start: ${verdict.reason}`;
+    return [`optional dependency "${edge.to}" ${outcome}`];
   });
 }
 
@@ -114,11 +116,12 @@ export function dependenciesHold(project: ProjectGraph, service: ServiceObject):
 }
 
 /** The error for services whose dependency has failed. */
-export function dependencyError({ reason, hint }: Failed): ObjectError {
+export function dependencyError({ reason, hint, fact }: Failed): ObjectError {
   return {
     code: 'CLUSTER_DEPENDENCY_FAILED',
     message: `dependency failed to start: ${reason}`,
     hint: hint ?? 'see flotilla compose logs; to retry: flotilla compose up',
+    ...(fact && { fact }),
   };
 }
 
@@ -198,19 +201,22 @@ function holdsWithoutNode(service: ServiceObject, task: TaskObject, { condition 
 
 function completed(task: TaskObject, serviceName: string): Verdict {
   if (task.isDone) return holds;
+  const failed = (ending: string): Failed => ({
+    kind: 'failed',
+    reason: `service "${serviceName}" ${ending}`,
+    ending,
+  });
+  const { exitCode } = task.status;
   if (hasEnded(task))
-    return task.status.exitCode === 0
+    return exitCode === 0
       ? holds
       : {
-          kind: 'failed',
-          reason:
-            `service "${serviceName}" didn't complete successfully: exit ` +
-            (task.status.exitCode ?? '?'),
-          hint: `flotilla logs ${task.containerName}`,
+          ...failed(`didn't complete successfully: exit ${exitCode ?? '?'}`),
+          ...seeLogs(task.containerName),
         };
   // A reboot has ended it, and only a command starts it again.
   if (task.desired === 'stopped' && task.status.state === 'exited')
-    return { kind: 'failed', reason: `service "${serviceName}" was interrupted before it completed` };
+    return failed('was interrupted before it completed');
   return { kind: 'waits', reason: `waits for ${task.containerName} to complete` };
 }
 
@@ -220,7 +226,7 @@ function healthy(service: ServiceObject, task: TaskObject): Verdict {
     return {
       kind: 'failed',
       reason: `container ${name} exited (${task.status.exitCode ?? '?'})`,
-      hint: `flotilla logs ${name}`,
+      ...seeLogs(name),
     };
   if (
     task.desired === 'running' &&

@@ -1,6 +1,7 @@
 import { humanDuration } from '../../base/units.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { exitText } from '../../model/problems/crashing.ts';
+import { withoutContainerName } from '../../model/released-texts.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
 import { hasTriggers, isJob, isJobRun } from '../../model/services/service-kinds.ts';
@@ -16,25 +17,24 @@ import { asVersionOf } from './versions.ts';
 import { verdictOf } from './verdict.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 
+type Question = {
+  readonly projectName: string;
+  readonly serviceName: string;
+  readonly nowMs: number;
+  /** The tasks that this node holds back without a leader. The store still has their former state. */
+  readonly withheldIds?: readonly string[];
+  /** Only a few containers, those in trouble first, and nothing about the next update. */
+  readonly isBrief?: boolean;
+};
+
+const briefTasksMax = 3;
+
 /**
  * Explains the state of a service's containers in sentences: what they wait for, why they were restarted or
  * replaced, and how the next update will replace them. Empty if there is no such service.
  */
-export function explainService(
-  view: View,
-  {
-    projectName,
-    serviceName,
-    nowMs,
-    withheldIds = [],
-  }: {
-    readonly projectName: string;
-    readonly serviceName: string;
-    readonly nowMs: number;
-    /** The tasks that this node holds back without a leader. The store still has their former state. */
-    readonly withheldIds?: readonly string[];
-  },
-): string[] {
+export function explainService(view: View, question: Question): string[] {
+  const { projectName, serviceName, nowMs, isBrief = false } = question;
   const project = projectGraph(view, projectName);
   const service = project.services.get(serviceName);
   if (service === undefined) return [];
@@ -45,12 +45,14 @@ export function explainService(
   const image = tasks.find((one) => one.status.image !== undefined)?.status.image;
   const { order, reason } = updateOrderOf(project, service, image, false);
   const failure = lastStopFailure(view, { projectName, serviceName });
+  const shown = isBrief
+    ? tasks
+        .toSorted((a, b) => Number(justRuns(a, question)) - Number(justRuns(b, question)))
+        .slice(0, briefTasksMax)
+    : tasks;
   return [
-    ...tasks.map((task) =>
-      withheldIds.includes(task.id)
-        ? `${task.containerName} is stopped, and waits for a leader`
-        : `${task.containerName} ${situationOf({ project, service, task, since })}`,
-    ),
+    ...shown.map((task) => taskLine({ project, service, task, since }, question)),
+    ...(shown.length < tasks.length ? [`and ${tasks.length - shown.length} more`] : []),
     ...(failure === undefined ? [] : [`a hook failed ${since(failure.timeMs)} ago: ${failure.message}`]),
     ...dataPlaces(view, service).map((place) => `it has data that other nodes don't: ${place}`),
     ...dataWaits(view, service),
@@ -58,7 +60,7 @@ export function explainService(
     ...lendingLines(view, service),
     ...updateLines(view, service, since),
     ...networkLines(view, service),
-    ...(service.desired === 'running' && !hasTriggers(service.spec) && !isJobRun(service)
+    ...(!isBrief && service.desired === 'running' && !hasTriggers(service.spec) && !isJobRun(service)
       ? [
           `the next update of ${serviceName} is ${order}: ${reason}`,
           `if that update fails, ${failureOutlook(project, service, { image, former: null })}`,
@@ -74,14 +76,27 @@ type Context = {
   readonly since: (ms: number | null) => string;
 };
 
+function justRuns({ id, desired, status }: TaskObject, { withheldIds = [] }: Question): boolean {
+  const { state, health, restarts, error, closedPort, oomKilledMs } = status;
+  const hasTrouble =
+    health === 'unhealthy' || restarts > 0 || (error ?? closedPort ?? oomKilledMs) !== undefined;
+  return desired === 'running' && state === 'running' && !hasTrouble && !withheldIds.includes(id);
+}
+
+function taskLine(context: Context, { withheldIds = [] }: Question): string {
+  const { task } = context;
+  const { error } = task.status;
+  if (withheldIds.includes(task.id)) return `${task.containerName} is stopped, and waits for a leader`;
+  // This error names the container itself.
+  if (error?.code === 'CLUSTER_NODE_DOWN' && !isLeaving(task))
+    return [error.message, error.hint ?? []].flat().join('; ');
+  return `${task.containerName} ${situationOf(context)}`;
+}
+
 function situationOf(context: Context): string {
   const { task, service } = context;
   const { status } = task;
   if (isLeaving(task)) return 'is being removed';
-  if (status.error?.code === 'CLUSTER_NODE_DOWN')
-    return [status.error.message.replace(`${task.containerName} `, ''), status.error.hint ?? []]
-      .flat()
-      .join('; ');
   if (status.state === 'rejected')
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
   if (task.isDone) return completedText(service);
@@ -108,7 +123,7 @@ function waitingText({ project, service, task }: Context): string {
   if (verdict.kind === 'failed') return `is not started: ${verdict.reason}`;
   const { error } = task.status;
   if (error !== null) {
-    const message = error.message.replace(`${task.containerName}: `, '');
+    const message = withoutContainerName(error.message, task.containerName);
     // The hint has the reason of each node.
     return `waits: ${message}${error.code === 'CLUSTER_NO_NODE' && error.hint !== null ? `: ${error.hint}` : ''}`;
   }

@@ -3,6 +3,7 @@ import type { NodeObject, ServiceObject } from '../../model/objects.ts';
 import { exitText, isCrashing, oomKilledMsOf } from '../../model/problems/crashing.ts';
 import { restartContainer, restartService, startService } from '../../model/problems/fix-actions.ts';
 import { advice, type Fix, type FixAction } from '../../model/problems/fix.ts';
+import { withoutContainerName } from '../../model/released-texts.ts';
 import { storedNameOf } from '../../model/services/names.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
@@ -182,7 +183,7 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       kind: 'not-started',
       title: "Can't start",
       cause: `${name} can't be started`,
-      detail: error?.message.replace(`${name}: `, ''),
+      detail: error === null ? undefined : withoutContainerName(error.message, name),
       sinceMs: updatedMs,
     };
   if (state === 'exited' && exitCode !== 0 && task.desired === 'running' && status.desired === 'running')

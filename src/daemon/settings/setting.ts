@@ -13,9 +13,8 @@ export function setting<Given, T>(
     if (value === undefined || value === null) return read(undefined, errors);
     const parsed = parseStrict(shape, value, key);
     if (parsed.kind === 'parsed') return read(parsed.value, errors);
-    // A misplaced value may be a URL with a password.
-    for (const { path, message } of parsed.problems)
-      errors.push(`${path} ${message.replace(/, not ".*:.*/, '')}`);
+    for (const { path, message, redacted } of parsed.problems)
+      errors.push(`${path} ${redacted ?? message}`);
     return read(undefined, errors);
   };
 }

@@ -61,14 +61,16 @@ export async function* runTest(
 
 /** The containers of a test are about to be removed, so this shows the output that the hints of an error point to. */
 async function* withOutput(error: AppError, { client, signal }: Access): Reporting<AppError> {
-  const hints = [error, ...error.reasons].map((one) => one.hint).join('\n');
-  const command = /flotilla logs ([\w.-]+)/g;
-  const names = new Set(hints.matchAll(command).map(([, name = '']) => name));
-  if (names.size === 0) return error;
-  for (const name of names)
+  const namesByHint = new Map<string | undefined, string>();
+  for (const { hint, fact } of [error, ...error.reasons])
+    if (fact?.kind === 'see-logs') namesByHint.set(hint, fact.container);
+  if (namesByHint.size === 0) return error;
+  for (const name of namesByHint.values())
     for await (const { text } of client.events(containerLogs, { name }, signal))
       yield { kind: 'output', service: name, text };
-  return withHints(error, (hint) => hint.replace(command, 'the output of $1 is above'));
+  return withHints(error, (hint) =>
+    namesByHint.has(hint) ? `the output of ${namesByHint.get(hint)} is above` : hint,
+  );
 }
 
 async function remove(project: string, { client }: Access): Promise<void> {

@@ -181,7 +181,7 @@ function explain(error: unknown): unknown {
       cause: error,
     });
   if (isAppError(error, 'ENGINE_LAYER_INVALID'))
-    return invalidArchive(error.message.replace(/^[^:]*: /, ''), error);
+    return invalidArchive(error.fact?.kind === 'bad-archive' ? error.fact.reason : error.message, error);
   if (name.startsWith('Z_') || name.startsWith('ZSTD_') || name === 'ERR_BUFFER_TOO_LARGE')
     return invalidArchive("it can't be decompressed", error);
   return error;

@@ -63,8 +63,10 @@ export function shownPath(path: Uint8Array): string {
 }
 
 function bad(path: Uint8Array, what: string): AppError {
+  const reason = `the path ${shownPath(path)} ${what}`;
   return new AppError({
     code: 'ENGINE_LAYER_INVALID',
-    message: `the layer is corrupt or malicious: the path ${shownPath(path)} ${what}`,
+    message: `the layer is corrupt or malicious: ${reason}`,
+    fact: { kind: 'bad-archive', reason },
   });
 }

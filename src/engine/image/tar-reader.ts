@@ -411,6 +411,7 @@ function invalid(what: string): AppError {
   return new AppError({
     code: 'ENGINE_LAYER_INVALID',
     message: `the layer's archive is corrupt or malicious: ${what}`,
+    fact: { kind: 'bad-archive', reason: what },
     hint: 'pull the image again; if this persists, the image is corrupt',
   });
 }

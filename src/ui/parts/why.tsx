@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 import { explainServices } from '../../api/projects.ts';
 import { hideSecrets } from '../../base/hide-secrets.ts';
-import { briefOf, paragraphsOf } from '../data/explanation.ts';
+import { paragraphsOf } from '../data/explanation.ts';
 import { useQuery } from '../data/query.ts';
 import type { Service } from '../data/status.ts';
 import { withCode } from './notes.tsx';
@@ -20,9 +20,7 @@ export function Why({
   return (
     <Loaded result={result}>
       {([found]) => {
-        const all = paragraphsOf(found?.lines ?? []);
-        const containers = service.tasks.map((one) => one.containerName);
-        const shown = isBrief ? briefOf(all, containers) : all;
+        const shown = paragraphsOf((isBrief ? found?.brief : undefined) ?? found?.lines ?? []);
         return (
           <ul className="why">
             {shown.map(({ text, output }, index) => (

@@ -5,19 +5,15 @@ import type { Check } from '../../../os/doctor-disk.ts';
 import { localDaemon } from '../../../os/rootless/own-daemon.ts';
 import type { ApiClient, CliContext } from '../../context.ts';
 
-const badConfig = 'DAEMON_BAD_CONFIG: ';
-
 /** Reads the file as the next daemon will, even if one is running. */
 export async function configurationChecks({ env }: Pick<CliContext, 'env'>): Promise<readonly Check[]> {
   try {
     return await checkWithDaemonProgram(daemonScript(process.argv[1] ?? ''), 'config', env);
   } catch (error) {
     if (!isAppError(error)) throw error;
-    const [, mistakes] = error.message.split(badConfig);
-    const found = mistakes ?? `not checked: ${error.message.split('\n')[0] ?? ''}`;
-    return [
-      { name: 'configuration', isOk: false, isRequired: mistakes !== undefined, found, fix: null },
-    ];
+    const isRequired = error.code === 'DAEMON_BAD_CONFIG';
+    const found = isRequired ? error.message : `not checked: ${error.message.split('\n')[0] ?? ''}`;
+    return [{ name: 'configuration', isOk: false, isRequired, found, fix: null }];
   }
 }
 
@@ -40,7 +36,7 @@ export async function packetChecks(
       : await client.call(checkNodeNetwork, {});
   } catch (error) {
     if (!isAppError(error)) throw error;
-    if (error.message.includes(badConfig)) return unchecked('the configuration has errors', null);
+    if (error.code === 'DAEMON_BAD_CONFIG') return unchecked('the configuration has errors', null);
     return unchecked(error.message, error.hint ?? null);
   }
 }
