@@ -96,6 +96,16 @@ export const rollbackService = operation({
   response: events(changeEvent),
 });
 
+export const recreateService = operation({
+  method: 'POST',
+  path: '/v1/projects/{project}/services/{service}/recreate',
+  permission: 'change',
+  runsOn: 'leader',
+  summary: 'Replace the containers of a service, and keep its definition',
+  parameters: { project: text, service: text },
+  response: events(changeEvent),
+});
+
 export const rebalanceService = operation({
   method: 'POST',
   path: '/v1/projects/{project}/services/{service}/rebalance',

@@ -259,7 +259,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     node: (reference) => findNode(store.view(), reference),
     heartbeatMs: () => heartbeatMsOf(store.view()),
     heirOf: (node) => returnedNode(store.view(), node),
-    removalCommand: (node) => removalCommand(store.view(), node),
+    removalCommand: (node) => removalCommand(store.view(), node).text,
     users: (kind, id) => userNames(servicesUsing(store.view(), kind, id)),
     data: (kind) => dataOf(store.view(), kind),
     oneOfData: (kind, reference) => findData(store.view(), kind, reference),

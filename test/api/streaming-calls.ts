@@ -105,6 +105,7 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
   ],
   'POST /projects/{project}/services/{service}/rollback': [{ project, service }, done],
   'POST /projects/{project}/services/{service}/rebalance': [{ project, service }, /^$/],
+  'POST /projects/{project}/services/{service}/recreate': [{ project, service }, done],
   'POST /projects/{project}/rollback': [{ project, body: {} }, done],
   'POST /projects/{project}/scale': [{ project, body: { replicas: { app: 1 } } }, done],
   'POST /projects/{project}/newer-images': [{ project, body: { services: [service] } }, done],

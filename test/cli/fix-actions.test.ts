@@ -33,7 +33,8 @@ const withoutDefaults = (input: unknown) =>
     JSON.stringify(input, (_, value) => (value === false || value === null ? undefined : value)),
   );
 
-test.for(Object.entries(offers))(
+// `service update --force` reads the definition and sends it back, because older leaders lack `recreateService`.
+test.for(Object.entries(offers).filter(([name]) => name !== 'recreateService'))(
   'the button of %s makes the call of its command',
   async ([name, offer]) => {
     const action = offer('shop', name === 'rollBack' ? 3 : 'web');

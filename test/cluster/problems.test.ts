@@ -10,7 +10,7 @@ import { emptyOutbox } from '../../src/model/problems/notifications.ts';
 import { findProblems } from '../../src/cluster/problems/problems.ts';
 import { allRouted } from '../../src/cluster/view/ingress.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
-import { allOf } from '../../src/cluster/state/view.ts';
+import { allOf, get } from '../../src/cluster/state/view.ts';
 import { nextTime } from '../../src/manager/schedules/next-time.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
 import { runRecords } from '../../src/model/git.ts';
@@ -362,6 +362,19 @@ describe('nodes', () => {
     expect(problemsOf(world, { hostRecords })[0].fix).toContain(': shop.test A 192.0.2.2; ');
     const refusals = [{ nodeId: 'lost', address: '192.0.2.2', reason: 'expired' }];
     expect(kinds(world, reported({ refusals }))).toEqual(['critical node-refused']);
+  });
+
+  test.for([
+    [{ role: 'worker' }, ['removeNode']],
+    [{ role: 'manager' }, ['updateNode', 'removeNode']],
+  ])('a lost node with %j offers its removal, and each step asks first', ([fields, operations]) => {
+    const world = deployed();
+    world.join('node2', { daemonVersion: '0.3.0' });
+    world.cut('node2');
+    world.decide((view) => [patch<'node'>(get(view, 'node', 'node2'), fields)]);
+    expect(problemsOf(world).find((one) => one.kind === 'node-down').actions).toMatchObject(
+      operations.map((operation) => ({ operation, input: { node: 'node2' }, loss: expect.any(String) })),
+    );
   });
 
   test('a silent node is a problem, unless it has only just connected', () => {

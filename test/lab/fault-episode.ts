@@ -110,13 +110,14 @@ export class EpisodeRun {
     }
   }
 
-  /** The first command that `status` offers for the fault. */
+  /** The first command that `status` offers for the fault. No fault loses a node for good, so none is removed. */
   #offeredFix(): { readonly problemId: string; readonly command: string } | undefined {
     const now = this.#timeline();
     return this.#samples
       .at(-1)
       ?.problems?.flatMap((problem) =>
-        rules.namesCulprit(now, problem)
+        rules.namesCulprit(now, problem) &&
+        !problem.actions?.some((one) => one.operation === 'removeNode')
           ? (problem.actions ?? []).map(({ command }) => ({ problemId: problem.id, command }))
           : [],
       )[0];

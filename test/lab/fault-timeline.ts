@@ -21,7 +21,7 @@ export type Problem = {
   readonly cause: string;
   readonly fix: string;
   /** Missing in version 0.3.0. */
-  readonly actions?: readonly { readonly command: string }[];
+  readonly actions?: readonly { readonly command: string; readonly operation: string }[];
 };
 
 /** A run of `flotilla status`. `problems` is null if it has printed no list. */

@@ -21,6 +21,7 @@ import { createRecords } from '../../src/manager/records.ts';
 import { runDuties } from '../../src/manager/runner.ts';
 import { createSchedules } from '../../src/manager/schedules/schedules.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
+import { fixOf } from '../../src/model/problems/fix.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
 import { standbyRecords } from '../../src/model/standby/standby.ts';
 import { fc } from '../property.ts';
@@ -516,7 +517,7 @@ describe('with backups of the application', () => {
     await pass(2);
     await cut('node2');
     const fixes = (find) =>
-      [...find({ view: store.view(), nowMs: clock.nowMs() })].map((one) => one.fix);
+      [...find({ view: store.view(), nowMs: clock.nowMs() })].map((one) => fixOf(one.fix).text);
     const promotion = expect.stringMatching(/: flotilla volume promote shop_data$/);
     expect([...fixes(lostNodes), ...fixes(failingServices)]).toEqual([promotion, promotion]);
     await promote('shop_data');

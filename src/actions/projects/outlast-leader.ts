@@ -2,7 +2,7 @@ import { updateService, upProject } from '../../api/deploy.ts';
 import { callLeader } from '../../api/membership.ts';
 import type { Operation } from '../../api/operation.ts';
 import { rollbackProject } from '../../api/projects.ts';
-import { rollbackService, scaleProject } from '../../api/services.ts';
+import { recreateService, rollbackService, scaleProject } from '../../api/services.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isRecord } from '../../base/record.ts';
 import type { AwaitedChange, ChangeEvent } from '../../model/progress.ts';
@@ -15,6 +15,7 @@ import { awaitChange, awaitRoutedPorts } from './follow-change.ts';
 const deployments: readonly Operation[] = [
   upProject,
   updateService,
+  recreateService,
   rollbackProject,
   rollbackService,
   scaleProject,

@@ -2,6 +2,7 @@ import { updateService } from '../../api/deploy.ts';
 import {
   inspectService,
   listServices,
+  recreateService,
   rollbackService,
   scaleProject,
   type ServiceSummary,
@@ -80,6 +81,23 @@ export const serviceActions: readonly Action[] = [
       return writeService(context, caller, { ...wanted, goal, resolveImage, logins });
     },
   ),
+  managerAction(recreateService, (context, { project: projectName, service: serviceName }, caller) => {
+    const found = context.queries
+      .services(projectName)
+      .find((one) => one.name === serviceName && one.run === undefined);
+    if (found === undefined) throw serviceNotFound(projectName, serviceName);
+    const spec = context.queries.specOf(found);
+    const wanted = {
+      projectName,
+      serviceName,
+      spec,
+      version: found.version,
+      isAlone: false,
+      isForced: true,
+    };
+    const goal = isJob(spec) ? 'healthy' : 'started';
+    return writeService(context, caller, { ...wanted, goal, resolveImage: 'changed', logins: [] });
+  }),
   managerAction(rollbackService, (context, { project: projectName, service: serviceName }, caller) =>
     follow(context, caller, projectName, 'started', null, async () => {
       requireDeployable(context, projectName);

@@ -2,6 +2,8 @@ import { AppError } from '../../base/app-error.ts';
 import { isOldCopy } from '../../model/data/data-hold.ts';
 import { dataText } from '../../model/data/data-record.ts';
 import type { NodeObject, VolumeObject } from '../../model/objects.ts';
+import { demoteNode, giveUpNode, removeNode } from '../../model/problems/fix-actions.ts';
+import { advice, type Fix, fixOf } from '../../model/problems/fix.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { hasEnded } from '../state/node-use.ts';
@@ -232,7 +234,7 @@ function roleRefusalOf(view: View, node: NodeObject): Refusal | null {
  * Removes a node that is down. The command is only forced if it has to be. If the node's data can be rescued, it isn't
  * forced either: it refuses, and says how.
  */
-export function removalCommand(view: View, node: NodeObject): string {
+export function removalCommand(view: View, node: NodeObject): Fix {
   const isRefused = (): boolean =>
     node.status === 'ready' ||
     useRefusalOf(view, node, false) !== null ||
@@ -241,23 +243,23 @@ export function removalCommand(view: View, node: NodeObject): string {
 }
 
 /** What to do if a node does not return. Its data is rescued first. `projectName`: as for `removalHint`. */
-export function lossAdvice(view: View, node: NodeObject, projectName?: string): string {
-  if (rescuesOf(view, node).length > 0) return removalHint(view, node, projectName);
+export function lossAdvice(view: View, node: NodeObject, projectName?: string): Fix {
+  if (rescuesOf(view, node).length > 0) return fixOf(removalHint(view, node, projectName));
   const loss = useRefusalOf(view, node, false) === null ? '' : ', which gives up any data on it';
-  return `if it is lost for good: \`${removalCommand(view, node)}\`${loss}`;
+  return advice`if it is lost for good: \`${removalCommand(view, node)}\`${loss}`;
 }
 
 /** A manager has to be demoted first. */
-function removalOf(view: View, node: NodeObject, { isForced }: { readonly isForced: boolean }): string {
+function removalOf(view: View, node: NodeObject, { isForced }: { readonly isForced: boolean }): Fix {
   const reference = nodeReference(view, node);
-  const removal = `flotilla node rm ${isForced ? '--force ' : ''}${reference}`;
-  return node.role === 'manager' ? `flotilla node demote ${reference} && ${removal}` : removal;
+  const removal = isForced ? giveUpNode(reference) : removeNode(reference);
+  return node.role === 'manager' ? advice`${demoteNode(reference)} && ${removal}` : fixOf(removal);
 }
 
 /** How to continue without a node that is down. With `projectName`, the hint names no data of other applications. */
 export function removalHint(view: View, node: NodeObject, projectName?: string): string {
   if (nodesToRecover(view).some(({ id }) => id === node.id)) return recoveryAdvice;
-  const forced = removalOf(view, node, { isForced: true });
+  const forced = removalOf(view, node, { isForced: true }).text;
   // A machine that has joined again still has its data.
   const isBack = node.isAwaited !== true && returnedNode(view, node) !== null;
   const rescues = isBack ? [] : rescuesOf(view, node);
@@ -267,7 +269,7 @@ export function removalHint(view: View, node: NodeObject, projectName?: string):
   if (rescues.length > 0)
     return rescues.every(isShown)
       ? rescueHint(view, rescues, forced)
-      : `if the node is lost, this shows how to restore its data from backups: ${removalCommand(view, node)}`;
+      : `if the node is lost, this shows how to restore its data from backups: ${removalCommand(view, node).text}`;
   // NOTE: after a restore, a node with the same name is usually another machine.
   if (node.isAwaited === true && returnedNode(view, node) !== null)
     return `to use the new ${node.hostname}, whose volumes are empty unless you have copied the data: ${forced}`;

@@ -1,6 +1,7 @@
 import { humanDuration } from '../../base/units.ts';
 import { otherAddressesOf } from '../../model/node-addresses.ts';
 import type { NodeObject } from '../../model/objects.ts';
+import { advice } from '../../model/problems/fix.ts';
 import { takenPortFix } from '../../model/problems/network-fixes.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import { lossAdvice } from '../decide/nodes.ts';
@@ -25,6 +26,8 @@ export function reportsOf({ view, reports }: Facts): (readonly [NodeObject, Rece
 
 export function* lostNodes(facts: Facts): Iterable<Finding> {
   const { view } = facts;
+  const check =
+    'check that it is up, that its daemon is running, and that it reaches port 2377/tcp of the managers';
   for (const node of allOf(view, 'node')) {
     if (node.status === 'ready') continue;
     const { hostname, address, status, availability, role } = node;
@@ -41,10 +44,7 @@ export function* lostNodes(facts: Facts): Iterable<Finding> {
       subject: nodeSubject(node),
       sinceMs: node.lastContactMs ?? node.updatedMs,
       cause: `${hostname} (${address ?? 'no address'}) ${state}`,
-      fix:
-        deadRecordsAdvice(facts, node) +
-        'check that it is up, that its daemon is running, and that it reaches port 2377/tcp of the managers; ' +
-        lossAdvice(view, node),
+      fix: advice`${deadRecordsAdvice(facts, node)}${check}; ${lossAdvice(view, node)}`,
     };
   }
 }

@@ -28,7 +28,8 @@ export function withReboots(facts: Facts, problems: readonly ClusterProblem[]): 
     if (!quiet.has(problem.id)) return { ...problem, isPlanned: true };
     const cause = `${problem.subject.name} has shut down, and is expected back within five minutes`;
     const fix = 'wait for it to boot, or switch it on again';
-    return { ...problem, isPlanned: true, severity: 'warning', title: 'Shut down', cause, fix };
+    const { actions: _removal, ...rest } = problem;
+    return { ...rest, isPlanned: true, severity: 'warning', title: 'Shut down', cause, fix };
   });
 }
 

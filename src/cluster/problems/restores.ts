@@ -1,4 +1,6 @@
 import { restoreRecords } from '../../model/backups/records.ts';
+import { giveUpRestore } from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
 import { nodesToRecover, recoveryAdvice } from '../decide/locations/rescue.ts';
 import { recordsOf } from '../state/records.ts';
 import { get } from '../state/view.ts';
@@ -31,7 +33,7 @@ export function* waitingRestores({ view }: Facts): Iterable<Finding> {
         ...finding,
         cause: `the restore of ${name} can't be ${value.phase === 'changing' ? 'undone' : 'finished'}`,
         detail: value.failure,
-        fix: `remove the cause, and Flotilla tries again; to leave the data as it is: ${restore} --give-up`,
+        fix: advice`remove the cause, and Flotilla tries again; to leave the data as it is: ${giveUpRestore(name)}`,
       };
   }
 }

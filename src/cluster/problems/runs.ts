@@ -5,6 +5,8 @@ import {
   acceptBackupLoss,
   cancelJobRun,
   deployBranch,
+  restoreApplication,
+  restoreVolume,
   resumeBackups,
   resumePushes,
   runBackup,
@@ -122,7 +124,7 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
 function shrunkBackup({ view }: Facts, name: string, source: BackupPlan['source']): Failure | null {
   const loss = openLossOf(recordOf(view, lossRecords, name)?.value);
   if (loss === undefined) return null;
-  const restore = `${restoreAdvice(source, loss)}, and then run \`${runBackup(name).command}\``;
+  const restore = advice`${restoreAdvice(source, loss)}, and then run \`${runBackup(name).command}\``;
   return {
     kind: 'backup-shrunk',
     title: 'Data may be lost',
@@ -131,16 +133,14 @@ function shrunkBackup({ view }: Facts, name: string, source: BackupPlan['source'
   };
 }
 
-function restoreAdvice(source: BackupPlan['source'], { backup, volume }: SuspectedLoss): string {
-  if (volume !== undefined) return `run \`flotilla volume restore --snapshot ${backup} ${volume}\``;
+function restoreAdvice(source: BackupPlan['source'], { backup, volume }: SuspectedLoss): Finding['fix'] {
+  if (volume !== undefined) return advice`run \`${restoreVolume(volume, backup)}\``;
   if (source.kind === 'application')
-    return (
-      `run \`flotilla compose -p ${source.name} restore --snapshot ${backup}\`, ` +
-      "which replaces all of the application's data"
-    );
+    return advice`run \`${restoreApplication(source.name, backup)}\`, which replaces all of the application's data`;
   if (source.kind !== 'volume') return 'restore the store from that backup (see docs/recovery.md)';
-  const load = source.command === undefined ? '' : ' --load COMMAND';
-  return `run \`flotilla volume restore --snapshot ${backup}${load} ${source.name}\``;
+  return source.command === undefined
+    ? advice`run \`${restoreVolume(source.name, backup)}\``
+    : `run \`flotilla volume restore --snapshot ${backup} --load COMMAND ${source.name}\``;
 }
 
 function pausedBackup(name: string, { pausedMs }: BackupRecord): Failure | null {

@@ -107,7 +107,7 @@ function fixOfFailure(
   { kind, lostNode, isOfMemory, containerName }: Failure & { readonly containerName: string },
 ): Finding['fix'] {
   if (lostNode !== undefined)
-    return `start ${lostNode.hostname} again; ${lossAdvice(view, lostNode, service.projectName)}`;
+    return `start ${lostNode.hostname} again; ${lossAdvice(view, lostNode, service.projectName).text}`;
   if (isOfMemory === true) return memoryFix(service);
   const [correction, restart] = isStandalone(service.projectName)
     ? [`correct what \`flotilla logs ${containerName}\` shows`, restartContainer(containerName)]

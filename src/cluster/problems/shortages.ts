@@ -1,4 +1,6 @@
 import { counted, humanSize } from '../../base/units.ts';
+import { recreateService, removeContainer } from '../../model/problems/fix-actions.ts';
+import { advice } from '../../model/problems/fix.ts';
 import type { DiskUser } from '../../model/problems/node-report.ts';
 import { diskShortageOf } from '../../model/problems/shortages.ts';
 import { isStandalone } from '../../model/standalone.ts';
@@ -41,7 +43,7 @@ function diskFix(
     user,
     amount,
   }: { readonly nodeId: string; readonly user: DiskUser; readonly amount: string },
-): string {
+): Finding['fix'] {
   const { kind, name, containerId } = user;
   if (kind === 'volume')
     return `volume ${name} has ${amount}: delete what you don't need from it, or enlarge the disk`;
@@ -52,9 +54,10 @@ function diskFix(
   const isOfService =
     service !== undefined && !isStandalone(service.projectName) && service.run === undefined;
   const removal = isOfService
-    ? `\`flotilla service update --force ${aboutService(view, service).subject.name}\` replaces the container`
-    : `\`flotilla rm --force ${name}\` removes the container`;
-  return `${name} has written ${amount} outside of its volumes; if you don't need that data, ${removal}`;
+    ? recreateService(service.projectName, service.name, aboutService(view, service).subject.name)
+    : removeContainer(name);
+  const offer = advice`\`${removal}\` ${isOfService ? 'replaces' : 'removes'} the container`;
+  return advice`${name} has written ${amount} outside of its volumes; if you don't need that data, ${offer}`;
 }
 
 export function* lowMemories(facts: Facts): Iterable<Finding> {

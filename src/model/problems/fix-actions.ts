@@ -116,3 +116,70 @@ export const removeLostWrites = (name: string): FixAction => ({
   operation: 'removeVolume',
   input: { name },
 });
+
+export const restoreVolume = (name: string, snapshot: string): FixAction => ({
+  command: `flotilla volume restore --snapshot ${snapshot} ${name}`,
+  label: `Restore ${name}`,
+  loss: 'The services continue with the files of that backup. The present files are kept under another name.',
+  operation: 'restoreVolume',
+  input: { name, body: { repository: {}, snapshot } },
+});
+
+export const restoreApplication = (project: string, snapshot: string): FixAction => ({
+  command: `flotilla compose -p ${project} restore --snapshot ${snapshot}`,
+  label: `Restore ${project}`,
+  loss:
+    'This replaces the data and the services of the application. The present data is kept in other volumes. ' +
+    'Leave this tab open until the restore is done.',
+  operation: 'restoreProject',
+  input: { project, body: { repository: {}, snapshot } },
+});
+
+export const giveUpRestore = (project: string): FixAction => ({
+  command: `flotilla compose -p ${project} restore --give-up`,
+  label: 'Give up the restore',
+  loss: 'The data stays as it is, although only a part of it may have been restored.',
+  operation: 'restoreProject',
+  input: { project, body: { isToGiveUp: true } },
+});
+
+export const demoteNode = (node: string): FixAction => ({
+  command: `flotilla node demote ${node}`,
+  label: `Demote ${node}`,
+  loss: 'The cluster has one manager fewer. If the node returns, it is a worker.',
+  operation: 'updateNode',
+  input: { node, body: { role: 'worker' } },
+});
+
+export const removeNode = (node: string): FixAction => ({
+  command: `flotilla node rm ${node}`,
+  label: `Remove ${node}`,
+  loss: 'The node has to join again if it returns.',
+  operation: 'removeNode',
+  input: { node },
+});
+
+export const giveUpNode = (node: string): FixAction => ({
+  command: `flotilla node rm --force ${node}`,
+  label: `Give up ${node} and its data`,
+  loss: 'The cluster loses all data that is only on this node. Its services start with empty volumes elsewhere.',
+  operation: 'removeNode',
+  input: { node, force: true },
+});
+
+/** `name`: as `service ls` shows it. */
+export const recreateService = (project: string, service: string, name: string): FixAction => ({
+  command: `flotilla service update --force ${name}`,
+  label: `Replace the containers of ${name}`,
+  loss: 'The files that the containers have written outside of their volumes are deleted.',
+  operation: 'recreateService',
+  input: { project, service },
+});
+
+export const removeContainer = (name: string): FixAction => ({
+  command: `flotilla rm --force ${name}`,
+  label: `Remove ${name}`,
+  loss: 'The container is killed, and the files that it has written outside of its volumes are deleted.',
+  operation: 'removeContainer',
+  input: { name, force: true },
+});

@@ -22,6 +22,8 @@ export function FixButton({ action }: { readonly action: FixAction }): ReactNode
       operation.response.kind === 'events'
         ? client.events(operation as Operation<Fields, Body, Events<ChangeEvent>>, input)
         : client.call(operation as Operation<Fields, Body, Message<unknown>>, input),
+      // The result of a restore says where the former data is.
+      { isKept: ['restoreProject', 'restoreVolume'].includes(action.operation) },
     );
   if (loss === undefined)
     return (

@@ -39,6 +39,7 @@ export const projectRules: readonly Rule[] = [
   ofProject(putService),
   ofProject(deleteService),
   ofProject(services.rollbackService),
+  ofProject(services.recreateService),
   ofProject(services.rebalanceService),
   ofProject(services.scaleProject),
   ofProject(revisions.readRevision),
