@@ -1,0 +1,158 @@
+import { describe, expect, test } from 'vitest';
+import { patch } from '../../src/cluster/decide/draft.ts';
+import { putRecord } from '../../src/cluster/state/records.ts';
+import { allOf } from '../../src/cluster/state/view.ts';
+import { maintenances } from '../../src/model/ingress/maintenance.ts';
+import { deployment, service, World } from './world.ts';
+import {
+  deployed,
+  failing,
+  hour,
+  kinds,
+  minute,
+  problemsOf,
+  reported,
+  route,
+  usage,
+  withTask,
+} from './problems-rig.ts';
+
+describe('a route', () => {
+  test.for([
+    [{}, 0, []],
+    [{ closedPort: { port: 80, isOverdue: false } }, 0, []],
+    [{ health: 'starting' }, 4 * minute, []],
+    [{ health: 'starting' }, 6 * minute, ['critical route-dead']],
+    [{ closedPort: { port: 80, isOverdue: true } }, 0, ['critical route-dead']],
+    [{ closedPort: { port: 80, isOverdue: true, isAdded: true } }, 0, ['critical route-dead']],
+    [{ closedPort: { port: 81, isOverdue: true, isAdded: true } }, 0, []],
+  ])('whose container has %j for %d ms has the problems %j', ([status, ms, expected]) => {
+    const world = withTask(deployed(route), status);
+    expect(kinds(world, { nowMs: world.nowMs + ms })).toEqual(expected);
+  });
+
+  test('whose requests fail names its service, and the container that fails them', () => {
+    const world = deployed({ ...route, scale: 2 });
+    const failingTaskIds = [world.task('shop-web-2').id];
+    expect(problemsOf(world, failing(world, { failingTaskIds }))).toMatchObject([
+      {
+        kind: 'route-failing',
+        severity: 'critical',
+        serviceName: 'web',
+        sinceMs: world.nowMs - 20_000,
+        cause: expect.stringMatching(
+          /^40 of the last 40 requests to shop_web .* went to shop-web-2 on \S+$/,
+        ),
+      },
+    ]);
+  });
+
+  test.for([
+    ['with a deployment', 20_000, ['flotilla compose -p shop rollback 1']],
+    ['before it', 0, []],
+    ['long after it', hour, []],
+    ['with a deployment three minutes ago', 3 * minute, ['flotilla compose -p shop rollback 1'], 36],
+    ['minutes before it', minute, [], 36],
+  ])('whose requests began to fail %s', ([, laterMs, commands, slots = 4]) => {
+    const world = deployed(route);
+    world.nowMs += hour;
+    world.up(deployment({ web: service({ ...route, command: ['broken'] }) }));
+    const beganMs = world.nowMs;
+    world.settle();
+    world.nowMs += minute;
+    world.decide(() => [], ['shop']);
+    const errors = Array.from({ length: slots }, () => 5);
+    const [{ actions = [] }] = problemsOf(world, {
+      ...failing(world, { requests: errors, errors }),
+      nowMs: beganMs + laterMs,
+    });
+    expect(actions.map((one) => one.command)).toEqual(commands);
+  });
+
+  test('whose visitors have waited for 20 seconds is dead, although its container has just started', () => {
+    const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: false } });
+    const after = (waitingMs) => kinds(world, failing(world, { errors: [], waitingMs }));
+    expect([after(15_000), after(20_000)]).toEqual([[], ['critical route-dead']]);
+  });
+
+  test('with visitors only waits 20 seconds for a port', () => {
+    const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: false } });
+    const after = (ms) => kinds(world, { ...failing(world, { errors: [] }), nowMs: world.nowMs + ms });
+    expect([after(10_000), after(21_000)]).toEqual([[], ['critical route-dead']]);
+  });
+
+  test('is no problem during maintenance', () => {
+    const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: true } });
+    world.decide(() => [putRecord(maintenances, 'shop', { allow: [] })]);
+    expect(kinds(world, failing(world))).toEqual([]);
+  });
+
+  test('follows from the failure of its service', () => {
+    const [cause, dead] = problemsOf(withTask(deployed(route), { health: 'unhealthy' }));
+    expect(dead).toMatchObject({ kind: 'route-dead', causedBy: cause.id, serviceName: 'web' });
+  });
+
+  test.for([
+    ['valid', null, []],
+    ['pending', null, []],
+    ['valid', { message: 'm', hint: 'h' }, ['warning certificate']],
+    ['failed', { message: 'm', hint: 'h' }, ['critical certificate']],
+    ['expired', null, ['critical certificate']],
+  ])('with a %s certificate and the error %j has the problems %j', ([state, problem, expected]) => {
+    const certificates = new Map([['shop.test', { state, problem, expiresMs: 0 }]]);
+    expect(kinds(deployed(route), { certificates })).toEqual(expected);
+  });
+});
+
+describe('failing requests', () => {
+  const brief = (problems) =>
+    problems.map((one) => `${one.severity} ${one.kind} ${one.causedBy ?? ''}`.trim());
+
+  /** `shop-web-1` is the database of the service `front`. */
+  function withDatabase(status: object, fields = {}): World {
+    const world = new World({ daemonVersion: '0.3.0' });
+    world.up(deployment({ web: service(), front: service({ ...route, ...fields }) }));
+    world.settle();
+    return withTask(world, status);
+  }
+  const needing = { depends_on: { web: { condition: 'service_started', required: true } } };
+
+  test('follow from a failing dependency, and have its fix', () => {
+    const world = withDatabase({ health: 'unhealthy' }, needing);
+    const [cause, effect] = problemsOf(world, failing(world));
+    expect(effect).toMatchObject({ kind: 'route-failing', causedBy: cause.id, fix: cause.fix });
+  });
+
+  test('name a dependency that was stopped', () => {
+    const world = withDatabase({}, needing);
+    const database = allOf(world.view, 'service').find((one) => one.name === 'web');
+    world.decide(() => [patch(database, { desired: 'stopped' })]);
+    world.settle();
+    expect(problemsOf(world, failing(world))).toMatchObject([
+      { fix: 'front depends on web, which was stopped: `flotilla compose -p shop start web`' },
+    ]);
+  });
+
+  test("don't follow from another service, nor from one that has been failing for long", () => {
+    const apart = ['critical route-failing', 'critical unhealthy'];
+    const other = withDatabase({ health: 'unhealthy' });
+    expect(brief(problemsOf(other, failing(other)))).toEqual(apart);
+    const old = withDatabase({ health: 'unhealthy' }, needing);
+    expect(brief(problemsOf(old, { ...failing(old), nowMs: old.nowMs + hour }))).toEqual(apart);
+  });
+
+  test('make their cause critical', () => {
+    const world = withTask(deployed(route), { oomKilledMs: 0 });
+    expect(brief(problemsOf(world, { ...failing(world), nowMs: 0 }))).toEqual([
+      'critical out-of-memory',
+      'critical route-failing service/shop_web/containers',
+    ]);
+  });
+
+  test('follow from a full disk, together with their dependency', () => {
+    const world = withDatabase({ health: 'unhealthy' }, needing);
+    const facts = { ...failing(world), ...reported({ usage: { ...usage, diskFreeBytes: 0 } }) };
+    const roots = problemsOf(world, facts).filter((one) => one.causedBy === undefined);
+    expect(brief(roots)).toEqual(['critical disk-filling']);
+  });
+});
