@@ -234,5 +234,6 @@ describe('a node that shuts down', () => {
       isTold ? 'critical' : 'warning',
     );
     expect(problems.some((one) => one.isPlanned !== true)).toBe(isTold);
+    expect(problems.find((one) => one.title === 'Shut down')?.actions).toBeUndefined();
   });
 });

@@ -39,6 +39,17 @@ export const writerCases = wikiCases({
     await run(promotion, /^ok[^]*Make sure that it is switched off/);
     await bringBack(operator, machine, 'power');
   },
+  'a promotion ends if the node returns while it waits': async ({ operator, world, up, run }) => {
+    await up(services, { db: { 'x-standby': { every: '1h', failover: 'auto' } } });
+    await world.pass(15_000);
+    const machine = machineWith(operator, 'wiki_db');
+    lose(operator, machine, 'network');
+    await world.pass(15_000);
+    world.scheduler.after(15_000, () => void bringBack(operator, machine, 'network'));
+    await run(promotion, /^failed[^]*Waiting[^]*has returned with the newer data/);
+    await world.pass(30_000);
+    assert.equal(machineWith(operator, 'wiki_db'), machine);
+  },
   'a promotion waits for the lease of a writer whose daemon has died': async ({
     operator,
     world,
