@@ -91,7 +91,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
       Gets:
         type === 'heartbeat'
           ? 'a request every minute'
-          : `${severity === 'critical' ? 'critical problems' : 'problems'}${withReleases ? ', deployments' : ''}`,
+          : `${severity === 'critical' ? 'critical problems' : 'problems'}${withReleases ? ', releases' : ''}`,
       State: `${failure ?? 'ok'}${waiting === 0 ? '' : ` (${counted(waiting, 'message')} waiting)`}`,
     }),
   );
