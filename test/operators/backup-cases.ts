@@ -62,7 +62,12 @@ export async function* backupRuns(): AsyncGenerator<Result & { readonly name: st
     const db = { storage: 'volume', isOnWorkers: true, hasStandby } as const;
     const settled: Step = (operator) => untilBack(operator, readyMs + 2_000);
     yield {
-      ...(await runSeed(1, new Set(), { roles: ['worker', 'worker'], db, steps: [settled, step] })),
+      ...(await runSeed(1, new Set(), {
+        name,
+        roles: ['worker', 'worker'],
+        db,
+        steps: [settled, step],
+      })),
       name,
     };
   }

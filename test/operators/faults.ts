@@ -10,13 +10,23 @@ export async function untilBack({ world, cluster }: Operator, ms: number): Promi
   await world.pass(60_000, () => [...cluster.machines].every((one) => cluster.inTouchMs(one) > ms));
 }
 
-export function turnOn({ world, cluster }: Operator, machine: Machine, afterMs: number): void {
+export function turnOn(
+  operator: Pick<Operator, 'world' | 'cluster'>,
+  machine: Machine,
+  afterMs: number,
+): void {
+  const { world, cluster } = operator;
   const { process } = machine;
   world.scheduler.after(afterMs, () => {
-    if (machine.process !== process || !cluster.machines.has(machine)) return;
-    world.note(`${machine.name} is turned on`);
-    cluster.start(machine);
+    if (machine.process === process && cluster.machines.has(machine)) boot(operator, machine);
   });
+}
+
+/** The end of an earlier fault may have turned the machine on already, and it never has two daemons. */
+function boot({ world, cluster }: Pick<Operator, 'world' | 'cluster'>, machine: Machine): void {
+  if (machine.process.state !== 'dead') return;
+  world.note(`${machine.name} is turned on`);
+  cluster.start(machine);
 }
 
 /** Lets something happen to a running machine: now, or in the middle of the next steps. */
@@ -81,10 +91,9 @@ export function blip(operator: Operator): Promise<void> {
 
 /** Turns a machine on, which then finds no leader for longer than it waits for one. */
 export async function bootCutOff(operator: Operator, machine: Machine): Promise<void> {
-  const { world, cluster } = operator;
+  const { world } = operator;
   cutOff(operator, machine, 36_000);
-  world.note(`${machine.name} is turned on`);
-  cluster.start(machine);
+  boot(operator, machine);
   await world.pass(35_000);
   world.count('boots without a leader');
   if (machine.runningContainers.length > 0) world.count('boots without a leader that run containers');

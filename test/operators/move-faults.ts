@@ -38,6 +38,7 @@ async function* moveAndRestore(): AsyncGenerator<Result & { readonly name: strin
         seed > 4 ? restoreWithoutCopy : restore,
       ];
       const result = await runSeed(seed, new Set(), {
+        name: `a restore after a move (${storage}, seed ${seed})`,
         roles: ['worker', 'worker'],
         db: { storage, isOnWorkers: true },
         steps,
@@ -66,6 +67,7 @@ async function restoreWithoutCopy(operator: Operator): Promise<void> {
 
 function runMove(fault: Fault | null): Promise<Result> {
   return runSeed(1, new Set(), {
+    name: `a move with the fault ${JSON.stringify(fault)}`,
     roles: ['manager', 'manager', 'worker', 'worker'],
     db: { storage: 'volume', isOnWorkers: true },
     steps: [(operator) => move(operator, fault)],

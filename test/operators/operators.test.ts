@@ -1,6 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Cluster } from './cluster.ts';
+import { turnOn } from './faults.ts';
 import { type Container, type Directory, Machine } from './machine.ts';
 import { Oracle } from './oracle.ts';
 import { World } from './world.ts';
@@ -31,6 +32,32 @@ test('restores, standby copies and lost nodes work together', { timeout: 600_000
   const args = [`${import.meta.dirname}/main.ts`, 'backups'];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   expect(stdout, stdout + stderr).toMatch(/\n[1-9]\d* passed, 0 failed\n$/);
+});
+
+test.for(['for (;;);', 'for (;;) await null;', 'for (;;) await new Promise(setImmediate);'])(
+  'a run that hangs is named, and fails: %s',
+  (loop) => {
+    const script = `import { startWatchdog } from './watchdog.ts'; startWatchdog(100)(() => 'SEED=7'); ${loop}`;
+    const { stdout, status } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
+      cwd: import.meta.dirname,
+      encoding: 'utf8',
+      timeout: 80_000,
+    });
+    expect(stdout).toMatch(/^SEED=7\nError: the run has not ended/);
+    expect(status).toBe(1);
+  },
+);
+
+test('only a machine that is off gets a daemon when it is turned on', async () => {
+  const { world, oracle } = setUp();
+  const cluster = new Cluster(world, oracle);
+  const start = vi.spyOn(cluster, 'start').mockReturnValue();
+  const [running, stalled, off] = [cluster.newMachine(), cluster.newMachine(), cluster.newMachine()];
+  stalled.process.stall(1_000, false);
+  off.cutPower();
+  for (const machine of [running, stalled, off]) turnOn({ world, cluster }, machine, 0);
+  await world.pass(1);
+  expect(start.mock.calls.map(([machine]) => machine.name)).toEqual([off.name]);
 });
 
 function setUp() {

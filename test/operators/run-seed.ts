@@ -12,12 +12,14 @@ import { deploy, flotilla, lacksWorker, type Operator } from './operator.ts';
 import { Oracle, readyMs } from './oracle.ts';
 import { join, type Step, steps } from './steps.ts';
 import { checkRepository } from './volume-backups.ts';
+import { startWatchdog } from './watchdog.ts';
 import { pick, World } from './world.ts';
 
 export type Result = Pick<World, 'failure' | 'trace' | 'tally'>;
 
 /** Instead of what a seed would choose. `roles`: of the machines that join. */
 type Script = {
+  readonly name?: string;
   readonly roles: readonly ('manager' | 'worker')[];
   readonly db: Partial<Service>;
   readonly steps: readonly Step[];
@@ -25,6 +27,9 @@ type Script = {
 
 const stepCount = 12;
 const watchMs = 250;
+/** A usual run takes two seconds. */
+const watchRun = startWatchdog(60_000);
+const hungLinesMax = 60;
 
 let current: World | null = null;
 for (const event of ['unhandledRejection', 'uncaughtException'])
@@ -42,6 +47,12 @@ export async function runSeed(
   emptyRepository();
   const world = new World(seed);
   current = world;
+  watchRun(() =>
+    [
+      `${script?.name ?? `SEED=${seed}`} hangs at ${Math.floor(world.nowMs)} ms`,
+      ...world.trace.slice(-hungLinesMax).map(({ text }) => text),
+    ].join('\n    '),
+  );
   const oracle = new Oracle(world);
   const cluster = new Cluster(world, oracle);
   const randomOf = (step: number) => seededRandom(seed * 100 + step);
