@@ -348,5 +348,5 @@ test('whatever operators do short of giving data up, a slot only ever starts on 
       world.settle();
     },
   );
-  fc.assert(property, { seed: 19, numRuns: 60 });
+  fc.assert(property, { seed: 19, numRuns: 200 });
 });
