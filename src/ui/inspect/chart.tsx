@@ -151,10 +151,13 @@ function drawMarks(plot: UPlot, marks: readonly Episode[]): void {
     Math.min(bbox.left + bbox.width, Math.max(bbox.left, plot.valToPos(ms / 1000, 'x', true)));
   ctx.save();
   for (const { kind, timeMs, endMs } of marks) {
-    ctx.fillStyle = `${red}20`;
+    ctx.fillStyle = `${red}14`;
     ctx.fillRect(xOf(timeMs), bbox.top, xOf(endMs) - xOf(timeMs), bbox.height);
-    ctx.fillStyle = kind === 'deployment' ? grey : red;
-    ctx.fillRect(xOf(timeMs), bbox.top, 1.5 * devicePixelRatio, bbox.height);
+    const colour = kind === 'deployment' ? grey : red;
+    ctx.fillStyle = `${colour}50`;
+    ctx.fillRect(xOf(timeMs), bbox.top, devicePixelRatio, bbox.height);
+    ctx.fillStyle = colour;
+    ctx.fillRect(xOf(timeMs), bbox.top, 2 * devicePixelRatio, 8 * devicePixelRatio);
   }
   ctx.restore();
 }

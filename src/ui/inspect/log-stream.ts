@@ -18,22 +18,28 @@ export type LogSource =
     }
   | { readonly container: string };
 
-type Log = { readonly entries: readonly LogEntry[]; readonly problem: Problem | null };
+type Log = {
+  readonly entries: readonly LogEntry[];
+  readonly problem: Problem | null;
+  readonly isLoading: boolean;
+};
 type Range = { readonly follow: true; readonly tail: number; readonly since?: number };
 
 const showMs = 100;
 
 /** The last `tail` lines of each container, and all new ones. It continues after lost connections and restarts. */
 export function useLog(source: LogSource, tail: number): Log {
-  const [log, setLog] = useState<Log>({ entries: [], problem: null });
+  const [log, setLog] = useState<Log>({ entries: [], problem: null, isLoading: true });
   useEffect(() => {
     const ended = new AbortController();
     const buffer = new LogBuffer();
     let problem: Problem | null = null;
     let isChanged = true;
     const isOfPeriod = 'project' in source && source.period !== undefined;
+    // A live log has no end to wait for.
+    let isLoading = isOfPeriod || ('project' in source && source.isPrevious === true);
     const timer = setInterval(() => {
-      if (isChanged) setLog({ entries: buffer.entries(), problem });
+      if (isChanged) setLog({ entries: buffer.entries(), problem, isLoading });
       isChanged = false;
     }, showMs);
     const run = async (): Promise<void> => {
@@ -51,6 +57,7 @@ export function useLog(source: LogSource, tail: number): Log {
           problem = problemOf(error);
         }
         isChanged = true;
+        isLoading = false;
         if (isOfPeriod) return;
         if (problem === null && 'project' in source && source.isPrevious === true) return;
         await sleep(2_000);

@@ -35,6 +35,7 @@ export function Logs({ source }: { readonly source: LogSource }): ReactNode {
     [entries, word],
   );
   const isLive = !('project' in source) || source.period === undefined;
+  const silence = isLive ? 'No output yet.' : 'No output in this period.';
   const name = 'container' in source ? source.container : (source.service ?? source.project);
   const save = (): void =>
     download(
@@ -43,7 +44,7 @@ export function Logs({ source }: { readonly source: LogSource }): ReactNode {
     );
   return (
     <>
-      <div className="toolbar">
+      <div className="toolbar log-tools">
         <input
           type="search"
           aria-label="Search the log"
@@ -96,6 +97,7 @@ export function Logs({ source }: { readonly source: LogSource }): ReactNode {
         isWrapped={isWrapped}
         entries={shown}
         word={word}
+        emptyText={log.isLoading ? 'Loading…' : word === '' ? silence : 'No line contains this.'}
         hasNames={!('container' in source)}
         isFollowing={isLive && paused === null}
         onScrollUp={() => setPaused(entries)}
@@ -107,13 +109,15 @@ export function Logs({ source }: { readonly source: LogSource }): ReactNode {
 type LinesProps = {
   readonly entries: readonly LogEntry[];
   readonly word: string;
+  readonly emptyText: string;
   readonly hasNames: boolean;
   readonly isWrapped: boolean;
   readonly isFollowing: boolean;
   readonly onScrollUp: () => void;
 };
 
-function Lines({ entries, word, hasNames, isWrapped, isFollowing, onScrollUp }: LinesProps): ReactNode {
+function Lines(props: LinesProps): ReactNode {
+  const { entries, word, emptyText, hasNames, isWrapped, isFollowing, onScrollUp } = props;
   const element = useRef<HTMLDivElement>(null);
   const names = useRef(new Map<string, number>()).current;
   const list = useVirtualizer({
@@ -149,9 +153,7 @@ function Lines({ entries, word, hasNames, isWrapped, isFollowing, onScrollUp }: 
           onScrollUp();
       }}
     >
-      {entries.length === 0 && (
-        <p className="muted">{word === '' ? 'No output yet.' : 'No line contains this.'}</p>
-      )}
+      {entries.length === 0 && <p className="muted">{emptyText}</p>}
       <div style={{ height, paddingTop: items[0]?.start ?? 0 }}>
         {items.map(({ index }) => {
           const entry = entries[index];

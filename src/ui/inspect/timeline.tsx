@@ -150,15 +150,18 @@ function Recorded({ history, only, hasRequests, choose }: RecordedProps): ReactN
       {history.isPartial && <small>Some events are left out. Choose a shorter period to see all.</small>}
       {hasRequests && requests.length > 0 && (
         <Section title="Examples of failed and slow requests">
-          <ShortTable
-            label="Requests"
-            rows={requests.toSorted((a, b) => Number(a.kind === 'slow') - Number(b.kind === 'slow'))}
-            columns={requestColumns}
-          />
+          <ShortTable label="Requests" rows={differentFirst(requests)} columns={requestColumns} />
         </Section>
       )}
     </>
   );
+}
+
+/** One example of each status comes first, so that one incident doesn't hide another. Failures precede slow requests. */
+function differentFirst(requests: readonly BadRequest[]): BadRequest[] {
+  const sorted = requests.toSorted((a, b) => Number(a.kind === 'slow') - Number(b.kind === 'slow'));
+  const groups = Map.groupBy(sorted, (one) => `${one.serviceName} ${one.status}`);
+  return [...new Set([...[...groups.values()].flatMap((same) => same.slice(0, 1)), ...sorted])];
 }
 
 const requestColumns: readonly Column<BadRequest>[] = [

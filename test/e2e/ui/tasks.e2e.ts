@@ -144,7 +144,12 @@ test('a period of the graphs has its failed requests, and the logs of replaced c
   await see(page, 'DELETE shop.localhost/cart');
   await page.locator('.log').getByText('the table is locked').waitFor();
   await look('application-period');
-  const [before, graph] = [page.url(), page.locator('.u-over').first()];
+  const [before, graph] = [page.url(), page.locator('.u-over').last()];
+  const height = async () => (await page.locator('.charts').boundingBox())?.height;
+  const resting = await height();
+  await graph.hover();
+  // A legend that grows would move the graph away from the pointer.
+  expect(await height()).toBe(resting);
   await graph.hover({ position: { x: 20, y: 20 } });
   await page.mouse.down();
   await graph.hover({ position: { x: 120, y: 20 } });

@@ -55,6 +55,8 @@ export function History({ project, source }: { readonly project: string } & Orig
           const { number, deployedMs, isPresent, result = 'succeeded' } = revision;
           const changes = revision.changes.filter((one) => one !== updateFailedText);
           const oldest = number === 1 ? 'First deployment' : 'Oldest revision that is kept';
+          const run = runs.find((one) => one.number === revision.run && one.commit === revision.commit);
+          const reason = result === 'failed' ? (run?.message?.split('\n', 1) ?? []) : [];
           const isOpen = opened === String(number);
           const present = revisions.find((one) => one.isPresent) ?? revisions[0];
           return (
@@ -91,7 +93,7 @@ export function History({ project, source }: { readonly project: string } & Orig
                 {changes.length === 0 && (
                   <li>{index === revisions.length - 1 ? oldest : 'No container changed'}</li>
                 )}
-                {[...changes, ...originTexts(revision)].map((change) => (
+                {[...reason, ...originTexts(revision), ...changes].map((change) => (
                   <li key={change}>{hideSecrets(change)}</li>
                 ))}
               </ul>
