@@ -28,6 +28,8 @@ export type GitRun = {
   readonly commit?: string | undefined;
   readonly subject?: string | undefined;
   readonly author?: string | undefined;
+  /** Who has asked for it with `git sync`, or has applied variables. */
+  readonly user?: string | undefined;
   /** The tag or commit that it deploys in place of the branch, and what the branch had then. */
   readonly ref?: string | undefined;
   readonly tip?: string | undefined;
@@ -52,6 +54,7 @@ export const gitRun: Shape<GitRun> = named(
     commit: optional(text),
     subject: optional(text),
     author: optional(text),
+    user: optional(text),
     ref: optional(text),
     tip: optional(text),
     releaseId: optional(text),
@@ -67,7 +70,7 @@ export const runRecords: Collection<readonly GitRun[]> = collection('git-runs', 
 /** By project: since when pushes start no runs. */
 export const pauseRecords: Collection<number> = collection('git-pauses', number);
 
-export type RunRequest = Pick<GitRun, 'trigger' | 'commit' | 'ref' | 'createdMs'>;
+export type RunRequest = Pick<GitRun, 'trigger' | 'commit' | 'ref' | 'user' | 'createdMs'>;
 
 export const gitRunsMax = 10;
 
@@ -92,8 +95,11 @@ export function isForced({ trigger }: Pick<GitRun, 'trigger'>): boolean {
 export function withRequest(runs: readonly GitRun[], request: RunRequest): GitRun[] {
   const [last, ...earlier] = runs;
   if (last?.state === 'waiting' && last.ref === request.ref) {
-    const trigger = isForced(last) ? last.trigger : request.trigger;
-    return [{ ...last, trigger, commit: request.commit ?? last.commit }, ...earlier];
+    const { trigger, user } = isForced(last) ? last : request;
+    return [
+      { ...last, trigger, ...(user !== undefined && { user }), commit: request.commit ?? last.commit },
+      ...earlier,
+    ];
   }
   const before = runs.map((one): GitRun =>
     one.state === 'waiting' ? { ...one, state: 'superseded', endedMs: request.createdMs } : one,

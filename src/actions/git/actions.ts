@@ -11,6 +11,7 @@ import {
   gitSourceOf,
   sourceRecords,
 } from './records.ts';
+import { unnamed } from '../../model/access/audit.ts';
 import { pauseRecords } from '../../model/git.ts';
 import { keepVariables } from '../revisions/variables.ts';
 import { controlActions } from './control-runs.ts';
@@ -62,10 +63,13 @@ export const gitActions: readonly Action[] = [
       return {};
     }),
   ),
-  managerAction(git.syncGitSource, ({ records, clock }, { project, ref }) =>
+  managerAction(git.syncGitSource, ({ records, clock }, { project, ref }, caller) =>
     records.edit((table) => {
       found(gitSourceIn(table, project), project);
-      return { run: requestRun(table, project, { trigger: 'sync', ref, createdMs: clock.nowMs() }) };
+      const user = caller.user?.name ?? unnamed.socket;
+      return {
+        run: requestRun(table, project, { trigger: 'sync', ref, user, createdMs: clock.nowMs() }),
+      };
     }),
   ),
   managerAction(git.noteGitPush, ({ records, clock }, { project, delivery, commit }) =>

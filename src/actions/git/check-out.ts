@@ -39,7 +39,9 @@ export class CheckOut {
     const { url = '' } = this.#access.settings;
     const { gitDir, commit } = await this.#checkOut({ url, wanted: this.#options.wanted, place: '' });
     const shown = await this.#git({ url, place: '' }, [gitDir, 'log', '-1', '--format=%an%n%s', commit]);
-    const [author = '', subject = ''] = shown.split('\n').map((line) => line.trimEnd().slice(0, 100));
+    const [author = '', subject = ''] = shown
+      .split('\n')
+      .map((line) => line.trimEnd().replace(/^(.{99}).{2,}$/su, '$1…'));
     return { commit, subject, author };
   }
 

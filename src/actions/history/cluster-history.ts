@@ -101,12 +101,13 @@ function mergedSeries(all: readonly Series[]): Series[] {
 
 function deploymentsOf({ queries }: ManagerContext, project: string): Deployment[] {
   if (queries.get('project', project) === null) return [];
-  return queries.revisions(project).map(({ number, deployedMs, result, subject }) => ({
+  return queries.revisions(project).map(({ number, deployedMs, result, subject, restores }) => ({
     kind: 'deployment',
     timeMs: deployedMs,
     revision: number,
     ...(result !== undefined && { result }),
     ...(subject !== undefined && { subject }),
+    ...(restores !== undefined && { restores }),
   }));
 }
 

@@ -119,10 +119,11 @@ function newRecord(
   const runs = commit === undefined ? [] : recordOf(view, runRecords, project.name)?.value;
   const run = runs?.find((one) => one.commit === commit && one.state === 'running');
   const { subject, author } = (commit === undefined ? origin?.deployment : run) ?? {};
+  const user = run?.user ?? request?.user;
   const goal = options.noStart ? 'created' : (request?.goal ?? 'started');
   return {
     result: 'running',
-    ...(request?.user === undefined ? {} : { user: request.user }),
+    ...(user === undefined ? {} : { user }),
     ...(subject === undefined ? {} : { subject }),
     ...(author === undefined ? {} : { author }),
     ...(run === undefined ? {} : { run: run.number }),

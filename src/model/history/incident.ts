@@ -36,6 +36,7 @@ export const incidentShape = named(
       revision: integer,
       result: optional(text),
       subject: optional(text),
+      restores: optional(integer),
     }),
     crash: object({
       kind: oneOf('crash'),

@@ -1,5 +1,6 @@
 import { counted } from '../../base/units.ts';
 import { subjectText } from '../problems/problem.ts';
+import { originTexts } from '../revisions/deployment-record.ts';
 import { type BadRequest, endOf, type Incident, isRequest } from './incident.ts';
 import {
   type Axis,
@@ -61,7 +62,8 @@ export function responseTimeText(ms: number): string {
 function textOf(incident: Exclude<Incident, BadRequest>): string {
   if (incident.kind === 'problem') return `${subjectText(incident.problem)}: ${incident.problem.cause}`;
   if (incident.kind === 'deployment') {
-    const { revision, subject, result } = incident;
+    const { revision, restores, result } = incident;
+    const [subject = incident.subject] = originTexts({ restores });
     return `deployment of revision ${revision}${subject ? ` (${subject})` : ''}${result ? `: ${result}` : ''}`;
   }
   const { containerName, node, exitCode, isOfMemory } = incident;

@@ -36,13 +36,17 @@ type Shown = { readonly [Key in keyof DeploymentRecord]?: DeploymentRecord[Key] 
 
 /** Where a deployment has come from, in a few words each. */
 export function originTexts({ user, subject, author, run, restores }: Shown): string[] {
+  const isOfPush = run !== undefined && (user === undefined || user.startsWith('git:'));
+  const isOfRoot = user === undefined || user === unnamed.socket;
+  // Root is only named where the author of the commit would be taken for the deployer.
+  const isNamed = !isOfPush && (!isOfRoot || subject !== undefined);
   return [
     ...(restores === undefined ? [] : [`rollback to revision ${restores}`]),
     ...(subject === undefined
       ? []
       : [`commit${author === undefined ? '' : ` by ${author}`}: ${subject}`]),
     ...(run === undefined ? [] : [`from run ${run} of the repository`]),
-    ...(run !== undefined || user === undefined || user === unnamed.socket ? [] : [`by ${user}`]),
+    ...(isNamed ? [`deployed by ${isOfRoot ? 'root' : user}`] : []),
   ];
 }
 
@@ -74,7 +78,16 @@ export function withFailedPushes<Revision extends Listed>(
       ...(rest.message?.split('\n', 1) ?? []),
     ].join(': ');
     const index = all.findLastIndex((one) => one.deployedMs >= deployedMs) + 1;
-    all.splice(index, 0, { number: null, run, deployedMs, commit, subject, author, reason });
+    all.splice(index, 0, {
+      number: null,
+      run,
+      deployedMs,
+      commit,
+      subject,
+      author,
+      user: rest.user,
+      reason,
+    });
   }
   return all;
 }
