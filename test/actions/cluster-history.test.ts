@@ -105,3 +105,14 @@ test('the history names a node of version 0.3.0, and one that could not write', 
     'The history of node c is incomplete: the disk is full',
   ]);
 });
+
+test('crashes outlast `down` and `up`, but the deployments of the former revisions do not', async () => {
+  const incidents = [
+    { kind: 'deployment', timeMs: 1_000, revision: 1 },
+    { kind: 'crash', timeMs: 2_000 },
+  ];
+  const leader = leaderOf({ a: { call: async () => ({ series: [], incidents }) } });
+  leader.queries.get = () => ({ createdMs: 5_000 });
+  const history = await historyOfCluster(leader, { project: 'shop', since: 0 }, signal);
+  expect(history.incidents).toEqual(incidents.slice(1));
+});

@@ -23,10 +23,9 @@ export async function historyOfCluster(
 ): Promise<History> {
   const [{ queries, clock }, { project }] = [context, wanted];
   const [nodes, nowMs] = [queries.all('node'), clock.nowMs()];
+  const clusterMs = Math.min(...nodes.map((one) => one.createdMs));
   const createdMs =
-    project === undefined
-      ? Math.min(...nodes.map((one) => one.createdMs))
-      : (queries.get('project', project)?.createdMs ?? nowMs);
+    project === undefined ? clusterMs : (queries.get('project', project)?.createdMs ?? nowMs);
   const { since, until } = periodOf(wanted, { nowMs, createdMs });
   const missing: History['missing'][number][] = [];
   using late = timeout(clock, answerMsMax);
@@ -47,10 +46,13 @@ export async function historyOfCluster(
   const parts = (await Promise.all(asked)).flat();
   const deployments = project === undefined ? [] : deploymentsOf(context, project);
   const incidents = [
-    // Anything older is of an earlier application with this name, or of an earlier cluster.
+    // Anything older is of an earlier cluster. After `down`, the numbers of the revisions begin again.
     ...parts
       .flatMap((one) => one.incidents)
-      .filter((one) => endOf(one) >= createdMs && concerns(one, project)),
+      .filter(
+        (one) =>
+          endOf(one) >= (one.kind === 'deployment' ? createdMs : clusterMs) && concerns(one, project),
+      ),
     ...deployments.filter(({ timeMs }) => timeMs >= since && timeMs <= until),
   ];
   return {
