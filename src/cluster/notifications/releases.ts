@@ -1,6 +1,8 @@
+import { copyRecords } from '../../model/backups/records.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import type { Notice, Outbox, Receiver } from '../../model/problems/notifications.ts';
 import { resultOf } from '../decide/revisions/deployment-result.ts';
+import { recordOf } from '../state/records.ts';
 import { allOf, revisionsOfProject, type View } from '../state/view.ts';
 
 /**
@@ -18,6 +20,8 @@ export function decideReleases(
     const revisions = revisionsOfProject(view, name);
     const newest = revisions[0]?.number;
     if (newest === undefined || (projects.length > 0 && !projects.includes(name))) return [];
+    // A rehearsal is reported by its schedule.
+    if (recordOf(view, copyRecords, name)?.value.schedule !== undefined) return [];
     // The numbers begin again if an application was removed and deployed anew.
     const last = (known.get(name) ?? Infinity) > newest ? 0 : (known.get(name) ?? 0);
     if (before === undefined || last === newest) return [[name, newest]];
