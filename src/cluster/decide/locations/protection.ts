@@ -89,6 +89,11 @@ function risksOn(
     ];
   const risks = alone.flatMap((service): Risk[] => {
     const { id, name, spec } = service;
+    const standby = standbysOf(view).find((one) => one.isDeclared && one.group.serviceIds.includes(id));
+    const ties = data.filter(
+      (one) => (standby === undefined || one.kind === 'path') && usersOf(view, one).includes(service),
+    );
+    const forData = ties.length > 0 ? ', and keep its data in volumes with x-standby' : '';
     if (
       others.every(
         (one) => unmetConstraint(spec.deploy?.placement?.constraints ?? [], one) !== undefined,
@@ -97,14 +102,10 @@ function risksOn(
       return [
         {
           cause: `no other node may run ${name}`,
-          remedy: 'let a second node meet its constraints',
+          remedy: `let a second node meet its constraints${forData}`,
           isLasting: true,
         },
       ];
-    const standby = standbysOf(view).find((one) => one.isDeclared && one.group.serviceIds.includes(id));
-    const ties = data.filter(
-      (one) => (standby === undefined || one.kind === 'path') && usersOf(view, one).includes(service),
-    );
     if (ties.length === 0 && standby?.policy.failover === 'manual')
       return [
         {
