@@ -44,6 +44,23 @@ export const planCases = wikiCases({
     await run('compose -p copy restore --from wiki', /^ok[^]*only gets the data/);
     assert.doesNotMatch(await run('env ls copy'), /KEY/);
   },
+  'a plan names another password, and newer files that are kept': async ({
+    up,
+    run,
+    schedule,
+    world,
+  }) => {
+    const having = (password: string) => ({ db: { ...db, environment: { DB_PASSWORD: password } } });
+    await up(having('live'));
+    await schedule();
+    await run('backup run n');
+    await up(having('sandbox'), undefined, { name: 'copy' });
+    await run('compose -p copy restore --from wiki --dry-run', /^ok[^]*db had another DB_PASSWORD/);
+    assert.doesNotMatch(await run('compose -p wiki restore --data-only --dry-run'), /another|newer/);
+    await world.pass(5_000);
+    await run('compose -p wiki down -v');
+    await run('compose -p wiki restore --dry-run', /^ok[^]*newer files[^]*put-back wiki_db.removed/);
+  },
   'a copy that is down is made again, unless it has had a file of its own': async ({ up, run }) => {
     const copy = 'compose -p copy restore --from wiki';
     await run('env set wiki KEY=live');

@@ -88,7 +88,25 @@ export async function chooseBackup(
   if (project !== from) await confineCopy(command, saved, { project, user: caller.user });
   const { isConfined } = await confined(command.context, backup.deployment, caller);
   if (isConfined === true) confineData(command, backup);
+  // NOTE: only after the checks above, because it tells whether two passwords are equal.
+  if (isDataOnly) warnOfPasswords(command, saved, backup);
   return { backup, text, savedMs: Date.parse(found.snapshot.time) };
+}
+
+/** The images of databases only read their password variables while the volume is empty. */
+function warnOfPasswords(command: Command, saved: Manifest, { deployment }: Manifest): void {
+  for (const [name, { environment = {}, volumes = [] }] of Object.entries(deployment.project.services)) {
+    const former = saved.deployment.project.services[name]?.environment ?? environment;
+    const keys = Object.keys(environment).filter(
+      (key) => /pass(word)?$/i.test(key) && environment[key] !== former[key],
+    );
+    if (keys.length > 0 && volumes.some((one) => one.read_only !== true))
+      warn(
+        command,
+        `service ${name} had another ${keys.join(' and ')} in the backup. If it is a database, the restored data ` +
+          'may have that password, and refuse clients until you change it in the database',
+      );
+  }
 }
 
 async function namesHint({ repository }: Archive): Promise<string> {

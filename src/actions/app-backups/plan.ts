@@ -1,12 +1,14 @@
 import { isRecord } from '../../base/record.ts';
 import { humanSize } from '../../base/units.ts';
 import { type Manifest, partText } from '../../model/backups/manifest.ts';
+import { copyLabels, isSetAside, keptAdvice } from '../../model/data/data-hold.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
 import { variableSets } from '../../model/revisions/variables.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import type { RestoreSource } from './restore.ts';
+import { warn } from './steps.ts';
 
 /** The saved variables of production that the application has with another value. */
 export function differingVariables({ context }: Command, { deployment, variables }: Manifest): string[] {
@@ -55,6 +57,18 @@ export function withLoads(parts: Manifest['parts'], loads: readonly string[]): M
       ? one
       : { ...one, dump: { ...one.dump, load: commands.get(one.name) ?? one.dump.load } },
   );
+}
+
+/** After `down -v` by accident, a restore would lose the writes since the backup without need. */
+export function warnOfNewerFiles(command: Command, { backup, savedMs }: RestoreSource): void {
+  for (const kept of command.context.queries.all('volume').filter(isSetAside)) {
+    const part = backup.parts.find((one) => one.name === kept.labels[copyLabels.of]);
+    if (part !== undefined && kept.desired === 'present' && kept.createdMs > savedMs)
+      warn(
+        command,
+        `volume ${part.name} was removed after this backup, and its newer files are kept. ${keptAdvice(kept.name)}`,
+      );
+  }
 }
 
 /** Says which data, variables, images and routes a restore changes. It shows no values. */

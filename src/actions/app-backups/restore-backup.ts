@@ -13,7 +13,7 @@ import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup } from '../volume-data/pause.ts';
 import { chooseBackup } from './choose.ts';
 import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication, requireFreeName } from './copies.ts';
-import { differingVariables, reportPlan, variablesToAdd, withLoads } from './plan.ts';
+import { differingVariables, reportPlan, variablesToAdd, warnOfNewerFiles, withLoads } from './plan.ts';
 import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
 import { giveUpRestore } from './restore-record.ts';
@@ -38,6 +38,7 @@ export async function restoreApplication(
   const source = await sourceOf(command, wanted, caller);
   const isDataOnly = source.isDataOnly === true;
   requireUndoable(command, project, source.backup);
+  if (from === project) warnOfNewerFiles(command, source);
   reportPlan(command, source);
   if (wanted.isDryRun === true) return;
   if (from !== project && !isDataOnly)
