@@ -35,9 +35,8 @@ export function requireFreeName({ queries }: ManagerContext, copy: Manifest, fro
   );
   const [own, saved] = [variablesOf(queries, { project }), copy.variables['production'] ?? {}];
   const names = Object.keys({ ...own, ...saved });
-  // A copy leaves the variables of its original. One of version 0.3.0 has no record, even if its volumes are left.
+  // A removed copy leaves the variables of its original.
   const isLeftover = names.length > 0 && names.every((name) => own[name]?.value === saved[name]?.value);
-  if (isLeftover && record === undefined) return;
   if (hasVolumes || (hasVariables && !isLeftover))
     throw new AppError({
       code: 'CLUSTER_BACKUP_REFUSED',
@@ -46,7 +45,7 @@ export function requireFreeName({ queries }: ManagerContext, copy: Manifest, fro
         `so it must not get the keys of ${from}`,
       hint:
         `to give it only the data, first run \`flotilla compose -p ${project} create\` in the directory of its ` +
-        'compose file; to make a copy, choose a new name with -p',
+        'compose file; to make a copy, choose a new name with -p, or remove its volumes and variables',
     });
 }
 
