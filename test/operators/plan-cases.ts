@@ -55,8 +55,8 @@ export const planCases = wikiCases({
     await schedule();
     await run('backup run n');
     await up(having('sandbox'), undefined, { name: 'copy' });
-    await run('compose -p copy restore --from wiki --dry-run', /^ok[^]*db had another DB_PASSWORD/);
-    assert.doesNotMatch(await run('compose -p wiki restore --data-only --dry-run'), /another|newer/);
+    await run('compose -p copy restore --from wiki --dry-run', /^ok[^]*db had a different DB_PASSWORD/);
+    assert.doesNotMatch(await run('compose -p wiki restore --data-only --dry-run'), /different|newer/);
     await world.pass(5_000);
     await run('compose -p wiki down -v');
     await run('compose -p wiki restore --dry-run', /^ok[^]*newer files[^]*put-back wiki_db.removed/);

@@ -103,7 +103,7 @@ function warnOfPasswords(command: Command, saved: Manifest, { deployment }: Mani
     if (keys.length > 0 && volumes.some((one) => one.read_only !== true))
       warn(
         command,
-        `service ${name} had another ${keys.join(' and ')} in the backup. If it is a database, the restored data ` +
+        `service ${name} had a different ${keys.join(' and ')} in the backup. If it is a database, the restored data ` +
           'may have that password, and refuse clients until you change it in the database',
       );
   }
