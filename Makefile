@@ -62,7 +62,7 @@ test: suites        ## Run the checks, the unit tests and an end-to-end test of 
 	@:
 test-long: suites   ## Run all other tests: simulations, recorded cases and the remaining end-to-end tests
 	@:
-test-ci: suites     ## Run `test`, and as much of `test-long` as fits into 45 minutes
+test-ci: suites     ## Run `test`, and `test-long` with only the end-to-end tests of test/e2e/ci-suite.ts
 	@:
 # `make test test-long` is one run, with one result.
 suites: build
