@@ -35,12 +35,16 @@ export async function printStatus(
 ): Promise<void> {
   wordOf('--format', format, ['pretty', 'json']);
   const client = await context.daemon();
-  const status = await client.call(getStatus, { project });
   const history =
     (since ?? until) === undefined
       ? undefined
       : await client.call(readHistory, { project, since, until });
   const past = history === undefined ? '' : `${historyText(history, project)}\nNow:\n\n`;
+  const status = await client.call(getStatus, { project }).catch(async (error: unknown) => {
+    // An application that was removed still has its past.
+    if (format !== 'json' && history?.series.length) await context.out.write(past);
+    throw error;
+  });
   await context.out.write(
     format === 'json'
       ? `${JSON.stringify({ ...status, history })}\n`

@@ -1,6 +1,6 @@
 import type { History } from '../../api/history.ts';
 import { listedSize } from '../../base/units.ts';
-import { isRequest } from '../../model/history/incident.ts';
+import { differentFirst, isRequest } from '../../model/history/incident.ts';
 import {
   type Measure,
   peakOf,
@@ -73,18 +73,17 @@ function loadTable(history: History, isOfNodes: boolean): string {
 /** Equal requests have one row. The most frequent failures come first. */
 function requestTable({ incidents }: History): string {
   const groups = Map.groupBy(
-    incidents.filter(isRequest),
+    differentFirst(incidents.filter(isRequest)),
     (one) => `${one.method} ${one.host}${one.path} ${one.status}`,
   );
   const rows = [...groups.values()]
-    .sort((a, b) => Number(a[0]?.kind === 'slow') - Number(b[0]?.kind === 'slow') || b.length - a.length)
     .slice(0, requestsMax)
     .flatMap((same) =>
       same
         .slice(0, 1)
         .map(({ timeMs, method, host, path, status }) => [
           timeText(timeMs),
-          timeText(same.at(-1)?.timeMs ?? timeMs),
+          timeText(peakOf(same.map((one) => one.timeMs))),
           String(status || '-'),
           responseTimeText(peakOf(same.map((one) => one.durationMs))),
           `${method} ${host}${path}`,

@@ -58,6 +58,13 @@ export function isRequest(incident: Incident): incident is BadRequest {
   return incident.kind === 'failed' || incident.kind === 'slow';
 }
 
+/** One example of each status comes first, so that one incident doesn't hide another. Slow requests come last. */
+export function differentFirst(requests: readonly BadRequest[]): BadRequest[] {
+  const sorted = requests.toSorted((a, b) => Number(a.kind === 'slow') - Number(b.kind === 'slow'));
+  const groups = Map.groupBy(sorted, (one) => `${one.serviceName} ${one.status}`);
+  return [...new Set([...[...groups.values()].flatMap((same) => same.slice(0, 1)), ...sorted])];
+}
+
 export function endOf(incident: Incident): number {
   return incident.kind === 'problem' ? incident.endMs : incident.timeMs;
 }

@@ -73,6 +73,14 @@ function largest(measure: Measure, unitMs?: number): Graph['linesOf'] {
   };
 }
 
+/** Figures are kept by the minute, and the events and logs must cover the same time. */
+function wholeMinutes({ since, until }: Period): Period {
+  return {
+    since: Math.floor(since / minuteMs) * minuteMs,
+    until: Math.ceil(until / minuteMs) * minuteMs,
+  };
+}
+
 type Props = {
   readonly history: History;
   readonly marks: readonly Episode[];
@@ -99,7 +107,7 @@ export function HistoryCharts({ history, marks, onSelect }: Props): ReactNode {
               height={124}
               period={{ since: startMs, until: untilMs }}
               marks={marks}
-              onSelect={onSelect}
+              onSelect={(period) => onSelect(wholeMinutes(period))}
             />
           )
         );

@@ -1,6 +1,6 @@
 import { lazy, type ReactNode, Suspense, useState } from 'react';
 import { type History, readHistory } from '../../api/history.ts';
-import { type BadRequest, isRequest } from '../../model/history/incident.ts';
+import { type BadRequest, differentFirst, isRequest } from '../../model/history/incident.ts';
 import {
   type Episode,
   periodAround,
@@ -155,13 +155,6 @@ function Recorded({ history, only, hasRequests, choose }: RecordedProps): ReactN
       )}
     </>
   );
-}
-
-/** One example of each status comes first, so that one incident doesn't hide another. Failures precede slow requests. */
-function differentFirst(requests: readonly BadRequest[]): BadRequest[] {
-  const sorted = requests.toSorted((a, b) => Number(a.kind === 'slow') - Number(b.kind === 'slow'));
-  const groups = Map.groupBy(sorted, (one) => `${one.serviceName} ${one.status}`);
-  return [...new Set([...[...groups.values()].flatMap((same) => same.slice(0, 1)), ...sorted])];
 }
 
 const requestColumns: readonly Column<BadRequest>[] = [
