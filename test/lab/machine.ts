@@ -128,7 +128,7 @@ export class Machine {
     const thawing = setInterval(() => thawGroups(group), 100);
     await Promise.resolve(this.#space?.end()).finally(() => clearInterval(thawing));
     this.#space = null;
-    removeCgroups(group);
+    for (const name of [group, `${group}-other`]) removeCgroups(name);
   }
 
   /** Runs `flotilla …` on it. */
@@ -156,7 +156,10 @@ export class Machine {
 
   /** Runs the daemon of another product, which must leave this host's control groups and kernel settings alone. */
   startConfined(command: readonly string[], options: RunOptions = {}): ChildProcess {
-    return this.start([join(import.meta.dirname, 'confine.sh'), this.#group, ...command], options);
+    return this.start(
+      [join(import.meta.dirname, 'confine.sh'), `${this.#group}-other`, ...command],
+      options,
+    );
   }
 
   /** Runs a program with only its network. Signals reach the program, and the caller has to end it. */
