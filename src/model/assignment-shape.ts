@@ -129,6 +129,7 @@ const volume: Shape<VolumeObject> = struct<VolumeObject>({
   labels,
   nodeId: nullable(text),
   isLost: optional(flag),
+  isOfOriginal: optional(flag),
   desired: oneOf('present', 'removed'),
   specHash: text,
 });

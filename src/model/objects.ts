@@ -173,6 +173,8 @@ export type VolumeObject = ObjectBase<'volume'> & {
   readonly nodeId: string | null;
   /** Its node was removed, and a backup has its files. This only counts until it has a node again. */
   readonly isLost?: boolean;
+  /** `down` has left it behind, and its application was no restored copy. */
+  readonly isOfOriginal?: boolean;
   readonly desired: 'present' | 'removed';
   readonly specHash: string;
 };

@@ -40,6 +40,11 @@ export const planCases = wikiCases({
     await run('env ls copy', /sandbox/);
     for (const line of ['compose -p copy down', 'env rm copy KEY']) await run(line);
     await run('compose -p copy restore --from wiki', /^failed[^]*volumes of its own/);
+    for (const verb of ['down -v', 'create', 'rm -f']) await run(`compose -f wiki.yaml -p copy ${verb}`);
+    assert.doesNotMatch(
+      await run('compose -p copy restore --from wiki', /^failed[^]*volumes of its own/),
+      /WARN/,
+    );
     await run('compose -f wiki.yaml -p copy create');
     await run('compose -p copy restore --from wiki', /^ok[^]*only gets the data/);
     assert.doesNotMatch(await run('env ls copy'), /KEY/);
@@ -60,6 +65,22 @@ export const planCases = wikiCases({
     await world.pass(5_000);
     await run('compose -p wiki down -v');
     await run('compose -p wiki restore --dry-run', /^ok[^]*newer files[^]*put-back wiki_db.removed/);
+  },
+  'a plan names another password in a secret': async ({ run }) => {
+    const services = {
+      db: { ...db, secrets: ['pw'], environment: { DB_PASSWORD_FILE: '/run/secrets/pw' } },
+    };
+    files.set(
+      '/srv/pw.yaml',
+      JSON.stringify({ services, volumes: { db: {} }, secrets: { pw: { file: '/srv/pw' } } }),
+    );
+    for (const name of ['wiki', 'copy']) {
+      files.set('/srv/pw', name);
+      await run(`compose -f /srv/pw.yaml -p ${name} up -d`);
+    }
+    await run('compose -p wiki backup --init');
+    await run('compose -p copy restore --from wiki --dry-run', /^ok[^]*different DB_PASSWORD_FILE/);
+    assert.doesNotMatch(await run('compose -p wiki restore --data-only --dry-run'), /different/);
   },
   'a copy that is down is made again, unless it has had a file of its own': async ({ up, run }) => {
     const copy = 'compose -p copy restore --from wiki';
@@ -92,9 +113,12 @@ export const planCases = wikiCases({
     await up({ db });
     await run('compose -p wiki backup --init');
     await run('compose -p copy restore --from wiki');
-    void operator.cluster.leader.daemon.parts.manager.records.edit((table) =>
-      table.remove(copyRecords, 'copy'),
-    );
+    const { records } = operator.cluster.leader.daemon.parts.manager;
+    const forget = () => void records.edit((table) => table.remove(copyRecords, 'copy'));
+    forget();
+    await run('compose -p copy down');
+    await run('compose -p copy restore --from wiki', /^ok[^]*from an earlier version[^]*copy-db-1/);
+    forget();
     await up({ db, web: { image: db.image } });
     await run('compose -p wiki backup');
     await run('compose -p copy restore --from wiki', /^ok[^]*copy-web-1/);

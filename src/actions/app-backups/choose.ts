@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { isLimited } from '../../model/access/user.ts';
@@ -20,7 +21,7 @@ import { confined } from '../projects/deploy.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { warnOfLoss } from '../volume-data/loss-warning.ts';
-import { dataOf } from './copies.ts';
+import { dataOf, requireFreeName } from './copies.ts';
 import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 import { warn } from './steps.ts';
@@ -80,25 +81,31 @@ export async function chooseBackup(
       `backup ${text} is damaged: its snapshot ${missing ?? ''} is missing`,
       `choose another one: ${hint}`,
     );
-  const backup = isDataOnly
-    ? dataAlone(command, saved, project)
-    : project === from
-      ? inPlace(command, saved)
-      : asCopy(command, saved, { project, isIsolated });
+  const copy = isDataOnly || project === from ? null : underName(saved, project, { isIsolated });
+  const backup =
+    copy?.backup ?? (isDataOnly ? dataAlone(command, saved, project) : inPlace(command, saved));
+  const taken = copy?.backup.parts.find((one) => isOfOther(command, one, project));
+  if (taken !== undefined)
+    throw backupFailure(`volume ${taken.name} belongs to another application`, 'choose another name');
   if (project !== from) await confineCopy(command, saved, { project, user: caller.user });
   const { isConfined } = await confined(command.context, backup.deployment, caller);
   if (isConfined === true) confineData(command, backup);
-  // NOTE: only after the checks above, because it tells whether two passwords are equal.
+  // NOTE: only after the checks above, because these tell whether two passwords are equal.
   if (isDataOnly) warnOfPasswords(command, saved, backup);
+  if (copy !== null) {
+    requireFreeName(command, backup, from);
+    warnOfCopy(command, copy.dropped, { project, from, isIsolated });
+  }
   return { backup, text, savedMs: Date.parse(found.snapshot.time) };
 }
 
 /** The images of databases only read their password variables while the volume is empty. */
 function warnOfPasswords(command: Command, saved: Manifest, { deployment }: Manifest): void {
-  for (const [name, { environment = {}, volumes = [] }] of Object.entries(deployment.project.services)) {
-    const former = saved.deployment.project.services[name]?.environment ?? environment;
-    const keys = Object.keys(environment).filter(
-      (key) => /pass(word)?$/i.test(key) && environment[key] !== former[key],
+  for (const [name, { volumes = [] }] of Object.entries(deployment.project.services)) {
+    if (!Object.hasOwn(saved.deployment.project.services, name)) continue;
+    const [former, present] = [settingsOf(saved.deployment, name), settingsOf(deployment, name)];
+    const keys = Object.keys(present).filter(
+      (key) => /pass(word)?(_file)?$/i.test(key) && present[key] !== former[key],
     );
     if (keys.length > 0 && volumes.some((one) => one.read_only !== true))
       warn(
@@ -109,6 +116,23 @@ function warnOfPasswords(command: Command, saved: Manifest, { deployment }: Mani
   }
 }
 
+/** The variables of a service. One that names the file of a secret has the content of that secret. */
+function settingsOf(
+  { project, secretData }: Manifest['deployment'],
+  name: string,
+): Record<string, unknown> {
+  const { environment = {}, secrets = [] } = project.services[name] ?? {};
+  const files = new Map(
+    secrets.map(({ source = '', target = source }) => [
+      posix.resolve('/run/secrets', target),
+      secretData[source],
+    ]),
+  );
+  return Object.fromEntries(
+    Object.entries(environment).map(([key, value]) => [key, files.get(value ?? '') ?? value]),
+  );
+}
+
 async function namesHint({ repository }: Archive): Promise<string> {
   const all = await listSnapshots(repository, manifestTag);
   const names = [...new Set(all.flatMap((one) => factOf(one, 'application') ?? []))].sort();
@@ -117,23 +141,18 @@ async function namesHint({ repository }: Archive): Promise<string> {
     : `it has backups of ${names.join(', ')}; choose one with -p, or with --from to restore it under another name`;
 }
 
-function asCopy(
+function warnOfCopy(
   command: Command,
-  saved: Manifest,
-  { project, isIsolated }: Pick<Wanted, 'project' | 'isIsolated'>,
-): Manifest {
-  const { backup, dropped } = underName(saved, project, { isIsolated });
+  dropped: readonly string[],
+  { project, from, isIsolated }: Pick<Wanted, 'project' | 'from' | 'isIsolated'>,
+): void {
   if (dropped.length > 0)
     warn(command, `${project} is a copy, so these settings are left out: ${dropped.join(', ')}`);
-  if (isIsolated !== true && command.context.queries.services(saved.deployment.project.name).length > 0)
+  if (isIsolated !== true && command.context.queries.services(from).length > 0)
     warn(
       command,
       `${project} can't reach the ports of any node, but can reach the internet (to prevent that: --isolated)`,
     );
-  const taken = backup.parts.find((one) => isOfOther(command, one, project));
-  if (taken !== undefined)
-    throw backupFailure(`volume ${taken.name} belongs to another application`, 'choose another name');
-  return backup;
 }
 
 /** The saved data with the revision that is deployed. */

@@ -2,7 +2,7 @@ import { isWithin } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import { writtenBy } from '../../model/backups/data-alone.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
-import { asideSuffix, copyRecords } from '../../model/backups/records.ts';
+import { asideSuffix, copyRecords, looksLikeCopy } from '../../model/backups/records.ts';
 import { usedKeys } from '../../model/confine/needs.ts';
 import { isOldCopy } from '../../model/data/data-hold.ts';
 import type { Deployment } from '../../model/deployment.ts';
@@ -10,26 +10,32 @@ import { variableSets } from '../../model/revisions/variables.ts';
 import type { ManagerContext } from '../context.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { variablesOf } from '../revisions/variables.ts';
+import type { Command } from '../volume-data/command.ts';
+import { warn } from './steps.ts';
 
 /** Whether an application is deployed from a definition of its own, and is no mere copy. */
 export function isOwnApplication({ queries }: ManagerContext, name: string): boolean {
   if (queries.services(name).length === 0) return false;
-  const { configFiles = [], workingDir = '' } = presentRevisionOf(queries, name) ?? {};
-  // A copy of version 0.3.0 has no record. Unlike the services of Docker's clients, it has a directory.
-  return (
-    configFiles.length > 0 || (queries.record(copyRecords, name) === null && workingDir.length <= 1)
-  );
+  const revision = presentRevisionOf(queries, name);
+  // A copy of version 0.3.0 has no record.
+  return queries.record(copyRecords, name) === null
+    ? !looksLikeCopy(revision ?? {})
+    : (revision?.configFiles ?? []).length > 0;
 }
 
 /** An application that is down still exists, so it must not become a copy. Errors: CLUSTER_BACKUP_REFUSED. */
-export function requireFreeName({ queries }: ManagerContext, copy: Manifest, from: string): void {
+export function requireFreeName(command: Command, copy: Manifest, from: string): void {
+  const { queries } = command.context;
   const { name: project } = copy.deployment.project;
   const record = queries.record(copyRecords, project)?.value;
   if (queries.services(project).length > 0 || (record !== undefined && record.hasOwnFile !== true))
     return;
-  const hasVolumes = queries
+  const volumes = queries
     .all('volume')
-    .some((one) => one.projectName === project && one.desired === 'present' && !isOldCopy(one));
+    .filter((one) => one.projectName === project && one.desired === 'present' && !isOldCopy(one));
+  // After `compose rm`, the project is still there.
+  const left = queries.get('project', project);
+  const hasVolumes = volumes.some((one) => (left === null ? one.isOfOriginal : !looksLikeCopy(left)));
   const hasVariables = variableSets.some(
     (set) => Object.keys(variablesOf(queries, { project, set })).length > 0,
   );
@@ -47,6 +53,12 @@ export function requireFreeName({ queries }: ManagerContext, copy: Manifest, fro
         `to give it only the data, first run \`flotilla compose -p ${project} create\` in the directory of its ` +
         'compose file; to make a copy, choose a new name with -p, or remove its volumes and variables',
     });
+  // After a `down` with version 0.3.0, nothing tells whether the application was a copy.
+  if (volumes.length > 0)
+    warn(
+      command,
+      `${project} has volumes from an earlier version. It becomes a copy, with the keys of ${from}`,
+    );
 }
 
 /** Only the removal of a copy ends its isolation. */

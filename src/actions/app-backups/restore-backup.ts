@@ -12,7 +12,7 @@ import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup } from '../volume-data/pause.ts';
 import { chooseBackup } from './choose.ts';
-import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication, requireFreeName } from './copies.ts';
+import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication } from './copies.ts';
 import { differingVariables, reportPlan, variablesToAdd, warnOfNewerFiles, withLoads } from './plan.ts';
 import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
@@ -95,7 +95,6 @@ export async function sourceOf(
     isDataOnly,
     isIsolated,
   });
-  if (from !== project && !isDataOnly) requireFreeName(context, backup, from);
   const differing = differingVariables(command, backup).join(', ');
   if (differing !== '')
     warn(

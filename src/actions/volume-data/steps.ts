@@ -79,8 +79,8 @@ function resultOf<Result>({ hostname }: Node, shape: Shape<Result>, text: unknow
   if (parsed.kind === 'parsed') return parsed.value;
   throw new AppError({
     code: 'WIRE_LOST',
-    message: `the connection to node ${hostname} was lost`,
-    hint: 'flotilla node ls',
+    message: `the connection between the leader and node ${hostname} was lost`,
+    hint: 'to see which of the two has failed: flotilla status',
   });
 }
 

@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { looksLikeCopy } from '../../model/backups/records.ts';
 import { refusalOf } from '../../base/refusal.ts';
 import type { AnonymousVolume } from '../../model/data/data-hold.ts';
 import type { Change } from '../../model/transaction.ts';
@@ -183,11 +184,13 @@ export function decideDown(view: View, options: DownOptions): Change[] {
   for (const network of ownNetworks(view, options))
     if (network.desired === 'present' && isFree('networks', network.id))
       changes.push(patch<'network'>(network, { desired: 'removed' }));
-  if (options.removeVolumes)
-    for (const volume of ownVolumes(view, options))
-      if (volume.desired === 'present' && isFree('volumes', volume.id))
-        changes.push(patch<'volume'>(volume, { desired: 'removed' }));
   const project = get(view, 'project', projectName);
+  const isOfOriginal = project !== undefined && !looksLikeCopy(project);
+  for (const volume of ownVolumes(view, options).filter((one) => one.desired === 'present'))
+    if (options.removeVolumes && isFree('volumes', volume.id))
+      changes.push(patch<'volume'>(volume, { desired: 'removed' }));
+    else if (isOfOriginal && volume.isOfOriginal !== true)
+      changes.push(patch<'volume'>(volume, { isOfOriginal }));
   if (project !== undefined && project.desired === 'present' && staying.length === 0)
     changes.push(patch<'project'>(project, { desired: 'removed' }));
   return changes;

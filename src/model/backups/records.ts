@@ -12,6 +12,7 @@ import {
   type ValueOf,
 } from '../../base/shape.ts';
 import { collection } from '../record.ts';
+import type { ProjectObject } from '../objects.ts';
 
 /** Data on a node: a volume by its name, or a path. */
 export type Place = ValueOf<typeof place>;
@@ -118,3 +119,11 @@ export const copyRecords = collection(
     hasOwnFile: optional(flag),
   }),
 );
+
+/** A restored copy has no compose file. Unlike the services of Docker's clients, it has a directory. */
+export function looksLikeCopy({
+  configFiles = [],
+  workingDir = '',
+}: Partial<Pick<ProjectObject, 'configFiles' | 'workingDir'>>): boolean {
+  return configFiles.length === 0 && workingDir.length > 1;
+}
