@@ -91,6 +91,19 @@ describe('nodes', () => {
     );
   });
 
+  test('a lost node whose machine still answers is not offered for removal', () => {
+    const world = deployed();
+    world.join('node2', { hostname: 'node2' });
+    world.cut('node2');
+    world.decide((view) => [patch<'node'>(get(view, 'node', 'node2'), { number: 2, lastContactMs: 0 })]);
+    const lost = (fields) => problemsOf(world, reported(fields)).find((one) => one.kind === 'node-down');
+    const { cause, fix, actions = [] } = lost({ timeMs: minute, reachedNodes: [2] });
+    expect(cause).toContain(`still answers ${node.hostname}`);
+    expect([fix.includes('node rm'), actions]).toEqual([false, []]);
+    expect(lost({ timeMs: 1_000, reachedNodes: [2] }).fix).toContain('node rm');
+    expect(lost({ timeMs: minute, reachedNodes: [3] }).fix).toContain('node rm');
+  });
+
   test('a silent node is a problem, unless it has only just connected', () => {
     const world = deployed();
     const facts = reported({ silentNodes: [`${node.hostname} (192.0.2.1)`] });

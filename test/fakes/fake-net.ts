@@ -91,6 +91,7 @@ export function createFakeNet(
       isReachable: () => true,
       onChange: () => undefined,
       narrowPaths: () => [],
+      reachedNodes: () => [],
       awaitsTunnel: async () => false,
     },
     hostSubnets: async () => options.hostSubnets ?? [],

@@ -26,6 +26,7 @@ export const problemActions: readonly Action[] = [
       closedListeners: vitals.closedListeners(),
       silentNodes: net.status().silentNodes ?? [],
       narrowPaths: net.paths.narrowPaths(),
+      reachedNodes: net.paths.reachedNodes(),
       refusals: manager?.gate.refusals() ?? [],
       ...(lost && {
         lostAddress: { address: lost, present: hostAddresses().map((one) => one.address) },

@@ -26,8 +26,6 @@ export function reportsOf({ view, reports }: Facts): (readonly [NodeObject, Rece
 
 export function* lostNodes(facts: Facts): Iterable<Finding> {
   const { view } = facts;
-  const check =
-    'check that it is up, that its daemon is running, and that it reaches port 2377/tcp of the managers';
   for (const node of allOf(view, 'node')) {
     if (node.status === 'ready') continue;
     const { hostname, address, status, availability, role } = node;
@@ -35,6 +33,8 @@ export function* lostNodes(facts: Facts): Iterable<Finding> {
       status === 'down' ? 'is down: the managers have lost contact with it' : 'has not connected yet';
     // A drained worker is usually switched off on purpose.
     const isPlanned = availability === 'drain' && role === 'worker';
+    const witness = witnessOf(facts, node);
+    const sign = witness === undefined ? '' : `, but its machine still answers ${witness.hostname}`;
     yield {
       kind: 'node-down',
       key: 'contact',
@@ -43,10 +43,30 @@ export function* lostNodes(facts: Facts): Iterable<Finding> {
       title: status === 'down' ? 'Down' : 'Not connected',
       subject: nodeSubject(node),
       sinceMs: node.lastContactMs ?? node.updatedMs,
-      cause: `${hostname} (${address ?? 'no address'}) ${state}`,
-      fix: advice`${deadRecordsAdvice(facts, node)}${check}; ${lossAdvice(view, node)}`,
+      cause: `${hostname} (${address ?? 'no address'}) ${state}${sign}`,
+      fix:
+        witness === undefined
+          ? advice`${deadRecordsAdvice(facts, node)}check that it is up, ${contactCheck}; ${lossAdvice(view, node)}`
+          : reconnectAdvice(node),
     };
   }
+}
+
+const contactCheck = 'that its daemon is running, and that it reaches port 2377/tcp of the managers';
+/** In a large cluster, the last probe of a node can be this old. */
+const probeAgeMsMax = 10_000;
+
+/** A node that still reaches the machine of a lost one. That machine may be writing data, so nobody should give it up. */
+export function witnessOf(facts: Facts, lost: NodeObject): NodeObject | undefined {
+  const afterMs = (lost.lastContactMs ?? lost.updatedMs) + probeAgeMsMax;
+  return reportsOf(facts).find(
+    ([, { timeMs, clockAheadMs, reachedNodes = [] }]) =>
+      timeMs - clockAheadMs > afterMs && reachedNodes.includes(lost.number ?? -1),
+  )?.[0];
+}
+
+export function reconnectAdvice({ hostname }: NodeObject): string {
+  return `on ${hostname}, check ${contactCheck}`;
 }
 
 const shownRecordsMax = 10;

@@ -24,7 +24,7 @@ import {
 } from '../state/view.ts';
 import { apartMsMax } from './causes.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
-import { lostNodeId } from './nodes.ts';
+import { lostNodeId, reconnectAdvice, witnessOf } from './nodes.ts';
 import { releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts';
 import { shutdownOf } from '../../model/node-availability.ts';
 
@@ -46,7 +46,8 @@ export function* failingServices(facts: Facts): Iterable<Finding> {
 }
 
 /** One problem for all containers of a service. It is critical unless some of them still work. */
-export function failureOfService({ view, nowMs }: Facts, service: ServiceObject): Finding | null {
+export function failureOfService(facts: Facts, service: ServiceObject): Finding | null {
+  const { view, nowMs } = facts;
   const isContainer = isStandalone(service.projectName);
   if (service.desired !== 'running' || hasTriggers(service.spec)) return null;
   if (service.run !== undefined && !isContainer) return null;
@@ -78,7 +79,7 @@ export function failureOfService({ view, nowMs }: Facts, service: ServiceObject)
       more.length === 0
         ? first.cause
         : `${more.length + 1} of ${tasks.length} containers fail; ${first.cause}`,
-    fix: fixOfFailure(view, service, { ...first, containerName: name }),
+    fix: fixOfFailure(facts, service, { ...first, containerName: name }),
     ...(first.causedBy === undefined &&
       first.isOfMemory !== true &&
       asEffectOfRelease(view, service, first)),
@@ -102,10 +103,13 @@ function asEffectOfRelease(
 }
 
 function fixOfFailure(
-  view: View,
+  facts: Facts,
   service: ServiceObject,
   { kind, lostNode, isOfMemory, containerName }: Failure & { readonly containerName: string },
 ): Finding['fix'] {
+  const { view } = facts;
+  if (lostNode !== undefined && witnessOf(facts, lostNode) !== undefined)
+    return reconnectAdvice(lostNode);
   if (lostNode !== undefined)
     return `start ${lostNode.hostname} again; ${lossAdvice(view, lostNode, service.projectName).text}`;
   if (isOfMemory === true) return memoryFix(service);

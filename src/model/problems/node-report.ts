@@ -39,6 +39,8 @@ export const nodeReportShape = object({
   closedListeners: listOf(object({ setting: text, sinceMs: number, error: text })),
   /** The nodes whose containers it can't reach. */
   silentNodes: listOf(text),
+  /** The numbers of the nodes whose machines answer its probes. */
+  reachedNodes: optional(listOf(number)),
   /** The nodes to which it sends smaller packets, because large ones vanish. */
   narrowPaths: optional(listOf(object({ hostname: text, mtu: number }))),
   /** The machines that this manager is turning away. */

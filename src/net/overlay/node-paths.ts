@@ -14,6 +14,8 @@ export type PathFacts = {
   /** Calls back when `isReachable` may have other answers. */
   readonly onChange: (listener: () => void) => void;
   readonly narrowPaths: () => readonly NarrowPath[];
+  /** The numbers of the nodes whose machines have answered their last probe. */
+  readonly reachedNodes: () => readonly number[];
   /** This node can encrypt, but has had no handshake with another node yet. */
   readonly awaitsTunnel: () => Promise<boolean>;
 };
@@ -73,6 +75,8 @@ export function createNodePaths(
       peers.flatMap((one) =>
         limitOf(one) === Infinity ? [] : { hostname: one.hostname, mtu: limitOf(one) },
       ),
+    reachedNodes: () =>
+      peers.flatMap((one) => ((loaded?.watch.pathOf(one).answers ?? 0) > 0 ? one.nodeNumber : [])),
     awaitsTunnel: async () => {
       const { isAvailable, peers: tunnels } = options.encryption;
       if (!isAvailable() || (peers.length > 0 && peers.every((one) => one.publicKey === null)))

@@ -27,6 +27,12 @@ export async function breakPaths(lab: Lab): Promise<void> {
   lab.heal();
   await untilShown(first, 'status', /No problems/);
 
+  lab.lose('node1', 'node2', 100);
+  await untilShown(first, 'status', /its machine still answers node3/);
+  lab.heal();
+  await untilShown(first, 'status', /No problems/);
+  await untilConnected(lab.machines);
+
   // Without its only manager, the cluster has no leader.
   await first.powerOff();
   await sleep(5000);
