@@ -3,14 +3,13 @@ import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import { taskLabel } from '../cluster/lower/labels.ts';
 import type { Engine } from '../engine/engine.ts';
-import type { AssignedTask, Authority, HeldObjects, NodeObjects } from '../model/assignment.ts';
+import type { Authority, HeldObjects, NodeObjects } from '../model/assignment.ts';
 import { isUp } from '../model/container.ts';
 import type { Proxy } from '../ingress/proxy.ts';
 import type { Net } from '../net/net.ts';
 import type { HostNames } from '../os/node-facts.ts';
 import type { AgentEnd, AssignmentMessage, NodeFacts } from '../wire/session.ts';
 import { Arrivals } from './arrivals.ts';
-import { TaskDriver } from './drive-task.ts';
 import { Fence } from './fence.ts';
 import {
   type FollowedObjects,
@@ -28,6 +27,7 @@ import { AgentMemory } from './memory.ts';
 import { Reporter } from './report.ts';
 import { OtherNodes } from './other-nodes.ts';
 import { memoryFiles } from './secret-file.ts';
+import { TaskDrivers } from './task-drivers.ts';
 import { TaskResources } from './task-resources.ts';
 import { Traffic } from './traffic.ts';
 import { createYieldQueue } from './yield-queue.ts';
@@ -70,8 +70,7 @@ export class Agent {
   readonly ingress: NodeIngress;
   readonly #options: AgentOptions;
   readonly #memory: AgentMemory;
-  readonly #drivers = new Map<string, TaskDriver>();
-  readonly #taskOfContainer = new Map<string, string>();
+  readonly #drivers: TaskDrivers;
   readonly #resources: TaskResources;
   readonly #reporter: Reporter;
   readonly #otherNodes: OtherNodes;
@@ -141,10 +140,19 @@ export class Agent {
           ? this.#otherNodes.whenApplied(this.#authority?.revision ?? 0, msMax)
           : Promise.resolve(),
       onChange: () => this.ingress.changed(),
-      onListening: (containerId) =>
-        this.#drivers.get(this.#taskOfContainer.get(containerId) ?? '')?.kick(),
+      onListening: (containerId) => this.#drivers.ofContainer(containerId)?.kick(),
     });
     this.#reporter = new Reporter({ session: options.session, nodeId: options.facts.nodeId, defer });
+    const shared = {
+      memory,
+      resources: this.#resources,
+      traffic: this.#traffic,
+      reporter: this.#reporter,
+    };
+    const { clock, random } = options;
+    this.#drivers = new TaskDrivers({ engine, clock, log, random, ...shared }, (id) =>
+      this.#afterEndOf(id),
+    );
     this.#host = new HostWatch({ ...options, reporter: this.#reporter, agent: this });
     this.#unknown = new UnknownContainers({ engine, log, memory, resources: this.#resources });
     this.#leavingVolumes = new LeavingVolumes({
@@ -173,10 +181,10 @@ export class Agent {
     });
     const agent = new Agent(options, memory);
     agent.#unsubscribe = options.engine.containers.onEvent((event) => {
-      const taskId = agent.#taskOfContainer.get(event.containerId);
-      if (taskId === undefined || event.kind === 'stopping') return;
+      const driver = agent.#drivers.ofContainer(event.containerId);
+      if (driver === undefined || event.kind === 'stopping') return;
       // The report first: other nodes wait for it, and applying the network blocks this thread for milliseconds.
-      agent.#drivers.get(taskId)?.kick();
+      driver.kick();
       if (event.kind === 'exited' || event.kind === 'health') agent.#resources.networkChanged();
     });
     await agent.#adopt(memory.savedAssignment);
@@ -196,7 +204,7 @@ export class Agent {
         facts,
         ...past,
         activity: {
-          ...runningTasks([...agent.#drivers.values()], options.engine.containers),
+          ...runningTasks(agent.#drivers.all(), options.engine.containers),
           isShuttingDown: agent.#isShuttingDown,
         },
         sections: agent.#inbox.open(),
@@ -242,8 +250,7 @@ export class Agent {
     this.#loneStart?.end();
     this.#fence.close();
     this.#traffic.close();
-    for (const driver of this.#drivers.values()) driver.close();
-    await Promise.all([...this.#drivers.values()].map((driver) => driver.whenIdle()));
+    await this.#drivers.close();
     await this.#resources.close();
     await this.ingress.close();
     await this.#memory.flush();
@@ -338,15 +345,13 @@ export class Agent {
       ingress: this.ingress,
       isOverruled: () => wasRefused() || clock.monotonicMs() - this.#greetedMs < greetingMsMax,
       serve: (objects) => this.#serve(objects),
-      drive: (assigned) => this.#drive(assigned),
+      drive: (assigned) => this.#drivers.drive(assigned),
     });
   }
 
   #knownContainers(): ReadonlySet<string> {
     return new Set(
-      [...this.#objects.tasks, ...[...this.#drivers.values()].map((driver) => driver.assigned)].map(
-        (one) => one.task.containerId,
-      ),
+      [...this.#objects.tasks, ...this.#drivers.tasks()].map((one) => one.task.containerId),
     );
   }
 
@@ -410,17 +415,10 @@ export class Agent {
   #followWithUnnamed(received: FollowedObjects): void {
     const { sections: _, ...objects } = received;
     const all = withUnnamed(objects, this.#objects, {
-      isHere: (taskId) => this.#isHere(taskId),
+      isHere: (taskId) => this.#drivers.isHere(taskId),
       containers: this.#options.engine.containers,
     });
     this.#follow(all === objects ? received : { ...objects, ...all });
-  }
-
-  /** NOTE: a task that was removed gets a driver again if an assignment names it before the report is stored. */
-  #isHere(taskId: string): boolean {
-    const task = this.#drivers.get(taskId)?.assigned.task;
-    if (task?.desired !== 'removed') return task !== undefined;
-    return this.#options.engine.containers.get(task.containerId) !== null;
   }
 
   #serve(objects: NodeObjects): void {
@@ -442,54 +440,23 @@ export class Agent {
     this.#memory.saveAssignment(followed);
     this.#fence.watch(followed.tasks);
     this.#driveAll();
-    this.#unknown.check((taskId) => this.#drivers.has(taskId));
+    this.#unknown.check((taskId) => this.#drivers.get(taskId) !== undefined);
     this.#removeVolumes();
   }
 
   #driveAll(): void {
     for (const assigned of this.#objects.tasks) {
       if (assigned.task.desired === 'removed') this.#memory.noteRemoval(assigned.task.id);
-      const driver = this.#drivers.get(assigned.task.id);
-      if (driver !== undefined) driver.setDesired(this.#fence.apply(assigned));
-      else this.#drive(this.#fence.apply(assigned));
+      this.#drivers.drive(this.#fence.apply(assigned));
     }
-  }
-
-  #drive(assigned: AssignedTask): void {
-    const { engine, clock, log, random } = this.#options;
-    const onGone = (): void => this.#forget(assigned.task.id);
-    const parts = {
-      engine,
-      clock,
-      log,
-      random,
-      resources: this.#resources,
-      traffic: this.#traffic,
-      onListening: () => this.#resources.noteListening(assigned.task.containerId),
-      memory: this.#memory,
-      reporter: this.#reporter,
-      onGone,
-    };
-    const driver = new TaskDriver(parts, assigned);
-    this.#drivers.set(assigned.task.id, driver);
-    this.#taskOfContainer.set(assigned.task.containerId, assigned.task.id);
-    driver.kick();
   }
 
   /** Called again whenever a task is gone. */
   #removeVolumes(): void {
-    this.#leavingVolumes.follow(this.#objects.volumes, () =>
-      [...this.#drivers.values()].map((driver) => driver.assigned),
-    );
+    this.#leavingVolumes.follow(this.#objects.volumes, () => this.#drivers.tasks());
   }
 
-  #forget(taskId: string): void {
-    const driver = this.#drivers.get(taskId);
-    if (driver !== undefined) this.#taskOfContainer.delete(driver.assigned.task.containerId);
-    this.#drivers.delete(taskId);
-    this.#memory.forgetTask(taskId);
-    this.#resources.forget(taskId);
-    this.#reporter.forget(taskId);
+  #afterEndOf(taskId: string): void {
     // No assignment follows the end of a task that the manager doesn't know, but its networks have to go.
     const isUnnamed = this.#received?.tasks.every((one) => one.task.id !== taskId) === true;
     if (this.#received !== null && isUnnamed && !this.#isClosed) this.#followWithUnnamed(this.#received);
