@@ -9,7 +9,8 @@ export type History = ValueOf<typeof history>;
 const history = named(
   'History',
   'A period in steps of `stepMs`, from `startMs` on. The requests among the `incidents` are examples. ' +
-    '`isPartial`: there were too many other incidents to list them all. `missing`: nodes whose part is absent or has gaps.',
+    '`isPartial`: there were too many other incidents to list them all. ' +
+    '`missing`: nodes whose part is absent or has gaps.',
   object({
     startMs: number,
     untilMs: number,

@@ -116,8 +116,8 @@ export function isDecided(view: View, projectName: string): boolean {
 }
 
 /**
- * Converges the projects affected by the draft, and all services of `more`. What one project releases may be what another one
- * waits for, so this repeats until nothing changes.
+ * Converges the projects affected by the draft, and all services of `more`. What one project releases may be what
+ * another one waits for, so this repeats until nothing changes.
  */
 export function converge(draft: Draft, more: Iterable<string>, idGenerator: IdGenerator): void {
   runAtOnce(convergeInSteps(draft, more, idGenerator));

@@ -20,11 +20,14 @@ function withoutImage(project: Project, serviceNames: Iterable<string>): readonl
     const service = project.services[name];
     const isProvided = service?.provider !== undefined;
     if (!isProvided && (service?.build === undefined || (service.image ?? '') !== '')) return [];
+    const reason = isProvided
+      ? 'only the command can run its provider'
+      : 'its image has not been built yet';
     return [
       {
         severity: 'error',
         code: 'CLUSTER_KEY_REFUSED',
-        message: `service ${name}: ${isProvided ? 'only the command can run its provider' : 'its image has not been built yet'}`,
+        message: `service ${name}: ${reason}`,
         hint: isProvided ? 'flotilla compose up' : 'flotilla compose build',
         line: 0,
         column: 0,

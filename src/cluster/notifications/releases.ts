@@ -1,8 +1,7 @@
-import { copyRecords } from '../../model/backups/records.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import type { Notice, Outbox, Receiver } from '../../model/problems/notifications.ts';
 import { resultOf } from '../decide/revisions/deployment-result.ts';
-import { recordOf } from '../state/records.ts';
+import { isRehearsal } from '../problems/restores.ts';
 import { allOf, revisionsOfProject, type View } from '../state/view.ts';
 
 /**
@@ -20,8 +19,7 @@ export function decideReleases(
     const revisions = revisionsOfProject(view, name);
     const newest = revisions[0]?.number;
     if (newest === undefined || (projects.length > 0 && !projects.includes(name))) return [];
-    // A rehearsal is reported by its schedule.
-    if (recordOf(view, copyRecords, name)?.value.schedule !== undefined) return [];
+    if (isRehearsal(view, name)) return [];
     // The numbers begin again if an application was removed and deployed anew.
     const last = (known.get(name) ?? Infinity) > newest ? 0 : (known.get(name) ?? 0);
     if (before === undefined || last === newest) return [[name, newest]];
@@ -48,11 +46,12 @@ function noticeOf(view: View, revision: RevisionObject, nowMs: number): Notice {
         ? 'could not be deployed'
         : 'was interrupted by another command';
   const restored = revision.deployment?.restores;
+  const rollback = restored === undefined ? '' : `, as a rollback to revision ${restored}`;
   return {
     event: 'release',
     subject: `application ${projectName}`,
     projectName,
     sinceMs: nowMs,
-    text: `revision ${number}${source} ${outcome}${restored === undefined ? '' : `, as a rollback to revision ${restored}`}`,
+    text: `revision ${number}${source} ${outcome}${rollback}`,
   };
 }

@@ -1,12 +1,11 @@
 import { compareText } from '../../base/compare-text.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
-import { copyRecords } from '../../model/backups/records.ts';
 import { previewRecords } from '../../model/git-previews.ts';
 import { fixOf } from '../../model/problems/fix.ts';
-import { recordOf } from '../state/records.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { withRollback } from './bad-deployments.ts';
 import { withCauses } from './causes.ts';
+import { recordOf } from '../state/records.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { lostAddresses, refusedNodes } from './members.ts';
 import { closedListeners, lostNodes, takenPorts, wrongClocks } from './nodes.ts';
@@ -15,7 +14,7 @@ import { failingUpkeep } from './protection.ts';
 import { failingReceivers } from './receivers.ts';
 import { emptyServices, lostNetworks } from './removed-containers.ts';
 import { badCertificates, deadRoutes, failedProxies, failingRoutes } from './routes.ts';
-import { waitingRestores, withRecovery } from './restores.ts';
+import { isRehearsal, waitingRestores, withRecovery } from './restores.ts';
 import {
   failedGitRuns,
   failingBackups,
@@ -96,9 +95,7 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
     };
     return [id, problem];
   };
-  // What goes wrong in a rehearsal is reported by its schedule.
-  const isShown = ({ projectName = '' }: Finding): boolean =>
-    recordOf(facts.view, copyRecords, projectName)?.value.schedule === undefined;
+  const isShown = ({ projectName = '' }: Finding): boolean => !isRehearsal(facts.view, projectName);
   const found = finders.flatMap((find) => [...find(facts)].filter(isShown));
   const byId = new Map(withRecovery(facts, found).map(problemOf));
   const explained = withCauses(facts, [...byId.values()]).map((one) => withRollback(facts.view, one));

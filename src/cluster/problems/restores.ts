@@ -1,11 +1,16 @@
-import { restoreRecords } from '../../model/backups/records.ts';
+import { copyRecords, restoreRecords } from '../../model/backups/records.ts';
 import { giveUpRestore } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
 import { nodesToRecover, recoveryAdvice } from '../decide/locations/rescue.ts';
-import { recordsOf } from '../state/records.ts';
-import { get } from '../state/view.ts';
+import { recordOf, recordsOf } from '../state/records.ts';
+import { get, type View } from '../state/view.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId } from './nodes.ts';
+
+/** The copy of a rehearsal causes no problems or notifications of its own, because its schedule reports on it. */
+export function isRehearsal(view: View, projectName: string): boolean {
+  return recordOf(view, copyRecords, projectName)?.value.schedule !== undefined;
+}
 
 /** A restore can only be undone or finished with all its nodes. Until then, its application has no backups. */
 export function* waitingRestores({ view }: Facts): Iterable<Finding> {
