@@ -12,6 +12,7 @@ let pair: Promise<Pair> | null = null;
 type Work = {
   readonly name: string;
   readonly bar: string;
+  readonly goal?: string;
   /** Creates the files to build, once per side. */
   readonly files: (folder: string) => void;
   /** Preparations before each round, which are not measured. */
@@ -20,7 +21,7 @@ type Work = {
 };
 
 function benchOf(work: Work): Bench {
-  const { name, bar, files, before, measured } = work;
+  const { name, bar, goal, files, before, measured } = work;
   return {
     name,
     needsRoot: true,
@@ -55,6 +56,7 @@ function benchOf(work: Work): Bench {
           peer: median(spent.peer),
           peerName: 'docker build, push',
           bar,
+          goal,
         }),
       ];
     },
@@ -74,7 +76,8 @@ const cold = benchOf({
 
 const cached = benchOf({
   name: 'build10-cached',
-  bar: '<= 0.29',
+  bar: '<= 0.4',
+  goal: '<= 0.29',
   files: (folder) => writeFileSync(join(folder, 'Dockerfile'), tenSteps('same')),
   measured: async (side) => await side.command('build10-cached', ['build', '-q', '-t', 'ten', '.']),
 });

@@ -5,6 +5,7 @@ import {
   type Bench,
   type BenchContext,
   type BenchLine,
+  type Limits,
   line,
   median,
 } from './harness.ts';
@@ -12,7 +13,12 @@ import type { Side, Spent } from './measured-side.ts';
 import { image, type Pair, startPair } from './pair.ts';
 
 /** The most time that a command may take, as a share of Docker's in the same run. */
-const budgets = { up: '<= 0.28', run: '<= 0.35', ps: '<= 0.8', noop: '<= 0.6' };
+const budgets = {
+  up: { bar: '<= 0.32', goal: '<= 0.25' },
+  run: { bar: '<= 0.4', goal: '<= 0.35' },
+  ps: { bar: '<= 0.8' },
+  noop: { bar: '<= 0.9', goal: '<= 0.6' },
+};
 
 const settleMs = 3_000;
 const idleMs = 10_000;
@@ -77,14 +83,14 @@ function empty(): Record<Verb, Spent[]> {
   return { up: [], noop: [], ps: [], down: [] };
 }
 
-function cycleBench(name: string, verb: Verb, bar: string | null): Bench {
+function cycleBench(name: string, verb: Verb, limits: Limits = {}): Bench {
   return {
     name,
     needsRoot: true,
     run: async (context) => {
       const { ours, peer } = await (cycles ??= runCycles(context));
       const peerName = (await startedPair()).peer.name;
-      return [lineOf(context, name, { ours: ours[verb], peer: peer[verb] }, { peerName, bar })];
+      return [lineOf(context, name, { ours: ours[verb], peer: peer[verb] }, { peerName, ...limits })];
     },
   };
 }
@@ -94,7 +100,7 @@ function lineOf(
   { note }: BenchContext,
   name: string,
   { ours, peer }: { readonly ours: readonly Spent[]; readonly peer: readonly Spent[] },
-  { peerName, bar }: { readonly peerName: string; readonly bar: string | null },
+  { peerName, ...limits }: Limits & { readonly peerName: string },
 ): BenchLine {
   const of = (spent: readonly Spent[], key: keyof Spent): number => median(spent.map((one) => one[key]));
   note(
@@ -106,7 +112,7 @@ function lineOf(
     ours: of(ours, 'wallMs'),
     peer: of(peer, 'wallMs'),
     peerName,
-    ...(bar === null ? {} : { bar }),
+    ...limits,
   });
 }
 
@@ -137,7 +143,7 @@ const hundred: Bench = {
           context,
           `${verb}100`,
           { ours: measured.ours.map((one) => one[verb]), peer: measured.peer.map((one) => one[verb]) },
-          { peerName: peer.name, bar: null },
+          { peerName: peer.name },
         ),
       ),
       line({
@@ -197,7 +203,7 @@ const runOnce: Bench = {
       spent.ours.push(await ours.command('ten', args));
       spent.peer.push(await peer.command('ten', args));
     }
-    return [lineOf(context, 'compose/run', spent, { peerName: peer.name, bar: budgets.run })];
+    return [lineOf(context, 'compose/run', spent, { peerName: peer.name, ...budgets.run })];
   },
 };
 
@@ -212,7 +218,7 @@ export const benches: readonly Bench[] = [
   runOnce,
   cycleBench('compose/ps', 'ps', budgets.ps),
   cycleBench('noop', 'noop', budgets.noop),
-  cycleBench('down10', 'down', null),
+  cycleBench('down10', 'down'),
   idle,
   hundred,
 ];

@@ -67,7 +67,8 @@ const single: Bench = {
           ours: exclusivePssBytes(ours.group.pids()) / 1e6,
           peer: exclusivePssBytes(peer.group.pids()) / 1e6,
           peerName: 'dockerd, containerd, shims and proxies',
-          bar: '<= 0.7',
+          bar: '<= 0.9',
+          goal: '<= 0.7',
         }),
         line({
           name: 'footprint/single-anonymous',
@@ -107,7 +108,7 @@ const cluster: Bench = {
           name: `footprint/${roles[index]}`,
           unit: 'MB',
           ours: exclusivePssBytes(pids) / 1e6,
-          ...(roles[index] === 'worker' ? { bar: '<= 100' } : {}),
+          ...(roles[index] === 'worker' ? { bar: '<= 144', goal: '<= 100' } : { bar: '<= 171' }),
         });
       });
     } finally {

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
 /**
- * A row of the result. `ratio` is our value divided by the other tool's; `ok` is whether the target is met,
- * or null without a target.
+ * A row of the result. `ratio` is our value divided by the other tool's; `ok` is whether the budget is kept,
+ * or null without a budget.
  */
 export type BenchLine = {
   readonly name: string;
@@ -13,12 +13,17 @@ export type BenchLine = {
   readonly peerName: string | null;
   readonly ratio: number | null;
   /**
-   * `<= 0.25` or `>= 3`: applies to the ratio if there is another tool (unless the benchmark specifies
-   * otherwise), else to our own value.
+   * The budget, such as `<= 0.25` or `>= 3`. It applies to the ratio if there is another tool (unless the benchmark
+   * specifies otherwise), else to our own value.
    */
   readonly bar: string | null;
   readonly ok: boolean | null;
+  /** Written like the budget. Missing a goal is no failure. */
+  readonly goal: string | null;
+  readonly isReached: boolean | null;
 };
+
+export type Limits = { readonly bar?: string; readonly goal?: string };
 
 export type Bench = {
   /** The name that ONLY selects: `compose/up10`, `store/writes-32`. */
@@ -64,6 +69,7 @@ export function line(fields: {
   readonly peer?: number;
   readonly peerName?: string;
   readonly bar?: string;
+  readonly goal?: string;
   readonly barOf?: 'ratio' | 'ours';
 }): BenchLine {
   const ratio = fields.peer === undefined ? null : fields.ours / fields.peer;
@@ -77,6 +83,8 @@ export function line(fields: {
     ratio: ratio === null ? null : round(ratio),
     bar: fields.bar ?? null,
     ok: fields.bar === undefined ? null : keeps(value, fields.bar),
+    goal: fields.goal ?? null,
+    isReached: fields.goal === undefined ? null : keeps(value, fields.goal),
   };
 }
 

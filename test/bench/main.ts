@@ -1,5 +1,5 @@
 // make bench [ONLY=name,…] [RUNS=n]: prints a JSON line for each result, and a table at the end. A file
-// *.bench.ts exports `benches`, and `close` if they share resources. The exit code is 1 if a target is missed
+// *.bench.ts exports `benches`, and `close` if they share resources. The exit code is 1 if a budget is broken
 // or a benchmark could not run.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,7 +44,7 @@ for (const file of files) {
 }
 
 const rows = [
-  ['figure', 'unit', 'ours', 'peer', 'ratio', 'bar', ''],
+  ['figure', 'unit', 'ours', 'peer', 'ratio', 'budget', '', 'goal', ''],
   ...lines.map((one) => [
     one.name,
     one.unit,
@@ -52,7 +52,9 @@ const rows = [
     one.peer === null ? '' : `${one.peer} (${one.peerName ?? ''})`,
     one.ratio === null ? '' : String(one.ratio),
     one.bar ?? '',
-    one.ok === null ? '' : one.ok ? 'ok' : 'MISSED',
+    one.ok === null ? '' : one.ok ? 'ok' : 'BROKEN',
+    one.goal ?? '',
+    one.isReached === null ? '' : one.isReached ? 'reached' : 'missed',
   ]),
 ];
 const widths =

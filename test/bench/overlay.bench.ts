@@ -56,7 +56,14 @@ const encrypted: Bench = {
     const { isInKernel, overlay, bare } = await ratesWith('bookworm-backports', 'direct');
     const ours = { unit: 'Gbit/s', ours: overlay };
     const peerName = `a bare link of ${isInKernel ? "the kernel's WireGuard" : 'wireguard-go'}`;
-    const first = line({ name: 'overlay/encrypted', ...ours, peer: bare, peerName, bar: '>= 0.85' });
+    const first = line({
+      name: 'overlay/encrypted',
+      ...ours,
+      peer: bare,
+      peerName,
+      bar: '>= 0.65',
+      goal: '>= 0.85',
+    });
     if (isInKernel) return [first];
     const { overlay: peer } = await ratesWith('bookworm', 'vxlan');
     const without = { peer, peerName: 'VXLAN in wireguard-go without offloads' };

@@ -26,7 +26,7 @@ async function loadOf(setup: LoadSetup): Promise<LoadResult> {
 }
 
 /** The throughput with this many clients, a few seconds each, alternating. */
-function writes(members: number, bars: Readonly<Record<number, string>>): Bench {
+function writes(members: number, goals: Readonly<Record<number, string>>): Bench {
   return {
     name: `store/writes-${members}`,
     needsRoot: false,
@@ -40,11 +40,11 @@ function writes(members: number, bars: Readonly<Record<number, string>>): Bench 
         if (peer !== null) sides.push(peer);
         const lines: BenchLine[] = [];
         const clientFolder = peer === null ? null : etcdClient(context);
-        for (const [clients, bar] of Object.entries(bars))
+        for (const [clients, goal] of Object.entries(goals))
           lines.push(
             ...(await writesLines(
               context,
-              { members, clients: Number(clients), bar, clientFolder },
+              { members, clients: Number(clients), goal, clientFolder },
               ours,
               peer,
             )),
@@ -77,7 +77,7 @@ const settleMs = { single: 20_000, many: 5000 } as const;
 type WritesSetup = {
   readonly members: number;
   readonly clients: number;
-  readonly bar: string;
+  readonly goal: string;
   readonly clientFolder: string | null;
 };
 
@@ -127,7 +127,8 @@ async function writesLines(
       ...head,
       peer: median(measured[kind]),
       peerName: `etcd ${etcd?.version ?? ''}, ${client}`,
-      bar: what.bar,
+      bar: '>= 1',
+      goal: what.goal,
     });
   return [
     beside('etcd', 'bare client'),

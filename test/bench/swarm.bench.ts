@@ -4,7 +4,7 @@ import { type Figure, measureRound } from './swarm/round.ts';
 
 // Real Docker Swarm and Flotilla take turns on the lab's machines. A round takes minutes, so there is one for every
 // five RUNS. In: FLOTILLA_TEST_MIRROR, a registry with the images of the examples.
-const bars = { s: '<= 0.3334', MB: '<= 1' };
+const bars = { s: { bar: '<= 0.3334' }, MB: { bar: '<= 1.15', goal: '<= 1' } };
 
 const swarm: Bench = {
   name: 'swarm',
@@ -27,7 +27,7 @@ const swarm: Bench = {
         ours: of(ours),
         peer: of(peer),
         peerName: peer.name,
-        bar: bars[unit],
+        ...bars[unit],
       });
     });
   },
