@@ -8,7 +8,8 @@ import { type Command, hasLines } from './tutorial.ts';
 const examples = join(import.meta.dirname, '..', '..', 'examples');
 
 /** A reader is slower than a test, so commands that only look are repeated until they show the result. */
-const lookingCommand = /^curl (?!-X)|^flotilla (\w+ )?(ls|ps|logs|status)\b| redis-cli --raw get /;
+const lookingCommand =
+  /^curl (?!-X)|^flotilla (\w+ )?(-p \w+ )?(ls|ps|logs|status)\b| redis-cli --raw get /;
 
 /** `dir` is the reader's home directory. */
 type Place = {

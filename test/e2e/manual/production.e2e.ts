@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { startPebble } from '../../lab/pebble.ts';
+import { untilStatus } from '../../lab/standby-lab.ts';
 import { startGitea } from '../gitea.ts';
 import { hasMicromamba, needDebian, noMicromamba } from '../programs.ts';
 import { followText, labOfTest, readPage } from './follow-page.ts';
@@ -28,8 +29,8 @@ test('the commands of docs/tutorial.md take an empty server to production', asyn
   skip(!hasMicromamba, noMicromamba);
   await needDebian('git=git', 'ssh=openssh-client', 'curl=curl', 'pebble=pebble');
   await needDebian('restic=restic', 'rsync=rsync');
-  const lab = await labOfTest(2);
-  const [server, laptop] = lab.machines;
+  const lab = await labOfTest(4);
+  const [server, second, , laptop] = lab.machines;
   const gitea = await startGitea();
   onTestFinished(gitea.close);
   await gitea.repository('shop');
@@ -49,6 +50,7 @@ test('the commands of docs/tutorial.md take an empty server to production', asyn
 
   const page = readPage('docs/tutorial.md')
     .replaceAll('server$', () => `${server.name}$`)
+    .replaceAll(/server(?=\d\$)/g, 'node')
     .replaceAll('laptop$', () => `${laptop.name}$`)
     .replaceAll(/\b(shop|ops)\.example\.com/g, '$1.test')
     .replaceAll('https://git.example.com/acme', `http://${gitHost}/team`)
@@ -61,5 +63,19 @@ test('the commands of docs/tutorial.md take an empty server to production', asyn
   expect(receiver.messages).toContainEqual(
     expect.objectContaining({ notices: [expect.objectContaining({ event: 'test' })] }),
   );
-  expect(await server.ok(['volume', 'ls', '-q'])).toBe('shop_data\n');
-}, 600_000);
+  expect(await server.ok(['volume', 'ls', '-q'])).toBe('shop_data\nshop_uploads\n');
+
+  await server.powerOff();
+  await untilStatus(second, server, 'Down');
+  for (const [line] of page.matchAll(/(?<=flotilla )volume promote \S+/g))
+    await second.ok([...line.split(' '), '--yes'], { timeoutMs: 180_000 });
+  const visit = `${laptop.name}$ curl --resolve shop.test:443:${second.address} https://shop.test`;
+  await followText(
+    `\n\n    ${visit}/orders\n    teapot: shipped\n    ${visit}/prices\n    A teapot costs 20\n`,
+    lab,
+  );
+}, 900_000);
+
+test('the shop has the same client for PostgreSQL as examples/fullstack, because each example must work alone', () => {
+  expect(readPage('examples/shop/postgres.js')).toBe(readPage('examples/fullstack/app/postgres.js'));
+});

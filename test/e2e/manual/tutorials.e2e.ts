@@ -1,5 +1,7 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { followPage } from './follow-page.ts';
+import { followPage, followText, labOfTest, readPage } from './follow-page.ts';
 
 test.for(['docs/getting-started.md', 'docs/updates.md', 'docs/builds.md'])(
   'the commands of %s print what the page shows, and leave no container behind',
@@ -16,4 +18,11 @@ test('the commands of docs/cluster.md make a cluster of three, which publishes a
     expect(
       machine.shell(`curl -s --retry 5 --retry-connrefused http://${machine.address}:8081`),
     ).toContain('Hello from Flotilla');
+}, 300_000);
+
+test("the README's compose file is served with HTTPS", async () => {
+  const lab = await labOfTest(1);
+  const [, file, commands] = /```yaml\n([^`]+)```[^]*?\n\n((?: {4}.*\n)+)/.exec(readPage('README.md'));
+  writeFileSync(join(lab.machines[0].dir, 'compose.yaml'), file);
+  await followText(`\n\n${commands.replaceAll(/^ {4}/gm, '    $$ ')}    …Welcome to nginx…\n`, lab);
 }, 300_000);
