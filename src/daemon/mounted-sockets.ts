@@ -1,11 +1,12 @@
-import { basename, dirname } from 'node:path';
+import { basename } from 'node:path';
 import { cleanPath } from '../base/clean-path.ts';
 import { dockerSocketsOf } from '../base/daemon-dirs.ts';
 import type { Log } from '../base/log.ts';
 import type { Engine } from '../engine/engine.ts';
 import { isDockersSocket, usualSockets } from '../model/services/docker-socket.ts';
 import { type LastingSockets, mountsDeleted } from '../os/sockets/lasting-sockets.ts';
-import { pathExistsSync, resolvedPath, statFileSync } from '../os/sync-files.ts';
+import { resolvedPath } from '../os/sync-files.ts';
+import { ownerOfSocket } from '../wire/docker-engine/socket.ts';
 import type { DaemonConfig } from './config.ts';
 
 type Config = Pick<DaemonConfig, 'runDir' | 'dockerSocket'>;
@@ -23,10 +24,7 @@ export function hostPathOf(config: Config, source: string): string {
 
 /** Whether another engine has its socket there, and containers keep getting that one. */
 export function isSocketOfDocker({ dockerSocket }: Config, source: string): boolean {
-  const path = dockerSocket === 'flotilla' ? null : resolvedPath(source);
-  // An earlier mount may have left a directory in place of the socket.
-  if (path === null || statFileSync(path)?.isDirectory !== false) return false;
-  return !pathExistsSync(dockerSocketsOf(dirname(path)).read);
+  return dockerSocket !== 'flotilla' && ownerOfSocket(source) === 'docker';
 }
 
 /**

@@ -6,4 +6,6 @@ export const dockerCodes = {
   DOCKER_UNSUPPORTED: "A request to Docker's API has a setting that Flotilla does not support.",
   DOCKER_CONFLICT: "A request to Docker's API does not fit the current state of its object.",
   DOCKER_NOT_FOUND: "Docker's API has no such endpoint or object.",
+  DOCKER_NO_ANSWER: 'The real Docker on this machine does not answer.',
+  DOCKER_CALL_FAILED: 'The real Docker on this machine has refused a request.',
 } as const;
