@@ -23,7 +23,7 @@ import { keyedLock } from './keyed-lock.ts';
 import { leasesOf } from './leases.ts';
 import { imageMountsOf, infoOf, isRunning, mountsVolume } from './managed-container.ts';
 import type { ManagedContainer } from './managed-container.ts';
-import { dependsOnOthers, prepareEarly } from './prepare-early.ts';
+import { canLaunchEarly, prepareEarly } from './prepare-early.ts';
 import { normalizePath } from './process.ts';
 import { removeContainer } from './remove.ts';
 import { setResources } from './set-resources.ts';
@@ -103,7 +103,7 @@ export class NodeContainers implements Containers {
       const container = await createContainer(this.#context, id, spec, {
         begin: async (made) => {
           this.#entries.set(id, made);
-          if (dependsOnOthers(made)) await prepareEarly(this.#context, made);
+          if (!canLaunchEarly(made)) await prepareEarly(this.#context, made);
           else await this.#runs.launch(made, (state) => (made.state = state)).catch(leaveToStart);
         },
         forget: () => this.#entries.delete(id),

@@ -6,13 +6,18 @@ import type { ManagedContainer } from './managed-container.ts';
 import { mountable } from './prepare.ts';
 import { normalizePath } from './process.ts';
 
+/** NOTE: a launch mounts the volumes, so the container would not see the files that a restore puts in their place. */
+export function canLaunchEarly(container: ManagedContainer): boolean {
+  return container.state.anonymousVolumes.length === 0 && !dependsOnOthers(container);
+}
+
 /**
  * Whether a container depends on what happens before its start: on host files, on volumes that others use, on
  * devices, or on another container's processes. A container is created before the containers that it depends
  * on are ready, and these may create exactly the directory that it mounts. So none of this is checked or
  * created before the start, and volumes are not filled from the image.
  */
-export function dependsOnOthers(container: ManagedContainer): boolean {
+function dependsOnOthers(container: ManagedContainer): boolean {
   const { spec, state } = container;
   const isOwn = (volumeName: string): boolean => state.anonymousVolumes.includes(volumeName);
   return (
@@ -28,7 +33,8 @@ export function dependsOnOthers(container: ManagedContainer): boolean {
 }
 
 /**
- * Prepares such a container as far as possible: creates its file system and volumes, and validates its spec.
+ * Prepares a container without a launch: creates its file system and volumes, and validates its spec. Unless it
+ * depends on others, its volumes are filled from the image.
  */
 export async function prepareEarly(context: EngineContext, container: ManagedContainer): Promise<void> {
   const { mounts, files } = container.spec;
@@ -43,6 +49,16 @@ export async function prepareEarly(context: EngineContext, container: ManagedCon
     for (const mount of mounts)
       if (mount.kind === 'volume' && !mount.noCopy && (mount.subpath ?? '') === '')
         await context.volumes.offerOwner(mount.volumeName, { root, target: mount.target });
+    if (dependsOnOthers(container)) return;
+    const own = mounts.flatMap((one) => (one.kind === 'volume' && !one.noCopy ? one : []));
+    for (const { volumeName, target } of [...own, ...container.state.imageVolumes])
+      await context.volumes.use(volumeName, {
+        root,
+        target: normalizePath(target),
+        subpath: null,
+        pinAt: '',
+        readOnly: false,
+      });
   } finally {
     closeRootfs(root);
   }

@@ -103,6 +103,27 @@ test('a copy under another name shares nothing with the original', { timeout }, 
   expect(await volumes(first)).not.toContain('copy');
 });
 
+test(
+  'a new container whose only mount is an anonymous volume sees the restored files',
+  { timeout },
+  async () => {
+    const service = '{image: busybox, command: sleep 1d, stop_grace_period: 0s, volumes: [/own]}';
+    const cwd = first.project({ 'compose.yaml': `name: queue\nservices: {db: ${service}}` });
+    first.setEnv('RESTIC_REPOSITORY', `${repository}-queue`);
+    try {
+      await first.ok(['compose', 'up', '-d'], { cwd });
+      await sh(first, 'db', 'echo kept >/own/f', 'queue');
+      await first.ok(['compose', 'backup', '--init'], { cwd });
+      await first.ok(['compose', 'down', '-v'], { cwd });
+      await first.ok(['compose', 'restore'], { cwd });
+      expect(await sh(first, 'db', 'cat /own/f', 'queue')).toBe('kept\n');
+    } finally {
+      first.setEnv('RESTIC_REPOSITORY', repository);
+      await first.ok(['compose', 'down', '-v'], { cwd });
+    }
+  },
+);
+
 test('a restore in place keeps the former data', { timeout }, async () => {
   await deployWith('newer');
   const { stderr } = await first.ok([...shop, 'restore']);
