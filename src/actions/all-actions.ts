@@ -42,6 +42,7 @@ import { scheduleActions } from './schedules/actions.ts';
 import { standbyActions } from './standby/actions.ts';
 import { storageActions } from './storage/actions.ts';
 import { systemActions } from './system.ts';
+import { dockerImportActions } from './docker-import/actions.ts';
 import { appBackupActions } from './app-backups/actions.ts';
 import { volumeDataActions } from './volume-data/actions.ts';
 import { volumeActions } from './volumes.ts';
@@ -58,6 +59,7 @@ import { loadImagesAction } from './images/load-images.ts';
 export const allActions: Actions = {
   all: [
     ...appBackupActions,
+    ...dockerImportActions,
     ...betweenNodeActions,
     ...buildActions,
     ...certificateActions,

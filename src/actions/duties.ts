@@ -1,4 +1,5 @@
 import type { Duty } from '../manager/runner.ts';
+import { importRecords } from '../model/backups/docker-import.ts';
 import { copyRecords, restoreRecords } from '../model/backups/records.ts';
 import { keptUntilMs } from '../model/data/data-hold.ts';
 import { receiverRecords } from '../model/problems/notifications.ts';
@@ -34,6 +35,10 @@ export function dutiesOf(
     restores: {
       isNeeded: (objects) => hasRecordOf(objects, restoreRecords),
       load: async () => [(await import('./app-backups/end-restore.ts')).abandonedRestores(context)],
+    },
+    imports: {
+      isNeeded: (objects) => hasRecordOf(objects, importRecords),
+      load: async () => [(await import('./docker-import/settle.ts')).abandonedImports(context)],
     },
     rehearsals: {
       isNeeded: (objects) => hasRecordOf(objects, copyRecords),

@@ -1,6 +1,7 @@
 import { compareText } from '../base/compare-text.ts';
 import { isRecord } from '../base/record.ts';
 import * as appBackups from './app-backups.ts';
+import * as dockerImport from './docker-import.ts';
 import * as builds from './builds.ts';
 import * as certificates from './certificates.ts';
 import * as containers from './containers.ts';
@@ -54,7 +55,7 @@ type Named = Readonly<Record<string, Operation>>;
 export const operations: Readonly<Record<string, Named>> = {
   Applications: operationsIn(deploy, projects, revisions, sources),
   Services: operationsIn(services, serviceDetails),
-  'Jobs and backups': operationsIn(schedules, appBackups),
+  'Jobs and backups': operationsIn(schedules, appBackups, dockerImport),
   'Status and notifications': operationsIn(status, history, notifications),
   Routes: operationsIn(ingress),
   'Nodes and tasks': operationsIn(nodes, tasks),

@@ -4,7 +4,7 @@ import type { Subcommands } from './define-group.ts';
 /** The commands under each heading, in this order. A command that is in no group is listed last. */
 const groups: Readonly<Record<string, string>> = {
   'Common commands': 'compose status ps logs exec run build why ui',
-  Applications: 'stack service job env secret config ingress git backup',
+  Applications: 'stack service job env secret config ingress git backup import-docker',
   Cluster: 'swarm node context user permit audit store',
   Containers:
     'container create start stop restart kill pause unpause rm inspect stats top port port-forward ' +

@@ -188,6 +188,10 @@ export const commands: Subcommands = {
     summary: 'Create an image from a file system archive',
     load: async () => (await import('./commands/import.ts')).importCommand,
   },
+  'import-docker': {
+    summary: 'Move applications from Docker, with their data',
+    load: async () => (await import('./commands/import-docker/command.ts')).importDockerCommand,
+  },
   history: {
     summary: 'Show the history of an image',
     load: async () => (await import('./commands/history.ts')).historyCommand,

@@ -1,8 +1,9 @@
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import { derived } from '../base/derived.ts';
-import { recordOf } from '../cluster/state/records.ts';
+import { recordOf, recordsOf } from '../cluster/state/records.ts';
 import { get, servicesOfProject, type View, volumesOfProject } from '../cluster/state/view.ts';
+import { hasProject, importRecords } from '../model/backups/docker-import.ts';
 import { restoreRecords } from '../model/backups/records.ts';
 import type { DataGroup } from '../model/data/data-hold.ts';
 import { type DataOperation, meetingOf, operationTexts } from '../model/data/operations.ts';
@@ -12,6 +13,8 @@ import type { Records } from './records.ts';
 export type Claim = {
   readonly operation: DataOperation;
   readonly project?: string;
+  /** The parts of one import from Docker don't hinder each other. */
+  readonly importId?: string | undefined;
   readonly volumes?: readonly string[];
   readonly group?: Pick<DataGroup, 'volumeIds' | 'slots'>;
 };
@@ -26,6 +29,7 @@ export type DataLock = Disposable & {
 type Parts = { readonly records: Records; readonly clock: Clock };
 type Waiting = { readonly signal?: AbortSignal; readonly onWait?: (reason: string) => void };
 type Holder = {
+  readonly importId: string | undefined;
   readonly operation: DataOperation;
   readonly subjects: readonly string[];
   readonly sinceMs: number;
@@ -47,7 +51,7 @@ export async function lockData(
   const { records, clock } = parts;
   const own = new AbortController();
   const become = async (claim: Claim): Promise<void> => {
-    const { operation } = claim;
+    const { operation, importId } = claim;
     for (let tries = 0; ; tries += 1) {
       const rivals = rivalsOf(parts, claim, own);
       if (rivals.length === 0) break;
@@ -58,7 +62,7 @@ export async function lockData(
       await clock.sleep(checkMs, signal);
     }
     const subjects = subjectsOf(records.read(), claim);
-    holdersOf(records).set(own, { operation, subjects, sinceMs: clock.monotonicMs() });
+    holdersOf(records).set(own, { operation, importId, subjects, sinceMs: clock.monotonicMs() });
   };
   await become(first);
   return { cancelled: own.signal, become, [Symbol.dispose]: () => void holdersOf(records).delete(own) };
@@ -93,11 +97,15 @@ export function rivalsOf(parts: Parts, claim: Claim, own?: AbortController): Riv
   if (phase !== undefined && restoreOf(parts, project) === undefined)
     if (meetingOf(operation, phase === 'changing' ? 'restore' : 'download') !== 'runs')
       throw busy(`${project} is being restored`);
+  for (const { value } of recordsOf(records.read(), importRecords))
+    if (value.phase !== 'moved' && value.id !== claim.importId && hasProject(value, project))
+      throw busy(`${project} is being moved between Docker and Flotilla`);
   const subjects = new Set(subjectsOf(records.read(), claim));
   return [...holdersOf(records)].flatMap(([cancel, other]) => {
     const subject = other.subjects.find((one) => subjects.has(one));
     const meeting = meetingOf(operation, other.operation);
     if (cancel === own || subject === undefined || meeting === 'runs') return [];
+    if (claim.importId !== undefined && claim.importId === other.importId) return [];
     if (other.operation === 'deployment' && clock.monotonicMs() - other.sinceMs > deploymentMsMax)
       return [];
     const reason = `${subject} is being ${operationTexts[other.operation]}`;

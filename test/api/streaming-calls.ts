@@ -155,6 +155,20 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
     /^CLUSTER_NODE_NOT_FOUND/,
   ],
   'POST /volumes/{name}/put-back': [{ name: 'missing' }, /^CLUSTER_VOLUME_NOT_FOUND/],
+  'POST /docker-imports': [
+    {
+      body: {
+        applications: [],
+        docker: { socketPath: '/missing/docker.sock', containers: [], services: [], networkIds: [] },
+        networks: [],
+        volumes: [],
+        data: [],
+        nodeLabels: {},
+      },
+    },
+    /^DOCKER_NO_ANSWER/,
+  ],
+  'POST /docker-imports/{id}/end': [{ id: 'missing', body: { how: 'undo' } }, /^DAEMON_IMPORT_FAILED/],
   'POST /recover-applications': [{}, /^ENGINE_VOLUME_BACKUP/],
   'POST /volumes/{name}/move': [
     { name: 'missing', body: { node: 'missing' } },

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { putRecord } from '../../src/cluster/state/records.ts';
+import { importRecords } from '../../src/model/backups/docker-import.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
 import { runRecords } from '../../src/model/git.ts';
 import { backupRecords, jobRecords } from '../../src/model/schedules/schedules.ts';
@@ -102,6 +103,22 @@ test.for([
     expect(JSON.stringify(problems)).not.toContain('hidden');
   },
 );
+
+test.for([
+  [{ phase: 'switching' }, []],
+  [
+    { phase: 'moved' },
+    [{ severity: 'warning', fix: expect.stringMatching(/--finish Shop.*--undo Shop/) }],
+  ],
+  [{ phase: 'returning', failure: 'no answer' }, [{ severity: 'critical', detail: 'no answer' }]],
+] as const)('an import is a problem while it waits for the user: %j', ([state, expected]) => {
+  const world = new World({ daemonVersion: '0.3.0' });
+  const docker = { socketPath: '/run/docker.sock', containers: [], services: [], networkIds: [] };
+  const applications = [{ name: 'Shop', project: 'shop', running: [], volumes: [] }];
+  const record = { id: 'a', nodeId: 'node1', applications, docker, created: [], ...state };
+  world.decide(() => [putRecord(importRecords, 'a', record)]);
+  expect(problemsOf(world)).toMatchObject(expected);
+});
 
 test('a restore is a problem while it waits for a node', () => {
   const world = new World({ daemonVersion: '0.3.0' });

@@ -67,7 +67,7 @@ export async function endRestore(given: Command, project: string): Promise<Contr
   // After this, only leftovers remain, which no service waits for.
   const leftovers = { phase: 'fetching' } as const;
   if (record.phase === 'done') {
-    if (command.context.queries.services(project).length > 0)
+    if (record.isLeftStopped !== true && command.context.queries.services(project).length > 0)
       started = await control.start({ projectName: project, services: [], isRestore: true });
     await note({ ...leftovers, created: [] });
   } else {
@@ -234,6 +234,6 @@ async function finish(
 }
 
 /** It is gone already, or something else has begun to use it. */
-function ignoreRefusal(error: unknown): void {
+export function ignoreRefusal(error: unknown): void {
   if (!isAppError(error) || !error.code.startsWith('CLUSTER_')) throw error;
 }

@@ -54,8 +54,17 @@ export async function fetchPart(
     await receivePart(context, { ...step, incoming: isDump ? dumpOf(step) : incoming }, repository);
     if (isDump)
       await transfers.receiveBy(incoming, (dir) => ensureDir(join(dir, '_data'), 0o755), signal);
-    const labels = { [copyLabels.of]: place.name };
-    await transfers.install({ ...incoming, labels }, { name: `${incoming.name}.old`, labels });
+  }
+  return installAside(context, step);
+}
+
+/** Makes the files that a node has received for a volume the volume beside it. Returns the inode of any part. */
+export async function installAside(context: Context, step: Staging): Promise<BackupStepResult> {
+  const { place, suffix } = step;
+  if (place.kind === 'volume') {
+    const [name, labels] = [asideOf(place, suffix), { [copyLabels.of]: place.name }];
+    const transfers = await context.engine.volumes.transfers();
+    await transfers.install({ name, id: suffix, labels }, { name: `${name}.old`, labels });
   }
   return { inode: (await identityOf((await pathsOf(context, step)).aside ?? ''))?.inode };
 }

@@ -29,6 +29,8 @@ export type RestoreSource = {
   readonly text: string;
   /** The revision in `backup` is the one that is deployed, and stays. */
   readonly isDataOnly?: boolean;
+  /** It is a part of this import from Docker: the data goes to the caller's node, and nothing starts. */
+  readonly importId?: string;
   readonly savedMs: number;
   /** The restored volumes count as backed up at this time. */
   readonly backupMs: RestoreRecord['backupMs'];
@@ -68,42 +70,49 @@ export async function restoreFrom(
   const { name: project } = source.backup.deployment.project;
   await awaitEarlier(command, project);
   requireUndoable(command, project, source.backup);
-  const started = await locked(command, { operation: 'download', project }, async (own, lock) => {
-    const { cancelled } = lock;
-    const date = new Date(context.clock.nowMs()).toISOString().slice(0, 10);
-    const suffix = `replaced-${date}-${randomHexId(context.random).slice(0, 6)}`;
-    const note: Restoring['note'] = (change) =>
-      context.records.edit((table) => changeRecord(table, { project, suffix }, change));
-    const record = {
-      suffix,
-      phase: 'fetching',
-      staged: [],
-      created: [],
-      formerRevisionId: null,
-      former: {},
-    } as const;
-    await context.records.edit((table) => table.put(restoreRecords, project, record));
-    const event = {
-      kind: 'progress',
-      id: `Application ${project}`,
-      details: `from ${source.text}`,
-    } as const;
-    report({ ...event, status: 'working', text: 'Restoring' });
-    const restoring = { ...own, ...source, project, lock, suffix, note };
-    await replace({ ...restoring, caller: { ...caller, signal: own.signal } }).catch(
-      async (error: unknown) => {
-        const outcome = await endAfterFailure(command, project);
-        if (cancelled.aborted) throw backupFailure(`the restore was cancelled: ${outcome}`);
-        warn(command, outcome);
-        throw error;
-      },
-    );
-    const response = await endRestore(command, project);
-    report({ ...event, status: 'done', text: 'Restored' });
-    await source.close?.();
-    if (cancelled.aborted) warn(command, `it was too late to cancel: ${project} has the restored data`);
-    return response;
-  });
+  const { importId } = source;
+  const started = await locked(
+    command,
+    { operation: 'download', project, importId },
+    async (own, lock) => {
+      const { cancelled } = lock;
+      const date = new Date(context.clock.nowMs()).toISOString().slice(0, 10);
+      const suffix = `replaced-${date}-${randomHexId(context.random).slice(0, 6)}`;
+      const note: Restoring['note'] = (change) =>
+        context.records.edit((table) => changeRecord(table, { project, suffix }, change));
+      const record = {
+        suffix,
+        phase: 'fetching',
+        staged: [],
+        created: [],
+        formerRevisionId: null,
+        former: {},
+        ...(importId !== undefined && { isLeftStopped: true }),
+      } as const;
+      await context.records.edit((table) => table.put(restoreRecords, project, record));
+      const event = {
+        kind: 'progress',
+        id: `Application ${project}`,
+        details: `from ${source.text}`,
+      } as const;
+      report({ ...event, status: 'working', text: 'Restoring' });
+      const restoring = { ...own, ...source, project, lock, suffix, note };
+      await replace({ ...restoring, caller: { ...caller, signal: own.signal } }).catch(
+        async (error: unknown) => {
+          const outcome = await endAfterFailure(command, project);
+          if (cancelled.aborted) throw backupFailure(`the restore was cancelled: ${outcome}`);
+          if (importId === undefined) warn(command, outcome);
+          throw error;
+        },
+      );
+      const response = await endRestore(command, project);
+      report({ ...event, status: 'done', text: 'Restored' });
+      await source.close?.();
+      if (cancelled.aborted)
+        warn(command, `it was too late to cancel: ${project} has the restored data`);
+      return response;
+    },
+  );
   if (started === null) return;
   const starting = follow(context, caller, project, 'healthy', healthyMsMax, async () => started);
   await relay(command, starting).catch((error: unknown) => {
@@ -156,7 +165,12 @@ async function replace(restoring: Restoring): Promise<void> {
     if (!isAppError(error, 'CLUSTER_NO_NODE') || !queries.services(project).some(isWaiting)) throw error;
   }
   const named = backup.parts.flatMap(({ kind, name }) => (kind === 'volume' ? name : []));
-  await restoring.lock.become({ operation: 'restore', project, volumes: named });
+  await restoring.lock.become({
+    operation: 'restore',
+    project,
+    volumes: named,
+    importId: restoring.importId,
+  });
   requireUndoable(restoring, project, backup);
   const services = queries
     .services(project)

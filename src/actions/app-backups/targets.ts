@@ -6,7 +6,8 @@ import {
   targetLabel,
   volumesOfSlots,
 } from '../../engine/volume/local-volumes.ts';
-import type { Part } from '../../model/backups/manifest.ts';
+import { importFailure, taskOf } from '../../model/backups/docker-import.ts';
+import { type Part, partText } from '../../model/backups/manifest.ts';
 import type { Place } from '../../model/backups/records.ts';
 import type { Caller } from '../caller.ts';
 import type { Command } from '../volume-data/command.ts';
@@ -22,11 +23,12 @@ type Restoring = Command & {
   readonly project: string;
   readonly caller: Caller;
   readonly suffix: string;
+  readonly importId?: string;
 };
 
 /** Where the next container will look for a part. Before the deployment, null if that is still open. */
 export async function targetOf(
-  { context, holds, project, caller, suffix, signal }: Restoring,
+  { context, holds, project, caller, suffix, signal, importId }: Restoring,
   part: Part,
   isDeployed: boolean,
 ): Promise<Target | null> {
@@ -36,15 +38,23 @@ export async function targetOf(
   const tasks = queries
     .tasks(project)
     .filter((one) => one.serviceId === service?.id && one.desired !== 'removed');
-  const slot = `${service?.id}/${owner?.slot}`;
+  const imported =
+    importId !== undefined && isDeployed && owner !== undefined
+      ? taskOf(tasks, owner, caller.nodeId)
+      : null;
+  if (imported === undefined)
+    throw importFailure(`${partText(part)} has no container here, and would be lost`);
+  const slot = `${service?.id}/${(imported ?? owner)?.slot}`;
   const hasRecord = ({ data = [] }: ReturnType<typeof queries.node>): boolean =>
     data.some(
       (one) =>
         one.projectName === project && one.serviceName === owner?.serviceName && one.slot === owner.slot,
     );
   const ofOwner =
+    (importId !== undefined && isDeployed ? caller.nodeId : undefined) ??
     (tasks.find((one) => one.slot === owner?.slot) ?? (owner?.slot === 0 ? tasks[0] : undefined))
-      ?.nodeId ?? queries.all('node').find(hasRecord)?.id;
+      ?.nodeId ??
+    queries.all('node').find(hasRecord)?.id;
   if (kind === 'volume') {
     const volume = queries.all('volume').find((one) => one.name === name && one.desired === 'present');
     const nodeId =

@@ -16,6 +16,8 @@ export const daemonCodes = {
     'The container belongs to a service, and is changed together with the other containers of that.',
   DAEMON_EXEC_NOT_FOUND: 'There is no prepared command with this ID.',
   DAEMON_EXEC_IN_USE: 'A prepared command can only be started once.',
+  DAEMON_IMPORT_FAILED: "An application can't be moved from Docker, or back to it.",
+  DAEMON_IMPORT_NOTE: 'An import from Docker replaces something, or leaves something behind.',
   DAEMON_IMAGE_NOT_FOUND: 'There is no image with this name or ID.',
   DAEMON_VOLUME_NOT_FOUND: 'There is no volume with this name.',
   DAEMON_VOLUME_ELSEWHERE:

@@ -1,4 +1,5 @@
 import { copyRecords, restoreRecords } from '../../model/backups/records.ts';
+import { importRecords, namesOf, nextSteps } from '../../model/backups/docker-import.ts';
 import { giveUpRestore } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
 import { nodesToRecover, recoveryAdvice } from '../decide/locations/rescue.ts';
@@ -39,6 +40,39 @@ export function* waitingRestores({ view }: Facts): Iterable<Finding> {
         cause: `the restore of ${name} can't be ${value.phase === 'changing' ? 'undone' : 'finished'}`,
         detail: value.failure,
         fix: advice`remove the cause, and Flotilla tries again; to leave the data as it is: ${giveUpRestore(name)}`,
+      };
+  }
+}
+
+/** Until an import is finished, Docker has containers that somebody could start. */
+export function* unfinishedImports({ view }: Facts): Iterable<Finding> {
+  for (const { value, updatedMs } of recordsOf(view, importRecords)) {
+    const name = namesOf(value);
+    const projectName = value.applications[0]?.project ?? '';
+    const finding = {
+      kind: 'restore-unfinished',
+      subject: { type: 'import', name: projectName },
+      projectName,
+      sinceMs: updatedMs,
+    } as const;
+    if (value.phase === 'moved')
+      yield {
+        ...finding,
+        severity: 'warning',
+        title: 'Import unfinished',
+        cause: `Docker still has the stopped containers of ${name}`,
+        fix: nextSteps(value),
+      };
+    else if (value.failure !== undefined)
+      yield {
+        ...finding,
+        severity: 'critical',
+        title: 'Import interrupted',
+        cause: `${name} can't start again in ${['starting', 'undoing'].includes(value.phase) ? 'Flotilla' : 'Docker'}`,
+        detail: value.failure,
+        fix:
+          'start Docker or remove the cause, and Flotilla tries again; ' +
+          `to leave everything as it is: \`flotilla import-docker --finish ${name}\``,
       };
   }
 }

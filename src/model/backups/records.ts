@@ -49,6 +49,8 @@ const restoreRecord = object({
   nodeId: optional(text),
   /** The external secrets, configs and networks that the restore has created, by ID. */
   created: listOf(object({ kind: oneOf('secret', 'config', 'network'), id: text })),
+  /** The import that it is a part of starts the application. */
+  isLeftStopped: optional(flag),
   /** Once it is done: the time of the backup, unless that was of another application. */
   backupMs: optional(number),
   /** Why the leader's last attempt to end it has failed, although none of its nodes was down. */

@@ -1,3 +1,4 @@
+import { hasProject, importRecords } from '../../../model/backups/docker-import.ts';
 import { restoreRecords } from '../../../model/backups/records.ts';
 import type { DataGroup } from '../../../model/data/data-hold.ts';
 import { recordOf, recordsOf } from '../../state/records.ts';
@@ -11,6 +12,13 @@ export function projectNodeOf(view: View, projectName: string): string | undefin
     (restore?.phase === 'changing' ? restore.nodeId : undefined) ??
     get(view, 'project', projectName)?.nodeId
   );
+}
+
+/** While an application is imported: the node with Docker, which has all its data. */
+export function importNodeOf(view: View, projectName: string): string | undefined {
+  return recordsOf(view, importRecords).find(
+    ({ value }) => value.phase === 'switching' && hasProject(value, projectName),
+  )?.value.nodeId;
 }
 
 /** Whether only its record tells the scheduler that lost volumes need nodes, because a restore has nothing to stop. */

@@ -5,7 +5,7 @@ import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
 import { type BoundPath, boundPaths, isOverlapping } from './mounts.ts';
 import { type Location, ownerName } from './record.ts';
-import { projectNodeOf } from './restoring.ts';
+import { importNodeOf, projectNodeOf } from './restoring.ts';
 
 /**
  * `required`: the container doesn't start anywhere else. `preferred`: it only starts elsewhere if its own requirements
@@ -24,6 +24,9 @@ export function dataTiesOf(
 ): (slot: number) => DataTies {
   // Each container of a global service has the data of its own node.
   if (isGlobal(service)) return () => ({ required: [], preferred: [] });
+  const nodeId = importNodeOf(view, service.projectName);
+  if (nodeId !== undefined)
+    return () => ({ required: [tieOf(view, 'Docker has run it', [{ nodeId }])], preferred: [] });
   const name = ownerName(service);
   const own = locations.filter((one) => one.serviceName === name);
   const bySlot = Map.groupBy(service.run === undefined ? own : [], (one) => one.slot);

@@ -1,0 +1,164 @@
+import { listVolumes } from '../../api/volumes.ts';
+import { targetLabel, volumesOfSlots } from '../../engine/volume/local-volumes.ts';
+import { lockData } from '../../manager/data-lock.ts';
+import {
+  type DockerVolume,
+  importFailure,
+  importRecords,
+  namesOf,
+  taskOf,
+} from '../../model/backups/docker-import.ts';
+import { partText } from '../../model/backups/manifest.ts';
+import { groupsToHold } from '../app-backups/end-restore.ts';
+import { awaitRelease, awaitRuns } from '../app-backups/preconditions.ts';
+import type { Command } from '../volume-data/command.ts';
+import { requireOwnVolumes } from './check.ts';
+import { advance, claim, forget, settle, settleAfterFailure } from './settle.ts';
+import { ask, copyLive, type Importing, partOf, reach, stepOn, tellDocker, warn } from './steps.ts';
+
+type CopyBack = { readonly volume: DockerVolume; readonly backFrom: string };
+
+/** `--undo`. After a failure before Docker has all data, the applications run in Flotilla again. */
+export async function undo(command: Command, id: string): Promise<void> {
+  using _claim = await claim(command, id);
+  const importing = importingOf(command, id);
+  try {
+    if (['starting', 'moved', 'undoing'].includes(importing.record.phase)) await takeBack(importing);
+    await settle(command, id);
+  } catch (error) {
+    await settleAfterFailure(command, id);
+    throw error;
+  }
+}
+
+/** `--finish`. It also gives up a return to Docker that keeps failing, and then removes nothing. */
+export async function finish(command: Command, id: string): Promise<void> {
+  using _claim = await claim(command, id);
+  const importing = importingOf(command, id);
+  const { phase, failure, docker, nodeId, applications } = importing.record;
+  const names = namesOf(importing.record);
+  if (phase !== 'moved' && failure === undefined)
+    throw importFailure(
+      `the import of ${names} was interrupted`,
+      'in a moment, see where it runs: flotilla import-docker',
+    );
+  if (phase !== 'moved') {
+    const engine = phase === 'starting' || phase === 'undoing' ? 'Flotilla' : 'Docker';
+    warn(
+      command,
+      `the import is given up, and nothing is removed. ${engine} has the newest data: start ${names} there, ` +
+        'and check the restart policies',
+    );
+  } else if (
+    command.context.queries.get('node', nodeId) === null ||
+    (await ask(importing, { kind: 'docker', verb: 'remove', docker })).isDockerGone === true
+  )
+    warn(command, `Docker is not running, so it keeps the stopped containers of ${names}`);
+  else {
+    const volumes = applications.flatMap((one) => one.volumes.map(({ name }) => name)).join(' ');
+    const details = volumes === '' ? '' : `To delete its old data too: docker volume rm ${volumes}`;
+    command.report({
+      kind: 'progress',
+      id: `Docker's ${names}`,
+      status: 'done',
+      text: 'Removed',
+      details,
+    });
+  }
+  await forget(importing);
+}
+
+function importingOf(command: Command, id: string): Importing {
+  const record = command.context.queries.record(importRecords, id)?.value;
+  if (record === undefined) throw importFailure('this import has ended', 'flotilla import-docker');
+  return { ...command, record };
+}
+
+async function takeBack(importing: Importing): Promise<void> {
+  const { context, record, signal, report } = importing;
+  const { queries, control } = context;
+  using locks = new DisposableStack();
+  for (const { project } of record.applications) {
+    await awaitRelease(importing, project);
+    locks.use(
+      await lockData(context, { operation: 'restore', project, importId: record.id }, { signal }),
+    );
+  }
+  requireOwnVolumes(importing);
+  await ask(importing, { kind: 'docker', verb: 'check', docker: record.docker });
+  const copies = await copiesBack(importing);
+  await copyLive(importing, copies);
+  const places = copies.map(
+    ({ backFrom: name }) => ({ nodeId: record.nodeId, place: { kind: 'volume', name } }) as const,
+  );
+  await awaitRuns(
+    importing,
+    record.applications.flatMap(({ project }) => groupsToHold(importing, project, places)),
+  );
+  const applications = record.applications.map((one) => ({
+    ...one,
+    running: queries
+      .services(one.project)
+      .flatMap(({ name, desired, run }) => (desired === 'running' && run === undefined ? name : [])),
+  }));
+  // Somebody may have started Docker's containers by hand.
+  await tellDocker(importing, 'stop');
+  signal.throwIfAborted();
+  await advance(importing, record.phase, { phase: 'undoing', applications });
+  for (const { project: projectName } of applications.toReversed())
+    if (queries.services(projectName).length > 0)
+      await reach(
+        importing,
+        { projectName, goal: 'stopped' },
+        await control.stop({ projectName, services: [], stopGraceMs: null }),
+      );
+  for (const { volume, backFrom } of copies) {
+    const event = { kind: 'progress', id: partText(partOf(volume)) } as const;
+    report({ ...event, status: 'working', text: 'Returning' });
+    const { kept } = await ask(importing, { kind: 'return', ...stepOn(importing, volume), backFrom });
+    report({
+      ...event,
+      status: 'done',
+      text: 'Returned',
+      details: `Docker's former files are in ${kept}`,
+    });
+  }
+  signal.throwIfAborted();
+  await advance(importing, 'undoing', { phase: 'returning' });
+  const left = copies.map((one) => one.backFrom).join(' ');
+  if (left !== '')
+    warn(
+      importing,
+      `Flotilla's copies will soon be outdated. To delete them: flotilla volume rm ${left}`,
+    );
+}
+
+/** Finds the volume that has the data of each of Docker's now. */
+async function copiesBack(importing: Importing): Promise<CopyBack[]> {
+  const { context, record, signal } = importing;
+  const node = context.node(record.nodeId);
+  const present = await node.call(listVolumes, {}, signal);
+  const find = (project: string, { name, owner }: DockerVolume): string | undefined => {
+    if (owner === undefined) return present.find((one) => one.name === name)?.name;
+    const task = taskOf(context.queries.tasks(project), owner, node.id);
+    if (task !== undefined && task.nodeId !== node.id)
+      throw importFailure(
+        `${task.containerName} has moved to another node with its data`,
+        `flotilla volume move ${project}_${task.serviceName} ${node.hostname}`,
+      );
+    return volumesOfSlots(present, [`${task?.serviceId}/${task?.slot}`]).find(
+      ({ labels }) => labels[targetLabel] === owner.target,
+    )?.name;
+  };
+  return record.applications.flatMap(({ project, volumes }) =>
+    volumes.flatMap((volume) => {
+      const backFrom = find(project, volume);
+      if (backFrom !== undefined) return { volume, backFrom };
+      warn(
+        importing,
+        `${partText(partOf(volume))} is gone from Flotilla, so Docker keeps the files that it has`,
+      );
+      return [];
+    }),
+  );
+}
