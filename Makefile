@@ -136,6 +136,10 @@ lab-demo: build  ## Deploy the examples on five simulated machines, update under
 lab-standby: build  ## Cut the power of either node at each step of a standby copy, and check two databases: [ONLY=source-pause,…] (root)
 	scripts/lab.sh standby "$(ONLY)"
 
+.PHONY: lab-import
+lab-import: build  ## Import from the real Docker, with a power cut and Ctrl-C at each step: [ONLY=name,…] (root)
+	scripts/lab.sh import/main "$(ONLY)"
+
 .PHONY: lab-faults
 lab-faults: build  ## Cause faults on three simulated machines, and judge status and alarms by what a visitor sees: [MINUTES=30] [FAULTS=n] [SEED=1] [ONLY=name,…] [RELEASE=commit] (root)
 	scripts/lab.sh faults --minutes="$(MINUTES)" --faults="$(FAULTS)" --seed="$(SEED)" --only="$(ONLY)" --release="$(RELEASE)"

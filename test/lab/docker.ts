@@ -31,6 +31,12 @@ export async function installDocker(machine: Machine, flags: readonly string[] =
   writeFileSync(program, script(root, 'docker "$@"'), { mode: 0o755 });
   const dockerd = `dockerd --data-root=${dir}/data ${mirrors.join(' ')} "$@" >${log} 2>&1`;
   writeFileSync(daemon, script(root, dockerd), { mode: 0o755 });
+  if (flags.some((one) => one.startsWith('--userns-remap'))) {
+    writeFileSync(join(dir, 'ids'), 'nobody:200000:65536\nnogroup:200000:65536\n');
+    machine.shell(
+      `chmod a+x ${machine.dir}/..; for kind in u g; do mount --bind ${dir}/ids /etc/sub\${kind}id; done`,
+    );
+  }
   const run: Docker['run'] = (args, options = {}) =>
     runProcess(() => machine.start([program, ...args], options), { timeoutMs: 300_000, ...options });
   const boot = async (): Promise<void> => {
