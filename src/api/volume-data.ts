@@ -181,6 +181,8 @@ export const volumeStepResult = object({
   losses: optional(listOf(suspectedLoss)),
   removalFailure: optional(text),
   snapshot: optional(text),
+  /** Of a restored snapshot. */
+  tags: optional(listOf(text)),
 });
 
 export const takeVolumeStep = operation({

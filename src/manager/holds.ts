@@ -28,6 +28,12 @@ import type { Planner } from './planner.ts';
 import { editing, type RecordTable } from './records.ts';
 import { releaseHolds } from './release-holds.ts';
 import type { ClusterStore } from './store/store.ts';
+import {
+  decideHostnames,
+  hostnamesOfProject,
+  hostnamesOfVolume,
+} from '../cluster/decide/locations/hostnames.ts';
+import { hostnameTags, type KeptHostname, type SlotHostname } from '../model/data/hostnames.ts';
 
 /** The store's part in moving, backing up and restoring data. Only on the leader. Errors: those of the deciders. */
 export type Holds = {
@@ -42,6 +48,11 @@ export type Holds = {
   /** Waits a while for the one-off containers with this data. Returns one that still runs. */
   readonly awaitRuns: (group: DataGroup, signal: AbortSignal) => Promise<TaskObject | undefined>;
   readonly take: (wanted: Omit<DataHold, 'id' | 'term'>) => Promise<Hold>;
+  readonly hostnames: (projectName: string) => readonly SlotHostname[];
+  /** The tags with which a snapshot keeps the host names of a volume's containers. */
+  readonly hostnameTags: (volumeId: string) => readonly string[];
+  /** Replaces the containers that have other names. */
+  readonly setHostnames: (names: readonly KeptHostname[]) => Promise<void>;
   /** Lets services wait for these volumes again. `change` edits existing records in the same entry. */
   readonly loseAgain: (
     volumeIds: readonly string[],
@@ -92,6 +103,12 @@ export function createHolds(parts: Parts): Holds {
     groupsNamed: (name) => groupsNamed(store.view(), name),
     groupsOnNode: (nodeId) => groupsOnNode(store.view(), nodeId),
     planMove: (group, to) => planMove(store.view(), group, to),
+    hostnames: (name) => hostnamesOfProject(store.view(), name).map(({ projectName: _, ...one }) => one),
+    hostnameTags: (id) =>
+      hostnameTags(get(store.view(), 'volume', id)?.name ?? '', hostnamesOfVolume(store.view(), id)),
+    setHostnames: async (names) => {
+      await planner.submit((view) => ({ changes: decideHostnames(view, names), result: null }));
+    },
     loseAgain: async (volumeIds, change) => {
       await planner.submit((view, idGenerator) => ({
         changes: [...editing(change)(view, idGenerator).changes, ...decideLostAgain(view, volumeIds)],

@@ -242,6 +242,7 @@ const task: Shape<TaskObject> = struct<TaskObject>({
     }),
   ),
   inheritedIps: labels,
+  hostname: optional(text),
   joins: texts,
   ports: listOf(port),
   isAllocated: flag,

@@ -14,6 +14,7 @@ import type { ServiceUpdate, UpdateVersion } from './service-update.ts';
 import type { ObjectError, TaskObject } from './task-object.ts';
 import type { KeptSource } from './revisions/revision-source.ts';
 import type { Release } from './revisions/release.ts';
+import type { KeptHostname } from './data/hostnames.ts';
 
 export type ClusterObject = ObjectBase<'cluster'> & {
   readonly name: string;
@@ -32,6 +33,8 @@ export type ClusterObject = ObjectBase<'cluster'> & {
   readonly lastNodeNumber?: number;
   /** Absent if it was never restored or recovered. */
   readonly restore?: ClusterRestore;
+  /** The host names of data that has been left without a container, as by `down`. */
+  readonly hostnames?: readonly KeptHostname[];
 };
 
 export type NodeObject = ObjectBase<'node'> & {

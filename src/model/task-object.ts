@@ -183,6 +183,8 @@ export type TaskObject = ObjectBase<'task'> & {
    * container.
    */
   readonly containerId: string;
+  /** The host name that has come with its data; absent: its short ID. */
+  readonly hostname?: string;
   readonly specHash: string;
   readonly forceCount: number;
   readonly restartCount: number;

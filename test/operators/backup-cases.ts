@@ -7,6 +7,7 @@ import { deploy, flotilla, type Operator } from './operator.ts';
 import { readyMs } from './oracle.ts';
 import { planCases } from './plan-cases.ts';
 import { protectionCases } from './protection-cases.ts';
+import { hostnameCases } from './hostname-cases.ts';
 import { recoveryCases } from './recovery-cases.ts';
 import { type Result, runSeed } from './run-seed.ts';
 import { join, type Step } from './steps.ts';
@@ -56,6 +57,7 @@ export async function* backupRuns(): AsyncGenerator<Result & { readonly name: st
     ...protectionCases,
     ...planCases,
     ...recoveryCases,
+    ...hostnameCases,
     ...writerCases,
   })) {
     if (!name.includes(process.env['ONLY_CASE'] ?? '')) continue;

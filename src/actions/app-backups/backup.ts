@@ -89,6 +89,7 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
     id,
     deployment: data.deployment,
     external: data.external,
+    hostnames: command.holds.hostnames(project),
     images,
     variables,
     parts,
@@ -229,7 +230,8 @@ async function saveOn(
   }
   const places = placed.flatMap(([place, { dump }]) => (dump === undefined ? [place] : []));
   if (places.length > 0) {
-    const step = { kind: 'save', repository: archive.variables, places, tags } as const;
+    const all = [...tags, ...group.volumeIds.flatMap(saving.holds.hostnameTags)];
+    const step = { kind: 'save', repository: archive.variables, places, tags: all } as const;
     const files = await holding(
       saving,
       { ...group, purpose: 'backed up', isStopping: false, isInPlace: true },

@@ -106,7 +106,7 @@ export async function endAfterFailure(command: Command, project: string): Promis
 async function undo(
   command: Command,
   project: string,
-  { suffix, staged, formerRevisionId }: RestoreRecord,
+  { suffix, staged, formerRevisionId, formerHostnames = [] }: RestoreRecord,
 ): Promise<void> {
   const { queries, control } = command.context;
   const all = { projectName: project, services: [], stopGraceMs: null };
@@ -119,6 +119,7 @@ async function undo(
   await swapAll(command, { project, suffix, isUndo: true }, swaps);
   // Meanwhile, the user may have scaled services to 0, or given up the restore.
   const { former } = recordOf(queries.record(restoreRecords, project)?.value, suffix);
+  await command.holds.setHostnames(formerHostnames.map((one) => ({ ...one, projectName: project })));
   if (!isDeployed) return;
   if (formerRevisionId === null) {
     await control.down({ ...all, removeVolumes: false, fileServices: null, removeOrphans: true });

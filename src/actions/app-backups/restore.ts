@@ -187,6 +187,7 @@ async function replace(restoring: Restoring): Promise<void> {
   await note(() => ({
     phase: 'changing',
     lostVolumeIds,
+    formerHostnames: restoring.holds.hostnames(project),
     ...(!isDataOnly && { nodeId: caller.nodeId }),
     formerRevisionId: services.length === 0 ? null : (presentRevisionOf(queries, project)?.id ?? ''),
     former: Object.fromEntries(
@@ -198,6 +199,9 @@ async function replace(restoring: Restoring): Promise<void> {
     ),
   }));
   if (services.length > 0) await control.stop({ projectName: project, services: [], stopGraceMs: null });
+  await restoring.holds.setHostnames(
+    (backup.hostnames ?? []).map((one) => ({ ...one, projectName: project })),
+  );
   if (!isDataOnly)
     await relay(restoring, up(context, caller, deployment, { goal: 'created', isRestore: true }));
   const fetched = await fetchAll(restoring, { isDeployed: true, known: early });

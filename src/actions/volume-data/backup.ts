@@ -93,7 +93,8 @@ async function takeSnapshot(
   if (isOfEarlierRelease(queries.get('node', node.id)))
     return whileHeld(command, pausing, (limited) => askRestic(limited, node, step));
   const [installation] = queries.all('cluster').map(installationOf);
-  const tags = tagsOf({ schedule: series?.name, installation });
+  const writers = command.holds.hostnameTags(command.holds.volume(name).id);
+  const tags = [...tagsOf({ schedule: series?.name, installation }), ...writers];
   const [saved = {}] = await saveWithPause(command, pausing, {
     kind: 'save',
     repository,

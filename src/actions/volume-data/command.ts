@@ -130,10 +130,17 @@ export async function install(
 
 /** With a record, no cleanup removes the files that lie beside a volume. */
 export function recordAside(
-  { context }: Command,
+  { context, holds }: Command,
   { of, ...volume }: { readonly name: string; readonly of: string; readonly nodeId: string },
 ): Promise<void> {
-  return context.resources.createVolume({ ...volume, labels: { [copyLabels.of]: of } });
+  const writers = context.queries
+    .all('volume')
+    .flatMap(({ id, name }) => (name === of ? holds.hostnameTags(id) : []));
+  const labels = {
+    [copyLabels.of]: of,
+    ...(writers.length > 0 && { [copyLabels.writers]: writers.join() }),
+  };
+  return context.resources.createVolume({ ...volume, labels });
 }
 
 export function reportCopy(

@@ -10,6 +10,7 @@ import { type Command, never } from './command.ts';
 import { backupFailure } from './container-command.ts';
 import { restoreVolumeFrom, type Target, type VolumeSource } from './restore.ts';
 import { joinSteps, takeStep } from './steps.ts';
+import { hostnamesInTags } from '../../model/data/hostnames.ts';
 
 /** `volume put-back`: a restore whose source is a kept volume. That one is only removed once its files are in place. */
 export async function putBack(command: Command, kept: string): Promise<void> {
@@ -38,7 +39,10 @@ export async function putBack(command: Command, kept: string): Promise<void> {
           ],
           own,
         );
-      return { text: `volume ${kept}` };
+      return {
+        text: `volume ${kept}`,
+        hostnames: hostnamesInTags(name, labels[copyLabels.writers]?.split(',') ?? []),
+      };
     },
     close: async () => {
       await takeStep(from, { kind: 'remove', name: kept }, { signal: never });

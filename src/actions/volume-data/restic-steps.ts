@@ -34,7 +34,7 @@ export async function takeResticStep(
   { signal, warn }: Pick<Repository, 'signal' | 'warn'>,
 ): Promise<VolumeStepResult> {
   const repository = repositoryOn(context, step.repository, { signal, warn });
-  if (step.kind === 'restore') return { snapshot: await restore(context, step, repository) };
+  if (step.kind === 'restore') return restore(context, step, repository);
   if (step.kind === 'backup') return backUpVolume(context, step, repository);
   if (step.kind === 'forget') {
     const snapshots = await listSnapshots(repository, tagOf(step.name));
@@ -80,14 +80,14 @@ async function restore(
   context: Context,
   step: Step<'restore'>,
   repository: Repository,
-): Promise<string> {
+): Promise<VolumeStepResult> {
   const { command } = step;
   const snapshot = await chosen(repository, step);
   if (command !== undefined) containerFor(context.engine, step);
   const content = command === undefined ? 'dir' : 'dump';
   await receivePart(context, { incoming: step, snapshot: snapshot.id, content }, repository);
   if (command !== undefined) await loadDump(context, { ...step, command, incoming: step }, repository);
-  return snapshotText(snapshot);
+  return { snapshot: snapshotText(snapshot), tags: snapshot.tags };
 }
 
 /** An older snapshot of the other kind must not take the place of the last one unnoticed. */

@@ -17,6 +17,7 @@ import { backupFailure } from './container-command.ts';
 import { warnOfLoss } from './loss-warning.ts';
 import { noteRestored } from './pause.ts';
 import { takeStep } from './steps.ts';
+import { hostnamesInTags, type KeptHostname } from '../../model/data/hostnames.ts';
 
 type Restore = ValueOf<typeof restoreVolume.body.shape>;
 
@@ -29,7 +30,11 @@ export type VolumeSource = {
     command: Command,
     node: Node,
     id: string,
-  ) => Promise<{ readonly text: string; readonly backupMs?: number | undefined }>;
+  ) => Promise<{
+    readonly text: string;
+    readonly backupMs?: number | undefined;
+    readonly hostnames?: readonly KeptHostname[];
+  }>;
   /** Follows as soon as the volume has the files. */
   readonly close?: () => Promise<void>;
   /** With this command, `fetch` loads a dump into the running container instead. */
@@ -56,16 +61,34 @@ export function restore(
   checkInput(given);
   if (given.snapshot === undefined) warnOfLoss(command, { kind: 'volume', name: from });
   const fetch: VolumeSource['fetch'] = async (own, to, id) => {
-    const { snapshot = '' } = await askRestic(own, to, { kind: 'restore', name, id, from, ...given });
+    const { snapshot = '', tags = [] } = await askRestic(own, to, {
+      kind: 'restore',
+      name,
+      id,
+      from,
+      ...given,
+    });
     const isPart = given.snapshot !== undefined && !snapshot.startsWith(given.snapshot.slice(0, 8));
     return {
       text: `${isPart ? `backup ${given.snapshot}, which has it as ` : ''}snapshot ${snapshot}`,
       backupMs: given.command === undefined && from === name ? timeMsIn(snapshot) : undefined,
+      hostnames: hostnamesInTags(from, tags).flatMap((one) =>
+        from === name ? one : forUsers(own, name, one),
+      ),
     };
   };
   const open = (own: Command, to: Node): Promise<unknown> =>
     askRestic(own, to, { kind: 'open', repository: given.repository, isToCreate: false });
   return restoreVolumeFrom(command, { name, node }, { open, fetch, command: given.command });
+}
+
+/** A copy of another volume only gives its host name to the like-named services that mount the copy. */
+function forUsers({ context, holds }: Command, volume: string, saved: KeptHostname): KeptHostname[] {
+  const { id } = holds.volume(volume);
+  return context.queries
+    .all('service')
+    .filter(({ name, refs }) => name === saved.serviceName && Object.values(refs.volumes).includes(id))
+    .map(({ projectName }) => ({ ...saved, projectName }));
 }
 
 /** A volume that the cluster doesn't know is created, and removed again if nothing could be restored. */
@@ -122,11 +145,12 @@ async function replace(
   const work = async (hold: Hold): ReturnType<typeof replace> => {
     report({ ...event, status: 'working', text: 'Restoring', details: `on ${node.hostname}` });
     if (isDump) await beginChange();
-    const { text, backupMs } = await source.fetch(command, node, hold.id);
+    const { text, backupMs, hostnames = [] } = await source.fetch(command, node, hold.id);
     const stopped = isDump ? [] : await stopFor(command, hold, event.id);
     if (!isDump) {
       await beginChange();
       await install(command, hold, { node, name, labels: volume.labels });
+      await command.holds.setHostnames(hostnames);
     }
     await hold.fill();
     await source.close?.();

@@ -59,9 +59,10 @@ export function decideAdopt(
   if (unknown.length === 0 && adoption.restore === null) return draft.changes();
   const there = new Set(held.tasks.map((one) => one.task.id));
   draft.apply(
-    tasksOfNode(view, nodeId)
-      .filter((task) => !there.has(task.id))
-      .map((task) => afterLoss(view, task)),
+    afterLoss(
+      view,
+      tasksOfNode(view, nodeId).filter((task) => !there.has(task.id)),
+    ),
   );
   const wanted = unknown.filter((one) => !isRemovedSince(view, one.service.id, adoption.restore));
   const attached = new Set(wanted.flatMap(({ task }) => task.attachments.map((one) => one.networkId)));

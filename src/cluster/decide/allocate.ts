@@ -427,7 +427,8 @@ export function hostnamesOf(view: View, { spec }: ServiceObject, task: TaskObjec
     { task, spec, service },
     get(view, 'node', task.nodeId ?? '')?.hostname ?? '',
   );
-  return spec.hostname === undefined ? [] : [fill(spec.hostname)].filter((one) => !isTemplate(one));
+  const name = spec.hostname ?? task.hostname;
+  return name === undefined ? [] : [fill(name)].filter((one) => !isTemplate(one));
 }
 
 /** The address of the replaced container, unless it has been taken since, or the network has changed. */

@@ -4,13 +4,22 @@ import { hasEnded } from '../state/node-use.ts';
 import { get, type View } from '../state/view.ts';
 import { type IdGenerator, put, remove, unstored } from './draft.ts';
 import { isLeaving } from './facts.ts';
+import { keepHostnames } from './locations/hostnames.ts';
+import { defaultHostname } from '../../model/data/hostnames.ts';
 
 /**
- * What becomes of a task whose container is gone with its node. One that had ended keeps its slot, without a node:
+ * What becomes of tasks whose containers are gone with their node. One that had ended keeps its slot, without a node:
  * a replacement would run the job again, and its dependents need its result. Only a command replaces it (wake.ts).
  */
-export function afterLoss(view: View, task: TaskObject): Change {
-  return staysEnded(view, task) ? put(withoutNode(task)) : remove(task);
+export function afterLoss(view: View, tasks: readonly TaskObject[]): Change[] {
+  const { ended = [], gone = [] } = Object.groupBy(tasks, (one) =>
+    staysEnded(view, one) ? 'ended' : 'gone',
+  );
+  return [
+    ...ended.map((one) => put(withoutNode(one))),
+    ...gone.map(remove),
+    ...keepHostnames(view, gone),
+  ];
 }
 
 export function staysEnded(view: View, task: TaskObject): boolean {
@@ -29,7 +38,8 @@ export function resultOf(
 ): Change[] {
   if (!isKept || get(view, 'service', task.serviceId)?.run !== undefined) return [];
   const { rollout: _rollout, former: _former, ...rest } = withoutNode(task);
-  return [put({ ...rest, ...unstored, id: idGenerator.id(), containerId: idGenerator.containerId() })];
+  const ids = { id: idGenerator.id(), containerId: idGenerator.containerId() };
+  return [put({ ...rest, ...unstored, ...ids, hostname: defaultHostname(task) })];
 }
 
 function withoutNode(task: TaskObject): TaskObject {

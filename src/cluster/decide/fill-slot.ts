@@ -22,6 +22,7 @@ import { isPaused, isReady, presentUpdate } from './update.ts';
 import { requestOf } from '../../model/services/docker-request.ts';
 import { isAway } from '../../model/node-availability.ts';
 import { get } from '../state/view.ts';
+import { inheritedHostname } from './locations/hostnames.ts';
 
 /**
  * Creates the container of a slot, or replaces it step by step. `dependentsToPause`: gets the containers that have to
@@ -185,7 +186,9 @@ export function sideBySide(
   const free = [`${name}-next`, name].find((one) =>
     tasks.every((task) => task === successor || task.containerName !== one),
   );
-  return free === undefined ? successor : renamed(successor, free, true);
+  // Programs that run at the same time tell each other apart by their host names.
+  const { hostname: _, ...unnamed } = successor;
+  return free === undefined ? successor : renamed(unnamed, free, true);
 }
 
 /** The old version fails its own health check everywhere, and the file has no rules for updates. */
@@ -247,8 +250,10 @@ function newTask(context: ServiceContext, slot: FilledSlot): TaskObject {
   const displacedFrom = slot.outdated.find((task) =>
     isAway(get(context.view, 'node', task.nodeId ?? '')),
   )?.nodeId;
+  const hostname = inheritedHostname(context.view, service, slot);
   return {
     ...blankTask(service, slot.slot, idGenerator),
+    ...(hostname === undefined ? {} : { hostname }),
     inheritedIps: Object.fromEntries([
       ...Object.entries(requestOf(service.spec).FormerAddresses),
       ...slot.tasks.flatMap((task) => [

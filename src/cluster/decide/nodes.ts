@@ -21,7 +21,7 @@ import {
 import { currentData, inheritData, withoutData } from './locations/node-data.ts';
 import { ownNodeBindingOf } from './node-bindings.ts';
 import { standbyRefusalOf } from './standby/removal.ts';
-import { patch, remove } from './draft.ts';
+import { Draft, patch, remove } from './draft.ts';
 
 /** The changes of a node by a command; absent fields stay unchanged. */
 export type NodeUpdate = {
@@ -173,8 +173,12 @@ export function decideRemoveNode(
     return isLost === (one.isLost === true) ? {} : { isLost };
   };
   const tasks = tasksOfNode(view, node.id);
+  // Both change the cluster's object.
+  const draft = new Draft(view, view.timeMs);
+  draft.apply(afterLoss(view, tasks));
+  draft.apply(distrusted(draft.view, node));
   return [
-    ...tasks.map((task) => afterLoss(view, task)),
+    ...draft.changes(),
     ...tasks.flatMap((task) => removedRun(view, task)),
     ...volumes.map((one) =>
       isReplaced(one) || (isOldCopy(one) && nextNodeOf(one) === null)
@@ -182,7 +186,6 @@ export function decideRemoveNode(
         : patch<'volume'>(one, { nodeId: nextNodeOf(one), ...lossOf(one) }),
     ),
     ...(heir === null ? [] : inheritData(view, node, heir)),
-    ...distrusted(view, node),
     remove(node),
   ];
 }

@@ -20,6 +20,7 @@ import { forgetRevisions } from './revisions.ts';
 import { keepHistory } from './task-history.ts';
 import { forgetVersions, knownVersions } from './versions.ts';
 import { noneResting, type Resting } from './updates/resting.ts';
+import { keepHostnames } from './locations/hostnames.ts';
 
 /**
  * Deletes from the store what nothing refers to any more: tasks of which nothing is left, removed services
@@ -82,6 +83,7 @@ export function reap(view: View, projectName: string, resting: Resting = noneRes
     .map(remove)
     .concat(
       keepHistory(view, goneTasks, leftTasks),
+      keepHostnames(view, goneTasks),
       forgetRevisions(view, projectName),
       leftServices
         .filter(isRead)

@@ -22,6 +22,7 @@ import { templateValues } from './templates.ts';
 import { requestedDevicesOf } from '../../model/services/device-names.ts';
 import { isForwardingDriver } from '../../model/services/log-driver.ts';
 import { requestOf } from '../../model/services/docker-request.ts';
+import { defaultHostname } from '../../model/data/hostnames.ts';
 
 /** What a spec depends on besides its task: facts about the node and other tasks. */
 export type LowerContext = MountNames & {
@@ -132,9 +133,9 @@ export function lowerContainer(
 }
 
 /** null: the node's. */
-export function lowerHostname({ containerId }: AssignedTask['task'], spec: Service): string | null {
+export function lowerHostname(task: AssignedTask['task'], spec: Service): string | null {
   const isOfNode = spec.network_mode === 'host' || spec.uts === 'host';
-  return spec.hostname ?? (isOfNode ? null : containerId.slice(0, 12));
+  return spec.hostname ?? (isOfNode ? null : defaultHostname(task));
 }
 
 function bytes(text: string | undefined): number | null {

@@ -15,6 +15,7 @@ import {
 } from '../../base/shape.ts';
 import { deploymentShape } from '../deployment-shape.ts';
 import { variables } from '../revisions/variables.ts';
+import { slotHostname } from '../data/hostnames.ts';
 
 /**
  * The backup of an application is one restic snapshot for each part of its data, and a last one with the manifest.
@@ -62,6 +63,7 @@ export const manifest = object({
   variables: mapOf(variables),
   external: object({ secret: data, config: data }),
   parts: listOf(part),
+  hostnames: optional(listOf(slotHostname)),
   /** The data that could not be reached. Such a backup is partial. */
   missing: optional(listOf(text)),
 });

@@ -13,6 +13,7 @@ import {
 } from '../../base/shape.ts';
 import { collection } from '../record.ts';
 import type { ProjectObject } from '../objects.ts';
+import { slotHostname } from '../data/hostnames.ts';
 
 /** Data on a node: a volume by its name, or a path. */
 export type Place = ValueOf<typeof place>;
@@ -43,6 +44,7 @@ const restoreRecord = object({
   /** null: the application was not deployed. */
   formerRevisionId: nullable(text),
   former: mapOf(object({ replicas: integer, isRunning: flag })),
+  formerHostnames: optional(listOf(slotHostname)),
   /** The IDs of the volumes that were waiting for a restore. After an undo, they wait again. */
   lostVolumeIds: optional(listOf(text)),
   /** The node that deploys the backup, and gets the files of the project. */

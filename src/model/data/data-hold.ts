@@ -43,6 +43,8 @@ export type AnonymousVolume = Omit<LeftVolume, 'copyName'> & {
 
 /** The labels of a volume that a move has left behind, or that a restore or a removal has set aside. */
 export const copyLabels = {
+  /** The `hostnameTags` of files that a restore has replaced, with commas between them. */
+  writers: 'io.flotilla.writers',
   /** Its former name. On the network of a restored copy: the original application. */
   of: 'io.flotilla.copy-of',
   /** After a move, or of an anonymous volume. Tells it from other volumes that have had that name on its node. */
