@@ -330,6 +330,7 @@ const reachable: Shape<ReachableService> = struct<ReachableService>({
   projectName: text,
   addresses: listOf(address),
   aliases: mapOf(texts),
+  soleNames: optional(texts),
 });
 
 /**

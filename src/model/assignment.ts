@@ -98,6 +98,8 @@ export type ReachableService = {
   readonly addresses: readonly ServiceAddress[];
   /** Further names that resolve to its address, by network ID. */
   readonly aliases: Readonly<Record<string, readonly string[]>>;
+  /** It has one container, which connects from the service's address. These names of it resolve to that, too. */
+  readonly soleNames?: readonly string[];
 };
 
 /**

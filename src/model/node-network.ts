@@ -186,6 +186,8 @@ export type VirtualService = {
   readonly reverseName: string;
   /** Tasks that receive new connections: healthy and not stopping, on any node. */
   readonly members: readonly ServiceMember[];
+  /** Tasks, on any node, whose connections this node's containers see as coming from this address. */
+  readonly callers?: readonly ServiceMember[];
   readonly whenEmpty: WhenEmpty;
 };
 

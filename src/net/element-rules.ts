@@ -40,7 +40,24 @@ export function buildElements(
         attachmentElements(one, hostLinkName(names, endpoint.id, one.interfaceName)),
       ),
     ),
+    ...callerElements(state.services),
   ];
+}
+
+/** NOTE: the kernel rejects a key that is given twice, and with it the whole table. */
+function callerElements(services: readonly CheckedService[]): Iterable<Element> {
+  const found = new Map<bigint, Element>();
+  for (const service of services)
+    for (const caller of service.callers)
+      for (const key of ['ip', 'ip6'] as const) {
+        const [ip, virtual] = [caller[key], service[key]];
+        if (ip === null || virtual === null || ip.value === virtual.value) continue;
+        found.set(
+          ip.value,
+          element(setNames.callers[at(ip)], [{ kind: 'ip', ip }], [{ kind: 'ip', ip: virtual }]),
+        );
+      }
+  return found.values();
 }
 
 /** In the kernel's format: each part is padded to 4 bytes, except a single protocol number. */

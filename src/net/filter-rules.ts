@@ -40,6 +40,8 @@ export const setNames = {
   inner: ['inner4', 'inner6'],
   gateways: ['gateways4', 'gateways6'],
   masquerade: ['masquerade4', 'masquerade6'],
+  /** The only container of a service → the virtual address from which it connects. */
+  callers: ['callers4', 'callers6'],
   /** Virtual addresses that have had other connections than those of TCP. */
   datagrams: ['datagrams4', 'datagrams6'],
   /** Address families for which we enabled forwarding. */
@@ -96,6 +98,8 @@ const setsText = `	set sources4 { type ifname . ipv4_addr; }
 	map gateways6 { type ifname : ipv6_addr; }
 	set masquerade4 { type ipv4_addr; }
 	set masquerade6 { type ipv6_addr; }
+	map callers4 { type ipv4_addr : ipv4_addr; }
+	map callers6 { type ipv6_addr : ipv6_addr; }
 	map vip_do4 { type ipv4_addr : classid; }
 	map vip_do6 { type ipv6_addr : classid; }
 	map vip4 { typeof ip daddr . numgen random mod 2 : ip daddr; }
@@ -261,6 +265,9 @@ ${vipChain(1, counts)}
 		ip saddr 127.0.0.0/8 snat ip to oifname map @gateways4
 		oifname . ip saddr @sources4 snat ip to oifname map @gateways4
 		oifname . ip6 saddr @sources6 snat ip6 to oifname map @gateways6${more.returning}
+		# Only the receiver's node does this: no route leads to a virtual address.
+		oifname . ip daddr @sources4 ip saddr . ip daddr @same4 snat ip to ip saddr map @callers4
+		oifname . ip6 daddr @sources6 ip6 saddr . ip6 daddr @same6 snat ip6 to ip6 saddr map @callers6
 	}${forgeryChains(names, ports)}${more.chains}`;
 }
 

@@ -204,8 +204,8 @@ export function isSameKernelPart(a: KernelPart | null, b: KernelPart): boolean {
   return removed.length === added.length && added.every((one) => former.has(kernelPartOfService(one)));
 }
 
-function kernelPartOfService({ ip, ip6, members, whenEmpty }: VirtualService): string {
-  return JSON.stringify([ip, ip6, members, whenEmpty]);
+function kernelPartOfService({ ip, ip6, members, callers, whenEmpty }: VirtualService): string {
+  return JSON.stringify([ip, ip6, members, callers, whenEmpty]);
 }
 
 /** Updates the names, if the kernel's part is already in effect. */

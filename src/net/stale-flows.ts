@@ -3,7 +3,7 @@ import type { Flow } from '../os/netlink-conntrack.ts';
 import type { NftElement } from '../os/netlink-nft.ts';
 import type { Balanced, BalancedKind } from './balance.ts';
 import { balancedId, encodedOf } from './balanced-elements.ts';
-import { balancedSets } from './filter-rules.ts';
+import { balancedSets, setNames } from './filter-rules.ts';
 
 /** By `balancedId`. */
 type MembersById = ReadonlyMap<string, ReadonlyMap<string, unknown>>;
@@ -60,10 +60,21 @@ export function staleFlows(
     ...left.filter((one) => !isOfVip(one) || datagramIds?.has(one.id) !== false).map((one) => one.id),
     ...added.filter(({ id, member }) => member === null && !existed.has(id)).map((one) => one.id),
   ]);
-  if (touched.size === 0) return null;
+  // A packet to the virtual address would pass for a reply to a caller that is gone.
+  const callers = changed.removed.filter(({ set, data }) =>
+    ([0, 1] as const).some(
+      (family) =>
+        set === setNames.callers[family] &&
+        data !== null &&
+        membersNow.has(balancedId({ kind: 'vip', family }, data)),
+    ),
+  );
+  if (touched.size + callers.length === 0) return null;
   const own = known.hostAddresses();
   return ({ original, reply }) => {
     if (original.protocol === tcp) return false;
+    if (callers.some(({ key, data }) => key.equals(original.source) && data?.equals(reply.target)))
+      return true;
     const family = original.target.length === 4 ? 0 : 1;
     const isTranslated = !original.target.equals(reply.source);
     const isOurs = isTranslated || own.has(original.target.toString('hex'));

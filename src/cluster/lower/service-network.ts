@@ -49,9 +49,13 @@ export function lowerService(objects: ServiceObjects): ServiceNetwork {
   const inRotation = new Set(members.map((one) => one.taskId));
   const names = { networks, virtualNames: virtualNamesOf(service), inRotation };
   const waiting = { networks, members, inRotation, isAwaited: isAwaited(local, remote) };
+  const tasks = [
+    ...connected.map((one) => one.assigned.task),
+    ...remote.filter((one) => one.isLost !== true),
+  ];
   return {
     endpoints: connected.map(({ assigned }) => lowerEndpoint(assigned, names)),
-    addresses: service === null ? [] : lowerAddresses(service, waiting),
+    addresses: service === null ? [] : lowerAddresses(service, { ...waiting, tasks }),
     localPorts: local.flatMap((one) => localHolder(one, waiting)),
     remotePorts: remote.flatMap((one) => remoteHolder(one, waiting)),
     remotes: remote.flatMap((one) => lowerRemote(one, names)),

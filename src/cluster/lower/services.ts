@@ -1,5 +1,5 @@
 import type { ReachableService } from '../../model/assignment.ts';
-import type { VirtualService } from '../../model/node-network.ts';
+import type { ServiceMember, VirtualService } from '../../model/node-network.ts';
 import type { NetworkObject } from '../../model/objects.ts';
 import type { Member } from './rotation.ts';
 
@@ -9,22 +9,26 @@ export function lowerAddresses(
   context: {
     readonly networks: ReadonlyMap<string, NetworkObject>;
     readonly members: readonly Member[];
+    /** Also those that are out of rotation. */
+    readonly tasks: readonly Pick<Member, 'attachments'>[];
     readonly isAwaited: boolean;
   },
 ): VirtualService[] {
   return service.addresses.flatMap((address): VirtualService[] => {
     const network = context.networks.get(address.networkId);
     if (network === undefined || network.subnet === null) return [];
-    const attachments = context.members.flatMap((one) =>
-      one.attachments.filter((at) => at.networkId === address.networkId),
-    );
+    const addressesOf = (tasks: typeof context.tasks): ServiceMember[] =>
+      tasks
+        .flatMap((one) => one.attachments)
+        .flatMap(({ networkId, ip, ip6 }) => (networkId === network.id ? { ip, ip6 } : []));
     return [
       {
         ...address,
         names: virtualNames(service, address.networkId),
         tasksName: `tasks.${service.name}`,
-        reverseName: `${service.name}.${network.name}`,
-        members: attachments.map(({ ip, ip6 }) => ({ ip, ip6 })),
+        reverseName: `${service.soleNames?.[0] ?? service.name}.${network.name}`,
+        members: addressesOf(context.members),
+        ...(service.soleNames !== undefined && { callers: addressesOf(context.tasks) }),
         whenEmpty: context.isAwaited ? 'hold' : 'refuse',
       },
     ];
@@ -40,6 +44,6 @@ export function virtualNamesOf(
   );
 }
 
-function virtualNames({ name, aliases }: ReachableService, networkId: string): string[] {
-  return [...new Set([name, ...(aliases[networkId] ?? [])])].sort();
+function virtualNames({ name, aliases, soleNames = [] }: ReachableService, networkId: string): string[] {
+  return [...new Set([name, ...soleNames, ...(aliases[networkId] ?? [])])].sort();
 }

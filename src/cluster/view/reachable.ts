@@ -4,6 +4,8 @@ import { linkAliasesOf } from '../decide/link-aliases.ts';
 import { stackNamesOf } from '../lower/names.ts';
 import { perProject } from '../state/per-project.ts';
 import { get, servicesOfProject, type View } from '../state/view.ts';
+import { isOfStack } from '../../model/services/service-kinds.ts';
+import { isTemplate } from '../lower/templates.ts';
 
 /** undefined if it is gone, or is being removed. */
 export function reachableService(view: View, id: string): ReachableService | undefined {
@@ -18,7 +20,27 @@ const linksOf = perProject((view, projectName) => linkAliasesOf(servicesOfProjec
 function describeService(view: View, service: ServiceObject): ReachableService {
   const { id, name, projectName, addresses = [] } = service;
   const links = linksOf(view, projectName).get(name) ?? [];
-  return { id, name, projectName, addresses, aliases: aliasesOf(service, links) };
+  return {
+    id,
+    name,
+    projectName,
+    addresses,
+    aliases: aliasesOf(service, links),
+    ...soleNamesOf(service),
+  };
+}
+
+/** Stacks are written for Swarm, where containers connect from the addresses of `tasks.NAME`. */
+function soleNamesOf({
+  replicas,
+  places,
+  spec,
+  name,
+}: ServiceObject): Pick<ReachableService, 'soleNames'> {
+  if ((places?.length ?? replicas) !== 1 || isOfStack(spec)) return {};
+  return {
+    soleNames: [spec.container_name ?? name, spec.hostname ?? name].filter((one) => !isTemplate(one)),
+  };
 }
 
 function aliasesOf(service: ServiceObject, links: readonly string[]): Record<string, readonly string[]> {

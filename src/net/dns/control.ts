@@ -297,6 +297,7 @@ const service: Shape<VirtualService> = struct<VirtualService>({
   tasksName: text,
   reverseName: text,
   members: listOf(object({ ip: text, ip6: nullable(text) })),
+  callers: optional(listOf(object({ ip: text, ip6: nullable(text) }))),
   whenEmpty: oneOf('hold', 'refuse'),
 });
 const remote: Shape<RemoteEndpoint> = struct<RemoteEndpoint>({

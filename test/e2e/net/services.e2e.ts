@@ -125,6 +125,33 @@ describe("a service's virtual address", () => {
     );
   });
 
+  test('is where the connections of its callers come from, which outlast scaling', async () => {
+    const [client, { ip: host, ip6 }] = [peer('client'), place(2)];
+    await client.do({ op: 'listenTcp', host: '::', port: 90, text: 'client' });
+    await client.do({ op: 'listenEcho', host: '::', port: 91 });
+    const single = service([3], { callers: [3, 4].map(place) });
+    await apply([single]);
+    for (const name of ['web-3', 'web-4']) {
+      expect(await peer(name).do({ op: 'tcp', host, port: 90 })).toBe(`client to ${vip}`);
+      expect(await peer(name).do({ op: 'tcp', host: ip6, port: 90 })).toBe(`client to ${vip6}`);
+    }
+    const opened = await peer('web-3').do({ op: 'open', name: 'single', host, port: 91 });
+    await apply([service([3, 4])]);
+    expect(await peer('web-3').do({ op: 'tcp', host, port: 90 })).toBe('client to 10.77.1.3');
+    expect(await peer('web-3').do({ op: 'stateOf', name: 'single', isAsking: true })).toBe(opened);
+    await peer('web-3').do({ op: 'open', name: 'scaled', host, port: 91 });
+    await apply([single]);
+    expect(await peer('web-3').do({ op: 'stateOf', name: 'scaled', isAsking: true })).toBe(opened);
+  });
+
+  test('ends the UDP flows of a former caller', async () => {
+    const order = { op: 'udp', host: place(5).ip, port: 81, flow: 'caller' } as const;
+    await apply([service([4], { callers: [3, 4].map(place) })]);
+    expect(await peer('web-3').do(order)).toBe(`web-5 to ${vip}`);
+    await apply([service([4], { callers: [place(4)] })]);
+    expect(await peer('web-3').do(order)).toBe('web-5 to 10.77.1.3');
+  });
+
   test('gets no new connections to removed members, as soon as the state is applied', async () => {
     await apply([service([4, 5])]);
     expect(await from('client', { op: 'tcp', host: vip, port: 80 }, 40)).toEqual([
