@@ -20,6 +20,7 @@ test.for([
     { 'x-autoscale': { max: 3, cpu: 70 } },
     'all containers that x-autoscale adds write to volume shop_data',
   ],
+  [{ volumes: [{ ...path('/nfs').volumes[0], 'x-shared': true }] }, startFirst, `${overlap} /nfs`],
   [path('/srv/db'), two, '2 containers write to /srv/db'],
   [path('/srv/db-{{.Task.Slot}}'), two, null],
   [path('/var/run/docker.sock'), two, null],

@@ -6,7 +6,8 @@ import { get, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import { problem } from '../stack-objects.ts';
 import { isCopy } from './copies.ts';
-import { writtenPaths } from './mounts.ts';
+import { isDeclaredShared, writtenPaths } from './mounts.ts';
+import { writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
 
 /**
  * What several containers of a service would all write to: `volume shop_data`, `/srv/db`.
@@ -71,8 +72,14 @@ function overlapWarnings(
       spec.deploy?.[one]?.order === 'start-first' &&
       (isUpdated || before.spec.deploy?.[one]?.order !== 'start-first'),
   );
+  const shared = (spec.volumes ?? []).flatMap((one) =>
+    one.type === 'bind' && isDeclaredShared(one) && one.read_only !== true ? (one.source ?? []) : [],
+  );
+  const borrowed = writesBorrowedVolumes(spec) ? ['the volumes of another container'] : [];
   // Both containers have the same slot.
-  const written = writes.filter((one) => !/\{\{\s*\.Task\.(?!Slot)/.test(one));
+  const written = [...writes, ...shared, ...borrowed].filter(
+    (one) => !/\{\{\s*\.Task\.(?!Slot)/.test(one),
+  );
   if (key === undefined || run !== undefined || written.length === 0) return [];
   return [
     problem({
