@@ -12,6 +12,7 @@ import {
   decideLostAgain,
   decideRelease,
   decideStopping,
+  decideUnmade,
   haveStopped,
   heldTasks,
   unfinishedRun,
@@ -34,6 +35,7 @@ import {
   hostnamesOfVolume,
 } from '../cluster/decide/locations/hostnames.ts';
 import { hostnameTags, type KeptHostname, type SlotHostname } from '../model/data/hostnames.ts';
+import type { RestoreRecord } from '../model/backups/records.ts';
 
 /** The store's part in moving, backing up and restoring data. Only on the leader. Errors: those of the deciders. */
 export type Holds = {
@@ -53,11 +55,8 @@ export type Holds = {
   readonly hostnameTags: (volumeId: string) => readonly string[];
   /** Replaces the containers that have other names. */
   readonly setHostnames: (names: readonly KeptHostname[]) => Promise<void>;
-  /** Lets services wait for these volumes again. `change` edits existing records in the same entry. */
-  readonly loseAgain: (
-    volumeIds: readonly string[],
-    change: (table: RecordTable) => void,
-  ) => Promise<void>;
+  /** Lets services wait for lost volumes again, and removes new ones. `change` edits records in the same entry. */
+  readonly undoVolumes: (restore: RestoreRecord, change: (table: RecordTable) => void) => Promise<void>;
 };
 
 /** Errors of all calls but `release`: CLUSTER_HOLD_LOST. */
@@ -103,15 +102,24 @@ export function createHolds(parts: Parts): Holds {
     groupsNamed: (name) => groupsNamed(store.view(), name),
     groupsOnNode: (nodeId) => groupsOnNode(store.view(), nodeId),
     planMove: (group, to) => planMove(store.view(), group, to),
-    hostnames: (name) => hostnamesOfProject(store.view(), name).map(({ projectName: _, ...one }) => one),
+    hostnames: (project) =>
+      hostnamesOfProject(store.view(), project).map(({ serviceName, slot, name }) => ({
+        serviceName,
+        slot,
+        name,
+      })),
     hostnameTags: (id) =>
       hostnameTags(get(store.view(), 'volume', id)?.name ?? '', hostnamesOfVolume(store.view(), id)),
     setHostnames: async (names) => {
       await planner.submit((view) => ({ changes: decideHostnames(view, names), result: null }));
     },
-    loseAgain: async (volumeIds, change) => {
+    undoVolumes: async ({ lostVolumeIds = [], newVolumes = [] }, change) => {
       await planner.submit((view, idGenerator) => ({
-        changes: [...editing(change)(view, idGenerator).changes, ...decideLostAgain(view, volumeIds)],
+        changes: [
+          ...editing(change)(view, idGenerator).changes,
+          ...decideLostAgain(view, lostVolumeIds),
+          ...decideUnmade(view, newVolumes),
+        ],
         result: null,
       }));
     },

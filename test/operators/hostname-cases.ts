@@ -4,10 +4,12 @@ import { machineWith } from './volume-backups.ts';
 import { db, wikiCases } from './wiki.ts';
 
 function hostnameOf({ cluster }: Operator, container: string): string {
-  const names = [...cluster.machines].flatMap(({ engine, runningContainers }) =>
-    runningContainers.flatMap(({ id, name }) =>
-      name === container ? engine.containers.spec(id)?.hostname : [],
-    ),
+  const names = [...cluster.machines].flatMap(({ engine }) =>
+    engine.containers
+      .list()
+      .flatMap(({ id, name, state }) =>
+        name === container && state === 'running' ? engine.containers.spec(id)?.hostname : [],
+      ),
   );
   assert.equal(names.length, 1, `${container} runs once`);
   return names[0];
@@ -47,7 +49,7 @@ export const hostnameCases = wikiCases({
     const [saved, own] = ['wiki-db-1', 'copy-db-1'].map((one) => hostnameOf(operator, one));
     for (const [backup, restore] of [
       ['volume backup --init wiki_db', 'volume restore --from wiki_db copy_db'],
-      ['compose -p wiki backup', 'compose -p copy restore -y --from wiki'],
+      ['compose -p wiki backup', 'compose -p copy restore --from wiki'],
     ]) {
       await run(backup);
       const [kept] = /copy_db\.replaced-[\w-]+/.exec(await run(restore));

@@ -67,6 +67,42 @@ export const recoveryCases = wikiCases({
     });
     await has('wiki_db', 'newer');
   },
+  'a new volume is gone after a restore that has failed': async ({
+    operator,
+    world,
+    up,
+    run,
+    write,
+    has,
+  }) => {
+    await up({ db: { ...db, healthcheck: { test: ['CMD', 'true'] } } }, { db: {} });
+    await write('wiki_db', 'a');
+    await run('compose -p wiki backup --init');
+    let undone = 0;
+    for (const interruptMs of [20, 50, 100, 200, 400, 800]) {
+      await run('compose -p wiki down -v');
+      await flotilla(operator, 'compose -p wiki restore', { interruptMs });
+      await world.pass(10_000);
+      if (/wiki-db-1/.test(await run('compose -p wiki ps -a', /^/))) continue;
+      undone += 1;
+      assert.doesNotMatch(await run('volume ls --all-nodes'), /wiki_db/);
+      await run('compose -p wiki restore');
+      await has('wiki_db', 'a');
+    }
+    assert.ok(undone > 0);
+  },
+  'start-first on a new volume is warned of in every way to deploy': async ({ up, run }) => {
+    const expected = /the old and the new container both write to volume \w+_db/;
+    await up({ db: { ...db, deploy: { update_config: { order: 'start-first' } } } }, undefined, {
+      expected,
+    });
+    for (const line of [
+      'compose -f wiki.yaml -p wiki up -d --plan --force-recreate',
+      'service update --env-add V=2 wiki_db',
+      'stack deploy -c wiki.yaml copy',
+    ])
+      await run(line, expected);
+  },
   'a new volume goes where all its users can run': async ({
     operator,
     world,

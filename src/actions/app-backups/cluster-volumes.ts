@@ -21,6 +21,26 @@ type Found = Pick<ClusterVolume, 'name' | 'labels' | 'isInUse' | 'isKept' | 'siz
 const listMsMax = 10_000;
 const measureMsMax = 60_000;
 
+/** Those of these volumes that certainly exist nowhere. */
+export async function absentVolumes(
+  context: ManagerContext,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { queries, clock } = context;
+  const unknown = names.filter((name) => !queries.all('volume').some((one) => one.name === name));
+  const nodes = queries.all('node');
+  if (unknown.length === 0 || nodes.some((one) => one.status !== 'ready')) return [];
+  using late = timeout(clock, listMsMax);
+  const limited = AbortSignal.any([signal, late]);
+  const lists = await Promise.allSettled(
+    nodes.map(({ id }) => context.node(id).call(listVolumes, {}, limited)),
+  );
+  return unknown.filter((name) =>
+    lists.every((list) => list.status === 'fulfilled' && !list.value.some((one) => one.name === name)),
+  );
+}
+
 /** `volume ls --all-nodes`. For a node that does not answer, the store tells what it has. */
 export async function clusterVolumes(context: ManagerContext, caller: Caller): Promise<ClusterVolume[]> {
   const { queries } = context;

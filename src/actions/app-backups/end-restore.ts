@@ -74,7 +74,7 @@ export async function endRestore(given: Command, project: string): Promise<Contr
     if (record.phase === 'changing') {
       await undo(command, project, record);
       // NOTE: in one entry, because a lost volume gets a node as long as the record says `changing`.
-      await command.holds.loseAgain(record.lostVolumeIds ?? [], (table) =>
+      await command.holds.undoVolumes(record, (table) =>
         changeRecord(table, { project, suffix: record.suffix }, () => leftovers),
       );
     } else await note(leftovers);

@@ -21,6 +21,7 @@ import { awaitEarlier, awaitRelease, awaitRuns, requireUndoable } from './precon
 import { changeRecord } from './restore-record.ts';
 import { ask, warn } from './steps.ts';
 import { type Target, targetOf } from './targets.ts';
+import { absentVolumes } from './cluster-volumes.ts';
 
 /** Where an application and its data come from. */
 export type RestoreSource = {
@@ -184,8 +185,11 @@ async function replace(restoring: Restoring): Promise<void> {
         backup.parts.some((part) => part.kind === 'volume' && part.name === name),
     )
     .map((one) => one.id);
+  const declared = Object.values(deployment.project.volumes ?? {}).flatMap((one) => one.name ?? []);
+  const newVolumes = await absentVolumes(context, [...new Set([...declared, ...named])], signal);
   await note(() => ({
     phase: 'changing',
+    newVolumes,
     lostVolumeIds,
     formerHostnames: restoring.holds.hostnames(project),
     ...(!isDataOnly && { nodeId: caller.nodeId }),

@@ -44,6 +44,8 @@ const restoreRecord = object({
   /** null: the application was not deployed. */
   formerRevisionId: nullable(text),
   former: mapOf(object({ replicas: integer, isRunning: flag })),
+  /** The names of its volumes that neither the store nor a node had before. An undo removes them. */
+  newVolumes: optional(listOf(text)),
   formerHostnames: optional(listOf(slotHostname)),
   /** The IDs of the volumes that were waiting for a restore. After an undo, they wait again. */
   lostVolumeIds: optional(listOf(text)),

@@ -128,6 +128,14 @@ export function decideFilled(view: View, { nodeId, volumeIds }: DataHold): Chang
     .map((one) => patch<'volume'>(one, { nodeId }));
 }
 
+/** Removes the volumes that an undone restore has made. They are empty, and would tie the next one to their nodes. */
+export function decideUnmade(view: View, names: readonly string[]): Change[] {
+  return allOf(view, 'volume')
+    .filter((one) => names.includes(one.name) && one.desired === 'present')
+    .filter(({ id }) => servicesUsing(view, 'volumes', id).every((one) => one.desired === 'removed'))
+    .map((one) => patch<'volume'>(one, { desired: 'removed' }));
+}
+
 /** A restore that was undone has left these volumes empty. Their services get new tasks, which wait for a node. */
 export function decideLostAgain(view: View, volumeIds: readonly string[]): Change[] {
   const volumes = allOf(view, 'volume').filter(
