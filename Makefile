@@ -156,6 +156,10 @@ lab-kubernetes: build  ## Run the manifests of examples/fullstack in a real Kube
 lab-week: build  ## Play a company's week of pushes, rollbacks and a bad night on three machines: [ONLY=night] [KEEP=1] (root)
 	scripts/lab.sh week
 
+.PHONY: lab-apps
+lab-apps: build  ## Import five real applications from Docker, and spread, update, reboot and restore them: [ONLY=name,…] (root)
+	scripts/lab.sh apps/main $(ONLY)
+
 .PHONY: lab-routes
 lab-routes: build  ## Update three applications behind a load balancer, with a wildcard certificate, under load (root)
 	scripts/lab.sh routes

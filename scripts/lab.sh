@@ -1,6 +1,6 @@
 #!/bin/bash
 # lab.sh main NODES | lab.sh demo STORE | lab.sh soak MINUTES SEED | lab.sh limits|standby|networks/main [NAME,…] |
-# lab.sh faults [--minutes=N] [--faults=N] [--seed=N] [--only=NAME,…] [--release=COMMIT] |
+# lab.sh apps/main [NAME,…] | lab.sh faults [--minutes=N] [--faults=N] [--seed=N] [--only=NAME,…] [--release=COMMIT] |
 # lab.sh restarts ROUNDS [BURNERS] | lab.sh week|routes|kubernetes: simulates the machines of a cluster on this one,
 # with the examples' base images available. FLOTILLA_TEST_MIRROR names a registry that has them already. Needs root.
 set -euo pipefail
@@ -9,6 +9,9 @@ export PATH=$PWD/node_modules/.bin:$PATH
 packaging/dependencies.sh >&2
 scripts/need.sh docker-registry=docker-registry tini=tini unshare=util-linux rsync=rsync restic=restic >&2
 [ -n "${FLOTILLA_TEST_MIRROR:-}" ] || node examples/images/build.ts >&2
+if [ "$1" = apps/main ] && [ -z "${FLOTILLA_TEST_MIRROR:-}" ]; then
+  node examples/images/build.ts mariadb wordpress rabbitmq eclipse-mosquitto prometheus >&2
+fi
 more=()
 if [ "$1" = restarts ]; then scripts/need.sh curl=curl >&2; fi
 if [ "$1" = kubernetes ]; then

@@ -1,6 +1,7 @@
 // Makes the examples' base images from Debian packages and puts them into the registry of registry.sh.
 //   node examples/images/build.ts [--unless-public] [NAME…]
-// All without names; a second run does nothing. With --unless-public nothing is made where docker.io answers.
+// Without names, all but those of applications.ts; a second run does nothing.
+// With --unless-public nothing is made where docker.io answers.
 // The last line is the registry's URL, to be configured as a mirror of docker.io.
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -8,18 +9,20 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { applicationRecipes } from './applications.ts';
 import { closureOf, download, extract } from './debian.ts';
 import type { DebianPackage } from './debian.ts';
 import { layerOf } from './layer.ts';
 import type { Layer } from './layer.ts';
 import { certificates } from './npm.ts';
 import { pushImage } from './push.ts';
-import { recipes } from './recipes.ts';
+import { recipes as baseRecipes } from './recipes.ts';
 import type { Recipe } from './recipes.ts';
 
 const here = import.meta.dirname;
 const cacheDir = process.env['DEMO_IMAGES_DIR'] ?? '/var/cache/flotilla/demo-images';
 const run = promisify(execFile);
+const recipes = [...baseRecipes, ...applicationRecipes];
 
 type Built = {
   readonly recipe: Recipe;
@@ -32,7 +35,7 @@ type Built = {
 async function main(args: readonly string[]): Promise<void> {
   const names = args.filter((one) => one !== '--unless-public');
   if (names.length < args.length && (await isPublicThere())) return;
-  const wanted = names.length === 0 ? recipes : recipes.filter((one) => names.includes(one.name));
+  const wanted = names.length === 0 ? baseRecipes : recipes.filter((one) => names.includes(one.name));
   const unknown = names.filter((name) => !recipes.some((one) => one.name === name));
   if (unknown.length > 0)
     throw new Error(
@@ -225,6 +228,7 @@ async function stampOf(recipe: Recipe, used: readonly string[]): Promise<string>
   );
   for (const name of ['build.ts', 'debian.ts', 'layer.ts', 'npm.ts', 'push.ts', 'recipes.ts', 'tree.ts'])
     hash.update(await readFile(join(here, name)));
+  if (applicationRecipes.includes(recipe)) hash.update(await readFile(join(here, 'applications.ts')));
   if (recipe.name === 'node' && existsSync(certificates)) hash.update(await readFile(certificates));
   for (const name of (await readdir(join(here, 'files'))).sort())
     hash.update(name).update(await readFile(join(here, 'files', name)));

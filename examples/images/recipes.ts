@@ -40,14 +40,14 @@ export type Recipe = {
   readonly tags: (version: string, suite: string | null) => readonly string[];
 };
 
-const path = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-const byRoot = (): Owner => ({ uid: 0, gid: 0 });
-const under =
+export const path = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+export const byRoot = (): Owner => ({ uid: 0, gid: 0 });
+export const under =
   (dir: string, owner: Owner) =>
   (name: string): Owner =>
     name === dir || name.startsWith(`${dir}/`) ? owner : byRoot();
 /** Packages that only package scripts need, or that are large and unused here. */
-const maintenance = [
+export const maintenance = [
   'adduser',
   'debconf',
   'dpkg',
@@ -399,7 +399,7 @@ function majorOf(version: string): string {
 }
 
 /** `7.0.15` → 7, 7.0, 7.0.15, each with every suffix. */
-function versionTags(version: string, suffixes: readonly string[]): string[] {
+export function versionTags(version: string, suffixes: readonly string[]): string[] {
   const parts = version.split('.');
   return parts.flatMap((_, index) =>
     suffixes.map((suffix) => `${parts.slice(0, index + 1).join('.')}${suffix}`),

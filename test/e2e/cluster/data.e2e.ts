@@ -4,6 +4,8 @@ import type { Machine } from '../../lab/machine.ts';
 import { startSwarm } from '../../lab/start-swarm.ts';
 import { type Ran, runProcess } from '../../run-process.ts';
 import { eventually } from '../product/world.ts';
+import { execIn, patiently, writeFiles } from '../../lab/apps/application.ts';
+import { sentinel } from '../../lab/apps/sentinel.ts';
 
 // Two managers and a worker, each with its own /srv. The tests build on each other.
 let lab: Lab;
@@ -64,6 +66,18 @@ beforeAll(async () => {
   await second?.ok(['swarm', 'join', '--token', token, `${first?.address}:2377`]);
 }, 120_000);
 afterAll(() => lab.close());
+
+test('Redis Sentinel knows each server once, and keeps its data and host name through a move', async () => {
+  const [env, exec] = [writeFiles(sentinel, first), execIn(first, sentinel)];
+  await first.ok(['compose', 'up', '-d'], { env });
+  await patiently(() => sentinel.write(exec, 'word'), 60_000);
+  const hostname = await exec('two', 'hostname');
+  const node = await first.ok(['service', 'ps', '--format', '{{.Node}}', 'sentinel_two']);
+  await first.ok(['volume', 'move', 'sentinel_two', node.includes('node3') ? 'node2' : 'node3']);
+  expect(await exec('two', 'hostname')).toBe(hostname);
+  expect(await patiently(() => sentinel.read(exec), 60_000)).toBe('word\n');
+  await first.ok(['compose', 'down', '-v', '-t', '0'], { env });
+}, 240_000);
 
 test.for([
   ['path', '/srv/db:/data'],

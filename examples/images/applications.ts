@@ -1,0 +1,152 @@
+// The images of `make lab-apps`. They are only built when they are named.
+import { execFile } from 'node:child_process';
+import { mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { ImageSettings } from './push.ts';
+import { byRoot, maintenance, path, type Recipe, under, versionTags } from './recipes.ts';
+import { addAccounts, addScript } from './tree.ts';
+
+const run = promisify(execFile);
+
+type Application = Pick<ImageSettings, 'cmd' | 'exposed' | 'stopSignal'> & {
+  readonly name: string;
+  /** The first one gives the version. */
+  readonly packages: readonly [string, ...string[]];
+  readonly dropped?: readonly string[];
+  /** The volume of the image. */
+  readonly dataDir: string;
+  /** It owns the volume, and runs the command. Without one, root does. */
+  readonly user?: string;
+  readonly env?: readonly string[];
+  /** A shell script that runs as root before the command. */
+  readonly setup?: string;
+  readonly finish?: (root: string) => Promise<void>;
+};
+
+const applications: readonly Application[] = [
+  {
+    name: 'mariadb',
+    packages: ['mariadb-server-core', 'mariadb-client-core'],
+    dataDir: '/var/lib/mysql',
+    user: 'mysql',
+    cmd: ['mariadbd'],
+    exposed: ['3306/tcp'],
+    setup: `install -d -o mysql /run/mysqld
+if [ ! -d mysql ]; then
+  cat >/tmp/first.sql <<SQL
+FLUSH PRIVILEGES;
+CREATE DATABASE $MARIADB_DATABASE;
+GRANT ALL ON $MARIADB_DATABASE.* TO '$MARIADB_USER'@'%' IDENTIFIED BY '$MARIADB_PASSWORD';
+SQL
+  gosu mysql mariadb-install-db --datadir="$PWD" --skip-test-db --skip-name-resolve
+  gosu mysql mariadbd --bootstrap </tmp/first.sql
+fi`,
+    finish: (root) =>
+      writeFile(join(root, 'etc/my.cnf'), '[mariadbd]\nskip-name-resolve\ninnodb-log-file-size=16M\n'),
+  },
+  {
+    name: 'wordpress',
+    packages: ['wordpress', 'php-fpm', 'php-mysql', 'nginx'],
+    dropped: ['nginx', 'nginx-common', 'mariadb-client', 'mariadb-client-core', 'systemd'],
+    dataDir: '/var/www/html',
+    cmd: ['php-fpm', '--nodaemonize', '--fpm-config', '/etc/php-fpm.conf'],
+    exposed: ['9000/tcp'],
+    stopSignal: 'SIGQUIT',
+    setup: '[ -e index.php ] || { cp -rL /usr/share/wordpress/. . && chown -R www-data: .; }',
+    finish: finishWordpress,
+  },
+  {
+    name: 'rabbitmq',
+    packages: ['rabbitmq-server', 'amqp-tools', 'procps'],
+    dataDir: '/var/lib/rabbitmq',
+    user: 'rabbitmq',
+    env: [path.replace('=', '=/usr/lib/rabbitmq/bin:'), 'LANG=C.UTF-8', 'RABBITMQ_LOGS=-'],
+    cmd: ['rabbitmq-server'],
+    exposed: ['5672/tcp'],
+    setup: 'install -d -o rabbitmq /var/log/rabbitmq',
+  },
+  {
+    name: 'eclipse-mosquitto',
+    packages: ['mosquitto', 'mosquitto-clients'],
+    dataDir: '/mosquitto/data',
+    user: 'mosquitto',
+    cmd: ['mosquitto', '-c', '/mosquitto/config/mosquitto.conf'],
+    exposed: ['1883/tcp'],
+  },
+  {
+    name: 'prometheus',
+    packages: ['prometheus', 'curl'],
+    dataDir: '/prometheus',
+    user: 'prometheus',
+    cmd: [
+      'prometheus',
+      '--config.file=/etc/prometheus/prometheus.yml',
+      '--storage.tsdb.path=/prometheus',
+    ],
+    exposed: ['9090/tcp'],
+  },
+];
+
+export const applicationRecipes: readonly Recipe[] = applications.map(recipeOf);
+
+function recipeOf(application: Application): Recipe {
+  const { name, packages, dropped = [], dataDir, user, setup = '', finish, ...settings } = application;
+  const entrypoint = `#!/bin/sh\nset -e\n${setup}\nexec ${user === undefined ? '' : `gosu ${user} `}"$@"\n`;
+  return {
+    name,
+    base: 'debian',
+    packages,
+    dropped: [...maintenance.filter((one) => !one.startsWith('libtirpc')), ...dropped],
+    finish: async (root) => {
+      for (const dir of [dataDir, 'usr/local/bin']) await mkdir(join(root, dir), { recursive: true });
+      await addScript(root, 'gosu', 'usr/local/bin/gosu');
+      await writeFile(join(root, 'usr/local/bin/docker-entrypoint.sh'), entrypoint, { mode: 0o755 });
+      await addAccounts(
+        root,
+        user === undefined ? [] : [{ name: user, id: 999, home: dataDir, shell: '/bin/sh' }],
+      );
+      await finish?.(root);
+    },
+    ownerOf: user === undefined ? byRoot : under(dataDir.slice(1), { uid: 999, gid: 999 }),
+    modes: {},
+    settings: () => ({
+      env: [path],
+      entrypoint: ['docker-entrypoint.sh'],
+      workingDir: dataDir,
+      volumes: [dataDir],
+      ...settings,
+    }),
+    version: { package: packages[0] },
+    tags: (version) => ['latest', ...versionTags(version, [''])],
+  };
+}
+
+/** Like `wordpress:fpm`, but it never calls other hosts. */
+async function finishWordpress(root: string): Promise<void> {
+  const [php = ''] = await readdir(join(root, 'etc/php'));
+  await symlink(`/usr/sbin/php-fpm${php}`, join(root, 'usr/local/bin/php-fpm'));
+  await symlink(`/usr/bin/php${php}`, join(root, 'usr/local/bin/php'));
+  const extensions = ['mysqlnd', 'mysqli', 'ctype'].map((one) => `extension=${one}\n`).join('');
+  for (const kind of ['fpm', 'cli'])
+    await writeFile(join(root, 'etc/php', php, kind, 'php.ini'), extensions);
+  await writeFile(
+    join(root, 'etc/php-fpm.conf'),
+    '[global]\nerror_log=/proc/self/fd/2\nprocess_control_timeout=10\n' +
+      '[www]\nuser=www-data\nlisten=9000\npm=static\npm.max_children=3\nclear_env=no\n',
+  );
+  const site = join(root, 'usr/share/wordpress');
+  // These lead to files that the scripts of packages would have made.
+  await run('find', [site, '-type', 'l', '(', '-lname', '/*', '-o', '-xtype', 'l', ')', '-delete']);
+  await rm(join(site, 'wp-config.php'), { force: true });
+  await writeFile(
+    join(site, 'wp-config.php'),
+    `<?php
+foreach (['HOST', 'NAME', 'USER', 'PASSWORD'] as $key) define("DB_$key", getenv("WORDPRESS_DB_$key"));
+define('WP_HTTP_BLOCK_EXTERNAL', true);
+define('DISABLE_WP_CRON', true);
+$table_prefix = 'wp_';
+require_once ABSPATH . 'wp-settings.php';
+`,
+  );
+}
