@@ -338,3 +338,19 @@ describe('a container that a hold has stopped', () => {
     expect(marks()).toEqual([false]);
   });
 });
+
+test('a move that a read-only file of the project prevents asks for another deployment', () => {
+  const world = new World({ daemonVersion: '0.2.0' });
+  const file = { type: 'bind', source: '/srv/shop/db.conf', target: '/db.conf', read_only: true };
+  const db = service({ network_mode: 'none', volumes: [volume('data'), file] });
+  world.up({
+    ...deployment({ db }, { project: { volumes: plain } }),
+    workingDir: '/srv/shop',
+    nodeId: 'node1',
+  });
+  world.settle();
+  world.join('node3', { daemonVersion: '0.2.0' });
+  expect(() => plan(world, 'shop_data')).toThrow(
+    expect.objectContaining({ hint: expect.stringContaining('deploy it again') }),
+  );
+});

@@ -8,6 +8,7 @@ import { boundPaths, isLocalVolume, isOverlapping } from './mounts.ts';
 import { dataName } from './node-data.ts';
 import { type Location, locationsOf, ownerName } from './record.ts';
 import { formerWriter } from './sole-writers.ts';
+import { isProjectFile } from './ties.ts';
 
 /** A path or volume of a service, and a node that has it. `name`: as commands name it. */
 type Whereabouts = Pick<NodeData, 'kind' | 'name'> & {
@@ -42,6 +43,13 @@ export function waysOut(view: View, service: ServiceObject): string[] {
   const [first] = all;
   if (first === undefined) return [];
   const path = all.find((one) => one.kind === 'path');
+  const file = boundPaths(service).find(
+    (one) => !one.isWritable && isProjectFile(view, service, one.source),
+  );
+  if (path === undefined && file !== undefined)
+    return [
+      `deploy it again, so that other nodes get ${file.source}, then: flotilla volume move ${first.name} NODE`,
+    ];
   if (path === undefined)
     return [`to move its data to a node where it can run: flotilla volume move ${first.name} NODE`];
   return [
