@@ -97,7 +97,7 @@ const importStep = named(
   variants('kind', {
     docker: object({
       kind: oneOf('docker'),
-      verb: oneOf('check', 'stop', 'start', 'remove'),
+      verb: oneOf('check', 'stop', 'confirm', 'start', 'remove'),
       docker: dockerSide,
     }),
     measure: object({ kind: oneOf('measure'), ...copy }),

@@ -64,8 +64,8 @@ export async function changeDocker(
     return false;
   };
   const root = textIn((await call('GET', '/info')) ?? {}, 'DockerRootDir');
-  await { check, stop, start, remove }[verb]({ ...side, call, until }, root);
-  if (verb !== 'check') await syncTree(root, signal);
+  await { check, stop, confirm, start, remove }[verb]({ ...side, call, until }, root);
+  if (verb !== 'check' && verb !== 'confirm') await syncTree(root, signal);
   return {};
 }
 
@@ -135,6 +135,18 @@ async function stop(docker: Docker): Promise<void> {
       isEmpty('/containers/json', { label: [`com.docker.swarm.service.id=${id}`] });
     if (!(await until(hasEnded, changeMsMax)))
       throw importFailure(`Docker does not stop ${name}`, `docker service ps ${name}`);
+  }
+}
+
+/** A unit that runs `docker compose up` may answer the stop with a start, also of a new container. */
+async function confirm({ call, containers }: Docker): Promise<void> {
+  for (const { name } of containers) {
+    const found = await call('GET', `/containers/${encodeURIComponent(name)}/json`);
+    if (found?.['Name'] === `/${name}` && recordIn(found, 'State')?.['Running'] === true)
+      throw importFailure(
+        `something has started ${name} in Docker again`,
+        'disable the script or unit that does this, and run the command again',
+      );
   }
 }
 

@@ -62,6 +62,7 @@ async function move(
     await createExternal(importing, wanted);
     for (const application of wanted.applications)
       await restoreFrom(importing, sourceOf(importing, application), caller);
+    await ask(importing, { kind: 'docker', verb: 'confirm', docker: record.docker });
     signal.throwIfAborted();
     await advance(importing, 'switching', { phase: 'starting' });
     return await startHere(importing);
@@ -96,18 +97,21 @@ async function createExternal({ context, record }: Importing, wanted: DockerImpo
 
 function sourceOf(
   importing: Importing,
-  { deployment, images, volumes }: DockerImport['applications'][number],
+  { deployment, images, volumes, hostnames }: DockerImport['applications'][number],
 ): RestoreSource {
+  const backup = {
+    version: 1,
+    id: importing.record.id,
+    deployment,
+    images,
+    variables: {},
+    external: { secret: [], config: [] },
+    parts: volumes.map(partOf),
+    // The container of a global service is the first one.
+    hostnames: hostnames.map((one) => ({ ...one, slot: one.slot || 1 })),
+  } as const;
   return {
-    backup: {
-      version: 1,
-      id: importing.record.id,
-      deployment,
-      images,
-      variables: {},
-      external: { secret: [], config: [] },
-      parts: volumes.map(partOf),
-    },
+    backup,
     importId: importing.record.id,
     text: 'Docker',
     savedMs: importing.context.clock.nowMs(),

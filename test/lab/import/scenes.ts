@@ -54,7 +54,7 @@ async function served({ machine }: Site): Promise<void> {
 /** Returns what the import has printed. */
 async function thereAndBack(site: Site, env = {}): Promise<string> {
   const { machine, docker } = site;
-  const facts = 'echo $WORD $PRICE $BUILT $(cat /run/secrets/key)';
+  const facts = 'echo $WORD $PRICE $BUILT $(hostname) $(cat /run/secrets/key)';
   const before = await inside(docker, 'shop-web', facts);
   const printed = await importDocker(site, 'shop', { env });
   await served(site);
@@ -280,6 +280,25 @@ volumes: {data: {}}`,
   assert.deepEqual(await count(docker), ['3', '3']);
 }
 
+/** A supervisor starts the container as soon as it has stopped. */
+async function revived(site: Site): Promise<void> {
+  const { machine, docker } = site;
+  await docker.ok('run -d --init --name app -v /data busybox sleep 1d'.split(' '));
+  const child = machine.start(['flotilla', 'import-docker', 'app']);
+  let printed = '';
+  child.stderr?.on('data', (text) => {
+    printed += text;
+    if (!/app +Stopped/.test(text)) return;
+    machine.signalDaemon('SIGSTOP');
+    machine.shell(`${docker.program} start app`);
+    machine.signalDaemon('SIGCONT');
+  });
+  await new Promise((resolve) => child.on('close', resolve));
+  assert.match(printed, /started app in Docker again/);
+  assert.equal(await machine.ok(['ps', '-aq']), '');
+  await inside(docker, 'app', 'true');
+}
+
 export const scenes: Record<string, Scene> = {
   project: { run: project },
   differing: { run: differing },
@@ -287,6 +306,7 @@ export const scenes: Record<string, Scene> = {
   stack: { run: stack },
   cluster: { run: cluster, nodes: 3 },
   stuck: { run: stuck },
+  revived: { run: revived },
   'by-hand': { run: byHand },
   shifted: {
     flags: ['--userns-remap=nobody:nogroup'],
