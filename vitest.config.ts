@@ -42,6 +42,8 @@ const shared = files.filter(canShareProcess);
 
 const config: ViteUserConfig = defineConfig({
   test: {
+    // No test asks the Docker of this machine.
+    env: { DOCKER_HOST: 'unix:///nonexistent.sock' },
     projects: [
       {
         extends: true,

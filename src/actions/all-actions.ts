@@ -30,6 +30,7 @@ import { problemActions } from './problems/actions.ts';
 import { deployActions } from './projects/deploy.ts';
 import { listPathAction } from './projects/missing-files.ts';
 import { nodeTagActions } from './images/node-tags.ts';
+import { surveyAction } from './machine-survey/action.ts';
 import { checkNeedsAction } from './projects/needs.ts';
 import { newerImageActions } from './projects/newer-images.ts';
 import { projectActions } from './projects/projects.ts';
@@ -64,6 +65,7 @@ export const allActions: Actions = {
     ...buildActions,
     ...certificateActions,
     checkNeedsAction,
+    surveyAction,
     ...nodeTagActions,
     connectToPortAction,
     ...containerActions,

@@ -67,6 +67,8 @@ export type NodeParts = {
   readonly daemon: DaemonControls;
   /** Whether a mount of this path gets the socket of a real Docker on this node; absent: never. */
   readonly isSocketOfDocker?: (source: string) => boolean;
+  /** The socket of a real Docker that runs on this machine. Absent: no other engine is looked for. */
+  readonly dockerSocket?: (() => string | null) | undefined;
   /** Only in a virtual machine, such as that of a Mac: the directories that it gets from the user's computer. */
   readonly sharedDirs?: readonly string[] | undefined;
   /** Updates the manager's list of subnets that this host can reach. */

@@ -12,6 +12,7 @@ import {
   type ValueOf,
   variants,
 } from '../base/shape.ts';
+import { claimsShape, conflictShape } from '../model/machine-survey.ts';
 import { registryLogin } from './image-transfers.ts';
 import { message, operation } from './operation.ts';
 
@@ -55,6 +56,15 @@ const betweenNodes = {
   isBrief: true,
 } as const;
 const imageName = { reference: text, platform: optional(text) };
+
+export const surveyNode = operation({
+  ...betweenNodes,
+  path: '/v1/node/survey',
+  summary:
+    "Compare these projects, volumes, paths and subnets with those of the machine's other engines and links",
+  body: message(claimsShape),
+  response: message(listOf(conflictShape)),
+});
 
 export const findTagOnNode = operation({
   ...betweenNodes,

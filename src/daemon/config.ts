@@ -49,6 +49,8 @@ export type DaemonConfig = Omit<Given, 'proxies'> & {
   readonly socketPath: string;
   /** Without root: the state directory of the RootlessKit that forwards the host's ports to this daemon. */
   readonly rootlessKitDir?: string | undefined;
+  /** DOCKER_HOST, or ''. Absent: no other engine is looked for. */
+  readonly dockerHost?: string;
   /** See `Context`. */
   readonly sharedDirs?: readonly string[] | undefined;
   /** The proxies are from the file; otherwise from the environment. */
@@ -65,6 +67,7 @@ export async function readConfig(env: Environment): Promise<DaemonConfig> {
     ...given,
     rootlessKitDir: isRootless ? env['ROOTLESSKIT_STATE_DIR'] : undefined,
     sharedDirs: env['FLOTILLA_SHARED_DIRS']?.split(':').filter(Boolean).map(cleanPath),
+    dockerHost: env['DOCKER_HOST'] ?? '',
     rootDir: rootDirOf(env),
     runDir: runDirOf(env),
     socketPath: socketPathOf(env),

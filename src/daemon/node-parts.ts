@@ -7,6 +7,7 @@ import type { Engine } from '../engine/engine.ts';
 import type { Manager } from '../manager/manager.ts';
 import { type Queries, queriesOf } from '../manager/queries.ts';
 import { checkListen } from '../server/cluster-listener.ts';
+import { findRunningDocker } from '../wire/docker-engine/socket.ts';
 import type { DaemonConfig } from './config.ts';
 import { isSocketOfDocker } from './mounted-sockets.ts';
 import { withProcessEvents } from '../actions/events/container-events.ts';
@@ -84,6 +85,8 @@ export function nodePartsOf(wiring: Wiring): NodeParts & { readonly close: () =>
     assigned,
     withheld: () => started?.withheld ?? [],
     isSocketOfDocker: (source) => isSocketOfDocker(config, source),
+    dockerSocket:
+      config.dockerHost === undefined ? undefined : () => findRunningDocker(config.dockerHost),
     sharedDirs: config.sharedDirs,
     refreshHost: hostRefresher({ agent, queries, clock, nodeId }),
     networkApplied: async (revision) => (await agent).whenApplied(revision),

@@ -4,6 +4,7 @@ import { type DataKind, dataOf, findData } from '../cluster/decide/data.ts';
 import { runningImage } from '../cluster/decide/docker-clients/kept-copies.ts';
 import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
+import { claimsAfter, type ServiceClaims } from '../cluster/decide/locations/claims.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
 import { nodeOfRun } from '../cluster/decide/locations/run-node.ts';
 import { isToSetAside, slotsToSetAside } from '../cluster/decide/locations/set-aside.ts';
@@ -129,6 +130,7 @@ export type Queries = {
     checked: CheckedDeployment,
     projectName: string,
   ) => (name: string) => string[];
+  readonly claimsAfter: (checked: CheckedDeployment, projectName: string) => readonly ServiceClaims[];
   /** By id, host name or the beginning of an id. Errors: CLUSTER_NODE_NOT_FOUND. */
   readonly node: (reference: string) => NodeObject;
   /** The heartbeat period of the cluster. */
@@ -236,6 +238,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
         return service === undefined ? [] : nodesFor(service);
       };
     },
+    claimsAfter: ({ view, decision }, projectName) => claimsAfter(view, decision.changes, projectName),
     isBound: (task) => {
       const view = store.view();
       const node = get(view, 'node', task.nodeId ?? '');

@@ -318,6 +318,8 @@ export type ServiceObject = ObjectBase<'service'> & {
   readonly vacantSlots?: readonly number[];
   /** What `compose config --hash` prints for `spec`; missing if no compose file has defined it. */
   readonly composeHash?: string;
+  /** The nodes that had files in its paths when it was deployed, unless all had. */
+  readonly nodesWithFiles?: readonly string[];
   /** The node of each slot of a global service on a cluster; absent where slots are free to be anywhere. */
   readonly places?: readonly ServicePlace[];
   /**

@@ -252,6 +252,7 @@ export function createNet(options: NetOptions): Net {
       }),
     linkErrorOf: (endpointId) => linkErrors.get(endpointId) ?? null,
     overlaySupport: async () => (overlay.isSupported() ? encryption.support() : null),
+    overlappingLinks: links.overlappingLinks,
     hostSubnets: async () =>
       subnetsToAvoid(
         links.foreignRoutes(),

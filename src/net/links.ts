@@ -1,5 +1,13 @@
 import { AppError } from '../base/app-error.ts';
-import { cidrHasIp, cidrOf, ipFromBytes, ipToBytes } from '../base/cidr.ts';
+import {
+  cidrHasIp,
+  cidrOf,
+  cidrOverlaps,
+  formatCidr,
+  ipFromBytes,
+  ipToBytes,
+  parseCidr,
+} from '../base/cidr.ts';
 import type { Cidr, Ip } from '../base/cidr.ts';
 import { errnoName } from '../os/libc.ts';
 import {
@@ -35,6 +43,7 @@ import type { KernelNames } from './link-names.ts';
 import { findLink, missingErrors, mustAll, refused, setAddresses } from './link-requests.ts';
 import { hostMac, routeKey } from './link-rules.ts';
 import type { DesiredLink, DesiredRoute } from './link-rules.ts';
+import type { LinkOverlap, Net } from './net.ts';
 
 /**
  * Reconciles links, addresses and routes of the host with the desired state. Synchronous, except for
@@ -63,6 +72,7 @@ export type Links = {
   readonly detachPrograms: () => void;
   /** The routes of other programs, without default routes. */
   readonly foreignRoutes: () => ForeignRoute[];
+  readonly overlappingLinks: Net['overlappingLinks'];
   /** All addresses of the host, in hexadecimal. */
   readonly hostAddresses: () => ReadonlySet<string>;
   readonly close: () => void;
@@ -143,6 +153,7 @@ export function createLinks(names: KernelNames): Links {
       for (const link of list()) detachTrafficPrograms(socket, link.index, 'flotilla');
     },
     foreignRoutes: () => foreignRoutes(socket, list(), names),
+    overlappingLinks: (subnets) => overlappingLinks(socket, subnets, names),
     hostAddresses: () =>
       new Set(
         socket.dump(getAddresses()).map((one) => Buffer.from(readAddress(one).ip).toString('hex')),
@@ -344,4 +355,31 @@ function foreignRoutes(
             },
           ];
     });
+}
+
+function overlappingLinks(
+  socket: NetlinkSocket,
+  subnets: readonly string[],
+  names: KernelNames,
+): LinkOverlap[] {
+  const found = socket
+    .dump(getAddresses())
+    .map(readAddress)
+    .flatMap(({ index, prefix, ip: bytes }) => {
+      const ip = ipFromBytes(bytes);
+      // A single address leads to no other machine.
+      if (ip === null || prefix === bytes.length * 8 || cidrHasIp(linkLocal, ip)) return [];
+      const other = cidrOf(ip, prefix);
+      return subnets.flatMap((subnet) => {
+        const own = parseCidr(subnet);
+        return own !== null && cidrOverlaps(own, other)
+          ? { index, subnet, other: formatCidr(other) }
+          : [];
+      });
+    });
+  const links = found.length === 0 ? [] : socket.dump(getLinks()).map(readLink);
+  return found.flatMap(({ index, ...overlap }) => {
+    const link = links.find((one) => one.index === index && !one.name.startsWith(names.linkPrefix));
+    return link === undefined ? [] : { ...overlap, link: link.name, hasCarrier: link.hasCarrier };
+  });
 }

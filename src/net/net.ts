@@ -7,6 +7,11 @@ import type {
 } from '../model/node-network.ts';
 import type { PathFacts } from './overlay/node-paths.ts';
 
+/** `other`: the subnet of the link. */
+export type LinkOverlap = Readonly<Record<'subnet' | 'link' | 'other', string>> & {
+  readonly hasCarrier: boolean;
+};
+
 export type TrafficQuestion = {
   /** The containers of these networks send the packets. */
   readonly networkIds: readonly string[];
@@ -70,6 +75,8 @@ export type Net = {
    * not overlap with them.
    */
   readonly hostSubnets: () => Promise<readonly string[]>;
+  /** The host's other links whose subnets overlap with these. */
+  readonly overlappingLinks: (subnets: readonly string[]) => readonly LinkOverlap[];
   /** null if this node can't exchange packets with the containers of other nodes. */
   readonly overlaySupport: () => Promise<OverlaySupport | null>;
   /**

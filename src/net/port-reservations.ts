@@ -192,6 +192,8 @@ function inUse(
     code: 'NET_PORT_IN_USE',
     message: `port ${hostPort}/${protocol} on ${formatIp(hostIp)} is in use${user}`,
     fact: { kind: 'port-in-use', address: formatIp(hostIp), port: `${hostPort}/${protocol}`, user },
-    hint: `stop the program that uses it (${search}), or publish another port`,
+    hint: /^docker(-proxy|d) /.test(holder ?? '')
+      ? 'a container of Docker publishes it; to move its application here with its data: flotilla import-docker'
+      : `stop the program that uses it (${search}), or publish another port`,
   });
 }

@@ -8,6 +8,7 @@ import {
   opendir,
   readdir,
   readFile,
+  realpath,
   rename,
   rm,
   stat,
@@ -296,4 +297,17 @@ async function orNull<T>(operation: Promise<T>, absent: readonly string[]): Prom
     if (absent.includes(errorName(error) ?? '')) return null;
     throw error;
   }
+}
+
+const resolving = new Map<string, Promise<string>>();
+
+/** Resolves symlinks, if it can. Callers share an attempt, so that a dead NFS mount blocks only one thread. */
+export function realPathOrSame(path: string): Promise<string> {
+  const attempt =
+    resolving.get(path) ??
+    realpath(path)
+      .catch(() => path)
+      .finally(() => resolving.delete(path));
+  resolving.set(path, attempt);
+  return attempt;
 }

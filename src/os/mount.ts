@@ -130,7 +130,7 @@ export function listMounts(): MountPoint[] {
     const [type, source] = (right ?? '').split(' ');
     return target === undefined || type === undefined || source === undefined
       ? []
-      : [{ target: unescape(target), type, source: unescape(source) }];
+      : [{ target: unescapeMount(target), type, source: unescapeMount(source) }];
   });
 }
 
@@ -139,11 +139,11 @@ export function mountPointsOf(pid: number): string[] {
   return readFileSync(`/proc/${pid}/mountinfo`, 'utf8')
     .split('\n')
     .flatMap((line) => line.split(' ')[4] ?? [])
-    .map(unescape);
+    .map(unescapeMount);
 }
 
 /** The kernel escapes space, tab, newline and backslash as octal numbers. */
-function unescape(text: string): string {
+export function unescapeMount(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, octal: string) =>
     String.fromCharCode(Number.parseInt(octal, 8)),
   );

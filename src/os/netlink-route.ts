@@ -46,6 +46,7 @@ const link = {
 } as const;
 const { request, ack, create, exclusive, replace } = netlinkFlags;
 const iffUp = 1;
+const iffLowerUp = 0x10000;
 const skipStats = 8;
 
 export type Mac = Uint8Array;
@@ -55,6 +56,7 @@ export type LinkFacts = {
   readonly kind: string;
   readonly alias: string;
   readonly isUp: boolean;
+  readonly hasCarrier: boolean;
   readonly mac: string;
   readonly mtu: number;
 };
@@ -229,6 +231,7 @@ export function readLink(reply: NetlinkReply): LinkFacts {
   return {
     index: reply.payload.readInt32LE(4),
     isUp: (reply.payload.readUInt32LE(8) & iffUp) !== 0,
+    hasCarrier: (reply.payload.readUInt32LE(8) & iffLowerUp) !== 0,
     name: textOf(of(link.name)),
     alias: textOf(of(link.alias)),
     kind: info === undefined ? '' : textOf(findAttribute(info, 1, 0)),

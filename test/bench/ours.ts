@@ -37,6 +37,7 @@ export async function startOurs(options: {
     FLOTILLA_ROOT: join(dir, 'root'),
     FLOTILLA_RUN: join(dir, 'run'),
     FLOTILLA_CONFIG: join(dir, 'config.json'),
+    DOCKER_HOST: 'unix:///nonexistent.sock',
     NO_COLOR: '1',
     ...options.env,
   };

@@ -295,7 +295,7 @@ describe('--forget-data', () => {
     [
       bind('/srv/db'),
       '/srv/db',
-      'copy /srv/db there, then: flotilla node update --forget-data /srv/db node2',
+      'copy /srv/db there unless that node has files in it, then: flotilla node update --forget-data /srv/db node2',
     ],
     [anonymous, 'shop_db', 'flotilla volume move shop_db NODE'],
   ] as const)('lets a service without containers start elsewhere: %j', ([mount, name, hint]) => {

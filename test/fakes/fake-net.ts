@@ -94,6 +94,7 @@ export function createFakeNet(
       reachedNodes: () => [],
       awaitsTunnel: async () => false,
     },
+    overlappingLinks: () => [],
     hostSubnets: async () => options.hostSubnets ?? [],
     overlaySupport: async () => options.overlay ?? null,
     status: () => ({

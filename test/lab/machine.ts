@@ -95,6 +95,8 @@ export class Machine {
       (name) => `mount --bind ${join(this.dir, name)} /etc/${name}`,
     );
     const mounts = [
+      // The Docker of this host is not the machine's.
+      'if [ -S /run/docker.sock ]; then mount --bind /dev/null /run/docker.sock; fi',
       `mount -t tmpfs run ${join(this.dir, 'run')}`,
       ...(this.#diskMb === null
         ? []

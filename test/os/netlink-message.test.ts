@@ -80,6 +80,7 @@ test('a link in a dump', () => {
   expect(readLink({ type: 16, flags: 0, sequence: 1, payload })).toEqual({
     index: 7,
     isUp: true,
+    hasCarrier: false,
     name: 'fl0',
     mtu: 1400,
     mac: '02:42:0a:00:00:01',

@@ -22,6 +22,7 @@ export const problemActions: readonly Action[] = [
     return {
       usage,
       ...(await largestUsers(context, usage)),
+      conflicts: await (await import('../machine-survey/on-node.ts')).presentHarm(context),
       timeMs: clock.nowMs(),
       closedListeners: vitals.closedListeners(),
       silentNodes: net.status().silentNodes ?? [],

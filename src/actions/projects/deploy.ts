@@ -29,6 +29,7 @@ import { inlineSourceCharsMax } from '../../model/revisions/revision-source.ts';
 import type { RevisionObject } from '../../model/objects.ts';
 import { awaitMigrations, leftOnNewVersion } from './releases.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import type { Surveyed } from '../machine-survey/before-up.ts';
 
 /** `compose up`, its plan, and `compose rollback`. */
 export const deployActions: readonly Action[] = [
@@ -94,10 +95,11 @@ export async function* up(
     ? context.dryRun(await imageFacts(context.engine, deployment), caller.signal).control
     : context.control;
   const choice = new ImageChoice(context, deployment, { ...caller, nodeId: imagesOn, isDryRun });
-  const { images, checked } = yield* check({ ...context, control }, located, {
+  const { images, checked, nodesWithFiles } = yield* check({ ...context, control }, located, {
     ...caller,
     choice,
     isDryRun,
+    isRestore,
   });
   if (isDryRun)
     for (const { name, action } of await missingImages(context.engine, deployment, choice.settled()))
@@ -113,7 +115,7 @@ export async function* up(
   // A pull may have taken minutes, in which containers have written to the paths that were compared.
   const relocated =
     located.missingFiles?.length === 0 ? located : await locate(context, deployment, caller);
-  const pinned = { ...relocated, images: fetched };
+  const pinned = { ...relocated, images: fetched, ...(nodesWithFiles && { nodesWithFiles }) };
   const gate = await (isDryRun ? imageGateOf : currentGateOf)(context, caller);
   const admitted = gate === null ? pinned : yield* gate.admit(pinned, { isDryRun });
   const isSame =
@@ -126,7 +128,10 @@ export async function* up(
     await confined(context, deployment, { ...caller, isPlan: true });
     if (!isDryRun && !isRestore) requireDeployable(context, name);
     const before = context.queries.workingRevision(name);
-    const result = await control.deploy(admitted, isSame ? checked : undefined);
+    const result = await control.deploy(
+      admitted,
+      isSame && nodesWithFiles === undefined ? checked : undefined,
+    );
     // The error of a single service says itself what has become of it.
     if (!isAtomic && !isDryRun && deployment.run === undefined && result.services.length > 1)
       undoneBy = before;
@@ -214,10 +219,14 @@ async function storable<Given extends Deployment>(
 async function* check(
   context: ManagerContext,
   deployment: PreparedDeployment,
-  { choice, ...options }: Omit<CheckOptions, 'checked'> & { readonly choice: ImageChoice },
+  {
+    choice,
+    isRestore = false,
+    ...options
+  }: Omit<CheckOptions, 'checked'> & { readonly choice: ImageChoice; readonly isRestore?: boolean },
 ): AsyncGenerator<
   ChangeEvent,
-  Required<Pick<PreparedDeployment, 'images'>> & Pick<CheckOptions, 'checked'>,
+  Required<Pick<PreparedDeployment, 'images'>> & Pick<CheckOptions, 'checked'> & Surveyed,
   undefined
 > {
   await choice.fromNodes();
@@ -233,6 +242,17 @@ async function* check(
     const services = startedServices(deployment).map(([name]) => name);
     await admitStart(context, options, { projectName: deployment.project.name, services });
   }
+  // A restore brings its own data, and a one-off container without mounts has none.
+  const isBare =
+    deployment.run !== undefined &&
+    Object.values(deployment.project.services).every((one) => !one.volumes?.length);
+  const surveyed: Surveyed =
+    isRestore || isBare || checked.decision.changes.length === 0
+      ? { warnings: [] }
+      : await (
+          await import('../machine-survey/before-up.ts')
+        ).surveyBeforeUp(context, deployment, { ...options, checked });
+  for (const one of surveyed.warnings) yield { kind: 'warning', ...one };
   yield* preflight(context, deployment, {
     ...options,
     checked,
@@ -240,7 +260,7 @@ async function* check(
     moved: choice.moved(),
   });
   yield* warnings;
-  return { images, checked };
+  return { ...surveyed, images, checked };
 }
 
 /** A single node has pulled its images by now. In a cluster, the managers get those that no registry has. */
@@ -311,12 +331,16 @@ async function plan(
   const located = await locate(context, deployment, caller);
   const choice = new ImageChoice(context, deployment, { ...caller, isDryRun: true });
   const { control } = dryRun;
-  for await (const _ of check({ ...context, control }, located, { ...caller, choice, isDryRun: true }));
-  const pinned = { ...located, images: choice.pins() };
+  const checks = check({ ...context, control }, located, { ...caller, choice, isDryRun: true });
+  let step = await checks.next();
+  while (!step.done) step = await checks.next();
+  const { nodesWithFiles, warnings: surveyed } = step.value;
+  const pinned = { ...located, images: choice.pins(), ...(nodesWithFiles && { nodesWithFiles }) };
   const gate = await imageGateOf(context, caller);
   const { warnings } = await control.deploy((await gate?.pinAsPlanned(pinned)) ?? pinned);
   const dangers = warnings
     .filter((one) => ['CLUSTER_SEVERAL_WRITERS', 'CLUSTER_BACKUP_ABANDONED'].includes(one.code))
+    .concat(surveyed)
     .map((one) => one.message);
   return {
     images: await missingImages(context.engine, deployment, choice.settled()),

@@ -34,8 +34,13 @@ export async function missingFilesOf(
 /** Archives and some file systems round the times of files. */
 const copyPrecisionMs = 2_000;
 
-/** Files that keep an empty directory in Git. */
-const placeholders: ReadonlySet<string> = new Set(['.gitkeep', '.gitignore', '.keep']);
+/** Files that keep an empty directory in Git, and what an empty file system has. */
+export const placeholders: ReadonlySet<string> = new Set([
+  '.gitkeep',
+  '.gitignore',
+  '.keep',
+  'lost+found',
+]);
 
 /**
  * A new checkout may lack files of the old one on purpose. So only files count that have changed since the service got

@@ -30,6 +30,8 @@ export const clusterCodes = {
   CLUSTER_VERSION_OUTDATED: 'The object has changed since the client has read it; nothing was changed.',
   CLUSTER_DATA_TOO_LARGE: 'The secret or config is empty or too large.',
   CLUSTER_DATA_LOST: 'A removed node had data that can be restored.',
+  CLUSTER_FILES_ELSEWHERE:
+    'A mounted path has files on a node other than the one that the service gets (warning).',
   CLUSTER_DATA_LEFT_BEHIND:
     'A service would start without the data that it had; a warning if that seems to be intended.',
   CLUSTER_DATA_MOUNTED: "The data can't be forgotten while a container has it.",

@@ -14,6 +14,7 @@ import { rootlessChecks } from '../../os/rootless/requirements.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { clusterChecks, etcdChecks, sessionChecks } from './doctor/doctor-cluster.ts';
+import { dockerChecks } from './doctor/doctor-docker.ts';
 import { macChecks } from './doctor/doctor-mac.ts';
 import { configurationChecks, packetChecks } from './doctor/doctor-network.ts';
 
@@ -79,6 +80,7 @@ async function linuxChecks(client: ApiClient | null, context: CliContext): Promi
     }),
     ...(await configurationChecks({ env })),
     ...(await packetChecks(client, context)),
+    ...(await dockerChecks(env['DOCKER_HOST'])),
   ];
 }
 

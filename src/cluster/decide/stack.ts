@@ -319,6 +319,7 @@ function serviceChanges(
     ...(isScaledByHand === true && !namesReplicas(spec) ? { isScaledByHand } : {}),
     ...(versions?.[name] !== undefined && spec['x-canary'] !== undefined ? { isRestored: true } : {}),
     ...(places === undefined ? {} : { places }),
+    ...withFiles(context.deployment.nodesWithFiles?.get(name) ?? existing?.nodesWithFiles),
     ...keptRoutePorts(existing, version),
     ...lentRoutesOf(view, existing, version.spec),
     ...(existing?.scalings === undefined || autoscaleOf(spec) === null
@@ -363,6 +364,10 @@ function serviceChanges(
   const due =
     redeploy === undefined && run === undefined ? tasks : withoutSkipped(tasks, options.services);
   return [...changes, ...wakeByDeployment(service, due, waking)];
+}
+
+function withFiles(nodesWithFiles: readonly string[] = []): Pick<ServiceObject, 'nodesWithFiles'> {
+  return nodesWithFiles.length === 0 ? {} : { nodesWithFiles };
 }
 
 function withoutName({ of, isAutoRemoved, hasInputOnce }: ServiceRun): ServiceRun {

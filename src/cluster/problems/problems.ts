@@ -29,6 +29,7 @@ import { oldStandbyCopies } from './standby.ts';
 import { lostQuorum, silentManagers, storeAlarms } from './store.ts';
 import { withReboots } from './reboots.ts';
 import { failovers, withheldContainers } from './one-writer.ts';
+import { machineConflicts } from './conflicts.ts';
 
 const finders: readonly Finder[] = [
   lostQuorum,
@@ -44,6 +45,7 @@ const finders: readonly Finder[] = [
   wrongClocks,
   closedListeners,
   takenPorts,
+  machineConflicts,
   failingServices,
   withheldContainers,
   failovers,

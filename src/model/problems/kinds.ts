@@ -13,6 +13,8 @@ export const problemKinds = [
   'clock-wrong',
   'listener-closed',
   'port-taken',
+  'subnet-overlap',
+  'two-engines',
   'proxy-failed',
   'crash-loop',
   'exited',

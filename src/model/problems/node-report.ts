@@ -1,4 +1,5 @@
 import { listOf, named, number, object, oneOf, optional, text, type ValueOf } from '../../base/shape.ts';
+import { conflictShape } from '../machine-survey.ts';
 
 export type NodeUsage = ValueOf<typeof nodeUsageShape>;
 export const nodeUsageShape = named(
@@ -49,6 +50,7 @@ export const nodeReportShape = object({
   lostAddress: optional(object({ address: text, present: listOf(text) })),
   /** Those of its store; a worker has none. */
   alarms: listOf(text),
+  conflicts: optional(listOf(conflictShape)),
   withheld: optional(listOf(withheldShape)),
   /** While its disk is filling: the largest user, if it has a notable part in that. */
   diskUser: optional(diskUserShape),

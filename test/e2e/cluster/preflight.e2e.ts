@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { composed, fakeDocker } from '../../fakes/fake-docker.ts';
 import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import { startSwarm } from '../../lab/start-swarm.ts';
@@ -85,3 +86,74 @@ test('an image from a registry that only the worker reaches runs there, and the 
   expect(ran.code, ran.stderr).toBe(0);
   expect(await manager.ok(['images', '-q'])).toBe('');
 }, 60_000);
+
+const sleeper = { image: 'busybox', command: ['sleep', '600'], stop_grace_period: '0s' };
+
+function compose(line: string, file: object) {
+  return manager.run(['compose', '-f', '-', ...line.split(' ')], { input: JSON.stringify(file) });
+}
+
+test('services start on the nodes that have their files', async () => {
+  const dir = join(manager.dir, 'srv');
+  for (const one of [manager, worker])
+    one.shell(`mkdir -p ${dir}; mount -t tmpfs own ${dir}; cd ${dir}; mkdir a b both; hostname >both/f`);
+  worker.shell(`cd ${dir}; hostname | tee a/f b/f; touch -d 2020-01-01 both/f`);
+  const services = { a: `${dir}/a:/d`, b: `${dir}/b:/d:ro`, both: `${dir}/both:/d` };
+  const file = {
+    name: 'files',
+    services: Object.fromEntries(
+      Object.entries(services).map(([name, one]) => [name, { ...sleeper, volumes: [one] }]),
+    ),
+  };
+  const line = `--project-directory ${manager.dir}/run up -d`;
+  expect((await compose(line, file)).stderr).toContain('node1 was chosen for service both');
+  for (const [name, node] of Object.entries({ a: 'node2', b: 'node2', both: 'node1' }))
+    expect(await manager.ok(['exec', `files-${name}-1`, 'cat', '/d/f'])).toBe(`${node}\n`);
+  expect((await compose(line, file)).stderr).not.toMatch(/chosen|Recreate/);
+});
+
+test('a subnet of another link is refused, unless that is idle or the application runs', async () => {
+  worker.shell('ip link add other up type veth peer name end; ip address add 172.28.0.1/16 dev other');
+  const networks = { default: { ipam: { config: [{ subnet: '172.28.5.0/24' }] } } };
+  const file = { name: 'fixed', services: { web: sleeper }, networks };
+  const stderr = expect.stringContaining('on the link other');
+  for (const [state, code] of [
+    ['up', 1],
+    ['down', 0],
+    ['up', 0],
+  ]) {
+    worker.shell(`ip link set end ${state}`);
+    expect(await compose('up -d --force-recreate', file)).toMatchObject({ code, stderr });
+  }
+});
+
+test("Docker's twin of a service is refused, unless Docker hangs or the service runs", async () => {
+  // This test file has a /run of its own.
+  await using docker = await fakeDocker('/run/docker.sock');
+  const Source = join(manager.dir, 'pgdata');
+  mkdirSync(Source);
+  docker.containers = [composed('twin', 'db', { Source })];
+  const file = { name: 'twin', services: { db: { ...sleeper, volumes: [`${Source}:/data`] } } };
+  const stderr = expect.stringContaining('flotilla import-docker twin');
+  expect(await compose('up -d', file)).toMatchObject({ code: 1, stderr });
+  docker.isHanging = true;
+  expect(await compose('up -d', file)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('not checked'),
+  });
+  expect((await compose('up -d', file)).stderr).not.toContain('Docker');
+  docker.isHanging = false;
+  expect(await compose('up -d --force-recreate', file)).toMatchObject({ code: 0, stderr });
+  expect((await manager.run(['doctor'])).stdout).toContain('docker: has twin (running');
+});
+
+test('a writer in a container of any other engine causes a warning', async () => {
+  const script = `cd ${manager.dir}; mkdir other "a b"; mount -t tmpfs root other; mkdir other/d other/usr
+    mount --bind /usr other/usr; mount --bind "a b" other/d; cp -P /lib* other
+    exec chroot other /usr/bin/sh -c 'echo ready; exec sleep 600'`;
+  await once(manager.start(['unshare', '--mount', 'sh', '-c', script]).stdout, 'data');
+  const file = { name: 'beside', services: { db: { ...sleeper, volumes: [`${manager.dir}/a b:/d`] } } };
+  expect((await compose('up --plan', file)).stdout).toMatch(
+    /sleep \(pid \d+\), in a container of another engine/,
+  );
+});

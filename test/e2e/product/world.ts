@@ -75,6 +75,8 @@ export async function makeWorld({ logLevel = 'debug' } = {}): Promise<World> {
     FLOTILLA_ROOT: rootDir,
     FLOTILLA_RUN: join(dir, 'run'),
     FLOTILLA_SOCKET: undefined,
+    // No test asks the Docker of this machine.
+    DOCKER_HOST: 'unix:///nonexistent.sock',
     NODE_COMPILE_CACHE: undefined,
     FLOTILLA_CONFIG: join(dir, 'config.json'),
     HOME: dir,

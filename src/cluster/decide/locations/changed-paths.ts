@@ -143,7 +143,9 @@ export function checkPathChanges(view: View, deployment: PreparedDeployment): Di
     return problem({
       code: 'CLUSTER_DATA_LEFT_BEHIND',
       message: `${had}, but would get ${to.path}${on(to.nodeId)}, which ${lacks}`,
-      hint: `${keep}, or stop the service and copy the data; to start without it, ${giveUp}`,
+      hint:
+        `${keep}, or stop the service, set aside any files in ${to.path} and copy the data; ` +
+        `to start without it, ${giveUp}`,
       path,
     });
   });

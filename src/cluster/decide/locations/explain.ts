@@ -53,7 +53,7 @@ export function waysOut(view: View, service: ServiceObject): string[] {
   if (path === undefined)
     return [`to move its data to a node where it can run: flotilla volume move ${first.name} NODE`];
   return [
-    `to run it on another node, scale it to 0, copy ${path.name} there, then: ` +
+    `to run it on another node, scale it to 0, copy ${path.name} there unless that node has files in it, then: ` +
       `flotilla node update --forget-data ${path.name} ${path.hostname}`,
   ];
 }

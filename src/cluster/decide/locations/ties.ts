@@ -88,6 +88,16 @@ function newcomerTies(
   // A one-off container is often bound to the node that got the command, which must not overrule the data.
   if (service.run !== undefined && others.length > 0)
     return { required: [pathTie(view, path.source, others)], preferred: [] };
+  // No container has written to these files, so none waits for their node.
+  const holders = (service.nodesWithFiles ?? [])
+    .flatMap((id) => get(view, 'node', id) ?? [])
+    .flatMap((one) =>
+      one.status === 'ready' && one.availability === 'active' && one.shutdown === undefined
+        ? { nodeId: one.id }
+        : [],
+    );
+  if (holders.length > 0 && own.length === 0 && others.every((one) => one.source !== path.source))
+    return { required: [], preferred: [pathTie(view, path.source, holders)] };
   const isFree = others.length === 0 || own.length > 0 || isSpread;
   return { required: [], preferred: isFree ? [] : [pathTie(view, path.source, others)] };
 }

@@ -100,6 +100,8 @@ class Pass {
 
   /** Services that only read a path follow those that write to it. A global one lets others place a new volume. */
   turnOf(service: ServiceObject): number {
+    // Its files decide the node of the volumes and namespaces that it shares.
+    if (service.nodesWithFiles !== undefined) return isReader(service) ? -1 : -2;
     return isGlobal(service) && this.#volumes.followersOf([service]).length > 0
       ? 2
       : Number(isReader(service));

@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { instanceOf } from '../../../../src/membership/identity.ts';
+import { composed, fakeDocker } from '../../../fakes/fake-docker.ts';
 import { admit } from '../../../lab/admit.ts';
 import type { Machine } from '../../../lab/machine.ts';
 import { nextCopy } from '../../../lab/standby-lab.ts';
@@ -31,6 +32,27 @@ const lostLargePackets: Scene = {
     const chain = 'chain input { type filter hook input priority -10; udp length > 1380 drop; }';
     worker.shell(`echo 'table inet narrow { ${chain}; }' | nft -f -`);
     return async () => void worker.shell('nft delete table inet narrow');
+  },
+};
+
+const otherEngine: Scene = {
+  kinds: ['subnet-overlap', 'two-engines'],
+  cause: async ({ worker, up }) => {
+    const Source = join(worker.dir, 'pgdata');
+    const db = serviceOn('node.hostname==node2', `${sleeps}, volumes: ["${Source}:/data"]`);
+    await up(
+      'twin',
+      `services: {db: ${db}}\nnetworks: {default: {ipam: {config: [{subnet: 172.28.0.0/24}]}}}`,
+    );
+    worker.shell('ip link add other up type veth peer name end; ip link set end up');
+    worker.shell('ip address add 172.28.9.1/16 dev other');
+    // Each test file has a /run of its own.
+    const docker = await fakeDocker('/run/docker.sock');
+    docker.containers = [composed('twin', 'db', { Source })];
+    return async () => {
+      worker.shell('ip link delete other');
+      await docker[Symbol.asyncDispose]();
+    };
   },
 };
 
@@ -369,6 +391,7 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a path that loses large packets': [lostLargePackets],
   'a manager with another address': [movedManager],
   'a removed node that still runs': [removedNode],
+  'another engine': [otherEngine],
   'a removed VPN container': [removedOwner],
   'kills for memory': [memoryKills],
   'a disk without inodes': [usedUpInodes],

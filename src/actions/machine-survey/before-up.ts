@@ -1,0 +1,130 @@
+import { surveyNode } from '../../api/needs.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
+import { refusalOf } from '../../base/refusal.ts';
+import type { Warning } from '../../manager/control.ts';
+import type { PreparedDeployment } from '../../model/deployment.ts';
+import { type Claims, type Conflict, subnetClaims, writeKey } from '../../model/machine-survey.ts';
+import type { Context } from '../context.ts';
+import type { CheckOptions } from '../projects/check-on-nodes.ts';
+import { isAtRest } from '../projects/needs.ts';
+import { askNodes } from './ask-nodes.ts';
+import { findFiles, type ServiceClaims } from './find-files.ts';
+
+export type Surveyed = Pick<PreparedDeployment, 'nodesWithFiles'> & {
+  readonly warnings: readonly Warning[];
+};
+
+type Survey = {
+  readonly deployment: PreparedDeployment;
+  readonly services: readonly ServiceClaims[];
+  readonly answers: ReadonlyMap<string, readonly Conflict[]>;
+};
+
+const codes = {
+  data: 'DOCKER_HAS_DATA',
+  writer: 'DOCKER_SAME_PATH',
+  subnet: 'NET_SUBNET_ON_LINK',
+  silence: 'DOCKER_NO_ANSWER',
+} as const;
+
+/** Looks at the machines that a deployment may use. Errors: those of `refusalOf`, for harm that is certain and new. */
+export async function surveyBeforeUp(
+  context: Context,
+  deployment: PreparedDeployment,
+  { checked, signal }: CheckOptions,
+): Promise<Surveyed> {
+  const affected = new Set(checked.decision.services);
+  const all = context.queries
+    .claimsAfter(checked, deployment.project.name)
+    .filter(({ service }) => affected.has(service.name) && service.desired !== 'removed');
+  const choices = await findFiles(context, all, signal);
+  const services = all.map((one) => {
+    const chosen = choices.get(one.service.name)?.nodeIds ?? [];
+    return chosen.length === 0 ? one : { ...one, nodeIds: () => chosen };
+  });
+  const answers = await askNodes(context, signal, (node, late) => {
+    const body = claimsOn(context, node.id, { deployment, services });
+    return Object.values(body).some((list) => list.length > 0)
+      ? node.call(surveyNode, { body }, late)
+      : null;
+  });
+  const found = diagnosticsOf(context, { deployment, services, answers });
+  const errors = found.filter((one) => one.severity === 'error');
+  if (errors.length > 0) throw refusalOf(errors);
+  return {
+    ...(choices.size > 0 && {
+      nodesWithFiles: new Map([...choices].map(([name, one]) => [name, one.nodeIds])),
+    }),
+    warnings: [
+      ...found.map(({ code, message, hint }) => ({ code, message: `${message}; ${hint}` })),
+      ...choices.values().flatMap((one) => one.warnings),
+    ],
+  };
+}
+
+function claimsOn(
+  { queries }: Context,
+  nodeId: string,
+  { deployment, services }: Omit<Survey, 'answers'>,
+): Claims {
+  const { name } = deployment.project;
+  const isFirst =
+    nodeId === deployment.nodeId &&
+    deployment.run === undefined &&
+    queries.services(name).length === 0 &&
+    queries.all('volume').every((one) => one.projectName !== name);
+  return {
+    projects: isFirst ? [name] : [],
+    volumes: [...new Set(services.flatMap((one) => one.volumes))],
+    writes: services.flatMap((one) =>
+      one.writes.length > 0 && one.nodeIds().includes(nodeId) ? one.writes : [],
+    ),
+    subnets: [
+      ...new Map(services.flatMap((one) => one.subnets).map((one) => [one.subnet, one])).values(),
+    ],
+  };
+}
+
+function diagnosticsOf(context: Context, survey: Survey): Diagnostic[] {
+  const isCluster = context.queries.all('node').length > 1;
+  return [...survey.answers].flatMap(([nodeId, conflicts]) =>
+    conflicts.flatMap((conflict) => {
+      const severity = severityOf(context, { ...conflict, nodeId }, survey);
+      const message = (isCluster ? `node ${context.node(nodeId).hostname}: ` : '') + conflict.message;
+      return severity === null
+        ? []
+        : { severity, code: codes[conflict.kind], message, hint: conflict.fix, line: 0, column: 0 };
+    }),
+  );
+}
+
+/** What may be intended is said once. What already runs stays deployable. */
+function severityOf(
+  { queries }: Context,
+  { kind, key, isHarmful, nodeId }: Conflict & { readonly nodeId: string },
+  { deployment, services, answers }: Survey,
+): 'error' | 'warning' | null {
+  const writer = services.find((one) => one.writes.some((claim) => writeKey(claim) === key));
+  const isKnown =
+    kind === 'subnet'
+      ? queries
+          .all('network')
+          .flatMap(subnetClaims)
+          .some((one) => one.subnet === key)
+      : writer?.formerKeys.includes(key) === true;
+  if (!isHarmful) return isKnown ? null : 'warning';
+  const isRunning =
+    writer?.wasRunning !== false && !queries.tasks(deployment.project.name).every(isAtRest);
+  if (isKnown && isRunning) return 'warning';
+  const isCertain =
+    writer === undefined
+      ? services.some(
+          (one) => one.subnets.some(({ subnet }) => subnet === key) && one.nodeIds().includes(nodeId),
+        )
+      : !deployment.options.noStart &&
+        (writer.service.spec.deploy?.mode === 'global' ||
+          writer
+            .nodeIds()
+            .every((id) => answers.get(id)?.some((one) => one.key === key && one.isHarmful)));
+  return isCertain ? 'error' : 'warning';
+}
