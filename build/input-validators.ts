@@ -49,7 +49,9 @@ export function validatorsCode(shapes: Shapes, newKeys: NewKeys): string {
   const rows = shapes.map(([name, shape]) => [name, idOf(schemaOf(shape, idOf))] as const);
   const code = standaloneCode(ajv, Object.fromEntries(rows.map(([, id]) => [id, id])));
   const entries = rows.map(([name, id]) => `[${JSON.stringify(name)}, ${id}]`);
-  return `${code}\nexport const validators = new Map([${entries.join(',\n')}]);\n`;
+  // Nothing reads the place of an error in its schema, and ajv has no option to leave it out.
+  const lean = code.replaceAll(/schemaPath:"[^"\\]*",/g, '');
+  return `${lean}\nexport const validators = new Map([${entries.join(',\n')}]);\n`;
 }
 
 function schemaOf({ form }: Shape<unknown>, idOf: (schema: JsonSchema) => string): JsonSchema {
