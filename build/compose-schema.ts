@@ -9,7 +9,7 @@ const outDir = join(root, 'src/spec/generated');
 
 const declarations = `import type { Validator } from '../../base/validator.ts';
 import type { Schema } from '../schema/schema.ts';
-export declare const composeSchema: Schema;
+export declare const composeSchema: () => Schema;
 export declare const isComposeModel: Validator;
 `;
 
@@ -18,8 +18,9 @@ export function generateComposeSchema(): void {
   const schema: Schema = JSON.parse(readFileSync(join(root, 'schemas/compose.json'), 'utf8'));
   const code = [
     `import { hasOnlyUnique } from '../schema/unique.ts';`,
-    // NOTE: as a JSON string, because parsing it is faster than evaluating an object literal.
-    `export const composeSchema = JSON.parse(${JSON.stringify(JSON.stringify(schema))});`,
+    // NOTE: only error messages need the schema, so it stays a string until then.
+    'let parsedSchema;',
+    `export const composeSchema = () => parsedSchema ??= JSON.parse(${JSON.stringify(JSON.stringify(schema))});`,
     validatorCode(schema),
   ];
   mkdirSync(outDir, { recursive: true });

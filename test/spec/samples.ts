@@ -34,13 +34,13 @@ export const anyValue: fc.Arbitrary<unknown> = fc.oneof(
  * seed gives the same model.
  */
 export function sampleModel(seed: number): unknown {
-  return sample(composeSchema, { random: seededRandom(seed), depth: 0 });
+  return sample(composeSchema(), { random: seededRandom(seed), depth: 0 });
 }
 
 type Draw = { readonly random: Random; readonly depth: number };
 
 function sample(schema: Schema, draw: Draw): unknown {
-  const resolved = resolveSchema(schema, composeSchema);
+  const resolved = resolveSchema(schema, composeSchema());
   if (resolved.oneOf !== undefined) return sample(pick(resolved.oneOf, draw), draw);
   const types = typesOf(resolved);
   return types.length === 0

@@ -60,7 +60,7 @@ describe('schemas/compose.json accepts and rejects the same values as the publis
   });
 
   test('all 93 keys of a service have a description', () => {
-    const service = composeSchema.definitions?.['service']?.properties ?? {};
+    const service = composeSchema().definitions?.['service']?.properties ?? {};
     expect(Object.keys(service)).toHaveLength(93);
     expect(Object.entries(service).filter(([, schema]) => schema.description === undefined)).toEqual([]);
   });

@@ -20,7 +20,7 @@ describe('the support table is complete', () => {
   });
 
   test('the keys of a service and of the file are those of schemas/compose.json', () => {
-    const service = Object.keys(composeSchema.definitions?.['service']?.properties ?? {});
+    const service = Object.keys(composeSchema().definitions?.['service']?.properties ?? {});
     expect(service.length).toBe(93);
     expect(
       keys
@@ -29,12 +29,12 @@ describe('the support table is complete', () => {
         .sort(),
     ).toEqual(service.sort());
     expect(keys.filter((key) => !key.includes('.')).sort()).toEqual(
-      Object.keys(composeSchema.properties ?? {}).sort(),
+      Object.keys(composeSchema().properties ?? {}).sort(),
     );
   });
 
   test('every row names a key that exists', () => {
-    expect(keys.filter((key) => !exists(key.split('.'), composeSchema))).toEqual([]);
+    expect(keys.filter((key) => !exists(key.split('.'), composeSchema()))).toEqual([]);
   });
 
   test('every documented key below a supported one has its own row', () => {
@@ -51,7 +51,7 @@ describe('the support table is complete', () => {
     const ruled = new Set(['services.*.build']);
     const isCovered = (key: string): boolean =>
       keys.includes(key) || [...settled, ...ruled].some((above) => key.startsWith(`${above}.`));
-    expect(namedKeys(composeSchema, '').filter((key) => !isCovered(key))).toEqual([]);
+    expect(namedKeys(composeSchema(), '').filter((key) => !isCovered(key))).toEqual([]);
   });
 
   test('every refusal has a reason and a hint', () => {
@@ -184,7 +184,7 @@ describe('check', () => {
 
 /** Every key in the schema, in the notation of the table: names that users choose are `*`. */
 function namedKeys(schema: Schema, prefix: string): string[] {
-  const resolved = resolveSchema(schema, composeSchema);
+  const resolved = resolveSchema(schema, composeSchema());
   const found: string[] = [];
   for (const branch of resolved.oneOf ?? []) found.push(...namedKeys(branch, prefix));
   for (const [key, inner] of Object.entries(resolved.properties ?? {}))
@@ -196,7 +196,7 @@ function namedKeys(schema: Schema, prefix: string): string[] {
 }
 
 function exists(steps: readonly string[], schema: Schema): boolean {
-  const resolved = resolveSchema(schema, composeSchema);
+  const resolved = resolveSchema(schema, composeSchema());
   const [step, ...rest] = steps;
   if (step === undefined) return true;
   if (resolved.oneOf !== undefined) return resolved.oneOf.some((branch) => exists(steps, branch));

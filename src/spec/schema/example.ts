@@ -9,7 +9,7 @@ import type { Schema } from './schema.ts';
  * In: a path such as `services.web.ports[0]`. Returns undefined if the schema does not help.
  */
 export function exampleHint(path: string): string | undefined {
-  let schema: Schema = composeSchema;
+  let schema: Schema = composeSchema();
   let example: unknown;
   for (const step of path.match(/\[\d+\]|[^.[\]]+/g) ?? []) {
     const isIndex = step.startsWith('[');
@@ -31,10 +31,10 @@ function stepInto(schema: Schema, step: string, isIndex: boolean): Schema | unde
   const branches =
     schema.oneOf === undefined
       ? [schema]
-      : schema.oneOf.map((branch) => resolveSchema(branch, composeSchema));
+      : schema.oneOf.map((branch) => resolveSchema(branch, composeSchema()));
   for (const branch of branches) {
     const inner = isIndex ? branch.items : schemaOfKey(branch, step);
-    if (inner !== undefined) return resolveSchema(inner, composeSchema);
+    if (inner !== undefined) return resolveSchema(inner, composeSchema());
   }
   return undefined;
 }

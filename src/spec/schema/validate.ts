@@ -17,7 +17,7 @@ const errorsMax = 100;
 export function validateModel(model: unknown): SchemaError[] {
   const errors = errorsOfJobs(model);
   if (isComposeModel(model)) return errors;
-  explain({ schema: composeSchema, value: model, path: [] }, errors);
+  explain({ schema: composeSchema(), value: model, path: [] }, errors);
   if (errors.length > 0) return errors;
   const message = `the file ${rejectionOf(isComposeModel)}`;
   return [{ path: [], on: 'value', keyword: 'type', code: 'SPEC_BAD_VALUE', message }];
@@ -41,7 +41,7 @@ type Visit = { readonly schema: Schema; readonly value: unknown; readonly path: 
 function explain(visit: Visit, errors: SchemaError[]): void {
   if (errors.length >= errorsMax) return;
   const { value, path } = visit;
-  const schema = resolveSchema(visit.schema, composeSchema);
+  const schema = resolveSchema(visit.schema, composeSchema());
   if (schema.oneOf !== undefined) {
     explainUnion({ schema, value, path }, errors);
     return;
@@ -67,7 +67,7 @@ function explain(visit: Visit, errors: SchemaError[]): void {
 }
 
 function explainUnion({ schema, value, path }: Visit, errors: SchemaError[]): void {
-  const branches = (schema.oneOf ?? []).map((branch) => resolveSchema(branch, composeSchema));
+  const branches = (schema.oneOf ?? []).map((branch) => resolveSchema(branch, composeSchema()));
   const fitting = branches.filter((branch) => typesOf(branch).some((type) => fitsType(value, type)));
   let best: SchemaError[] | undefined;
   for (const branch of fitting) {
@@ -115,10 +115,10 @@ function explainMap(
     const inner = schemaOfKey(schema, key);
     if (inner !== undefined) explain({ schema: inner, value, path: [...path, key] }, errors);
     else if (schema.additionalProperties === false && errors.length < errorsMax)
-      errors.push(unknownKey({ schema, root: composeSchema, key, value, path }));
+      errors.push(unknownKey({ schema, root: composeSchema(), key, value, path }));
   }
   for (const key of schema.required ?? []) {
     if (!Object.hasOwn(map, key) && errors.length < errorsMax)
-      errors.push(missingKey({ schema, root: composeSchema, key, path }));
+      errors.push(missingKey({ schema, root: composeSchema(), key, path }));
   }
 }
