@@ -48,7 +48,7 @@ filter_peer() {
   ip netns exec peer nft "add table inet path; delete table inet path
     table inet path { chain in { type filter hook input priority -10; $1; }; }"
 }
-has_logged() { grep net.path-changed /var/lib/flotilla/daemon.log | tail -n 1 | grep -q "$1"; }
+has_logged() { journalctl -o cat -u flotilla | grep net.path-changed | tail -n 1 | grep -q "$1"; }
 
 probe_paths() {
   ip -d link show type wireguard | grep -q wireguard &&
