@@ -1,73 +1,18 @@
 import assert from 'node:assert/strict';
-import { appendFileSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { addEntries, addReadings, schema } from '../../src/actions/history/tables.ts';
-import { historyMs, measures, minuteMs } from '../../src/model/history/series.ts';
+import { historyMs, minuteMs } from '../../src/model/history/series.ts';
 import { openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
-import { readOfProcess } from '../processes.ts';
 import { rawClient } from '../raw-client.ts';
 import { type Bench, line, median, processCpuMs, secondsOf, timed } from './harness.ts';
 import { image, serveImage } from './pair.ts';
+import { linesPerMinute, writeHistory, writeLog } from './past.ts';
+import { daemonPid } from './scale/large-cluster.ts';
 
 // One node with 50 running services, each with requests in every minute of two weeks.
 const names = Array.from({ length: 50 }, (_, index) => `s${index}`);
-const linesPerMinute = 1_000;
-
-function writeHistory(path: string, nowMs: number): void {
-  using sql = new DatabaseSync(path);
-  sql.exec(`${schema} begin`);
-  const figures = {
-    cpuMs: 20_000,
-    memoryBytes: 3e8,
-    ioBytes: 1e7,
-    requests: 2_000,
-    failed: 3,
-    slow: 9,
-    durationMs: 2e5,
-    slowestMs: 1_500,
-  };
-  addReadings(
-    sql,
-    names.map((name) => ({ project: 'app', name, timeMs: nowMs, figures })),
-  );
-  sql.exec(`create temp table last as select * from figures; delete from figures;
-    with recursive ages (age) as (select ${historyMs / minuteMs} union all select age - 1 from ages where age > 0)
-    insert into figures select step, minute - age, series, ${measures.join()}
-    from ages cross join last where age % step = 0`);
-  const request = {
-    kind: 'failed',
-    node: 'node1',
-    serviceName: 's0',
-    method: 'GET',
-    host: 'shop.example.com',
-    path: '/a'.repeat(100),
-    status: 500,
-    durationMs: 9,
-  } as const;
-  addEntries(
-    sql,
-    Array.from({ length: 50_000 }, (_, index) => ({
-      project: 'app',
-      key: String(index),
-      incident: { ...request, timeMs: nowMs - index * 24_000 },
-    })),
-  );
-  sql.exec('commit');
-}
-
-/** One file of 1 GB, with 5,000 minutes. */
-function writeLog(path: string, nowMs: number): void {
-  for (let age = 5_000; age > 0; age -= 1)
-    appendFileSync(
-      path,
-      `${`${new Date(nowMs - age * minuteMs).toISOString()} stdout F `.padEnd(199, 'x')}\n`.repeat(
-        linesPerMinute,
-      ),
-    );
-}
 
 async function addedMegabytes(path: string): Promise<number> {
   const script = join(import.meta.dirname, 'history-memory.ts');
@@ -80,11 +25,7 @@ async function addedMegabytes(path: string): Promise<number> {
 /** The CPU time of the whole daemon, once the history has begun. */
 async function idlePercent(machine: Machine): Promise<number> {
   await machine.ok(['info']);
-  const own = readFileSync(machine.pathOnHost(join(machine.dir, 'run/daemon.pid')), 'utf8').trim();
-  const pid = machine
-    .processes()
-    .find((one) => new RegExp(`^NSpid:.*\\s${own}$`, 'm').test(readOfProcess(one, 'status')));
-  assert.ok(pid);
+  const pid = daemonPid(machine);
   await sleep(40_000);
   const cpuMs = processCpuMs(pid);
   await sleep(60_000);
@@ -106,7 +47,11 @@ const run: Bench['run'] = async ({ runs }) => {
       input: JSON.stringify({ services }),
       timeoutMs: 300_000,
     });
-    writeHistory(`${path}.new`, nowMs);
+    writeHistory(
+      `${path}.new`,
+      nowMs,
+      names.map((name) => ({ project: 'app', name })),
+    );
     const megabytes = await addedMegabytes(`${path}.new`);
     machine.signalDaemon('SIGKILL');
     await sleep(1_000);
@@ -118,7 +63,11 @@ const run: Bench['run'] = async ({ runs }) => {
       const { series } = await api.call('GET', `/v1/history?project=app&since=${nowMs - historyMs / 2}`);
       assert.equal(series.length, names.length * 8);
     });
-    writeLog(`${(await machine.ok(['inspect', '-f', '{{.LogPath}}', 'app-s0-1'])).trim()}.1`, nowMs);
+    writeLog(
+      `${(await machine.ok(['inspect', '-f', '{{.LogPath}}', 'app-s0-1'])).trim()}.1`,
+      nowMs,
+      5_000,
+    );
     const ago = (minutes: number) => new Date(nowMs - minutes * minuteMs).toISOString();
     const logs = await timeOf(async () => {
       const text = await machine.ok([

@@ -95,7 +95,7 @@ async function startManager(
 }
 
 /** As this host sees it. */
-function daemonPid(machine: Machine): number {
+export function daemonPid(machine: Machine): number {
   const [inner = '', namespace] = machine
     .shell(`echo $(cat ${join(machine.dir, 'run', 'daemon.pid')}) $(readlink /proc/self/ns/pid)`)
     .trim()

@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { linkSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { watchEvents } from '../../src/api/events.ts';
+import { listJobs, runJob } from '../../src/api/schedules.ts';
+import { isOpen } from '../../src/model/schedules/schedules.ts';
+import { openLab } from '../lab/lab.ts';
+import type { Machine } from '../lab/machine.ts';
+import { rawClient } from '../raw-client.ts';
+import { type Bench, type BenchLine, inTurn, line, processMemory, secondsOf } from './harness.ts';
+import { image, serveImage } from './pair.ts';
+import { writeHistory, writeLog } from './past.ts';
+import { daemonPid } from './scale/large-cluster.ts';
+
+// Two servers run the same 30 applications with 150 containers. One of them is new, and the other has a past.
+const days = Number(process.env['DAYS'] ?? 365);
+const deployments = Math.round((5_000 * days) / 365);
+const runsPerDeployment = 10;
+const projects = Array.from({ length: 30 }, (_, index) => `app${index}`);
+const names = ['s0', 's1', 's2', 's3', 's4'];
+
+const apiOf = (machine: Machine) =>
+  rawClient(machine.pathOnHost(join(machine.dir, 'run/flotilla.sock')));
+
+/** Each version replaces one of the five containers. */
+function up(machine: Machine, project: string, version = 0): Promise<string> {
+  const service = {
+    image,
+    command: ['sh', '-c', 'seq 1000; exec sleep 999999'],
+    stop_grace_period: '0s',
+  };
+  const services = Object.fromEntries(names.map((name) => [name, service]));
+  const file = {
+    services: { ...services, s0: { ...service, environment: { VERSION: version } } },
+    jobs: { report: { image, command: 'seq 100', triggers: { manual: true } } },
+  };
+  return machine.ok(['compose', '-p', project, '-f', '-', 'up', '-d'], {
+    input: JSON.stringify(file),
+    timeoutMs: 300_000,
+  });
+}
+
+async function runReport({ client }: ReturnType<typeof apiOf>, project: string): Promise<void> {
+  let run = await client.call(runJob, { project, job: 'report' });
+  while (isOpen(run)) {
+    await sleep(100);
+    [
+      {
+        runs: [run],
+      },
+    ] = await client.call(listJobs, { project });
+  }
+  assert.equal(run.state, 'succeeded');
+}
+
+async function deployAndRun(machine: Machine, note: (text: string) => void): Promise<void> {
+  const api = apiOf(machine);
+  // The last version of each application is that of the new server.
+  for (let version = Math.ceil(deployments / projects.length) - 1; version >= 0; version -= 1) {
+    const left = projects.values();
+    const work = async () => {
+      for (const project of left) {
+        await up(machine, project, version);
+        for (let run = 0; run < runsPerDeployment; run += 1) await runReport(api, project);
+      }
+    };
+    const seconds = await secondsOf(() => Promise.all([work(), work(), work(), work()]));
+    const megabytes = Math.round(processMemory(daemonPid(machine)).rssBytes / 1e6);
+    note(
+      `a round took ${Math.round(seconds)} s, the daemon has ${megabytes} MB, and ${version} rounds are left`,
+    );
+  }
+}
+
+function fillHistory(machine: Machine): void {
+  const path = join(machine.dir, 'root/history.db');
+  for (const suffix of ['', '-wal']) rmSync(path + suffix, { force: true });
+  writeHistory(
+    path,
+    Date.now(),
+    projects.flatMap((project) => names.map((name) => ({ project, name }))),
+  );
+}
+
+/** Each container gets the four older files of 20 MB that it keeps by default. They are links, to save space. */
+async function fillLogs(machine: Machine): Promise<void> {
+  const file = join(machine.dir, 'full.log');
+  writeLog(file, Date.now() - 86_400_000, 100);
+  const ids = (await machine.ok(['ps', '-q'])).trim().split('\n');
+  assert.equal(ids.length, projects.length * names.length);
+  for (const path of (await machine.ok(['inspect', '-f', '{{.LogPath}}', ...ids])).trim().split('\n'))
+    for (const number of [1, 2, 3, 4]) linkSync(file, `${path}.${number}`);
+}
+
+/** The calls that the page makes. */
+function overview(machine: Machine): Promise<unknown> {
+  const { call, client } = apiOf(machine);
+  return Promise.all([
+    ...['services', 'tasks', 'nodes', 'status'].map((name) => call('GET', `/v1/${name}`)),
+    Array.fromAsync(client.events(watchEvents, { sinceMs: 0, untilMs: Date.now() })),
+  ]);
+}
+
+const commands: Record<string, (machine: Machine) => Promise<unknown>> = {
+  up: (machine) => up(machine, 'app0'),
+  ps: (machine) => machine.ok(['ps']),
+  status: (machine) => machine.ok(['status']),
+  overview,
+};
+
+async function startSeconds(machine: Machine): Promise<number> {
+  await sleep(5_000);
+  machine.signalDaemon('SIGKILL');
+  return secondsOf(() => machine.ok(['ps']));
+}
+
+const run: Bench['run'] = async ({ runs, note }) => {
+  const lab = await openLab({ nodes: 2, mirror: await serveImage() });
+  const [used, fresh] = lab.machines;
+  const lines: BenchLine[] = [];
+  const compare = async (
+    name: string,
+    unit: string,
+    goal: string,
+    measure: (one: Machine) => Promise<number>,
+  ) => {
+    const figures = await inTurn(
+      runs,
+      () => measure(used),
+      () => measure(fresh),
+    );
+    lines.push(
+      line({
+        name: `year/${name} after ${days} days`,
+        unit,
+        goal,
+        ...figures,
+        peerName: 'a new server',
+      }),
+    );
+  };
+  try {
+    await used.ok(['info']);
+    used.signalDaemon('SIGKILL');
+    fillHistory(used);
+    await deployAndRun(used, note);
+    await fillLogs(used);
+    for (const project of projects) await up(fresh, project);
+    await sleep(60_000);
+    for (const [name, command] of Object.entries(commands))
+      await compare(name, 's', '<= 1.2', (one) => secondsOf(() => command(one)));
+    await compare('memory', 'MB', '<= 1.5', async (one) => processMemory(daemonPid(one)).rssBytes / 1e6);
+    await compare('start', 's', '<= 1.5', startSeconds);
+    for (const one of lab.machines)
+      note(`files of ${one.name}:\n${one.shell(`cd ${one.dir}/root; du -x --inodes -d 2`)}`);
+    return lines;
+  } finally {
+    await lab.close();
+  }
+};
+
+export const benches: readonly Bench[] = [{ name: 'year', needsRoot: true, run }];
