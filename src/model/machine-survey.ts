@@ -1,5 +1,5 @@
 import { cleanPath } from '../base/clean-path.ts';
-import { flag, listOf, object, oneOf, text, type ValueOf } from '../base/shape.ts';
+import { flag, listOf, object, oneOf, optional, text, type ValueOf } from '../base/shape.ts';
 import { isOfEveryNode } from './data/node-paths.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from './objects.ts';
 
@@ -20,6 +20,8 @@ export type Conflict = ValueOf<typeof conflictShape>;
 export const conflictShape = object({
   kind: oneOf('data', 'writer', 'subnet', 'silence'),
   key: text,
+  /** The application that has made a claim to write. */
+  projectName: optional(text),
   isHarmful: flag,
   message: text,
   fix: text,

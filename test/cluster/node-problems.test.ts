@@ -104,6 +104,12 @@ describe('nodes', () => {
     expect(lost({ timeMs: minute, reachedNodes: [3] }).fix).toContain('node rm');
   });
 
+  test("another engine on an application's directory is in the status of that application", () => {
+    const conflicts = [{ kind: 'writer', key: 'k', projectName: 'shop', message: '', fix: '' }];
+    const all = problemsOf(deployed(), reported({ conflicts }));
+    expect(problemsOfProject(all, { name: 'shop', urls: [] })).toMatchObject([{ kind: 'two-engines' }]);
+  });
+
   test('a silent node is a problem, unless it has only just connected', () => {
     const world = deployed();
     const facts = reported({ silentNodes: [`${node.hostname} (192.0.2.1)`] });

@@ -133,6 +133,7 @@ function writerConflict(
   return {
     kind: 'writer',
     key: writeKey(claim),
+    projectName: claim.projectName,
     isHarmful,
     message:
       `service ${claim.service} and Docker's container ${name} can both write to ${claim.source}` +
