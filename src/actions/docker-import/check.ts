@@ -43,7 +43,7 @@ export async function checkImport(
       );
     if (own !== undefined && dataBase64 !== null && own.dataBase64 !== dataBase64)
       throw importFailure(
-        `Flotilla has a ${kind} ${name} with another content than Docker's`,
+        `Flotilla has a ${kind} ${name} whose content differs from Docker's`,
         'remove it first',
       );
   }
@@ -70,7 +70,7 @@ export async function checkImport(
 /** An application that was only tried on this node is replaced. */
 export function requireFree(importing: Importing): void {
   const { context, record } = importing;
-  for (const { name, project } of record.applications) {
+  for (const { name, project, running } of record.applications) {
     rivalsOf(context, { operation: 'restore', project });
     const earlier = context.queries
       .records(importRecords)
@@ -82,6 +82,11 @@ export function requireFree(importing: Importing): void {
       throw importFailure(
         `an application ${project} runs on other nodes`,
         `if Docker's is to replace it: flotilla compose -p ${project} down`,
+      );
+    if (running.length === 0 && tasks.some((one) => one.status.state === 'running'))
+      throw importFailure(
+        `${project} runs in Flotilla and is stopped in Docker, so Docker's data may be outdated`,
+        `to replace Flotilla's data anyway, first run: flotilla compose -p ${project} stop`,
       );
     if (tasks.length > 0)
       warn(

@@ -94,6 +94,16 @@ async function project(site: Site): Promise<void> {
   await served(site);
 }
 
+/** Somebody has moved by hand long ago, and Docker still has the old containers. */
+async function outdated(site: Site): Promise<void> {
+  const cwd = writeFiles(site, 'old', { 'compose.yaml': `services: {db: {${idle}, volumes: [/own]}}` });
+  await site.docker.ok(['compose', 'create'], { cwd });
+  await site.machine.ok(['compose', 'up', '-d'], { cwd, ...slow });
+  await importDocker(site, 'old', { refusal: /may be outdated[^]*compose -p old stop/ });
+  await site.machine.ok(['compose', '-p', 'old', 'stop'], slow);
+  await importDocker(site, 'old');
+}
+
 async function differing(site: Site): Promise<void> {
   await startShop(site, { WORD: 'of-the-shell' });
   assert.match(await thereAndBack(site), /other files or variables/);
@@ -301,6 +311,7 @@ async function revived(site: Site): Promise<void> {
 
 export const scenes: Record<string, Scene> = {
   project: { run: project },
+  outdated: { run: outdated },
   differing: { run: differing },
   containers: { run: containers },
   stack: { run: stack },
