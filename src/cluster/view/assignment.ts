@@ -143,6 +143,7 @@ export function isSameDefinition(a: ServiceObject, b: ServiceObject): boolean {
     a.previous === b.previous &&
     a.versions === b.versions &&
     a.addresses === b.addresses &&
+    (a.replicas === 1) === (b.replicas === 1) &&
     (a.desired === 'removed') === (b.desired === 'removed')
   );
 }
