@@ -101,6 +101,7 @@ async function takeBack(importing: Importing): Promise<void> {
       .services(one.project)
       .flatMap(({ name, desired, run }) => (desired === 'running' && run === undefined ? name : [])),
   }));
+  warnOfStopped(importing);
   // Somebody may have started Docker's containers by hand.
   await tellDocker(importing, 'stop');
   signal.throwIfAborted();
@@ -131,6 +132,21 @@ async function takeBack(importing: Importing): Promise<void> {
       importing,
       `Flotilla's copies will soon be outdated. To delete them: flotilla volume rm ${left}`,
     );
+}
+
+/** Docker only starts again what it ran before the import. */
+function warnOfStopped(importing: Importing): void {
+  const { context, record } = importing;
+  for (const { project, running } of record.applications)
+    for (const { serviceName, containerName, status } of context.queries.tasks(project)) {
+      if (status.state !== 'running' || running.includes(serviceName)) continue;
+      const isInDocker = record.docker.containers.some((one) => one.name === containerName);
+      warn(
+        importing,
+        `${containerName} runs now, but did not run in Docker, which will not start it` +
+          (isInDocker ? ` (after the undo: docker start ${containerName})` : ''),
+      );
+    }
 }
 
 /** Finds the volume that has the data of each of Docker's now. */

@@ -142,7 +142,8 @@ function writerConflict(
     fix:
       importFix(application) +
       (isHarmful
-        ? `; or stop it for good: ${stop}; if the service only reads, mount the path with :ro`
+        ? `; or, if nothing in Docker needs that container, stop it for good: ${stop}; ` +
+          'if the service only reads, mount the path with :ro'
         : ''),
   };
 }

@@ -102,6 +102,8 @@ async function outdated(site: Site): Promise<void> {
   await importDocker(site, 'old', { refusal: /may be outdated[^]*compose -p old stop/ });
   await site.machine.ok(['compose', '-p', 'old', 'stop'], slow);
   await importDocker(site, 'old');
+  await site.machine.ok(['compose', '-p', 'old', 'start'], slow);
+  assert.match(await importDocker(site, '--undo old'), /docker start old-db-1/);
 }
 
 async function differing(site: Site): Promise<void> {

@@ -38,7 +38,9 @@ export async function* copyImages(
       const holder = name.includes('sha256:') ? id : await idOf(name);
       if (holder === null) await client.call(tagImage, { name: id, target: name }, signal);
       else if (holder !== id) {
-        const message = `${service} keeps Docker's image until the next deployment, which uses Flotilla's own ${name}`;
+        const message =
+          `Flotilla already has a different image ${name}. ${service} runs Docker's image now, but its next ` +
+          'deployment takes the other one, unless you build or pull it again';
         yield { kind: 'warning', code: 'DAEMON_IMPORT_NOTE', message };
       }
     }
