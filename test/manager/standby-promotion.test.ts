@@ -153,7 +153,9 @@ describe('with backups of the application', () => {
     await pass(2);
     await cut('node2');
     const fixes = (find) =>
-      [...find({ view: store.view(), nowMs: clock.nowMs() })].map((one) => fixOf(one.fix).text);
+      [...find({ view: store.view(), nowMs: clock.nowMs(), reports: new Map() })].map(
+        (one) => fixOf(one.fix).text,
+      );
     const promotion = expect.stringMatching(/: flotilla volume promote shop_data$/);
     expect([...fixes(lostNodes), ...fixes(failingServices)]).toEqual([promotion, promotion]);
     await promote('shop_data');

@@ -149,7 +149,7 @@ test.runIf(cuts === everyCut)(
     });
     for (const line of ['site backup --all-images', 'copy restore --from site'])
       await manager.ok(['compose', '-p', ...line.split(' '), ...flags], { timeoutMs: 180_000 });
-    expect((await manager.ok(['compose', '-p', 'copy', 'ps', 'far'])).stdout).toMatch(/ copy-far /);
+    expect(await manager.ok(['compose', '-p', 'copy', 'ps', 'far'])).toMatch(/ copy-far /);
     const get = (name: string, host: string) =>
       manager.ok(['compose', '-p', name, 'exec', '-T', 'web', 'wget', '-qO-', `${host}/hosts`]);
     for (const host of ['copy-web-1', 'copy-web-2']) await get('copy', host);
