@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { copyRecords } from '../../src/model/backups/records.ts';
 import { backUp, restore } from './backups.ts';
 import { files } from './memory-files.ts';
-import { db, wikiCases } from './wiki.ts';
+import { machineWith } from './volume-backups.ts';
+import { db, on, wikiCases } from './wiki.ts';
 
 export const planCases = wikiCases({
   'a restore shows its plan, and leaves newer variables alone': async ({ up, run, write, has }) => {
@@ -81,6 +82,20 @@ export const planCases = wikiCases({
     await run('compose -p wiki backup --init');
     await run('compose -p copy restore --from wiki --dry-run', /^ok[^]*different DB_PASSWORD_FILE/);
     assert.doesNotMatch(await run('compose -p wiki restore --data-only --dry-run'), /different/);
+  },
+  'a restore puts data back on the node that had it': async ({ operator, up, run }) => {
+    const names = ['one', 'two', 'three'];
+    const each = (make) => Object.fromEntries(names.map((name) => [name, make(name)]));
+    const nodes = () => names.map((name) => machineWith(operator, `wiki_${name}`).name);
+    await up({ db });
+    const first = machineWith(operator, 'wiki_db').name;
+    for (const keys of [on(`node.hostname==${first}`), {}])
+      await up(
+        each((name) => ({ ...db, volumes: [`${name}:/db`], ...keys })),
+        each(() => ({})),
+      );
+    for (const line of ['backup --init', 'down -v', 'restore']) await run(`compose -p wiki ${line}`);
+    assert.deepEqual(nodes(), [first, first, first]);
   },
   'a copy that is down is made again, unless it has had a file of its own': async ({ up, run }) => {
     const copy = 'compose -p copy restore --from wiki';

@@ -90,6 +90,7 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
     deployment: data.deployment,
     external: data.external,
     hostnames: command.holds.hostnames(project),
+    dataNodes: dataNodesOf(command, project, data.pieces),
     images,
     variables,
     parts,
@@ -181,6 +182,22 @@ export function requireReady({ nodeOf }: Command, nodeId: string, project: strin
       message: `${project} has data on ${hostname}, which is down`,
       hint: 'start that node, or see "Data on a lost machine" in docs/recovery.md',
     });
+}
+
+function dataNodesOf(
+  { context: { queries } }: Command,
+  project: string,
+  pieces: readonly Piece[],
+): Manifest['dataNodes'] {
+  return queries.tasks(project).flatMap(({ serviceId, serviceName, slot, nodeId }) => {
+    const volumeIds = Object.values(queries.get('service', serviceId)?.refs.volumes ?? {});
+    const own = pieces.find(
+      (one) =>
+        one.nodeId === nodeId &&
+        (one.owner?.serviceName === serviceName || volumeIds.includes(one.volumeId ?? '')),
+    );
+    return own === undefined ? [] : { serviceName, slot, nodeId: own.nodeId };
+  });
 }
 
 /** The files of one node are of one moment. Dumps come first, so that no row refers to a missing file. */

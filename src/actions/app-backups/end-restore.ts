@@ -228,7 +228,8 @@ async function finish(
     if (inode !== undefined) await noteRestored(command, node, { name: place.name, backupMs });
   } else if (kept !== undefined) {
     const details =
-      `on ${node.hostname} with the former files. Delete them when you no longer need them. ` +
+      `on ${node.hostname} with the former files. To get them back, stop ${project} and exchange the two paths. ` +
+      'Delete them when you no longer need them. ' +
       `A shell in ${place.name} has to enter that path again`;
     report({ kind: 'progress', id: `Path ${kept}`, status: 'done', text: 'Kept', details });
   }

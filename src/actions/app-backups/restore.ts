@@ -190,6 +190,7 @@ async function replace(restoring: Restoring): Promise<void> {
   await note(() => ({
     phase: 'changing',
     newVolumes,
+    dataNodes: backup.dataNodes,
     lostVolumeIds,
     formerHostnames: restoring.holds.hostnames(project),
     ...(!isDataOnly && { nodeId: caller.nodeId }),

@@ -16,6 +16,7 @@ import {
 import { deploymentShape } from '../deployment-shape.ts';
 import { variables } from '../revisions/variables.ts';
 import { slotHostname } from '../data/hostnames.ts';
+import { dataNodes } from './records.ts';
 
 /**
  * The backup of an application is one restic snapshot for each part of its data, and a last one with the manifest.
@@ -64,6 +65,7 @@ export const manifest = object({
   external: object({ secret: data, config: data }),
   parts: listOf(part),
   hostnames: optional(listOf(slotHostname)),
+  dataNodes: optional(dataNodes),
   /** The data that could not be reached. Such a backup is partial. */
   missing: optional(listOf(text)),
 });

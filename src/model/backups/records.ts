@@ -15,6 +15,9 @@ import { collection } from '../record.ts';
 import type { ProjectObject } from '../objects.ts';
 import { slotHostname } from '../data/hostnames.ts';
 
+/** The nodes on which containers had their data at a backup. A restore prefers them: they reach its repository. */
+export const dataNodes = listOf(object({ serviceName: text, slot: integer, nodeId: text }));
+
 /** Data on a node: a volume by its name, or a path. */
 export type Place = ValueOf<typeof place>;
 export const place = object({ kind: oneOf('volume', 'path'), name: text });
@@ -47,6 +50,7 @@ const restoreRecord = object({
   /** The names of its volumes that neither the store nor a node had before. An undo removes them. */
   newVolumes: optional(listOf(text)),
   formerHostnames: optional(listOf(slotHostname)),
+  dataNodes: optional(dataNodes),
   /** The IDs of the volumes that were waiting for a restore. After an undo, they wait again. */
   lostVolumeIds: optional(listOf(text)),
   /** The node that deploys the backup, and gets the files of the project. */

@@ -181,7 +181,8 @@ const hints: readonly (readonly [said: RegExp, hint: string, input?: string])[] 
   [/dial tcp|no progress|keeps failing/, 'check that the node with the volume can reach the repository'],
   [
     /Is there a repository|does not exist/,
-    'a path is one on the node with the data; a backup with `--init` creates the repository',
+    'each node that has or gets data needs this repository, also if it is a path; ' +
+      'a backup with `--init` creates a new one',
     '--init',
   ],
 ];

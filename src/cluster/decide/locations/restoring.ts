@@ -14,6 +14,13 @@ export function projectNodeOf(view: View, projectName: string): string | undefin
   );
 }
 
+/** While an application is restored: slot → the node that had its data at the backup. */
+export function savedNodesOf(view: View, projectName: string, serviceName: string): Map<number, string> {
+  const { phase, dataNodes = [] } = recordOf(view, restoreRecords, projectName)?.value ?? {};
+  const own = dataNodes.filter((one) => phase === 'changing' && one.serviceName === serviceName);
+  return new Map(own.map((one) => [one.slot, one.nodeId]));
+}
+
 /** While an application is imported: the node with Docker, which has all its data. */
 export function importNodeOf(view: View, projectName: string): string | undefined {
   return recordsOf(view, importRecords).find(

@@ -5,7 +5,7 @@ import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
 import { type BoundPath, boundPaths, isOverlapping } from './mounts.ts';
 import { type Location, ownerName } from './record.ts';
-import { importNodeOf, projectNodeOf } from './restoring.ts';
+import { importNodeOf, projectNodeOf, savedNodesOf } from './restoring.ts';
 
 /**
  * `required`: the container doesn't start anywhere else. `preferred`: it only starts elsewhere if its own requirements
@@ -34,6 +34,7 @@ export function dataTiesOf(
     path,
     otherwise: newcomerTies(view, service, path, locations),
   }));
+  const savedNodes = savedNodesOf(view, service.projectName, service.name);
   return (slot) => {
     const had = bySlot.get(slot) ?? [];
     const anonymous = had.filter((one) => one.kind === 'anonymous');
@@ -47,12 +48,14 @@ export function dataTiesOf(
         ? { required: [], preferred: former.map((one) => pathTie(view, one.source, [one])) }
         : otherwise;
     });
+    const preferred = ties.flatMap((one) => one.preferred);
+    const saved = preferred.length > 0 ? [] : available(view, [savedNodes.get(slot) ?? '']);
     return {
       required: [
         ...(anonymous.length === 0 ? [] : [tieOf(view, 'its anonymous volumes are', anonymous)]),
         ...ties.flatMap((one) => one.required),
       ],
-      preferred: ties.flatMap((one) => one.preferred),
+      preferred: saved.length > 0 ? [tieOf(view, 'its backup was made', saved)] : preferred,
     };
   };
 }
@@ -89,17 +92,19 @@ function newcomerTies(
   if (service.run !== undefined && others.length > 0)
     return { required: [pathTie(view, path.source, others)], preferred: [] };
   // No container has written to these files, so none waits for their node.
-  const holders = (service.nodesWithFiles ?? [])
-    .flatMap((id) => get(view, 'node', id) ?? [])
-    .flatMap((one) =>
-      one.status === 'ready' && one.availability === 'active' && one.shutdown === undefined
-        ? { nodeId: one.id }
-        : [],
-    );
+  const holders = available(view, service.nodesWithFiles ?? []);
   if (holders.length > 0 && own.length === 0 && others.every((one) => one.source !== path.source))
     return { required: [], preferred: [pathTie(view, path.source, holders)] };
   const isFree = others.length === 0 || own.length > 0 || isSpread;
   return { required: [], preferred: isFree ? [] : [pathTie(view, path.source, others)] };
+}
+
+/** Those of these nodes that take containers now. */
+function available(view: View, nodeIds: readonly string[]): Pick<Location, 'nodeId'>[] {
+  return nodeIds.flatMap((nodeId) => {
+    const { status, availability, shutdown } = get(view, 'node', nodeId) ?? {};
+    return status === 'ready' && availability === 'active' && shutdown === undefined ? { nodeId } : [];
+  });
 }
 
 /** The file wants the replicas on different nodes. */
