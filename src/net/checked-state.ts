@@ -71,7 +71,7 @@ export type CheckedService = {
   readonly tasksName: string;
   readonly reverseName: string;
   readonly members: readonly { readonly ip: Ip; readonly ip6: Ip | null }[];
-  readonly callers: CheckedService['members'];
+  readonly callers: CheckedService['members'] | undefined;
   readonly whenEmpty: WhenEmpty;
 };
 
@@ -328,7 +328,7 @@ function checkService(
     tasksName: service.tasksName.toLowerCase(),
     reverseName: service.reverseName,
     members,
-    callers: (service.callers ?? []).map((one) => addressesIn(network, one, what)),
+    callers: service.callers?.map((one) => addressesIn(network, one, what)),
     whenEmpty: service.whenEmpty,
   };
 }

@@ -48,7 +48,7 @@ export function buildElements(
 function callerElements(services: readonly CheckedService[]): Iterable<Element> {
   const found = new Map<bigint, Element>();
   for (const service of services)
-    for (const caller of service.callers)
+    for (const caller of service.callers ?? [])
       for (const key of ['ip', 'ip6'] as const) {
         const [ip, virtual] = [caller[key], service[key]];
         if (ip === null || virtual === null || ip.value === virtual.value) continue;

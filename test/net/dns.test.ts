@@ -81,6 +81,18 @@ const table = buildNameTable(
             members: [],
             whenEmpty: 'hold',
           },
+          // Another application's service, whose tasks have the same name as the containers of web.
+          {
+            networkId: 'front',
+            ip: '10.1.1.201',
+            ip6: null,
+            names: ['cloud'],
+            tasksName: 'web',
+            reverseName: 'cloud.front',
+            members: [],
+            callers: [{ ip: '10.1.1.3', ip6: null }],
+            whenEmpty: 'hold',
+          },
         ],
         publishedPorts: [],
       }),
@@ -129,6 +141,8 @@ describe('responses, decoded by an independent implementation', () => {
     ['10.1.1.2', 'web.back', ['10.1.2.2', '10.1.2.3']],
     ['10.1.1.2', 'WeB.FrOnT', ['10.1.1.2', '10.1.1.3']],
     ['10.1.1.2', 'sick', ['10.1.1.4']],
+    ['10.1.1.2', 'cloud', ['10.1.1.201']],
+    ['10.1.1.3', 'cloud', ['10.1.1.3']],
   ] as const)('%s asks for %s', ([source, name, ips]) => {
     const answer = answerOf(source, query(name));
     expect(data(answer)).toEqual(ips);

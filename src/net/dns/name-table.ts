@@ -48,6 +48,8 @@ type Holder = {
   readonly isInRotation: boolean;
   /** The name of the tasks behind a service's virtual address. */
   readonly tasksName?: string;
+  /** The tasks of a service with one container. Another application's service can have the same `tasksName`. */
+  readonly callers?: CheckedService['callers'];
 };
 
 /**
@@ -138,7 +140,7 @@ function changeNames(
     ip: one.ip,
     ip6: one.ip6,
     isInRotation: isService || one.isInRotation,
-    ...(isService ? { tasksName: one.tasksName } : {}),
+    ...(isService ? { tasksName: one.tasksName, callers: one.callers } : {}),
   };
   for (const name of new Set(one.names)) {
     const holders = index.holders.get(name) ?? [];
@@ -217,7 +219,12 @@ export function lookUpName(client: DnsClient, name: string): Lookup {
     if (held === undefined) continue;
     const isOwn = (one: Holder): boolean => client.addresses.has(formatIp(one.ip));
     const tasksOf = (one: Holder): readonly Holder[] => {
-      const tasks = one.tasksName === undefined ? undefined : holders.get(one.tasksName);
+      const { tasksName = '', callers } = one;
+      const named = holders.get(tasksName);
+      const tasks =
+        callers === undefined
+          ? named
+          : named?.filter(({ ip }) => callers.some((other) => other.ip.value === ip.value));
       return tasks?.some(isOwn) === true ? tasks : [one];
     };
     const found = [...new Set(held.flatMap(tasksOf))];
