@@ -44,7 +44,7 @@ export async function checkImport(
     if (own !== undefined && dataBase64 !== null && own.dataBase64 !== dataBase64)
       throw importFailure(
         `Flotilla has a ${kind} ${name} whose content differs from Docker's`,
-        'remove it first',
+        `to use Docker's, first run: flotilla ${kind} rm ${name}`,
       );
   }
   await ask(importing, { kind: 'docker', verb: 'check', docker: record.docker });
@@ -81,7 +81,7 @@ export function requireFree(importing: Importing): void {
     if (tasks.some(({ nodeId }) => (nodeId ?? record.nodeId) !== record.nodeId))
       throw importFailure(
         `an application ${project} runs on other nodes`,
-        `if Docker's is to replace it: flotilla compose -p ${project} down`,
+        `to replace it with Docker's application, first run: flotilla compose -p ${project} down`,
       );
     if (running.length === 0 && tasks.some((one) => one.status.state === 'running'))
       throw importFailure(

@@ -11,7 +11,7 @@ import {
 import { partText } from '../../model/backups/manifest.ts';
 import { groupsToHold } from '../app-backups/end-restore.ts';
 import { awaitRelease, awaitRuns } from '../app-backups/preconditions.ts';
-import type { Command } from '../volume-data/command.ts';
+import { type Command, never } from '../volume-data/command.ts';
 import { requireOwnVolumes } from './check.ts';
 import { advance, claim, forget, settle, settleAfterFailure } from './settle.ts';
 import { ask, copyLive, type Importing, partOf, reach, stepOn, tellDocker, warn } from './steps.ts';
@@ -124,6 +124,8 @@ async function takeBack(importing: Importing): Promise<void> {
       details: `Docker's former files are in ${kept}`,
     });
   }
+  // A container that a script has started meanwhile still has the former files.
+  await ask({ ...importing, signal: never }, { kind: 'docker', verb: 'stop', docker: record.docker });
   signal.throwIfAborted();
   await advance(importing, 'undoing', { phase: 'returning' });
   const left = copies.map((one) => one.backFrom).join(' ');

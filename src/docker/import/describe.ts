@@ -226,7 +226,7 @@ function containerService(container: Container, application: Application, detail
   });
 }
 
-export function isGeneratedHostname({ id, inspected }: Container): boolean {
+function isGeneratedHostname({ id, inspected }: Container): boolean {
   return inspected.object('Config').text('Hostname') === id.slice(0, 12);
 }
 

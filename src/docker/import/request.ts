@@ -5,9 +5,10 @@ import {
   importFailure,
   manualWay,
 } from '../../model/backups/docker-import.ts';
+import { generatedHostname } from '../../model/data/hostnames.ts';
 import { repositoryOf } from '../../model/confine/names.ts';
 import type { Deployment } from '../../model/deployment.ts';
-import { type Details, isGeneratedHostname, networkOf, ownLabels } from './describe.ts';
+import { type Details, networkOf, ownLabels } from './describe.ts';
 import {
   type Application,
   type Container,
@@ -120,9 +121,11 @@ function servicesOf(
   });
   return {
     images: Object.fromEntries(pins),
-    hostnames: application.containers
-      .filter(isGeneratedHostname)
-      .map((one) => ({ ...slotOf(one, application), name: one.id.slice(0, 12) })),
+    hostnames: application.containers.flatMap((one) => {
+      // If a tool has recreated the container, this can be the ID of an earlier container.
+      const name = one.inspected.object('Config').text('Hostname') ?? '';
+      return generatedHostname.test(name) ? { ...slotOf(one, application), name } : [];
+    }),
     running:
       application.kind === 'stack'
         ? [...application.services].flatMap(([name, one]) => (modeOf(one) === 'job' ? [] : name))

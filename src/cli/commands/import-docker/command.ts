@@ -22,6 +22,14 @@ import { readInventory, socketOf } from './read-docker.ts';
 type Call = (signal: AbortSignal) => AsyncIterable<ChangeEvent>;
 
 const lookEveryMs = 250;
+const phaseTexts: Readonly<Record<ImportRecord['phase'], string>> = {
+  copying: 'copying while Docker serves',
+  switching: 'switching to Flotilla',
+  starting: 'starting in Flotilla',
+  moved: 'moved; waits for --finish or --undo',
+  undoing: 'undoing the import',
+  returning: 'returning to Docker',
+};
 
 export const importDockerCommand: Definition = defineCommand('import-docker', run, (command) =>
   command
@@ -31,7 +39,7 @@ export const importDockerCommand: Definition = defineCommand('import-docker', ru
     .argument('[name...]')
     .option('--plan', 'Show what would move, and what would be left behind')
     .option('--undo', 'Return to Docker, with the newer data')
-    .option('--finish', "Remove Docker's stopped containers, which ends the way back"),
+    .option('--finish', "Remove Docker's stopped containers; after this, --undo does not work"),
 );
 
 async function run({ args: names, options }: Parsed, context: CliContext): Promise<void> {
@@ -95,10 +103,8 @@ async function printList(context: CliContext, records: readonly ImportRecord[]):
   const rows = applicationsOf(inventory).map((one) => {
     const { name, kind, containers } = one;
     const [phase, [obstacle]] = [recordOf(records, name)?.phase, obstaclesOf(one, inventory)];
-    const state =
-      phase === 'moved'
-        ? 'moved; waits for --finish or --undo'
-        : (phase ?? (obstacle === undefined ? 'possible' : `by hand: ${obstacle}`));
+    const outlook = obstacle === undefined ? 'possible' : `by hand: ${obstacle}`;
+    const state = phase === undefined ? outlook : phaseTexts[phase];
     const running = containers.filter(({ isRunning }) => isRunning);
     return [name, kind, `${running.length}/${containers.length}`, String(volumesOf(one).length), state];
   });
