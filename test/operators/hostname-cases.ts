@@ -36,7 +36,22 @@ export const hostnameCases = wikiCases({
       assert.deepEqual(names(), first, lines.join());
     }
     assert.notEqual(hostnameOf(operator, 'wiki-web-1'), ofWeb);
-    await run(`inspect --format {{.Name}} ${first[0]}`, /wiki-db-1/);
+  },
+  "the host name of a container with Docker's socket is its ID": async ({ operator, up, run }) => {
+    await up({ db: { ...db, volumes: [...db.volumes, '/var/run/docker.sock:/var/run/docker.sock'] } });
+    for (const line of ['backup --init', 'up -d --force-recreate', 'restore']) {
+      await run(`compose -f wiki.yaml -p wiki ${line}`);
+      await run(`inspect --format {{.Name}} ${hostnameOf(operator, 'wiki-db-1')}`, /^ok[^]*wiki-db-1/);
+    }
+  },
+  'data that is not restored keeps its host name': async ({ operator, up, run }) => {
+    const services = { db, queue: { ...db, volumes: ['queue:/db'] } };
+    for (const name of ['wiki', 'copy'])
+      await up(services, { db: {}, queue: { 'x-backup': false } }, { name });
+    const own = hostnameOf(operator, 'copy-queue-1');
+    for (const line of ['wiki backup --init', 'copy restore --from wiki'])
+      await run(`compose -p ${line}`);
+    assert.equal(hostnameOf(operator, 'copy-queue-1'), own);
   },
   'restored files bring their host name, and those that are put back do': async ({
     operator,

@@ -1,11 +1,14 @@
+import { isWithin } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { randomHexId } from '../../base/ids.ts';
 import type { DataLock } from '../../manager/data-lock.ts';
 import { isLimited } from '../../model/access/user.ts';
+import { writtenBy } from '../../model/backups/data-alone.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups/records.ts';
 import { usedKeys } from '../../model/confine/needs.ts';
 import { awaitsRestore } from '../../model/data/data-hold.ts';
+import type { SlotHostname } from '../../model/data/hostnames.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import type { Caller } from '../caller.ts';
@@ -205,7 +208,7 @@ async function replace(restoring: Restoring): Promise<void> {
   }));
   if (services.length > 0) await control.stop({ projectName: project, services: [], stopGraceMs: null });
   await restoring.holds.setHostnames(
-    (backup.hostnames ?? []).map((one) => ({ ...one, projectName: project })),
+    hostnamesToRestore(restoring).map((one) => ({ ...one, projectName: project })),
   );
   if (!isDataOnly)
     await relay(restoring, up(context, caller, deployment, { goal: 'created', isRestore: true }));
@@ -225,6 +228,22 @@ async function replace(restoring: Restoring): Promise<void> {
   await context.records.edit((table) => {
     changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
     restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
+  });
+}
+
+/** A container whose data stays as it is also keeps its host name. */
+function hostnamesToRestore({ backup, holds, project, importId }: Restoring): SlotHostname[] {
+  const { parts, hostnames = [], deployment } = backup;
+  const named = new Set(holds.hostnames(project).map((one) => one.serviceName));
+  return hostnames.filter(({ serviceName }) => {
+    const service = deployment.project.services[serviceName];
+    if (importId !== undefined || service === undefined || !named.has(serviceName)) return true;
+    const { volumes, paths } = writtenBy({ ...deployment.project, services: { service } });
+    return parts.some(
+      ({ kind, name, owner }) =>
+        owner?.serviceName === serviceName ||
+        (kind === 'path' ? paths.some((one) => isWithin(name, one)) : volumes.includes(name)),
+    );
   });
 }
 

@@ -12,7 +12,6 @@ import { ambiguousContainer, notFound } from '../not-found.ts';
 import { labelsOf } from './container-labels.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
 import { tasksNamed } from '../../model/services/references.ts';
-import { generatedHostname } from '../../model/data/hostnames.ts';
 
 type SummarizeOptions = {
   readonly engine: Engine;
@@ -85,12 +84,7 @@ export function findContainer(engine: Engine, given: string): ContainerInfo {
   const all = engine.containers.list();
   const named = all.find((one) => one.name === reference);
   const [byPrefix, second] = all.filter((one) => reference.length > 0 && one.id.startsWith(reference));
-  // Programs take their host name for their ID, also if it has come with their data.
-  const hosts = generatedHostname.test(reference)
-    ? all.filter((one) => engine.containers.spec(one.id)?.hostname === reference)
-    : [];
-  const [host] = hosts.sort((a, b) => a.createdMs - b.createdMs);
-  const found = named ?? (second === undefined ? (byPrefix ?? host) : undefined);
+  const found = named ?? (second === undefined ? byPrefix : undefined);
   if (found === undefined) {
     throw second === undefined ? notFound('container', reference) : ambiguousContainer(reference);
   }

@@ -1,17 +1,17 @@
 import type { PinnedImage } from '../objects.ts';
 import type { TaskObject } from '../task-object.ts';
 
-type Named = Pick<TaskObject, 'containerName' | 'containerId' | 'hostname'>;
+type Named = Pick<TaskObject, 'containerName' | 'containerId'>;
 
 /**
- * The tasks whose container has this name or ID, or else the only one whose ID begins so, or else those that have
- * inherited it as their host name. During a replacement, two tasks can have the same name.
+ * The tasks whose container has this name or ID, or else the only one whose ID begins so. During a replacement, two
+ * tasks can have the same name.
  */
 export function tasksNamed<Task extends Named>(tasks: readonly Task[], reference: string): Task[] {
   const exact = tasks.filter((one) => one.containerName === reference || one.containerId === reference);
   if (exact.length > 0) return exact;
   const byPrefix = tasks.filter((one) => one.containerId.startsWith(reference));
-  return byPrefix.length === 1 ? byPrefix : tasks.filter((one) => one.hostname === reference);
+  return byPrefix.length === 1 ? byPrefix : [];
 }
 
 /** Of the images that have had one name, the one that was chosen last. */

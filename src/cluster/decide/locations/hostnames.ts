@@ -1,6 +1,7 @@
 import { derived } from '../../../base/derived.ts';
 import { defaultHostname, type KeptHostname } from '../../../model/data/hostnames.ts';
 import type { ClusterObject, ServiceObject } from '../../../model/objects.ts';
+import { isApiSocket } from '../../../model/services/docker-socket.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { volumeIdsOf } from '../../lower/templates.ts';
@@ -28,6 +29,7 @@ export function inheritedHostname(
   { projectName, name: serviceName, spec }: ServiceObject,
   { slot, tasks }: { readonly slot: number; readonly tasks: readonly TaskObject[] },
 ): string | undefined {
+  if (needsOwnId(spec)) return undefined;
   const [passed] = passedOn(view, tasks);
   if (passed !== undefined || (tasks.length > 0 && writtenData(spec, undefined) === null))
     return passed?.name;
@@ -68,6 +70,7 @@ export function decideHostnames(view: View, names: readonly KeptHostname[]): Cha
   const replaced = tasks.flatMap((task) => {
     const hostname = wanted.get(keyOf(task))?.name;
     if (hostname === undefined || hostname === defaultHostname(task)) return [];
+    if (needsOwnId(get(view, 'service', task.serviceId)?.spec)) return [];
     // A job that has completed must not run again.
     const stays =
       isLeaving(task) || (task.isDone && get(view, 'service', task.serviceId)?.desired === 'running');
@@ -90,6 +93,13 @@ function passedOn(view: View, tasks: readonly TaskObject[]): KeptHostname[] {
     const { projectName, serviceName, slot } = task;
     return { projectName, serviceName, slot, name: defaultHostname(task) };
   });
+}
+
+/** Programs that use Docker's API take their host name for the ID of their container. */
+function needsOwnId(spec: ServiceObject['spec'] | undefined): boolean {
+  return (
+    spec?.use_api_socket === true || (spec?.volumes ?? []).some(({ source = '' }) => isApiSocket(source))
+  );
 }
 
 function hasData(view: View, task: TaskObject): boolean {
