@@ -44,7 +44,7 @@ export async function checkImport(
     if (own !== undefined && dataBase64 !== null && own.dataBase64 !== dataBase64)
       throw importFailure(
         `Flotilla has a ${kind} ${name} whose content differs from Docker's`,
-        `to use Docker's, first run: flotilla ${kind} rm ${name}`,
+        `to use Docker's, first run: ${kind === 'secret' ? 'flotilla secret rm' : 'flotilla config rm'} ${name}`,
       );
   }
   await ask(importing, { kind: 'docker', verb: 'check', docker: record.docker });
