@@ -77,6 +77,11 @@ test('Redis Sentinel knows each server once, and keeps its data and host name th
   expect(await exec('two', 'hostname')).toBe(hostname);
   expect(await patiently(() => sentinel.read(exec), 60_000)).toBe('word\n');
   await first.ok(['compose', 'down', '-v', '-t', '0'], { env });
+  // The files that the move has kept would count as data of their node in later tests.
+  const [kept] = /sentinel_two\.moved\S+/.exec(
+    await first.ok(['node', 'inspect', '--pretty', 'node1', 'node2', 'node3']),
+  );
+  await first.ok(['volume', 'rm', kept]);
 }, 240_000);
 
 test.for([
