@@ -124,6 +124,7 @@ export class Agent {
     this.#resources = new TaskResources({
       engine,
       net,
+      traffic: this.#traffic,
       clock: options.clock,
       log,
       yieldTurn,

@@ -31,16 +31,16 @@ import { MacvlanLinks } from './macvlan-links.ts';
 import { ProjectFiles } from './project-files.ts';
 import { isPartialError, NodeNetwork } from './network.ts';
 import { SharedImages } from './shared-images.ts';
+import type { Traffic } from './traffic.ts';
 import { WarmUps } from './warm-ups.ts';
 
-/** Applying the network takes milliseconds, with thousands of containers about a second. */
-const withdrawMsMax = 2_000;
 /** After this time, a container starts anyway; other nodes may then reach it a moment later. */
 const announceMsMax = 1_000;
 
 export type ResourceOptions = {
   readonly engine: Engine;
   readonly net: Net;
+  readonly traffic: Pick<Traffic, 'whenWithdrawn'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly nodeId: string;
@@ -264,7 +264,9 @@ export class TaskResources {
     this.#withdrawn.add(task.id);
     this.#options.onChange();
     try {
-      await Promise.all([this.#inForceOrLate(), this.#options.whenAppliedElsewhere(withdrawMsMax)]);
+      await this.#options.traffic.whenWithdrawn(assigned, (msMax) =>
+        Promise.all([this.#inForceOrLate(msMax), this.#options.whenAppliedElsewhere(msMax)]),
+      );
       const hasOtherNodes = (this.#objects.nodes?.length ?? 0) > 1;
       const leastMs =
         task.isDraining === true
@@ -300,9 +302,9 @@ export class TaskResources {
     );
   }
 
-  async #inForceOrLate(): Promise<void> {
+  async #inForceOrLate(msMax: number): Promise<void> {
     const timeout = Promise.withResolvers<void>();
-    const cancel = this.#options.clock.after(withdrawMsMax, timeout.resolve, true);
+    const cancel = this.#options.clock.after(msMax, timeout.resolve, true);
     const applied = this.#network.sync().catch((error: unknown) => this.#notApplied(error));
     await Promise.race([applied, timeout.promise]);
     cancel();

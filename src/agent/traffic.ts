@@ -29,6 +29,8 @@ const drainMsMax = {
   /** New requests wait, or the service stops. */
   alone: 10_000,
 };
+/** Applying the network takes milliseconds, with thousands of containers about a second. */
+const withdrawMsMax = 2_000;
 /** A question is repeated, because it is lost with a session or a leader. */
 const repeatMs = 1_000;
 const checkMs = 20;
@@ -60,6 +62,20 @@ export class Traffic {
    */
   whenDrained(assigned: AssignedTask): Promise<void> {
     return this.#drain(assigned, { msMax: drainMsOf(assigned), isIdleHere: false });
+  }
+
+  /**
+   * Waits until no node sends new connections to a container. `whenApplied` does that, up to a time. An overloaded
+   * node may need many seconds, which delay no request if other containers serve. Errors: those of `whenDrained`.
+   */
+  async whenWithdrawn(
+    assigned: AssignedTask,
+    whenApplied: (msMax: number) => Promise<unknown>,
+  ): Promise<void> {
+    if (assigned.task.isDraining !== true) return void (await whenApplied(withdrawMsMax));
+    const applied = whenApplied(drainMsMax.beside).then(() => true);
+    do if (await Promise.race([applied, this.#parts.clock.sleep(repeatMs)])) return;
+    while (this.#mayWait(assigned));
   }
 
   async #drain(

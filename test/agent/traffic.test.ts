@@ -52,8 +52,34 @@ function stopping(assigned: AssignedTask, nodes: number, workers: string[]) {
   /** The reader is loaded on demand, which takes no time on this clock. */
   const untilDone = () =>
     expect.poll(() => clock.advance(20).then(() => state.isDone), { timeout: 20_000 }).toBe(true);
-  return { traffic, state, drained, isDoneAfter, untilDone };
+  return { traffic, clock, state, drained, isDoneAfter, untilDone };
 }
+
+describe('a container to which a slow node still sends connections', () => {
+  function withdrawing(isDraining: boolean, slowMs: number) {
+    const assigned = routedTask({ 'x-ingress': [] }, { isDraining });
+    const { traffic, clock, isDoneAfter } = stopping(assigned, 3, []);
+    const beganMs = clock.monotonicMs();
+    const waited = traffic
+      .whenWithdrawn(assigned, (msMax) => clock.sleep(Math.min(msMax, slowMs)))
+      .then(() => clock.monotonicMs() - beganMs, String);
+    return { traffic, outcome: () => isDoneAfter(31_000).then(() => waited) };
+  }
+
+  test.for([
+    { isDraining: true, slowMs: 14_500, waitedMs: 14_500 },
+    { isDraining: true, slowMs: Infinity, waitedMs: 30_000 },
+    { isDraining: false, slowMs: 14_500, waitedMs: 2_000 },
+  ])('keeps running: %o', async ({ isDraining, slowMs, waitedMs }) => {
+    expect(await withdrawing(isDraining, slowMs).outcome()).toBe(waitedMs);
+  });
+
+  test('is left to the next daemon', async () => {
+    const { traffic, outcome } = withdrawing(true, Infinity);
+    traffic.close();
+    expect(await outcome()).toContain('the agent was closed');
+  });
+});
 
 describe('a container that stops', () => {
   test.for<[string, string[]]>([
