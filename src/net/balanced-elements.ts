@@ -3,7 +3,7 @@ import { slicesOf, type Steps } from '../base/pacer.ts';
 import type { NftElement, NftVerdict } from '../os/netlink-nft.ts';
 import { assignSlots, slotCountOf } from './balance.ts';
 import type { Balanced } from './balance.ts';
-import { encodeParts, formatPart } from './element-parts.ts';
+import { encodeParts, formatPart, joinBytes } from './element-parts.ts';
 import { derived } from '../base/derived.ts';
 import { balanceChain, balancedSets, closedChain, noSlots } from './filter-rules.ts';
 
@@ -94,7 +94,7 @@ function elementsOf(
   const sets = balancedSets[one.kind];
   const slotElement = (slot: number, data: Buffer | null): NftElement => ({
     set: sets.slots[one.family],
-    key: Buffer.concat([key, numberBytes(slot)]),
+    key: joinBytes([key, numberBytes(slot)]),
     keyEnd: null,
     data,
   });

@@ -14,7 +14,18 @@ export type Part =
   | { readonly kind: 'zone'; readonly zone: number };
 
 export function encodeParts(parts: readonly Part[]): Buffer {
-  return Buffer.concat(parts.map((part) => encodePart(part, false)));
+  return joinBytes(parts.map((part) => encodePart(part, false)));
+}
+
+/** Elements are kept for months. With `Buffer.concat`, each one would hold on to a whole pool of 64 kB. */
+export function joinBytes(parts: readonly Uint8Array[]): Buffer {
+  const joined = Buffer.alloc(parts.reduce((sum, one) => sum + one.length, 0));
+  let offset = 0;
+  for (const one of parts) {
+    joined.set(one, offset);
+    offset += one.length;
+  }
+  return joined;
 }
 
 /** `isEnd`: the end of a range. */

@@ -3,7 +3,7 @@ import { joinedLists, mappedList } from '../base/kept-lists.ts';
 import type { NftElement } from '../os/netlink-nft.ts';
 import type { Balanced } from './balance.ts';
 import type { CheckedAttachment, CheckedPort, CheckedService, CheckedState } from './checked-state.ts';
-import { encodePart, encodeParts, formatPart } from './element-parts.ts';
+import { encodePart, encodeParts, formatPart, joinBytes } from './element-parts.ts';
 import type { Part } from './element-parts.ts';
 import { setNames } from './filter-rules.ts';
 import { hostLinkName } from './link-names.ts';
@@ -66,7 +66,7 @@ export function encodeElement(one: Element): NftElement {
   return {
     set: one.set,
     key: encodeParts(one.key),
-    keyEnd: isRange ? Buffer.concat(one.key.map((part) => encodePart(part, true))) : null,
+    keyEnd: isRange ? joinBytes(one.key.map((part) => encodePart(part, true))) : null,
     data: one.data === null ? null : encodeParts(one.data),
   };
 }
