@@ -9,6 +9,7 @@ import { openOwnLog } from '../os/own-log.ts';
 import { isMachineShuttingDown } from '../os/shutting-down.ts';
 import { setOomScoreAdj } from '../os/oom-score.ts';
 import { endProcess } from '../os/end-process.ts';
+import { keepReturningMemory } from '../os/free-memory.ts';
 import { tellReady } from '../os/ready-fd.ts';
 import type { HeldKey } from '../membership/autolock.ts';
 import { certificateChecks } from '../membership/certificate-check.ts';
@@ -140,6 +141,7 @@ async function main(args: readonly string[]): Promise<void> {
   process.once('SIGUSR2', stop);
   process.on('SIGHUP', () => undefined);
   tellReady(readyFd, process.env['NOTIFY_SOCKET']);
+  keepReturningMemory();
 }
 
 /**
