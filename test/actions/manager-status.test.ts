@@ -25,11 +25,11 @@ test('a node that was promoted is not shown as the leader before it has joined t
 test('the status of a container on a node that is down may be outdated', () => {
   const node = { status: 'down', hostname: 'n1' } as const;
   const task = (state: 'running' | 'exited') => ({ isDone: false, status: { ...freshStatus, state } });
-  expect(outdatedStatus(node, task('running'), 'flotilla node rm --force n1')?.message).toBe(
+  expect(outdatedStatus(node, task('running'), () => 'flotilla node rm --force n1')?.message).toBe(
     'node n1 is down',
   );
-  expect(outdatedStatus(node, task('exited'), 'flotilla node rm --force n1')).toBe(null);
+  expect(outdatedStatus(node, task('exited'), () => 'flotilla node rm --force n1')).toBe(null);
   expect(
-    outdatedStatus({ ...node, status: 'ready' }, task('running'), 'flotilla node rm --force n1'),
+    outdatedStatus({ ...node, status: 'ready' }, task('running'), () => 'flotilla node rm --force n1'),
   ).toBe(null);
 });

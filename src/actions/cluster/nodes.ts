@@ -167,8 +167,7 @@ export function taskSummary(queries: Queries, task: TaskObject): TaskSummary {
       service !== null && (service.specHash !== task.specHash || service.forceCount > task.forceCount),
     ...(task.reserved === undefined ? {} : { reserved: task.reserved }),
     isBound: queries.isBound(task),
-    error:
-      status.error ?? (node === null ? null : outdatedStatus(node, task, queries.removalCommand(node))),
+    error: status.error ?? (node && outdatedStatus(node, task, () => queries.removalCommand(node))),
     ports: task.ports,
   };
 }
@@ -228,12 +227,12 @@ export function formerSummary(queries: Queries, successor: TaskObject, former: F
 export function outdatedStatus(
   node: Pick<NodeObject, 'status' | 'hostname'>,
   { isDone, status }: Pick<TaskObject, 'isDone' | 'status'>,
-  removalCommand: string,
+  removalCommand: () => string,
 ): TaskSummary['error'] {
   if (node.status === 'ready' || isDone || status.state === 'exited') return null;
   return {
     code: 'CLUSTER_NODE_DOWN',
     message: `node ${node.hostname} ${node.status === 'down' ? 'is down' : 'has not connected yet'}`,
-    hint: `start it again, or: ${removalCommand}`,
+    hint: `start it again, or: ${removalCommand()}`,
   };
 }

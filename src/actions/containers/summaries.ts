@@ -29,6 +29,8 @@ export function summarize(options: SummarizeOptions): ContainerSummary[] {
   const { engine, queries } = options;
   const tasks =
     options.projectName === null ? queries.tasks(null) : queries.tasksWithGuests(options.projectName);
+  const isListed = (state: ContainerSummary['state']): boolean =>
+    options.isAll || isUp({ state }) || state === 'restarting';
   const ofTasks = tasks.flatMap((task) => {
     const container = engine.containers.get(task.containerId);
     const isElsewhere = task.nodeId !== null && task.nodeId !== options.nodeId;
@@ -36,7 +38,7 @@ export function summarize(options: SummarizeOptions): ContainerSummary[] {
     if (container === null && isElsewhere)
       return options.projectName === null ? [] : [remoteSummaryOf(queries, task)];
     if (container === null && task.status.state !== 'rejected') return [];
-    return [summaryOf(options, container, task)];
+    return isListed(stateOf(container, task)) ? [summaryOf(options, container, task)] : [];
   });
   const known = new Set(tasks.map((task) => task.containerId));
   const others =
@@ -46,9 +48,7 @@ export function summarize(options: SummarizeOptions): ContainerSummary[] {
           .list()
           .filter((one) => !known.has(one.id))
           .map((one) => summaryOf(options, one, null));
-  return [...ofTasks, ...others].filter(
-    (one) => options.isAll || isUp(one) || one.state === 'restarting',
-  );
+  return [...ofTasks, ...others].filter((one) => isListed(one.state));
 }
 
 /** Adds the sizes of the containers on this node. */
