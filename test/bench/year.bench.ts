@@ -16,7 +16,8 @@ import { daemonPid } from './scale/large-cluster.ts';
 // Two servers run the same 30 applications with 150 containers. One of them is new, and the other has a past.
 const days = Number(process.env['DAYS'] ?? 365);
 const deployments = Math.round((5_000 * days) / 365);
-const runsPerDeployment = 10;
+const jobRuns = 10 * deployments;
+const keptPerProject = 10;
 const projects = Array.from({ length: 30 }, (_, index) => `app${index}`);
 const names = ['s0', 's1', 's2', 's3', 's4'];
 
@@ -24,13 +25,13 @@ const apiOf = (machine: Machine) =>
   rawClient(machine.pathOnHost(join(machine.dir, 'run/flotilla.sock')));
 
 /** Each version replaces one of the five containers. */
-function up(machine: Machine, project: string, version = 0): Promise<string> {
+function up(machine: Machine, project: string, version = 0, others = names): Promise<string> {
   const service = {
     image,
     command: ['sh', '-c', 'seq 1000; exec sleep 999999'],
     stop_grace_period: '0s',
   };
-  const services = Object.fromEntries(names.map((name) => [name, service]));
+  const services = Object.fromEntries(others.map((name) => [name, service]));
   const file = {
     services: { ...services, s0: { ...service, environment: { VERSION: version } } },
     jobs: { report: { image, command: 'seq 100', triggers: { manual: true } } },
@@ -44,7 +45,7 @@ function up(machine: Machine, project: string, version = 0): Promise<string> {
 async function runReport({ client }: ReturnType<typeof apiOf>, project: string): Promise<void> {
   let run = await client.call(runJob, { project, job: 'report' });
   while (isOpen(run)) {
-    await sleep(100);
+    await sleep(50);
     [
       {
         runs: [run],
@@ -54,23 +55,40 @@ async function runReport({ client }: ReturnType<typeof apiOf>, project: string):
   assert.equal(run.state, 'succeeded');
 }
 
+/** Works on four applications at a time. */
+async function forEach(all: readonly string[], work: (project: string) => Promise<void>): Promise<void> {
+  const left = all.values();
+  const worker = async () => {
+    for (const project of left) await work(project);
+  };
+  await Promise.all([worker(), worker(), worker(), worker()]);
+}
+
+/**
+ * Three applications have most of the past, from before the others came: beside 150 containers, making it would take
+ * a whole day. Then each application gets as many revisions and job runs as the server keeps.
+ */
 async function deployAndRun(machine: Machine, note: (text: string) => void): Promise<void> {
   const api = apiOf(machine);
-  // The last version of each application is that of the new server.
-  for (let version = Math.ceil(deployments / projects.length) - 1; version >= 0; version -= 1) {
-    const left = projects.values();
-    const work = async () => {
-      for (const project of left) {
-        await up(machine, project, version);
-        for (let run = 0; run < runsPerDeployment; run += 1) await runReport(api, project);
-      }
-    };
-    const seconds = await secondsOf(() => Promise.all([work(), work(), work(), work()]));
-    const megabytes = Math.round(processMemory(daemonPid(machine)).rssBytes / 1e6);
-    note(
-      `a round took ${Math.round(seconds)} s, the daemon has ${megabytes} MB, and ${version} rounds are left`,
-    );
-  }
+  const oldest = projects.slice(0, 3);
+  const early = Math.ceil((deployments - projects.length * keptPerProject) / oldest.length);
+  const runsEach = Math.ceil((jobRuns - projects.length * keptPerProject) / oldest.length);
+  await forEach(oldest, async (project) => {
+    for (let done = 1, runs = 0; done <= early; done += 1) {
+      await up(machine, project, keptPerProject + done, []);
+      for (; runs < (runsEach * done) / early; runs += 1) await runReport(api, project);
+      if (project !== oldest[0] || done % 20 !== 0) continue;
+      const megabytes = Math.round(processMemory(daemonPid(machine)).rssBytes / 1e6);
+      note(`after ${done * oldest.length} deployments, the daemon has ${megabytes} MB`);
+    }
+  });
+  await forEach(projects, async (project) => {
+    // The last version of each application is that of the new server.
+    for (let version = keptPerProject - 1; version >= 0; version -= 1) {
+      await up(machine, project, version);
+      await runReport(api, project);
+    }
+  });
 }
 
 function fillHistory(machine: Machine): void {
