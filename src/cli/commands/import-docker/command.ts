@@ -34,7 +34,8 @@ const phaseTexts: Readonly<Record<ImportRecord['phase'], string>> = {
 export const importDockerCommand: Definition = defineCommand('import-docker', run, (command) =>
   command
     .description(
-      "Move Compose projects, stacks and containers from this machine's Docker, with their data; without a name, list them",
+      "Move Compose projects, stacks and containers from this machine's Docker, with their data; " +
+        'without a name, list them',
     )
     .argument('[name...]')
     .option('--plan', 'Show what would move, and what would be left behind')
@@ -134,7 +135,10 @@ async function followMove(
       );
       if (record === undefined) return `Docker has ${names}, with the newest data.`;
       if (record.phase === 'moved')
-        return `Flotilla has ${names}, with the newest data. Don't start Docker's containers by hand.\nNext, ${nextSteps(record)}`;
+        return (
+          `Flotilla has ${names}, with the newest data. Don't start Docker's containers by hand.\n` +
+          `Next, ${nextSteps(record)}`
+        );
       if (record.failure !== undefined) return unknown;
       if (looks === 0)
         await context.err.write('Cancelling; press Ctrl-C to let that go on in the background.\n');

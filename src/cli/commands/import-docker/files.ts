@@ -44,7 +44,9 @@ export async function* loadApplication(
   const { project, configFiles } = loaded.deployment;
   yield {
     kind: 'note',
-    text: `${application.name}: ${own === null ? 'written from what runs, please read' : 'as in'} ${configFiles.join(', ')}`,
+    text:
+      `${application.name}: ${own === null ? 'written from what runs, please read' : 'as in'} ` +
+      configFiles.join(', '),
   };
   const replicas = isStack ? [] : [...replicasOf(application)];
   const scale = replicas.flatMap(([name, { length }]) => {
@@ -108,7 +110,8 @@ async function* ownFiles(
       if (reason === undefined) return loaded;
     } catch (error) {
       if (!isAppError(error)) throw error;
-      reason = `its files can't be loaded (${(error.reasons.find((one) => one.severity === 'error') ?? error).message})`;
+      const { message } = error.reasons.find((one) => one.severity === 'error') ?? error;
+      reason = `its files can't be loaded (${message})`;
     }
   yield { kind: 'warning', message: `${name} gets a new compose file, because ${reason}` };
   return null;

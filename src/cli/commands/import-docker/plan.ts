@@ -94,7 +94,8 @@ function choose(names: readonly string[], inventory: Inventory): Application[] {
   const companions = [...companionsOf(chosen, all)];
   if (companions.length === 0) return chosen;
   throw importFailure(
-    `${names.join(', ')} can't move alone: ${companions.map(([{ name }, shared]) => `${name} shares ${shared}`).join('; ')}`,
+    `${names.join(', ')} can't move alone: ` +
+      companions.map(([{ name }, shared]) => `${name} shares ${shared}`).join('; '),
     `move them together: flotilla import-docker ${[...names, ...companions.map(([{ name }]) => name)].join(' ')}`,
   );
 }
@@ -123,7 +124,8 @@ async function* notesOn(
     yield {
       kind: 'warning',
       message: plainLine(
-        `${name} has changed files outside of its volumes, which don't move: ${lost.slice(0, shownPathsMax).join(', ')}${more}`,
+        `${name} has changed files outside of its volumes, which don't move: ` +
+          `${lost.slice(0, shownPathsMax).join(', ')}${more}`,
       ),
     };
   if (paths.some(isDockersSocket))
