@@ -63,7 +63,7 @@ async function bundleCommand(dir: string): Promise<void> {
 const groups = [
   {
     name: 'common',
-    test: /src\/(?:cli\/(?:run|daemon-client|filters|refuse-flags)|base\/(?:base64|clean-path|compare-text|duration|units)|api\/progress|model\/(?:(?:confine|services)\/names|services\/service-kinds))\.ts$/,
+    test: /src\/(?:cli\/(?:run|daemon-client|filters|refuse-flags)|base\/(?:base64|clean-path|compare-text|duration|shorten|units)|api\/image-transfers|model\/(?:(?:confine|services)\/names|services\/service-kinds))\.ts$/,
   },
   {
     name: 'lists',
@@ -73,15 +73,18 @@ const groups = [
     name: 'short-syntax',
     test: /src\/spec\/short\/(?:device|extra-hosts|port|shell-words|volume)\.ts$/,
   },
-  { name: 'changes', test: /src\/(?:api\/runs|cli\/registry-logins)\.ts$/ },
+  {
+    name: 'changes',
+    test: /src\/(?:api\/runs|cli\/(?:registry-logins|run-change|option-key|print\/modes))\.ts$/,
+  },
   { name: 'run', test: /src\/cli\/commands\/run\.ts$/ },
   // `build` needs these, but not the loader of compose files.
   {
     name: 'diagnostics',
-    test: /src\/(?:cli\/project-diagnostics|base\/(?:boolean|cidr|cycles|nearest|shorten))\.ts$/,
+    test: /src\/(?:cli\/(?:project-diagnostics|follow-deploy)|base\/(?:boolean|cidr|cycles|nearest))\.ts$/,
   },
-  { name: 'project-files', test: /src\/deploy\/read-project\.ts$/ },
-  { name: 'project', test: /src\/cli\/compose\/project-name\.ts$/ },
+  { name: 'project-files', test: /src\/cli\/compose\/settings\.ts$/ },
+  { name: 'project', test: /src\/deploy\/load-project\.ts$/ },
 ];
 
 async function write(source: string, output: OutputOptions): Promise<RolldownOutput> {

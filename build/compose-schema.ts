@@ -36,8 +36,15 @@ function validatorCode(schema: Schema): string {
     type: 'array',
     code: (cxt) => cxt.pass(_`!${cxt.schemaCode} || hasOnlyUnique(${cxt.data})`),
   });
-  ajv.addSchema(rulesOf(schema), 'compose');
+  const { definitions = {}, ...rules } = rulesOf(schema);
+  const verdicts = Object.entries(definitions).map(([name, one]) => [name, withoutErrors(one)]);
+  ajv.addSchema({ ...rules, definitions: Object.fromEntries(verdicts) }, 'compose');
   return standaloneCode(ajv, { isComposeModel: 'compose' });
+}
+
+/** The same rules. Within `not`, ajv generates no code that describes errors; the product words its own. */
+function withoutErrors(schema: Schema): object {
+  return { not: { not: schema } };
 }
 
 /** The schema without its wording, which ajv would copy into the code. */

@@ -10,7 +10,7 @@ import { unknownCommand } from '../unknown-command.ts';
 import { addBackupCommands } from './backup-commands.ts';
 import { addBridge } from './bridge-commands.ts';
 import type { ComposeFlags, Settings } from './flags.ts';
-import { addLifecycle, addReading } from './project-commands.ts';
+import { addLifecycle, addReading, addUp } from './project-commands.ts';
 import {
   declareIgnored,
   declareRefusedCommand,
@@ -34,7 +34,7 @@ export async function runCompose(
   context: CliContext,
   stack?: ComposeFlags['stack'],
 ): Promise<void> {
-  const program = composeProgram(context);
+  const program = composeProgram(context, args);
   program.setOptionValue('stack', stack);
   for (const command of [program, ...program.commands.flatMap((one) => [one, ...one.commands])])
     acceptValues(command, args);
@@ -81,7 +81,15 @@ function commandOf(program: Command, args: readonly string[]): string {
 
 const dryRun = ['--dry-run', 'Execute command in dry run mode'] as const;
 
-function composeProgram(context: CliContext): Command {
+/** The first word that is neither an option of `program` nor its value. */
+function wordAfterOptions(program: Command, args: readonly string[]): string | undefined {
+  const [word] = args;
+  const option = program.options.find((one) => one.short === word || one.long === word);
+  if (word === undefined || option === undefined) return word;
+  return wordAfterOptions(program, args.slice(option.required ? 2 : 1));
+}
+
+function composeProgram(context: CliContext, args: readonly string[] = []): Command {
   const program = new Command('flotilla compose')
     .description('Define and run multi-container applications')
     .enablePositionalOptions()
@@ -133,11 +141,15 @@ function composeProgram(context: CliContext): Command {
     const { linkedName } = await import('./linked-name.ts');
     settings = { ...settings, ...(await linkedName(context, flags(), name)) };
   });
-  addLifecycle(program, flags, context);
-  addReading(program, flags, context);
-  addConfigCommand(program, flags, context);
-  addBackupCommands(program, context, flags);
-  addBridge(program, flags, context);
+  addUp(program, flags, context);
+  // Declaring the other forty commands takes milliseconds.
+  if (wordAfterOptions(program, args) !== 'up') {
+    addLifecycle(program, flags, context);
+    addReading(program, flags, context);
+    addConfigCommand(program, flags, context);
+    addBackupCommands(program, context, flags);
+    addBridge(program, flags, context);
+  }
   // Docker Compose accepts it in both places.
   for (const command of program.commands) command.option(...dryRun);
   for (const [name, reason] of Object.entries(notYetCommands))

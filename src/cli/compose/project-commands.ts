@@ -8,7 +8,7 @@ import { addContainerCommands } from './container-commands.ts';
 import type { ComposeFlags } from './flags.ts';
 import { formatFlag } from './options.ts';
 
-function addUp(program: Command, flags: () => ComposeFlags, context: CliContext): void {
+export function addUp(program: Command, flags: () => ComposeFlags, context: CliContext): void {
   declareRefused(program.command('up [services...]'), {
     menu: 'there are no keyboard shortcuts: use --watch, or --menu=false',
   })
@@ -130,7 +130,6 @@ function declareBuild(command: Command): Command {
 }
 
 export function addLifecycle(program: Command, flags: () => ComposeFlags, context: CliContext): void {
-  addUp(program, flags, context);
   declareBuild(program.command('build [services...]'))
     .description('Build or rebuild services')
     .option('--build-arg <name=value>', 'Set build-time variables for services', collect)
