@@ -56,7 +56,7 @@ test.for(['build', 'ps', 'images', 'logs', 'rm', 'info', 'version', 'run', 'serv
   },
 );
 
-test.for(['run-build', 'follow-deploy'])(
+test.for(['run-build', 'diagnostics'])(
   '%s, which `build` needs, does not load the compose file parser',
   (name) => {
     expect(loadedWithChunk(chunks.find((one) => one.startsWith(`command/${name}-`)))).not.toContain(
