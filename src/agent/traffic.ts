@@ -72,10 +72,10 @@ export class Traffic {
     assigned: AssignedTask,
     whenApplied: (msMax: number) => Promise<unknown>,
   ): Promise<void> {
-    if (assigned.task.isDraining !== true) return void (await whenApplied(withdrawMsMax));
+    if (assigned.task.isDraining !== true) return whenApplied(withdrawMsMax).then(() => undefined);
     const applied = whenApplied(drainMsMax.beside).then(() => true);
-    do if (await Promise.race([applied, this.#parts.clock.sleep(repeatMs)])) return;
-    while (this.#mayWait(assigned));
+    while (!(await Promise.race([applied, this.#parts.clock.sleep(repeatMs)])))
+      if (!this.#mayWait(assigned)) return;
   }
 
   async #drain(
