@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { clusterMetrics } from '../../src/actions/metrics/cluster-metrics.ts';
 import { decideDown } from '../../src/cluster/decide/commands.ts';
-import { patch } from '../../src/cluster/decide/draft.ts';
+import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { decideRemoveNode } from '../../src/cluster/decide/nodes.ts';
 import { standbyStatuses } from '../../src/cluster/decide/standby/status.ts';
 import { recordsOf } from '../../src/cluster/state/records.ts';
@@ -66,6 +66,30 @@ describe('copies', () => {
     await pass(11);
     expect([status().node, nodes.calls.at(-1)]).toEqual(['node3', 'remove node1']);
   });
+
+  test('do not wait for a drained standby that is switched off', async () => {
+    const { change, cut, status } = await setUp({ every: '10s' });
+    await change('node1', { availability: 'drain' });
+    await cut('node1');
+    await pass(10);
+    expect(status().node).toBe('node3');
+  });
+
+  test.for(['connects', 'never connects'])(
+    'raise no early alarm when an old server gets a node that %s',
+    async (how) => {
+      const { decide, change, problems, status } = await setUp({}, { versions: ['0.3.0'] });
+      await pass(600);
+      await decide((view) => [
+        put({ ...allOf(view, 'node')[0], id: 'new', hostname: 'new', status: 'unknown' }),
+      ]);
+      expect(problems()).toEqual([]);
+      if (how === 'connects') await change('new', { status: 'ready' });
+      expect(status().node).toBe(how === 'connects' ? 'new' : null);
+      await pass(300);
+      expect(problems()).toMatchObject(how === 'connects' ? [] : [{ kind: 'standby-missing' }]);
+    },
+  );
 
   test('wait five minutes for a standby that is down', async () => {
     const { cut, status } = await setUp();

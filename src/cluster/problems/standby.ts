@@ -4,7 +4,7 @@ import { ageMsMax } from '../../model/standby/policy.ts';
 import { ageText } from '../../model/standby/standby.ts';
 import { copyOf, type Standby, standbysOf } from '../decide/standby/groups.ts';
 import { autoFailover } from '../decide/standby/promote.ts';
-import { get } from '../state/view.ts';
+import { allOf, get, type View } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { lostNodeId } from './nodes.ts';
 
@@ -82,11 +82,17 @@ function onlyCopy({ view }: Facts, standby: Standby): Failure | null {
   };
 }
 
+/** When a first copy became possible. */
+function secondNodeMs(view: View): number {
+  const joined = allOf(view, 'node').map((one) => one.createdMs);
+  return joined.sort((a, b) => a - b)[1] ?? 0;
+}
+
 function oldCopy({ view, nowMs }: Facts, standby: Standby): Failure | null {
   const { volume, policy, record } = standby;
   if (volume.nodeId === null || !standby.isDeclared) return null;
   const copy = copyOf(view, standby);
-  const dueMs = (copy?.timeMs ?? volume.updatedMs) + ageMsMax(policy);
+  const dueMs = (copy?.timeMs ?? Math.max(volume.updatedMs, secondNodeMs(view))) + ageMsMax(policy);
   if (nowMs <= dueMs && (copy !== null || record.failure === undefined)) return null;
   const about = {
     sinceMs: Math.min(dueMs, nowMs),

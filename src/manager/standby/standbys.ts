@@ -13,7 +13,7 @@ import {
 } from '../../cluster/decide/standby/promote.ts';
 import { decideOutdated, obsoleteRecords } from '../../cluster/decide/standby/rounds.ts';
 import { changesCollection } from '../../cluster/state/records.ts';
-import { get, type View } from '../../cluster/state/view.ts';
+import { allOf, get, type View } from '../../cluster/state/view.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
 import type { LeftVolume } from '../../model/data/data-hold.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -172,6 +172,9 @@ function dueJobs(
       return standby.record.copy === undefined || restoreObstacle(view, group) !== null
         ? []
         : [{ ...round, dueMs: 0, run: (parts) => releaseCopy(parts, standby) }];
+    // A round would fail while the second node is still joining.
+    if (allOf(view, 'node').every((one) => one.id === group.nodeId || one.status === 'unknown'))
+      return [];
     const copy = copyOf(view, standby);
     // NOTE: a copy from the future means that a clock was wrong.
     const isCurrent = copy?.fromNodeId === group.nodeId && copy.timeMs <= nowMs;

@@ -85,7 +85,10 @@ function risksOn(
   if (alone.length === 0) return [];
   if (others.length === 0)
     return [
-      { cause: 'all services are down', remedy: 'add two managers, and give the volumes x-standby' },
+      {
+        cause: 'all services are down',
+        remedy: 'add two managers, and keep data in volumes with x-standby',
+      },
     ];
   const risks = alone.flatMap((service): Risk[] => {
     const { id, name, spec } = service;

@@ -30,7 +30,11 @@ export function standbyNode(view: View, standby: Standby, nowMs: number): NodeOb
   requireNoRestore(view, group);
   const present = copyOf(view, standby)?.node;
   // Another node would need all files, so a reboot is waited for.
-  if (present?.status === 'down' && nowMs - (present.lastContactMs ?? 0) < failoverDelayMs)
+  if (
+    present?.status === 'down' &&
+    present.availability !== 'drain' &&
+    nowMs - (present.lastContactMs ?? 0) < failoverDelayMs
+  )
     throw failure({
       reason: `${present.hostname}, which has the copy, is down`,
       hint: 'flotilla node ls',
