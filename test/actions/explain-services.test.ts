@@ -9,9 +9,9 @@ import { realClock } from '../../src/os/real-clock.ts';
 import { deployment, service, World } from '../cluster/world.ts';
 
 /** What `why` says about unhealthy containers on another node. */
-async function why(send: Send, scale = 2) {
+async function why(send: Send, scale = 2, health = 'unhealthy') {
   const world = new World();
-  world.behaviours['web'] = { health: 'unhealthy' };
+  world.behaviours['web'] = { health };
   world.up(deployment({ web: service({ scale, healthcheck: { test: ['CMD', 'false'] } }) }));
   world.settle();
   const clock = { ...realClock, nowMs: () => world.nowMs };
@@ -69,4 +69,11 @@ test('the brief answer has three of many containers, and one output', async () =
     'the last output of shop-web-2:',
     '  no database',
   ]);
+});
+
+test('`why` shows a health check that fails during the start period', async () => {
+  const inspected = { State: { Health: { Log: [{ ExitCode: 127, Output: 'curl: not found' }] } } };
+  const { lines } = await why(async (one) => (one === inspectContainer ? inspected : []), 1, 'starting');
+  expect(lines.join()).toContain('has not passed its health check yet');
+  expect(lines).toContain('the health check of shop-web-1 said: curl: not found');
 });

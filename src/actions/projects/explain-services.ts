@@ -34,7 +34,8 @@ export async function explain(
   const failed = queries
     .tasks(projectName)
     .filter(
-      (one) => chosen.has(one.serviceName) && (hasFailed(one.status) || isCrashing(one, clock.nowMs())),
+      (one) =>
+        chosen.has(one.serviceName) && (needsOutput(one.status) || isCrashing(one, clock.nowMs())),
     );
   const byNode = [...Map.groupBy(failed, (one) => one.nodeId).values()];
   const outputs = new Map(
@@ -68,7 +69,9 @@ export async function explain(
   });
 }
 
-function hasFailed({ state, health, exitCode }: TaskStatus): boolean {
+function needsOutput({ state, health, exitCode }: TaskStatus): boolean {
+  // A check that can never pass would otherwise only be shown after the whole `start_period`.
+  if (state === 'running' && health === 'starting') return true;
   return health === 'unhealthy' || ((state === 'exited' || state === 'restarting') && exitCode !== 0);
 }
 
