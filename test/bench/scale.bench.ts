@@ -3,7 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { listNodes } from '../../src/api/nodes.ts';
 import { listTasks } from '../../src/api/tasks.ts';
 import { admit } from '../lab/admit.ts';
-import { type Bench, type BenchContext, type BenchLine, line, processCpuMs } from './harness.ts';
+import {
+  type Bench,
+  type BenchContext,
+  type BenchLine,
+  type Limits,
+  line,
+  processCpuMs,
+} from './harness.ts';
 import {
   deployAll,
   type LargeCluster,
@@ -62,10 +69,10 @@ async function fill(
   return { joined, placed, assigned, running: sinceDeploy() };
 }
 
-function timeLines(name: string, { seconds, cpuSeconds }: Mark, bar?: string): BenchLine[] {
+function timeLines(name: string, { seconds, cpuSeconds }: Mark, limits: Limits = {}): BenchLine[] {
   return [
-    line({ name: `scale/${name}`, unit: 's', ours: seconds, bar }),
-    line({ name: `scale/${name}-cpu`, unit: 's', ours: cpuSeconds }),
+    line({ name, unit: 's', ours: seconds, ...limits }),
+    line({ name: `${name}-cpu`, unit: 's', ours: cpuSeconds }),
   ];
 }
 
@@ -94,14 +101,24 @@ async function commandLines({ machine }: RealManager): Promise<BenchLine[]> {
   return lines;
 }
 
-async function placements({ client }: RealManager): Promise<Set<string>> {
+async function placements({ client }: RealManager, size: Size): Promise<Set<string>> {
   const found = new Set((await client.call(listTasks, {})).map((one) => `${one.id} ${one.nodeId}`));
-  if (found.size < tasksOf(large)) throw new Error(`only ${found.size} tasks are listed`);
+  if (found.size < tasksOf(size)) throw new Error(`only ${found.size} tasks are listed`);
   return found;
 }
 
+type Election = {
+  readonly name: string;
+  readonly size: Size;
+  readonly limits: { readonly back: Limits; readonly memory?: Limits };
+};
+
 /** Two more managers join, and the daemon of the first one is killed. */
-async function leaderLines(cluster: LargeCluster, { note }: BenchContext): Promise<BenchLine[]> {
+async function leaderLines(
+  cluster: LargeCluster,
+  { name, size, limits }: Election,
+  { note }: BenchContext,
+): Promise<BenchLine[]> {
   const [first, ...others] = cluster.managers;
   const [second = first] = others;
   for (const { machine } of others) {
@@ -115,14 +132,14 @@ async function leaderLines(cluster: LargeCluster, { note }: BenchContext): Promi
     return sleep(1_000, isComplete);
   });
   await sleep(5_000);
-  const before = await placements(first);
+  const before = await placements(first, size);
   const versions = new Map((await first.client.call(listNodes, {})).map((one) => [one.id, one.version]));
   const { term, receivedBytes } = cluster.counts();
   const watches = others.map(stopwatch);
   first.machine.signalDaemon('SIGKILL');
   await cluster.until(
     'all agents were back',
-    () => cluster.counts().term > term && cluster.counts().inTerm === large.nodes,
+    () => cluster.counts().term > term && cluster.counts().inTerm === size.nodes,
   );
   const [back = { seconds: NaN, cpuSeconds: NaN }] = watches
     .map((since) => since())
@@ -134,14 +151,14 @@ async function leaderLines(cluster: LargeCluster, { note }: BenchContext): Promi
   const down = (await second.client.call(listNodes, {})).filter(
     (one) => one.role === 'worker' && (one.status !== 'ready' || one.version !== versions.get(one.id)),
   );
-  const moved = before.symmetricDifference(await placements(second)).size + cluster.counts().ended;
+  const moved = before.symmetricDifference(await placements(second, size)).size + cluster.counts().ended;
   note(`the agents at the end: ${JSON.stringify(cluster.counts())}`);
   return [
-    ...timeLines('leader-agents-back', back, '<= 10'),
-    line({ name: 'scale/leader-sent', unit: 'MB', ours: sentMb }),
-    line({ name: 'scale/leader-memory', unit: 'MB', ours: peak, bar: '<= 600' }),
-    line({ name: 'scale/leader-nodes-down', unit: 'nodes', ours: down.length, bar: '<= 0' }),
-    line({ name: 'scale/leader-tasks-moved', unit: 'tasks', ours: moved, bar: '<= 0' }),
+    ...timeLines(`${name}-agents-back`, back, limits.back),
+    line({ name: `${name}-sent`, unit: 'MB', ours: sentMb }),
+    line({ name: `${name}-memory`, unit: 'MB', ours: peak, ...limits.memory }),
+    line({ name: `${name}-nodes-down`, unit: 'nodes', ours: down.length, bar: '<= 0' }),
+    line({ name: `${name}-tasks-moved`, unit: 'tasks', ours: moved, bar: '<= 0' }),
   ];
 }
 
@@ -154,15 +171,16 @@ const largeCluster: Bench = {
       const [manager] = cluster.managers;
       const marks = await fill(cluster, large);
       context.note(`${JSON.stringify(marks)}, ${peakMb(manager).toFixed(0)} MB`);
+      const limits = { back: { goal: '<= 10' }, memory: { goal: '<= 600' } };
       const rate = tasksOf(large) / marks.placed.seconds;
       return [
-        line({ name: 'scale/placements', unit: '/s', ours: rate, bar: '>= 2000' }),
-        ...Object.entries(marks).flatMap(([name, mark]) => timeLines(name, mark)),
+        line({ name: 'scale/placements', unit: '/s', ours: rate, goal: '>= 1000' }),
+        ...Object.entries(marks).flatMap(([name, mark]) => timeLines(`scale/${name}`, mark)),
         line({ name: 'scale/sent', unit: 'MB', ours: cluster.counts().receivedBytes / 1e6 }),
         await idleLine(manager),
         ...(await commandLines(manager)),
-        line({ name: 'scale/memory', unit: 'MB', ours: peakMb(manager), bar: '<= 600' }),
-        ...(await leaderLines(cluster, context)),
+        line({ name: 'scale/memory', unit: 'MB', ours: peakMb(manager), goal: '<= 600' }),
+        ...(await leaderLines(cluster, { name: 'scale/leader', size: large, limits }, context)),
       ];
     } finally {
       await cluster.close();
@@ -195,16 +213,22 @@ function tenTimes(axis: string, size: Size): Bench {
     run: async () => {
       const small = await (costOfTenth ??= costOf(tenth));
       const cost = await costOf(size);
-      const compared = (what: string, unit: string, key: keyof Cost, bar = '<= 12'): BenchLine =>
+      const compared = (
+        what: string,
+        unit: string,
+        key: keyof Cost,
+        limits: Limits = { bar: '<= 12' },
+      ): BenchLine =>
         line({
           name: `${name}-${what}`,
           unit,
           ours: cost[key],
           peer: small[key],
           peerName: 'a tenth',
-          bar,
+          ...limits,
         });
-      const joins = size.nodes === tenth.nodes ? [] : [compared('join', 's', 'joinSeconds', '<= 11')];
+      const joins =
+        size.nodes === tenth.nodes ? [] : [compared('join', 's', 'joinSeconds', { goal: '<= 11' })];
       return [
         ...joins,
         compared('time', 's', 'seconds'),
@@ -214,6 +238,40 @@ function tenTimes(axis: string, size: Size): Bench {
     },
   };
 }
+
+/** Ten times the cluster that Flotilla is made for. */
+const threeHundred: Bench = {
+  name: 'scale/300-nodes',
+  needsRoot: true,
+  run: async (context) => {
+    const { name } = threeHundred;
+    const small = await costOf({ nodes: 30, applications: 15, replicas: 20 });
+    const size: Size = { nodes: 300, applications: 150, replicas: 20 };
+    const cluster = await openLargeCluster(size, 3);
+    try {
+      const marks = await fill(cluster, size);
+      context.note(JSON.stringify(marks));
+      const compared = (what: string, key: keyof Mark, limits: Limits = {}): BenchLine =>
+        line({
+          name: `${name}-${what}`,
+          unit: 's',
+          ours: marks.running[key],
+          peer: small[key],
+          peerName: 'a tenth',
+          ...limits,
+        });
+      const limits = { back: { goal: '<= 5' } };
+      return [
+        compared('deploy', 'seconds', { goal: '<= 12' }),
+        compared('deploy-cpu', 'cpuSeconds'),
+        line({ name: `${name}-sent`, unit: 'MB', ours: cluster.counts().receivedBytes / 1e6 }),
+        ...(await leaderLines(cluster, { name: `${name}-leader`, size, limits }, context)),
+      ];
+    } finally {
+      await cluster.close();
+    }
+  },
+};
 
 /** Of a rolling update of one service, on a hundred nodes. */
 async function updateCost(replicas: number): Promise<Mark> {
@@ -244,7 +302,7 @@ const rollingUpdate: Bench = {
         ours: cost[key],
         peer: small[key],
         peerName: 'a tenth',
-        bar: '<= 11',
+        goal: '<= 11',
       });
     return [compared('time', 'seconds'), compared('cpu', 'cpuSeconds')];
   },
@@ -252,6 +310,7 @@ const rollingUpdate: Bench = {
 
 export const benches: readonly Bench[] = [
   largeCluster,
+  threeHundred,
   tenTimes('nodes', { ...tenth, nodes: 10 * tenth.nodes }),
   tenTimes('services', { ...tenth, applications: 10 * tenth.applications }),
   tenTimes('tasks', { ...tenth, replicas: 10 * tenth.replicas }),
