@@ -144,6 +144,8 @@ export class Dispatch {
    */
   readonly askNodes: AskNodes = (nodeIds, onAnswered) => {
     if (!this.#options.store.leadership().isLeader) return null;
+    // The command is about to end, and its user expects all nodes to know the result.
+    this.#publisher.flush();
     const remote = nodeIds.filter((id) => this.#sessions.get(id)?.heardMs() !== Infinity);
     return remote.length === 0 ? null : this.#responses.ask(remote, onAnswered);
   };
@@ -151,9 +153,11 @@ export class Dispatch {
   readonly samples = async (request: SampleRequest): Promise<Samples> =>
     this.#options.store.leadership().isLeader ? this.#sampler.collect(request) : noSamples;
 
-  /** Resolves when all nodes but this one have applied what they have been sent, or are down. */
-  readonly whenAppliedElsewhere = (nodeId: string): Promise<void> =>
-    new Promise((resolve) => this.#outbox.add(() => this.#confirmations.ask(nodeId, resolve)));
+  /** Resolves when all nodes but this one have applied all commits, or are down. */
+  readonly whenAppliedElsewhere = (nodeId: string): Promise<void> => {
+    this.#publisher.flush();
+    return new Promise((resolve) => this.#outbox.add(() => this.#confirmations.ask(nodeId, resolve)));
+  };
 
   #receive(session: AgentSession, message: Exclude<AgentMessage, { readonly kind: 'hello' }>): void {
     switch (message.kind) {
@@ -167,6 +171,7 @@ export class Dispatch {
       case 'ask-applied': {
         const { revision } = message;
         // NOTE: the others may not have been sent that revision yet.
+        this.#publisher.catchUp();
         return this.#outbox.add(() =>
           this.#confirmations.ask(session.nodeId, () => session.answerApplied(revision)),
         );
@@ -174,6 +179,8 @@ export class Dispatch {
       case 'sample':
         return this.#sampler.receive(session.nodeId, message.round, message.sample);
       case 'ask-drained':
+        // A proxy must know of the withdrawal before it says that it is idle.
+        this.#publisher.catchUp();
         return this.#drains.ask(session.nodeId, message.taskId, message.round);
       case 'idle':
         return this.#drains.idle(session.nodeId, message.taskId, message.round);

@@ -23,7 +23,6 @@ export class Outbox {
   /** When each was last sent something. */
   readonly #sentMs = new Map<End, number>();
   #busyMs = 0;
-  #restMs = 0;
   /** It is sending, or has paused. */
   #isActive = false;
 
@@ -51,18 +50,13 @@ export class Outbox {
     if (end.unsentBytes !== undefined) this.#sentMs.set(end, this.#clock.monotonicMs());
   }
 
-  /** Makes it pause after the present step. */
-  rest(ms: number): void {
-    this.#restMs = ms;
-  }
-
   #drain(): void {
     this.#isActive = true;
     for (let [steps] = this.#waiting; steps !== undefined; [steps] = this.#waiting) {
       const startMs = this.#clock.monotonicMs();
       if (this.#isDoneAfterStep(steps)) this.#waiting.shift();
       this.#busyMs += this.#clock.monotonicMs() - startMs;
-      if (this.#busyMs >= busyMsMax || this.#restMs > 0) return this.#pause(Math.max(1, this.#restMs));
+      if (this.#busyMs >= busyMsMax) return this.#pause(1);
     }
     this.#isActive = false;
   }
@@ -80,7 +74,7 @@ export class Outbox {
   }
 
   #pause(ms: number): void {
-    [this.#busyMs, this.#restMs] = [0, 0];
+    this.#busyMs = 0;
     this.#clock.after(ms, () =>
       this.#unsentBytes() > unsent.bytesMax ? this.#pause(unsent.checkMs) : this.#drain(),
     );

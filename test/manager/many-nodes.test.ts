@@ -88,27 +88,8 @@ test('a container is found by its ID, also among others that begin alike', () =>
   }
 });
 
-test('a hundred nodes get one update for a series of commits, and 5 s more to find a new leader', () => {
-  const world = cluster(100);
-  const timers: (() => void)[] = [];
-  const clock = {
-    monotonicMs: () => 0,
-    after: (_: number, fn: () => void) => (timers.push(fn), () => undefined),
-  };
-  const outbox = new Outbox({ clock, log: silentLog });
-  const publisher = new Publisher({ view: () => world.view, outbox, clock });
-  const revisions: number[] = [];
-  for (const { id } of allOf(world.view, 'node'))
-    publisher.subscribe({ nodeId: id, versions: {} }, (_, revision) => revisions.push(revision));
-  revisions.length = 0;
-  world.onCommit = (events) => publisher.committed(events);
-  for (const node of allOf(world.view, 'node').slice(0, 20))
-    world.decide(() => [patch<'node'>(node, { hostname: `renamed-${node.id}` })]);
-  let sentBefore: readonly number[] = [];
-  outbox.add(() => void (sentBefore = [...revisions]));
-  timers.shift()?.();
-  expect([sentBefore.length, sentBefore.at(-1), timers.length]).toEqual([200, world.view.revision, 0]);
-  expect(leaderGraceMs(world.view)).toBe(11_000);
+test('a hundred nodes get 5 s more to find a new leader', () => {
+  expect(leaderGraceMs(cluster(100).view)).toBe(11_000);
 });
 
 test('if a bug ends a round, all nodes begin again with the next commit', () => {

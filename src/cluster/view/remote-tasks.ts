@@ -117,6 +117,11 @@ export function stateOf(view: View, task: TaskObject): RemoteTaskState {
     return isOver || status.error !== null ? 'idle' : 'coming';
   }
   const node = get(view, 'node', task.nodeId ?? '');
-  const isReliable = node?.status === 'ready' && shutdownOf(node)?.isStopping !== true;
-  return isReliable && (status.health === 'none' || status.health === 'healthy') ? 'serving' : 'running';
+  return isReliable(node) && (status.health === 'none' || status.health === 'healthy')
+    ? 'serving'
+    : 'running';
+}
+
+export function isReliable(node: NodeObject | undefined): boolean {
+  return node?.status === 'ready' && shutdownOf(node)?.isStopping !== true;
 }
