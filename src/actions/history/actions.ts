@@ -6,6 +6,8 @@ import { findContainer } from '../containers/summaries.ts';
 import type { ManagerContext } from '../context.ts';
 
 const surveyMs = 20_000;
+/** Each node answers over a new connection, which costs the leader a TLS handshake. */
+const surveyMsPerNode = 200;
 
 export const historyActions: readonly Action[] = [
   managerAction(readHistory, async (context, input, { signal }) =>
@@ -21,7 +23,7 @@ export const historyActions: readonly Action[] = [
 export function historyDuty(context: ManagerContext): Duty {
   const run = async (): Promise<number> => {
     await (await import('./cluster-history.ts')).noteIncidents(context);
-    return surveyMs;
+    return Math.max(surveyMs, surveyMsPerNode * context.queries.all('node').length);
   };
   return {
     isNeeded: (objects) => objects.some((one) => one.kind === 'service'),
