@@ -2,8 +2,8 @@
 export function derived<K extends object, V>(derive: (from: K) => V): (from: K) => V {
   const known = new WeakMap<K, { readonly value: V }>();
   return (from) => {
-    const found = known.get(from) ?? { value: derive(from) };
-    known.set(from, found);
+    let found = known.get(from);
+    if (found === undefined) known.set(from, (found = { value: derive(from) }));
     return found.value;
   };
 }

@@ -11,7 +11,7 @@ const spareMax = 256;
 
 /**
  * Sends messages in small pieces, one after the other. A TLS connection keeps a buffer as large as its largest write
- * for as long as it is open, which would be gigabytes for a thousand sessions. Texts are only joined and encoded when
+ * for as long as it is open, which would be gigabytes for a thousand sessions. Texts are only encoded when
  * it is their turn, so those that many connections wait to send are in memory once.
  */
 export class PieceWriter {
@@ -57,12 +57,15 @@ export class PieceWriter {
   /** `lent`: the spare buffer that the piece is in. */
   #nextPiece(message: Message): { readonly piece: Buffer; readonly lent: Buffer | null } {
     if (this.#encoded === null) {
-      const text = this.#nextText(message);
-      if (text.length > pieceBytes / 2 && Buffer.byteLength(text) <= pieceBytes) {
+      const parts = this.#nextParts(message);
+      const bytes = parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0);
+      if (bytes > pieceBytes / 2 && bytes <= pieceBytes) {
         const lent = spare.pop() ?? Buffer.allocUnsafeSlow(pieceBytes);
-        return { piece: lent.subarray(0, lent.write(text)), lent };
+        let offset = 0;
+        for (const part of parts) offset += lent.write(part, offset);
+        return { piece: lent.subarray(0, offset), lent };
       }
-      this.#encoded = Buffer.from(text);
+      this.#encoded = Buffer.from(parts.join(''));
     }
     const piece = this.#encoded.subarray(0, pieceBytes);
     this.#encoded = this.#encoded.length > pieceBytes ? this.#encoded.subarray(pieceBytes) : null;
@@ -70,12 +73,12 @@ export class PieceWriter {
   }
 
   /** The next parts that fit into a piece, or one that doesn't. */
-  #nextText(message: Message): string {
+  #nextParts(message: Message): string[] {
     const { parts, next: first } = message;
     let length = 0;
     do length += parts[message.next++]?.length ?? 0;
     while (length + (parts[message.next]?.length ?? Infinity) <= pieceBytes);
     this.#waitingLength -= length;
-    return parts.slice(first, message.next).join('');
+    return parts.slice(first, message.next);
   }
 }

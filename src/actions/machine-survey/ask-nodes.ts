@@ -14,10 +14,11 @@ export async function askNodes<Answer>(
   ask: (node: Node, late: AbortSignal) => Promise<Answer> | null,
 ): Promise<Map<string, Answer>> {
   using deadline = timeout(clock, answerMsMax);
+  const late = AbortSignal.any([signal, deadline]);
   const answers = new Map<string, Answer>();
   const ready = queries.all('node').filter((one) => one.status === 'ready' || node(one.id).isHere);
   const calls = ready.map(async ({ id }) =>
-    ask(node(id), AbortSignal.any([signal, deadline]))?.then(
+    ask(node(id), late)?.then(
       (answer) => answers.set(id, answer),
       (error: unknown) => log.debug('survey.no-answer', { node: id, error: String(error) }),
     ),
