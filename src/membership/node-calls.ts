@@ -13,8 +13,14 @@ import { withDeadlines } from './call-deadlines.ts';
 import { namingOutdated } from './peer-version.ts';
 
 const answerMsMax = 3_000;
+/**
+ * A busy leader accepts few connections a second. Hundreds of answers, most of them too late, would keep out the nodes
+ * that join or reconnect. So only some nodes are asked at a time, and only while they have time to answer.
+ */
+const asking = { nodesMax: 32, queuedMsMax: 2_000 };
 
 type Waiting = { readonly nodeId: string; readonly take: (socket: Duplex) => void };
+type Queued = { readonly nodeId: string; readonly untilMs: number };
 
 /**
  * Calls from the leader to other nodes. It can't connect to them, since they may be behind NAT: so it sends a
@@ -25,6 +31,10 @@ export class NodeCalls {
   readonly #random: Random;
   readonly #sessions = new Map<string, RemoteAgent>();
   readonly #waiting = new Map<string, Waiting>();
+  /** By call ID: the waiting calls whose nodes have not been asked yet. */
+  readonly #queued = new Map<string, Queued>();
+  /** Node → the waiting calls that it has been asked for. */
+  readonly #asked = new Map<string, Set<string>>();
   readonly #onSession = new Set<() => void>();
   #expectsUntilMs = -Infinity;
 
@@ -90,8 +100,7 @@ export class NodeCalls {
   }
 
   #open(nodeId: string, hostname: string): Promise<Duplex> {
-    const session = this.#sessions.get(nodeId);
-    if (session === undefined)
+    if (!this.#sessions.has(nodeId))
       return Promise.reject(unreachable(hostname, 'it is not connected to the leader'));
     const callId = randomId(this.#random);
     return new Promise<Duplex>((resolve, reject) => {
@@ -105,8 +114,26 @@ export class NodeCalls {
         resolve(socket);
       };
       this.#waiting.set(callId, { nodeId, take });
-      session.askForCall(callId);
-    }).finally(() => this.#waiting.delete(callId));
+      if (!this.#tryToAsk(nodeId, callId))
+        this.#queued.set(callId, { nodeId, untilMs: this.#clock.monotonicMs() + asking.queuedMsMax });
+    }).finally(() => this.#endWait(nodeId, callId));
+  }
+
+  #tryToAsk(nodeId: string, callId: string): boolean {
+    const calls = this.#asked.get(nodeId);
+    if (calls === undefined && this.#asked.size >= asking.nodesMax) return false;
+    this.#asked.set(nodeId, (calls ?? new Set<string>()).add(callId));
+    this.#sessions.get(nodeId)?.askForCall(callId);
+    return true;
+  }
+
+  #endWait(nodeId: string, callId: string): void {
+    for (const calls of [this.#waiting, this.#queued, this.#asked.get(nodeId)]) calls?.delete(callId);
+    if (this.#asked.get(nodeId)?.size === 0) this.#asked.delete(nodeId);
+    for (const [id, next] of this.#queued) {
+      if (this.#clock.monotonicMs() < next.untilMs && !this.#tryToAsk(next.nodeId, id)) return;
+      this.#queued.delete(id);
+    }
   }
 }
 
