@@ -288,6 +288,8 @@ class Dialler {
     const outgoing = peer?.lanes.get(lane);
     if (peer === undefined || outgoing === undefined || outgoing.socket !== null || this.#isClosed)
       return;
+    // NOTE: a message dials before the timer does. Each timer that stayed would begin its own series of attempts.
+    outgoing.cancelRetry();
     const { security, clusterKey, memberId, address = '', clock, onLost } = this.#options;
     const target = this.#addressFor(peer, (outgoing.attempts += 1));
     const socket = new WebSocket(`${security === null ? 'ws' : 'wss'}://${target}${peerPath}`, {
