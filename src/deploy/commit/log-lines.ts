@@ -66,6 +66,8 @@ export function withoutDir(text: string, dir: string): string {
 function changeLines(event: ChangeEvent): readonly string[] {
   if (event.kind === 'warning') return [`warning: ${event.message}`];
   if (event.kind === 'done' || event.parentId !== undefined) return [];
+  // Each count of bytes would repeat the same line.
+  if (event.status === 'working' && event.currentBytes !== undefined) return [];
   return [`${event.id} ${event.text} ${event.details ?? ''}`.trimEnd()];
 }
 

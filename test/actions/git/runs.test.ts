@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildLimitsOf } from '../../../src/actions/git/commit-job.ts';
-import { withoutDir } from '../../../src/deploy/commit/log-lines.ts';
+import { linesOf, withoutDir } from '../../../src/deploy/commit/log-lines.ts';
 import { testProject } from '../../../src/deploy/commit/test-project.ts';
 import {
   requestAfterPoll,
@@ -148,4 +148,16 @@ test('a hint keeps the whole path that its command needs', () => {
   expect(withoutDir('/p/compose.yaml:1: no\n  hint: permit add shop path=/p/data', '/p')).toBe(
     'compose.yaml:1: no\n  hint: permit add shop path=/p/data',
   );
+});
+
+test('the log of a run has no line for each count of copied bytes', () => {
+  const linesFor = (status: string, text: string) =>
+    linesOf({
+      kind: 'progress',
+      event: { kind: 'progress', id: 'Image web', status, text, currentBytes: 5 },
+    });
+  expect([linesFor('working', 'Copying'), linesFor('done', 'Copied')]).toEqual([
+    [],
+    ['Image web Copied'],
+  ]);
 });
