@@ -37,7 +37,7 @@ export function historyText(history: History, project: string | undefined): stri
   return [
     `From ${timeText(history.startMs)} to ${timeText(history.untilMs)}:\n`,
     loadTable(history, project === undefined),
-    table(['FROM', 'TO', 'WHAT HAPPENED'], rows) || 'No events were recorded.\n',
+    table(['FROM', 'LAST SEEN', 'WHAT HAPPENED'], rows) || 'No events were recorded.\n',
     requestTable(history),
     notes.map((line) => `${plainLine(line)}\n`).join(''),
   ]
