@@ -11,15 +11,15 @@ import {
 import type { NetworkBlock, NetworkObject, ServiceAddress, ServiceObject } from '../../model/objects.ts';
 import type { ObjectError } from '../../model/task-object.ts';
 import type { ServiceNetwork } from '../../model/project.ts';
-import { servicesOnNetwork, tasksOnNetwork, type View } from '../state/view.ts';
+import { addressKeyOf, servicesOnNetwork, tasksWithAddressKey, type View } from '../state/view.ts';
 
 /** The addresses in use on a network, while new ones are allocated. */
 export type AddressBook = {
   readonly network: NetworkObject;
   readonly subnet: Cidr;
   readonly range: { readonly first: bigint; readonly last: bigint };
-  readonly used: Map<string, string>;
-  readonly used6: Map<string, string>;
+  readonly used: UsedAddresses;
+  readonly used6: UsedAddresses;
   cursor: string | null;
   /** null: the network does not span nodes. */
   blocks: readonly NetworkBlock[] | null;
@@ -28,21 +28,59 @@ export type AddressBook = {
   exhaustedBlocks?: readonly NetworkBlock[];
 };
 
+/** The holders of a network's addresses. It only reads the tasks near the addresses that it is asked about. */
+export class UsedAddresses {
+  readonly #view: View;
+  readonly #networkId: string;
+  readonly #byKey = new Map<string, Map<string, string>>();
+  /** No more addresses of one family than this are in use. */
+  sizeMax: number;
+
+  constructor(view: View, networkId: string) {
+    this.#view = view;
+    this.#networkId = networkId;
+    this.sizeMax = view.indexes.tasksByNetwork.get(networkId)?.size ?? 0;
+  }
+
+  get(ip: string): string | undefined {
+    return this.#near(ip).get(ip);
+  }
+
+  has(ip: string): boolean {
+    return this.#near(ip).has(ip);
+  }
+
+  set(ip: string, holder: string): void {
+    this.#near(ip).set(ip, holder);
+    this.sizeMax += 1;
+  }
+
+  delete(ip: string): void {
+    this.#near(ip).delete(ip);
+  }
+
+  #near(ip: string): Map<string, string> {
+    const key = addressKeyOf(ip);
+    const holders = this.#byKey.get(key) ?? new Map<string, string>();
+    if (this.#byKey.has(key)) return holders;
+    this.#byKey.set(key, holders);
+    for (const { attachments, containerName } of tasksWithAddressKey(this.#view, key))
+      for (const one of attachments)
+        if (one.networkId === this.#networkId)
+          holders.set(one.ip, containerName).set(one.ip6 ?? one.ip, containerName);
+    return holders;
+  }
+}
+
 export function openBook(view: View, network: NetworkObject): AddressBook {
   const subnet = parseCidr(network.subnet ?? '') ?? { family: 4, value: 0n, prefix: 32 };
-  const used = new Map<string, string>([[addressText(network.gateway) ?? '', 'the gateway']]);
-  const used6 = new Map<string, string>([[addressText(network.gateway6) ?? '', 'the gateway']]);
+  const [used, used6] = [new UsedAddresses(view, network.id), new UsedAddresses(view, network.id)];
+  used.set(addressText(network.gateway) ?? '', 'the gateway');
+  used6.set(addressText(network.gateway6) ?? '', 'the gateway');
   for (const pool of network.ipam) {
     for (const [name, address] of Object.entries(pool.auxAddresses)) {
       const ip = parseIp(address);
       if (ip !== null) (ip.family === 4 ? used : used6).set(formatIp(ip), `aux address ${name}`);
-    }
-  }
-  for (const task of tasksOnNetwork(view, network.id)) {
-    for (const one of task.attachments) {
-      if (one.networkId !== network.id) continue;
-      used.set(one.ip, task.containerName);
-      if (one.ip6 !== null) used6.set(one.ip6, task.containerName);
     }
   }
   for (const service of servicesOnNetwork(view, network.id)) {
@@ -88,7 +126,7 @@ export function nextAddress(book: AddressBook): string | ObjectError {
     cursor === null || cursor.value < first || cursor.value >= last ? first : cursor.value + 1n;
   const size = last - first + 1n;
   // There are more attempts than addresses in use, so a free address is found if there is one.
-  const tries = BigInt(book.used.size) + 1n < size ? BigInt(book.used.size) + 1n : size;
+  const tries = BigInt(book.used.sizeMax) + 1n < size ? BigInt(book.used.sizeMax) + 1n : size;
   for (let step = 0n; step < tries; step += 1n) {
     const ip = formatIp({ family: 4, value: first + ((start - first + step) % size) });
     if (!book.used.has(ip)) {
@@ -107,7 +145,7 @@ export function staticAddress(
   book: AddressBook,
   text: string,
   subnet: Cidr | null,
-  used: ReadonlyMap<string, string>,
+  used: UsedAddresses,
 ): string | ObjectError {
   const ip = parseIp(text);
   if (ip === null || subnet === null || !cidrHasIp(subnet, ip)) {
@@ -152,7 +190,7 @@ export function ip6For(
   // There are more attempts than addresses in use, so a free address is found if there is one.
   for (
     let value = first.value;
-    value <= last.value && value <= first.value + BigInt(book.used6.size);
+    value <= last.value && value <= first.value + BigInt(book.used6.sizeMax);
     value += 1n
   )
     if (isFree(value)) return formatIp({ family: 6, value });

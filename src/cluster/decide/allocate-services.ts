@@ -130,7 +130,7 @@ function freeAddress(
   const size = countForServices(book.range);
   const start = BigInt(`0x${sha256Hex(seed).slice(0, 12)}`) % size;
   // There are more attempts than addresses in use, so a free address is found if there is one.
-  const tries = BigInt(book.used.size + fixed.size) + 1n;
+  const tries = BigInt(book.used.sizeMax + fixed.size) + 1n;
   for (let step = 0n; step < tries && step < size; step += 1n) {
     const ip = formatIp({ family: 4, value: last - ((start + step) % size) });
     if (book.used.has(ip) || fixed.has(ip)) continue;

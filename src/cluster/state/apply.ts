@@ -6,6 +6,7 @@ import type { ObjectKind } from '../../model/object-base.ts';
 import { withChange } from './node-use.ts';
 import { Outcomes } from './outcomes.ts';
 import {
+  addressKeyOf,
   containerKeyOf,
   emptyView,
   generationRequests,
@@ -276,7 +277,10 @@ function keysOfTask(task: TaskObject): (readonly [IndexName, string])[] {
     keys.push(['tasksByNode', nodeId]);
     if (ports.length > 0) for (const key of portsByBlock(ports).keys()) keys.push(['tasksByPort', key]);
   }
-  for (const one of attachments) keys.push(['tasksByNetwork', one.networkId]);
+  for (const { networkId, ip, ip6 } of attachments) {
+    keys.push(['tasksByNetwork', networkId], ['tasksByAddress', addressKeyOf(ip)]);
+    if (ip6 !== null) keys.push(['tasksByAddress', addressKeyOf(ip6)]);
+  }
   const isWaiting = isAllocated
     ? desired === 'fetched' || (desired === 'prepared' && ports.length > 0)
     : desired !== 'removed';

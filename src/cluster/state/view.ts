@@ -28,6 +28,8 @@ export type View = {
     readonly tasksByContainer: Index;
     /** By the networks that they have an address on. */
     readonly tasksByNetwork: Index;
+    /** By `addressKeyOf`. */
+    readonly tasksByAddress: Index;
     /** By protocol and block of host ports, on whatever node: see `portBlockOf`. */
     readonly tasksByPort: Index;
     /** Tasks that wait for a node, a name, an address or a port that another task may release, by project. */
@@ -99,6 +101,7 @@ export function emptyView(): View {
       tasksByNode: index(),
       tasksByContainer: index(),
       tasksByNetwork: index(),
+      tasksByAddress: index(),
       tasksByPort: index(),
       waitingTasks: index(),
       servicesByNetwork: index(),
@@ -155,6 +158,15 @@ export function tasksOfNode(view: View, nodeId: string): ObjectOfKind<'task'>[] 
 
 export function tasksOnNetwork(view: View, networkId: string): ObjectOfKind<'task'>[] {
   return lookUp(view, 'task', view.indexes.tasksByNetwork.get(networkId));
+}
+
+export function tasksWithAddressKey(view: View, key: string): ObjectOfKind<'task'>[] {
+  return lookUp(view, 'task', view.indexes.tasksByAddress.get(key));
+}
+
+/** Addresses that only differ in their last digit share a key, to save memory. */
+export function addressKeyOf(ip: string): string {
+  return ip.slice(0, -1);
 }
 
 export function tasksInPortBlock(view: View, key: string): ObjectOfKind<'task'>[] {
@@ -248,6 +260,6 @@ function keptList<T extends StoredObject>(
   return (lists.get(ids) as readonly T[]).slice();
 }
 
-function sortById<T extends StoredObject>(objects: T[]): T[] {
+export function sortById<T extends StoredObject>(objects: T[]): T[] {
   return objects.sort((a, b) => compareText(a.id, b.id));
 }
