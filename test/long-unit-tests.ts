@@ -4,6 +4,7 @@ export const longUnitTests: readonly string[] = [
   'test/actions/node-images.test.ts',
   'test/api/validators.test.ts',
   'test/cli/help.test.ts',
+  'test/cluster/active-slots.test.ts',
   'test/cluster/assignments.test.ts',
   'test/cluster/atomic.test.ts',
   'test/cluster/finished-jobs.test.ts',

@@ -38,9 +38,7 @@ export class PersistentMap<V> implements Iterable<readonly [string, V]> {
     const hash = hashOf(key);
     for (let shift = 0; node !== null; shift += 5) {
       if (node.kind === 'leaf') return node.hash === hash ? valueIn(node, key) : undefined;
-      const bit = 1 << ((hash >>> shift) & 31);
-      if ((node.bitmap & bit) === 0) return undefined;
-      node = node.children[popCount(node.bitmap & (bit - 1))] ?? null;
+      node = childOf(node, 1 << ((hash >>> shift) & 31));
     }
     return undefined;
   }
@@ -78,8 +76,25 @@ export class PersistentMap<V> implements Iterable<readonly [string, V]> {
     for (const leaf of this.#leaves()) yield leaf.value;
   }
 
-  *#leaves(): IterableIterator<Leaf<V>> {
-    const stack: TrieNode<V>[] = this.#root === null ? [] : [this.#root];
+  /** The values that only one of two maps has under their key. The parts that the maps share are not read. */
+  *differences(other: PersistentMap<V>): IterableIterator<V> {
+    const pairs = [[other.#root, this.#root] as const];
+    for (let pair = pairs.pop(); pair !== undefined; pair = pairs.pop()) {
+      const [a, b] = pair;
+      if (a?.kind === 'branch' && b?.kind === 'branch') {
+        for (let bits = a.bitmap | b.bitmap; bits !== 0; bits &= bits - 1) {
+          const [left, right] = [childOf(a, bits & -bits), childOf(b, bits & -bits)];
+          if (left !== right) pairs.push([left, right]);
+        }
+        continue;
+      }
+      for (const { key, value } of this.#leaves(a)) if (this.get(key) !== value) yield value;
+      for (const { key, value } of this.#leaves(b)) if (other.get(key) !== value) yield value;
+    }
+  }
+
+  *#leaves(root: TrieNode<V> | null = this.#root): IterableIterator<Leaf<V>> {
+    const stack: TrieNode<V>[] = root === null ? [] : [root];
     for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
       if (node.kind === 'leaf')
         for (let leaf: Leaf<V> | null = node; leaf !== null; leaf = leaf.others) yield leaf;
@@ -101,6 +116,10 @@ type Leaf<V> = {
 /** NOTE: only mutated while `from` builds a map that nobody else uses yet. */
 type Branch<V> = { readonly kind: 'branch'; bitmap: number; children: TrieNode<V>[] };
 type TrieNode<V> = Leaf<V> | Branch<V>;
+
+function childOf<V>({ bitmap, children }: Branch<V>, bit: number): TrieNode<V> | null {
+  return (bitmap & bit) === 0 ? null : (children[popCount(bitmap & (bit - 1))] ?? null);
+}
 
 function valueIn<V>(first: Leaf<V>, key: string): V | undefined {
   for (let leaf: Leaf<V> | null = first; leaf !== null; leaf = leaf.others)

@@ -1,5 +1,6 @@
 import { isCurrent, isLeaving, projectGraph } from '../cluster/decide/facts.ts';
 import { isOutOfReach } from '../cluster/decide/relocate.ts';
+import { tasksOfSlot } from '../cluster/decide/updates/active-slots.ts';
 import { hasEnded, isAlive } from '../cluster/state/node-use.ts';
 import { servicesOfProject, taskOfContainer, tasksOfService, type View } from '../cluster/state/view.ts';
 import { finalNameOf } from '../model/final-name.ts';
@@ -180,6 +181,9 @@ export class ProgressReporter {
   }
 
   #othersOfSlot(view: View, task: TaskObject): readonly TaskObject[] {
+    const service = serviceOf(view, task);
+    const known = service === undefined ? null : tasksOfSlot(view, service, task.slot);
+    if (known !== null) return known.filter((one) => one.id !== task.id);
     let slots = this.#slots.get(task.serviceId);
     if (slots === undefined) {
       slots = Map.groupBy(tasksOfService(view, task.serviceId), (one) => one.slot);

@@ -74,3 +74,21 @@ test('keys with equal hashes can coexist', () => {
     ),
   );
 });
+
+test('the differences of two maps are the values that only one of them has', () => {
+  const only = (a: PersistentMap<number>, b: PersistentMap<number>): number[] =>
+    [...a].flatMap(([key, value]) => (b.get(key) === value ? [] : value));
+  fc.assert(
+    fc.property(steps, steps, fc.nat(2_000), (first, second, size) => {
+      const many = Array.from({ length: size }, (_, value) => ({ key: `${value}`, value }));
+      const { map } = run([...many, ...first]);
+      let later = map;
+      for (const { key, value } of second)
+        later = value === null ? later.delete(key) : later.set(key, value);
+      for (const other of [later, run(second).map])
+        expect([...map.differences(other)].sort((a, b) => a - b)).toEqual(
+          [...only(map, other), ...only(other, map)].sort((a, b) => a - b),
+        );
+    }),
+  );
+});

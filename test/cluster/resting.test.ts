@@ -33,7 +33,7 @@ function restingAfter({ view, nowMs }: World, changes: (view: View) => readonly 
   draft.apply(changes(view));
   const resting = new RestingServices(draft).of('shop');
   return allOf(view, 'service')
-    .flatMap((one) => (resting.has(one.id) ? one.name : []))
+    .flatMap((one) => (resting.serviceIds.has(one.id) ? one.name : []))
     .sort();
 }
 
@@ -70,7 +70,7 @@ test('the steps of an update skip the other services, and leave nothing undecide
   const seen: string[][] = [];
   world.onCommit = (events) => {
     const steps = new RestingServices({ view: world.view, events: () => events } as Draft).of('shop');
-    seen.push([...steps]);
+    seen.push([...steps.serviceIds]);
     const draft = new Draft(world.view, world.nowMs);
     converge(draft, ['shop'], world.idGenerator);
     expect(draft.changes()).toEqual([]);

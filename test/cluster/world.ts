@@ -1,7 +1,9 @@
+import { deepStrictEqual } from 'node:assert';
 import { Draft, type IdGenerator, patch } from '../../src/cluster/decide/draft.ts';
 import { decideHello, decideReport } from '../../src/cluster/decide/report.ts';
-import { converge } from '../../src/cluster/decide/converge.ts';
+import { concernedProjects, converge } from '../../src/cluster/decide/converge.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
+import { activeSlots } from '../../src/cluster/decide/updates/active-slots.ts';
 import { applyTransaction } from '../../src/cluster/state/apply.ts';
 import { allOf, emptyView, get, type View } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from './assignment-of.ts';
@@ -199,8 +201,7 @@ export class World {
   /** Applies a decision and all its consequences as one entry. */
   decide(decision: (view: View) => readonly Change[], due: readonly string[] = []): Outcome {
     const draft = new Draft(this.view, this.nowMs);
-    draft.apply(decision(draft.view));
-    converge(draft, due, this.idGenerator);
+    this.#converge(draft, decision(draft.view), due);
     for (const [name, atMs] of draft.wakes()) this.#wakes.set(name, atMs);
     const changes = draft.changes();
     const applied = applyTransaction(this.view, this.view.revision + 1, {
@@ -211,6 +212,27 @@ export class World {
     this.view = applied.view;
     this.onCommit(applied.events);
     return applied.outcome;
+  }
+
+  /** Where the deciders may have skipped slots, a full pass with the same IDs has to give the same entry. */
+  #converge(draft: Draft, requested: readonly Change[], due: readonly string[]): void {
+    const ids: string[] = [];
+    const noted = (id: string): string => {
+      ids.push(id);
+      return id;
+    };
+    const { id, containerId } = this.idGenerator;
+    draft.apply(requested);
+    converge(draft, due, { id: () => noted(id()), containerId: () => noted(containerId()) });
+    if (allOf(draft.base, 'service').every((one) => activeSlots(draft.base, one) === null)) return;
+    const full = new Draft(draft.base, draft.nowMs);
+    const again = (): string => ids.shift() ?? id();
+    full.apply(requested);
+    converge(full, [...due, ...concernedProjects(full.view, full.events())], {
+      id: again,
+      containerId: again,
+    });
+    deepStrictEqual(draft.changes(), full.changes());
   }
 
   up(one: PreparedDeployment): ReturnType<typeof decideStack> {

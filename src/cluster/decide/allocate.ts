@@ -15,14 +15,7 @@ import type { ObjectError, TaskAttachment, TaskObject } from '../../model/task-o
 import type { ServiceNetwork } from '../../model/project.ts';
 import { applyChanges } from '../state/apply.ts';
 import { perNodes } from '../state/per-nodes.ts';
-import {
-  allOf,
-  get,
-  networksOfProject,
-  servicesOfProject,
-  tasksOfService,
-  type View,
-} from '../state/view.ts';
+import { allOf, get, networksOfProject, servicesOfProject, type View } from '../state/view.ts';
 import {
   addressText,
   ip6For,
@@ -35,7 +28,7 @@ import { allocatePorts, hasLostPort, spreadPorts } from './allocate-ports.ts';
 import { allocateServices } from './allocate-services.ts';
 import { firstBlocks, nextBlockAddress } from './blocks.ts';
 import { patch } from './draft.ts';
-import { claimsAtStart, crowdedSlots, isCurrent, isLeaving, sortedTasksInReach } from './facts.ts';
+import { claimsAtStart, crowdedSlots, isCurrent, isLeaving } from './facts.ts';
 import { isTemplate, templateValues } from '../lower/templates.ts';
 import { linkAliasesOf } from './link-aliases.ts';
 import { asVersionOf } from './versions.ts';
@@ -44,7 +37,13 @@ import { networkKeysOf } from './namespaces.ts';
 import { PortBook } from './port-book.ts';
 import { isReachable, networksOfService, spansNodes } from './spans.ts';
 import { hasLeavingGuests } from './docker-clients/guests.ts';
-import { activeServices, noneResting, type Resting } from './updates/resting.ts';
+import {
+  activeServices,
+  activeTasks,
+  activeTasksInReach,
+  noneResting,
+  type Resting,
+} from './updates/resting.ts';
 
 /**
  * Allocates subnets for the project's networks, and addresses, names and ports for its tasks, as soon as
@@ -76,7 +75,10 @@ function allocateSubnets(base: View, projectName: string): Change[] {
 function divideNetworks(view: View, projectName: string, resting: Resting): Change[] {
   const networks = new Map(networksOfProject(view, projectName).map((one) => [one.id, one]));
   for (const service of activeServices(view, projectName, resting))
-    for (const one of [...networksOfService(view, service), ...connectedNetworks(view, service)])
+    for (const one of [
+      ...networksOfService(view, service),
+      ...connectedNetworks(view, activeTasks(view, service, resting)),
+    ])
       networks.set(one.id, one);
   return [...networks.values()].flatMap((network) =>
     network.blocks !== undefined ||
@@ -88,11 +90,10 @@ function divideNetworks(view: View, projectName: string, resting: Resting): Chan
   );
 }
 
-/** Those that its containers were connected to by hand. */
-function connectedNetworks(view: View, { id }: ServiceObject): NetworkObject[] {
+/** Those that containers were connected to by hand. */
+function connectedNetworks(view: View, tasks: readonly TaskObject[]): NetworkObject[] {
   const ids = new Set<string>();
-  for (const task of tasksOfService(view, id))
-    for (const one of task.attachments) ids.add(one.networkId);
+  for (const task of tasks) for (const one of task.attachments) ids.add(one.networkId);
   return [...ids].flatMap((one) => get(view, 'network', one) ?? []);
 }
 
@@ -223,7 +224,7 @@ function allocateTasks(view: View, projectName: string, resting: Resting): Chang
   const linkAliases = linkAliasesOf(servicesOfProject(view, projectName));
   for (const service of activeServices(view, projectName, resting)) {
     if (service.desired === 'removed') continue;
-    const tasks = sortedTasksInReach(view, service.id);
+    const tasks = activeTasksInReach(view, service, resting);
     const crowded = crowdedSlots(tasks);
     const isSpanning = isReachable(view, service);
     for (const task of tasks) {

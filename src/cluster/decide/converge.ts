@@ -29,7 +29,7 @@ const roundsMax = 100;
 
 /**
  * Runs the deciders over the projects until nothing changes. Each decider sees the decisions of the previous
- * ones. A second run changes nothing. Bound: rounds × size of the services that are not resting.
+ * ones. A second run changes nothing. Bound: rounds × the slots that are not resting.
  */
 function* convergeProjects(
   draft: Draft,

@@ -81,7 +81,11 @@ const isAnyNodeDown: (view: View) => boolean = perNodes((nodes) =>
 
 /** The tasks of a service, except for lost ones without a replacement on the same node. */
 export function tasksInReach(view: View, serviceId: string): TaskObject[] {
-  const tasks = tasksOfService(view, serviceId);
+  return withoutLost(view, tasksOfService(view, serviceId));
+}
+
+/** In: all tasks of some slots of a service. */
+export function withoutLost(view: View, tasks: TaskObject[]): TaskObject[] {
   if (!isAnyNodeDown(view)) return tasks;
   const isSucceeded = ({ slot, nodeId }: TaskObject): boolean =>
     tasks.some((one) => !isLeaving(one) && one.slot === slot && one.nodeId === nodeId);

@@ -90,9 +90,9 @@ const isAnyAwaited = perNodes((nodes) =>
  * After a restore, a node has brought a higher slot with data, so one that is still awaited may have the data of this
  * one.
  */
-function mayComeBack({ view, service, tasks }: ServiceContext, slot: number): boolean {
+function mayComeBack({ view, service, project }: ServiceContext, slot: number): boolean {
   if (!isAnyAwaited(view)) return false;
-  return tasks.some(
+  return (project.tasks.get(service.name) ?? []).some(
     (one) =>
       one.slot > slot &&
       one.status.startedMs !== null &&

@@ -14,7 +14,7 @@ import { isToMove } from './relocate.ts';
 import { isHalted } from './update.ts';
 import { dependencyError, verdictOf, type Verdict } from './verdict.ts';
 import { preStartTurns } from './updates/pre-start.ts';
-import { noneResting, type Resting } from './updates/resting.ts';
+import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
 
 /**
  * Lets tasks pass their two gates. fetched → prepared: nothing of the replaced container is left, addresses
@@ -28,19 +28,21 @@ export function gate(view: View, projectName: string, resting: Resting = noneRes
   const ports = new PortBook(view);
   for (const name of project.order) {
     const service = project.services.get(name);
-    if (service === undefined || service.desired === 'removed' || resting.has(service.id)) continue;
-    const tasks = project.tasks.get(name) ?? [];
-    const waiting = tasks.filter(
-      (task) => isCurrent(task, service) && (task.desired === 'fetched' || task.desired === 'prepared'),
-    );
-    if (waiting.length === 0) continue;
+    if (service === undefined || service.desired === 'removed' || resting.serviceIds.has(service.id))
+      continue;
+    const active = activeTasksInReach(view, service, resting);
+    const isWaiting = (task: TaskObject): boolean =>
+      isCurrent(task, service) && (task.desired === 'fetched' || task.desired === 'prepared');
+    if (!active.some(isWaiting)) continue;
     const verdict: Verdict =
       service.desired === 'running'
         ? verdictOf(project, service)
         : { kind: 'waits', reason: 'the service is stopped' };
+    // Queued slots report a failed dependency, too.
+    const tasks = verdict.kind === 'failed' ? (project.tasks.get(name) ?? []) : active;
     const crowded = crowdedSlots(tasks);
     const inTurn = preStartTurns(service, tasks);
-    for (const task of waiting)
+    for (const task of tasks.filter(isWaiting))
       changes.push(
         ...passOne({
           view,

@@ -34,6 +34,7 @@ import { isJob } from '../../model/services/service-kinds.ts';
 import type { Goal } from '../../model/progress.ts';
 import { hasLeavingGuests } from './docker-clients/guests.ts';
 import { awaitedRestartsMax } from '../restart.ts';
+import { activeSlots } from './updates/active-slots.ts';
 
 export type GoalScope = {
   readonly projectName: string;
@@ -88,7 +89,9 @@ function judgeService(
 ): { readonly isReached: boolean; readonly failures: readonly Failure[] } {
   const { goal } = scope;
   const failures: Failure[] = [];
-  const tasks = sortedTasksInReach(view, service.id);
+  // The goal is not reached during an update, and resting slots have no failures.
+  const active = goal === 'stopped' || scope.slot !== undefined ? null : activeSlots(view, service);
+  const tasks = active?.inReach ?? sortedTasksInReach(view, service.id);
   if (scope.slot !== undefined)
     return judgeReplica(
       view,

@@ -5,7 +5,7 @@ import type { Change } from '../../model/transaction.ts';
 import { wouldRunAgain } from '../schedules/job-deployment.ts';
 import { get, type View } from '../state/view.ts';
 import { type IdGenerator, patch } from './draft.ts';
-import { isAtRest, isLeaving, isVacant, isWantedSlot, projectGraph } from './facts.ts';
+import { isAtRest, isLeaving, isVacant, isWantedSlot, projectGraph, wantedSlots } from './facts.ts';
 import { fillSlot } from './fill-slot.ts';
 import { isToMove } from './relocate.ts';
 import { noteFailure, noteRecovery } from './revisions.ts';
@@ -15,7 +15,7 @@ import { releaseSpared } from './updates/spared-slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { isPaused, presentUpdate, stepUpdate } from './update.ts';
 import { respectDependencies } from './wake.ts';
-import { noneResting, type Resting } from './updates/resting.ts';
+import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
 
 /** Changes, and when to decide again even if nothing has happened; null: never. */
 export type Orchestration = { readonly changes: Change[]; readonly wakeAtMs: number | null };
@@ -27,7 +27,7 @@ export type Orchestration = { readonly changes: Change[]; readonly wakeAtMs: num
  * Outdated tasks are replaced in turn (update.ts): the new task pulls its image while the old one keeps
  * serving, and continues when its dependencies are ready. With `start-first`, the two run side by side until
  * the new one is ready; with `stop-first`, the new one gets the name, addresses and ports when nothing of the
- * old one is left (gate.ts). Bound: O(tasks + edges) of the project.
+ * old one is left (gate.ts). Bound: O(active tasks + edges) of the project.
  */
 export function orchestrate(
   view: View,
@@ -41,12 +41,12 @@ export function orchestrate(
   const wakes: number[] = [];
   for (const name of project.order) {
     const service = project.services.get(name);
-    if (service === undefined || resting.has(service.id)) continue;
+    if (service === undefined || resting.serviceIds.has(service.id)) continue;
     const context: ServiceContext = {
       view,
       project,
       service,
-      tasks: project.tasks.get(name) ?? [],
+      tasks: activeTasksInReach(view, service, resting),
       idGenerator,
       nowMs,
     };
@@ -58,7 +58,7 @@ export function orchestrate(
     else if (isOver(context))
       changes.push(patch<'service'>(service, { desired: 'removed', removeVolumes: true }));
     else {
-      const kept = keep(context);
+      const kept = keep(context, resting.activeSlots(view, service)?.wanted ?? wantedSlots(service));
       if (wouldRunAgain(service, context.tasks, kept.changes))
         changes.push(patch<'service'>(service, { desired: 'removed', removeVolumes: true }));
       else changes.push(...kept.changes);
@@ -83,11 +83,11 @@ function isOver({ view, service, tasks }: ServiceContext): boolean {
   );
 }
 
-function keep(context: ServiceContext): Orchestration {
+function keep(context: ServiceContext, wanted: readonly number[]): Orchestration {
   const { service, tasks, nowMs } = context;
   const released = releaseSpared(context);
   if (released.length > 0) return { changes: released, wakeAtMs: null };
-  const slots = slotsOf(context);
+  const slots = slotsOf(context, wanted);
   const held = heldBack(context, slots);
   if (held !== null) return { changes: [patch<'service'>(service, { update: held })], wakeAtMs: null };
   const updated = slots.filter((one) => !one.isMoving);

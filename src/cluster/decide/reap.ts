@@ -19,7 +19,7 @@ import { servicesUsing } from './users.ts';
 import { forgetRevisions } from './revisions.ts';
 import { keepHistory } from './task-history.ts';
 import { forgetVersions, knownVersions } from './versions.ts';
-import { noneResting, type Resting } from './updates/resting.ts';
+import { activeTasks, noneResting, type Resting } from './updates/resting.ts';
 import { keepHostnames } from './locations/hostnames.ts';
 
 /**
@@ -34,8 +34,12 @@ export function reap(view: View, projectName: string, resting: Resting = noneRes
   const unowned = leavingNetworks(view);
   // The tasks of any service may be using a network or a volume that is to be removed.
   const isAnyLeaving = [...networks, ...volumes, ...unowned].some((one) => one.desired === 'removed');
-  const isRead = ({ id }: ServiceObject): boolean => isAnyLeaving || !resting.has(id);
-  const tasks = services.filter(isRead).flatMap((service) => tasksOfService(view, service.id));
+  const isRead = ({ id }: ServiceObject): boolean => isAnyLeaving || !resting.serviceIds.has(id);
+  // What tasks use only matters while a network, a volume or a service is to be removed.
+  const isUseRead = isAnyLeaving || services.some((one) => one.desired === 'removed');
+  const tasks = services
+    .filter(isRead)
+    .flatMap((one) => activeTasks(view, one, isUseRead ? noneResting : resting));
   const goneTasks = tasks.filter(isGone);
   const leftTasks = tasks.filter((task) => !isGone(task));
   const leftByService = Map.groupBy(leftTasks, (task) => task.serviceId);
@@ -43,7 +47,6 @@ export function reap(view: View, projectName: string, resting: Resting = noneRes
     desired === 'removed' && !leftByService.has(id);
   const goneServices = services.filter(isServiceGone);
   const leftServices = services.filter((service) => !isServiceGone(service));
-  // What tasks use only matters while a network, a volume or a service is to be removed.
   const holding = isAnyLeaving || leftServices.some((one) => one.desired === 'removed') ? leftTasks : [];
   const used = usedIds(
     leftServices,
@@ -87,7 +90,14 @@ export function reap(view: View, projectName: string, resting: Resting = noneRes
       forgetRevisions(view, projectName),
       leftServices
         .filter(isRead)
-        .flatMap((service) => forgetVersions(service, leftByService.get(service.id) ?? [])),
+        .filter((service) => forgetVersions(service, leftByService.get(service.id) ?? []).length > 0)
+        // A resting slot may still need the version.
+        .flatMap((service) =>
+          forgetVersions(
+            service,
+            tasksOfService(view, service.id).filter((task) => !isGone(task)),
+          ),
+        ),
     );
 }
 

@@ -2,13 +2,13 @@ import type { Change } from '../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../model/objects.ts';
 import { isJobRun } from '../../model/services/service-kinds.ts';
 import type { ObjectError, TaskImage, TaskObject } from '../../model/task-object.ts';
-import { get, tasksOfService, type View } from '../state/view.ts';
+import { get, type View } from '../state/view.ts';
 import { nodeBindingOf } from './node-bindings.ts';
 import { patch } from './draft.ts';
 import { removalHint, returnedNode } from './nodes.ts';
 import { isAtRest, isLeaving, isPinnedRun, mayHaveRun, type ProjectGraph } from './facts.ts';
 import { updateOrderOf } from './update-config.ts';
-import { activeServices, noneResting, type Resting } from './updates/resting.ts';
+import { activeServices, activeTasks, noneResting, type Resting } from './updates/resting.ts';
 import { isVacated } from '../../model/node-availability.ts';
 
 /**
@@ -63,7 +63,7 @@ function nodeOf(view: View, { nodeId }: TaskObject): NodeObject | undefined {
 /** Tasks that wait for their node because of their data report that until it is back. */
 export function noteWaiting(view: View, projectName: string, resting: Resting = noneResting): Change[] {
   return activeServices(view, projectName, resting).flatMap((service) =>
-    tasksOfService(view, service.id).flatMap((task) => {
+    activeTasks(view, service, resting).flatMap((task) => {
       if (isLeaving(task)) return [];
       const error = waitingError(view, service, task);
       const { status } = task;

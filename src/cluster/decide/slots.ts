@@ -4,14 +4,7 @@ import type { UpdateVersion } from '../../model/service-update.ts';
 import { isAlive } from '../state/node-use.ts';
 import type { View } from '../state/view.ts';
 import { type IdGenerator, unstored } from './draft.ts';
-import {
-  freshStatus,
-  isCurrent,
-  isLeaving,
-  type ProjectGraph,
-  versionInSlot,
-  wantedSlots,
-} from './facts.ts';
+import { freshStatus, isCurrent, isLeaving, type ProjectGraph, versionInSlot } from './facts.ts';
 import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
 import type { Slot } from './update.ts';
@@ -23,6 +16,7 @@ export type ServiceContext = {
   readonly view: View;
   readonly project: ProjectGraph;
   readonly service: ServiceObject;
+  /** During an update, only those of the active slots. `project.tasks` has all. */
   readonly tasks: readonly TaskObject[];
   readonly idGenerator: IdGenerator;
   readonly nowMs: number;
@@ -39,12 +33,12 @@ export type FilledSlot = Slot & {
   readonly isMoving: boolean;
 };
 
-/** The slots that the service should have. */
-export function slotsOf(context: ServiceContext): FilledSlot[] {
+/** In: slots that the service should have. */
+export function slotsOf(context: ServiceContext, wanted: readonly number[]): FilledSlot[] {
   const { service, project } = context;
   const bySlot = Map.groupBy(context.tasks, (task) => task.slot);
   const isFree = dependenciesHold(project, service);
-  return wantedSlots(service).map((slot) => {
+  return wanted.map((slot) => {
     const tasks = bySlot.get(slot) ?? [];
     const staying = tasks.filter((task) => !isLeaving(task));
     const current = staying.filter(

@@ -57,7 +57,6 @@ export function stepUpdate(
   now: Moment,
 ): UpdateStep {
   const { nowMs } = now;
-  const tasks = project.tasks.get(service.name) ?? [];
   const outdated = slots.filter((one) => one.isOutdated);
   const update = presentUpdate(service);
   // Containers can become outdated without a new version, as when the owner of their network is replaced.
@@ -70,6 +69,7 @@ export function stepUpdate(
       ({ successor, isOutdated, hasOthers }) =>
         isOutdated || (successor === undefined ? hasOthers : isNew(successor)),
     );
+    const tasks = project.tasks.get(service.name) ?? [];
     return due.length === 0 ? idle : { ...idle, service: { update: begin(service, tasks, due, now) } };
   }
   const recoveredMs = recoveryOf(service, update, slots);

@@ -12,7 +12,7 @@ import { isCurrent, isLeaving, isQuiet, projectGraph } from '../facts.ts';
 import { isPaused } from '../update.ts';
 import { servicesUsing } from '../users.ts';
 import { asVersionOf } from '../versions.ts';
-import { activeServices, noneResting, type Resting } from '../updates/resting.ts';
+import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
 
 /** Holds keep containers stopped while a command copies their data. When a hold ends, the gate starts them again. */
 
@@ -44,8 +44,8 @@ export function heldTasks(view: View, hold: DataGroup): TaskObject[] {
 /** Stops the containers of a project whose data is held. `resumesAlone` lasts only as long as its reason. */
 export function stopHeld(view: View, projectName: string, resting: Resting = noneResting): Change[] {
   const stopping = allHolds(view).flatMap((hold) => (hold.isStopping ? heldTasks(view, hold) : []));
-  const marked = activeServices(view, projectName, resting).flatMap(({ id }) =>
-    tasksOfService(view, id).filter((task) => task.resumesAlone === true),
+  const marked = activeServices(view, projectName, resting).flatMap((service) =>
+    activeTasks(view, service, resting).filter((task) => task.resumesAlone === true),
   );
   return [...new Set([...stopping, ...marked])].flatMap((task) => {
     if (task.projectName !== projectName) return [];

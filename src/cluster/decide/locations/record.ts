@@ -15,6 +15,7 @@ import { isLeaving, mayHaveRun, neverRan } from '../facts.ts';
 import { asVersionOf, knownVersions } from '../versions.ts';
 import { isCopy } from './copies.ts';
 import { hasAnonymousVolumes, isLocalVolume, writtenPaths } from './mounts.ts';
+import { activeSlots } from '../updates/active-slots.ts';
 
 export type Location = DataRecord & { readonly nodeId: string };
 
@@ -42,12 +43,24 @@ function findLocations(view: View, projectName: string): Location[] {
       .map((one) => ({ ...one, nodeId: node.id })),
   );
   const implied = services.flatMap((service) =>
-    tasksOfService(view, service.id).flatMap((task) =>
+    tasksWithData(view, service).flatMap((task) =>
       !isLeaving(task) && mayHaveRun(task) ? writtenBy(view, service, task) : [],
     ),
   );
   const seen = new Set<string>();
   return [...recorded, ...implied].filter((one) => !seen.has(keyOf(one)) && seen.add(keyOf(one)));
+}
+
+/** All tasks that may have data, or have completed. Resting slots have no anonymous volumes. */
+function tasksWithData(view: View, service: ServiceObject): readonly TaskObject[] {
+  const active = knownVersions(service).some(hasMounts) ? null : activeSlots(view, service);
+  return active?.tasks ?? tasksOfService(view, service.id);
+}
+
+function hasMounts({ spec, refs }: Pick<ServiceObject, 'spec' | 'refs'>): boolean {
+  return (
+    (spec.volumes?.length ?? 0) + (spec.volumes_from?.length ?? 0) + Object.keys(refs.volumes).length > 0
+  );
 }
 
 /**
@@ -116,10 +129,7 @@ export function writtenBy(view: View, service: ServiceObject, task: TaskObject):
   const { nodeId, projectName, id: taskId, createdMs: sinceMs } = task;
   if (nodeId === null) return [];
   const { spec, refs } = asVersionOf(service, task);
-  const hasMounts =
-    (spec.volumes?.length ?? 0) + (spec.volumes_from?.length ?? 0) + Object.keys(refs.volumes).length >
-    0;
-  if (!hasMounts && !hasAnonymousVolumes(spec, task.status.image)) return [];
+  if (!hasMounts({ spec, refs }) && !hasAnonymousVolumes(spec, task.status.image)) return [];
   const isOneOff = service.run !== undefined;
   const copies = Object.values(refs.volumes)
     .filter((id) => service.places !== undefined || isCopy(id, spec, task.slot))
@@ -196,10 +206,10 @@ function isObsolete(view: View, { kind, source, taskId }: DataRecord, nodeId: st
 function voidVolumes(view: View, services: readonly ServiceObject[]): (record: DataRecord) => boolean {
   const outgrown = new Set(services.filter((one) => hasOutgrownVolumes(view, one)).map((one) => one.id));
   const empty = new Set(
-    services.flatMap(({ id }) =>
-      tasksOfService(view, id)
+    services.flatMap((service) =>
+      tasksWithData(view, service)
         .filter(hasLeftNothing)
-        .map(({ slot }) => `${id} ${slot}`),
+        .map(({ slot }) => `${service.id} ${slot}`),
     ),
   );
   return ({ source, slot }) => outgrown.has(source) || empty.has(`${source} ${slot}`);

@@ -10,7 +10,7 @@ import { downAfterMs } from '../node-health.ts';
 import { failoversOf } from '../standby/groups.ts';
 import { asVersionOf } from '../versions.ts';
 import { isDeclaredShared, isSharedVolume } from './mounts.ts';
-import { activeServices, noneResting, type Resting } from '../updates/resting.ts';
+import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
 
 /**
  * The only container of a service that writes to storage that is declared shared. A node that has lost contact stops
@@ -46,7 +46,7 @@ export function markSoleWriters(
   let wakeAtMs = Infinity;
   const failovers = failoversOf(view, projectName);
   for (const service of activeServices(view, projectName, resting))
-    for (const task of tasksOfService(view, service.id)) {
+    for (const task of activeTasks(view, service, resting)) {
       const isMarked = task.isSoleWriter === true;
       const node = get(view, 'node', task.nodeId ?? '');
       if (node?.status === 'down') {

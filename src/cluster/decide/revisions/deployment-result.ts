@@ -66,7 +66,7 @@ function outcomeOf(
   );
   if (services.length < names.size) return { result: 'interrupted' };
   // Most decisions concern few services. While one of those is under way, the others need not be read.
-  const active = services.flatMap((one) => (resting.has(one.id) ? [] : one.name));
+  const active = services.flatMap((one) => (resting.serviceIds.has(one.id) ? [] : one.name));
   if (judgeGoal(view, { ...scope, services: active }).kind === 'open') return { result: 'running' };
   const verdict = judgeGoal(view, scope);
   if (verdict.kind === 'open') return { result: 'running' };

@@ -28,7 +28,7 @@ import { type Pick as NodePick, pickNode, pickPreferred } from './pick.ts';
 import { Ranking, type UsedNode } from './ranking.ts';
 import type { Demand, Tie } from './types.ts';
 import { VolumeBook } from './volume-book.ts';
-import { activeServices, noneResting, type Resting } from '../updates/resting.ts';
+import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
 
 /**
  * Gives each task without a node one, and each of its volumes the node it will be on. A task that fits
@@ -47,9 +47,11 @@ export function* scheduleInSteps(
   const pass = new Pass(view);
   const services = activeServices(view, projectName, resting);
   for (const service of services.toSorted((a, b) => pass.turnOf(a) - pass.turnOf(b))) {
-    const own = tasksOfService(view, service.id);
-    const tasksWithoutNode = own.filter((task) => task.nodeId === null && task.desired === 'fetched');
-    if (tasksWithoutNode.length > 0) yield* pass.place(service, own, tasksWithoutNode);
+    const tasksWithoutNode = activeTasks(view, service, resting).filter(
+      (task) => task.nodeId === null && task.desired === 'fetched',
+    );
+    if (tasksWithoutNode.length > 0)
+      yield* pass.place(service, tasksOfService(view, service.id), tasksWithoutNode);
   }
   return pass.changes;
 }

@@ -1,19 +1,38 @@
 import type { ServiceObject, StoredObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { StoreEvent } from '../../../model/transaction.ts';
-import { perNodes } from '../../state/per-nodes.ts';
 import { servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import type { Draft } from '../draft.ts';
-import { crowdedSlots } from '../facts.ts';
-import { isAvailable } from '../../../model/node-availability.ts';
+import { crowdedSlots, sortedTasksInReach } from '../facts.ts';
+import { type ActiveSlots, activeSlots, waitsForNothing } from './active-slots.ts';
 
-/** The IDs of services that the deciders skip, because they would decide nothing about them. */
-export type Resting = ReadonlySet<string>;
+/** What the deciders skip, because they would decide nothing about it. */
+export type Resting = {
+  readonly serviceIds: ReadonlySet<string>;
+  /** The slots of another service that are not skipped; null: all. */
+  readonly activeSlots: (view: View, service: ServiceObject) => ActiveSlots | null;
+};
 
-export const noneResting: Resting = new Set();
+export const noneResting: Resting = { serviceIds: new Set(), activeSlots: () => null };
+
+export function activeTasks(
+  view: View,
+  service: ServiceObject,
+  resting: Resting,
+): readonly TaskObject[] {
+  return resting.activeSlots(view, service)?.tasks ?? tasksOfService(view, service.id);
+}
+
+export function activeTasksInReach(
+  view: View,
+  service: ServiceObject,
+  resting: Resting,
+): readonly TaskObject[] {
+  return resting.activeSlots(view, service)?.inReach ?? sortedTasksInReach(view, service.id);
+}
 
 export function activeServices(view: View, projectName: string, resting: Resting): ServiceObject[] {
-  return servicesOfProject(view, projectName).filter((one) => !resting.has(one.id));
+  return servicesOfProject(view, projectName).filter((one) => !resting.serviceIds.has(one.id));
 }
 
 /**
@@ -46,7 +65,7 @@ export class RestingServices {
       this.#isAtRest.set(service.id, isResting);
       return isResting;
     });
-    return new Set(resting.map((one) => one.id));
+    return { serviceIds: new Set(resting.map((one) => one.id)), activeSlots };
   }
 
   #note(event: StoreEvent): void {
@@ -75,36 +94,14 @@ function isProgress(before: StoredObject | null, now: StoredObject): boolean {
 }
 
 function isAtRest(view: View, service: ServiceObject): boolean {
-  const { id, desired, update, restartCount, lentRoutes } = service;
+  const { id, desired, update, lentRoutes } = service;
   const isUpdated = update == null || (update.endedMs !== null && update.message === null);
   if (desired !== 'running' || !isUpdated || lentRoutes !== undefined) return false;
-  const [tasks, active] = [tasksOfService(view, id), activeNodeIds(view)];
-  // A restart waits for the dependencies, a replacement for the dependents, and a move for the data of neighbours.
+  const tasks = tasksOfService(view, id);
   const rests = (task: TaskObject): boolean =>
-    task.restartCount >= restartCount && active.has(task.nodeId ?? '') && waitsForNothing(task);
+    task.desired === 'running' &&
+    task.status.state === 'running' &&
+    waitsForNothing(view, service, task);
+  // A replacement waits for the dependents.
   return tasks.every(rests) && crowdedSlots(tasks).size === 0;
-}
-
-const activeNodeIds = perNodes(
-  (nodes) => new Set(nodes.flatMap((one) => (isAvailable(one) ? one.id : []))),
-);
-
-/** A port that is only on its own node may be waiting for another service to release it on the others. */
-function waitsForNothing({
-  desired,
-  status,
-  joins,
-  ports,
-  rebalanceUntilMs,
-  misplacedBecause,
-}: TaskObject): boolean {
-  return (
-    desired === 'running' &&
-    status.state === 'running' &&
-    status.error === null &&
-    joins.length === 0 &&
-    rebalanceUntilMs === undefined &&
-    misplacedBecause === undefined &&
-    ports.every((one) => one.isOnEveryNode)
-  );
 }

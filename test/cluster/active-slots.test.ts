@@ -1,0 +1,204 @@
+import { AssertionError } from 'node:assert';
+import { afterEach, expect, test, vi } from 'vitest';
+import { decideRestart, decideScale } from '../../src/cluster/decide/commands.ts';
+import { converge } from '../../src/cluster/decide/converge.ts';
+import { Draft, patch } from '../../src/cluster/decide/draft.ts';
+import { judgeGoal } from '../../src/cluster/decide/goals.ts';
+import { locationsOf } from '../../src/cluster/decide/locations/record.ts';
+import { decideReport } from '../../src/cluster/decide/report.ts';
+import * as slots from '../../src/cluster/decide/updates/active-slots.ts';
+import { allOf, type View } from '../../src/cluster/state/view.ts';
+import { PersistentMap } from '../../src/base/persistent-map.ts';
+import { ProgressReporter } from '../../src/manager/progress-reporter.ts';
+import type { TaskObject, TaskStatus } from '../../src/model/task-object.ts';
+import type { Change } from '../../src/model/transaction.ts';
+import { fc } from '../property.ts';
+import { dependsOn, deployment, service, World } from './world.ts';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const accidents: Partial<TaskStatus>[] = [
+  { health: 'unhealthy' },
+  { restarts: 3 },
+  { state: 'exited', exitCode: 0 },
+  { state: 'restarting', exitCode: 1 },
+  { state: 'rejected' },
+  { closedPort: { port: 80, isOverdue: true } },
+  { image: { id: 'sha256:1', hasVolumes: true, hasHealthcheck: false } },
+];
+
+const history = fc.record({
+  scale: fc.constantFrom(6, 9),
+  hasMount: fc.constantFrom(false, false, true),
+  config: fc.option(
+    fc.record({
+      parallelism: fc.constantFrom(1, 2),
+      delay: fc.constantFrom('0s', '0s', '500ms'),
+      monitor: fc.constantFrom('0s', '20s'),
+      order: fc.constantFrom('stop-first', 'start-first'),
+      failure_action: fc.constantFrom('pause', 'continue', 'rollback'),
+    }),
+  ),
+  steps: fc.array(
+    fc.record({
+      ticks: fc.constantFrom(2, 7, 15),
+      kind: fc.oneof(
+        fc.constantFrom('accident', 'accident', 'remove', 'db fails', 'clock'),
+        fc.constantFrom('up', 'up', 'scale', 'restart', 'cut', 'back'),
+      ),
+      pick: fc.noBias(fc.nat(1_000)),
+    }),
+    { minLength: 3, maxLength: 6 },
+  ),
+});
+
+type History = typeof history extends fc.Arbitrary<infer T> ? T : never;
+
+function application(
+  { scale, config, hasMount }: History,
+  version: number,
+): ReturnType<typeof deployment> {
+  return deployment({
+    db: service({ healthcheck: { test: ['CMD', 'true'] } }),
+    web: service({
+      image: `web:${version}`,
+      scale,
+      depends_on: dependsOn({ db: 'service_healthy' }),
+      ...(hasMount && { volumes: [{ type: 'bind', source: '/data', target: '/data' }] }),
+      ...(config && { deploy: { resources: {}, placement: {}, update_config: { ...config } } }),
+    }),
+  });
+}
+
+function updating(given: History): World {
+  const world = new World();
+  world.behaviours['db'] = { health: 'healthy' };
+  world.join('node2');
+  world.connectNetworks();
+  world.up(application(given, 0));
+  world.settle();
+  world.up(application(given, 1));
+  return world;
+}
+
+function report(
+  view: View,
+  task: TaskObject | undefined,
+  fields: Partial<TaskStatus> = {},
+): readonly Change[] {
+  if (task?.nodeId == null) return [];
+  const tasks = [{ taskId: task.id, status: { ...task.status, ...fields } }];
+  return decideReport(view, { nodeId: task.nodeId, tasks, removedVolumes: [] });
+}
+
+function disturb(world: World, given: History, { kind, pick }: History['steps'][number]): void {
+  const [projectName, tasks] = ['shop', allOf(world.view, 'task')];
+  const task = tasks[pick % tasks.length];
+  const restart = { projectName, services: ['db', 'web'], stopGraceMs: null, withDependents: true };
+  const actions = {
+    accident: () => world.decide((view) => report(view, task, accidents[pick % accidents.length])),
+    remove: () => world.decide(() => (task ? [patch<'task'>(task, { desired: 'removed' })] : [])),
+    'db fails': () => {
+      for (const health of ['unhealthy', 'healthy'] as const)
+        world.decide((view) => report(view, world.task('shop-db-1'), { health }));
+    },
+    clock: () => (world.nowMs -= pick),
+    up: () => world.up(application(given, pick % 4)),
+    scale: () =>
+      world.decide((view) => decideScale(view, { projectName, replicas: { web: 4 + (pick % 8) } })),
+    restart: () => world.decide((view) => decideRestart(view, restart)),
+    cut: () => world.cut('node2'),
+    back: () => world.comeBack('node2'),
+  };
+  actions[kind]();
+}
+
+/** Out: each entry with its time, and what a waiting command makes of it. */
+function play(given: History): string[] {
+  const world = updating(given);
+  const scope = { projectName: 'shop', services: ['web'], goal: 'healthy', fromRevision: 0 } as const;
+  const reporter = new ProgressReporter({ ...scope, signal: new AbortController().signal });
+  const trace: string[] = [];
+  world.onCommit = (events) => {
+    if (events.length === 0) return;
+    const { view } = world;
+    const lines = [...reporter.linesOf({ revision: view.revision, view, events })];
+    const facts = [
+      events.map((one) => one.object),
+      lines,
+      judgeGoal(view, scope),
+      locationsOf(view, 'shop'),
+    ];
+    // A full pass may wake up once more to find that it has to wait, and here that takes a revision.
+    trace.push(JSON.stringify(facts).replaceAll(/"(version|revision|fromRevision)":\d+/g, ''));
+  };
+  for (const step of given.steps) {
+    for (let count = 0; count < step.ticks; count += 1) world.tick(count % 5 === 4);
+    disturb(world, given, step);
+  }
+  for (let count = 0; count < 30; count += 1) world.tick();
+  return trace;
+}
+
+test('an update takes the same steps at the same times, and shows the same, as if no slot were skipped', () => {
+  fc.assert(
+    fc.property(history, (given) => {
+      vi.restoreAllMocks();
+      const trace = play(given);
+      vi.spyOn(slots, 'activeSlots').mockReturnValue(null);
+      vi.spyOn(slots, 'tasksOfSlot').mockReturnValue(null);
+      expect(trace).toEqual(play(given));
+    }),
+    { numRuns: Number(process.env['RUNS'] ?? 25), endOnFailure: true },
+  );
+}, 600_000);
+
+const plain: History = {
+  scale: 6,
+  hasMount: false,
+  config: {
+    parallelism: 2,
+    delay: '500ms',
+    monitor: '0s',
+    order: 'stop-first',
+    failure_action: 'pause',
+  },
+  steps: [],
+};
+
+test.for<[string, (task: TaskObject) => boolean]>([
+  ['whose turn has come', (task) => task.status.state === 'fetched'],
+  ['that waits for its delay', (task) => task.rollout?.readyMs != null],
+  ['whose old container is gone', (task) => task.status.state === 'removed'],
+])('the simulation notices if the deciders miss a slot %s', ([, isMissed]) => {
+  const { activeSlots } = slots;
+  vi.spyOn(slots, 'activeSlots').mockImplementation((view, one) => {
+    const active = activeSlots(view, one);
+    const missed = active?.tasks.find(isMissed)?.slot;
+    return (
+      active && {
+        wanted: active.wanted.filter((slot) => slot !== missed),
+        tasks: active.tasks.filter(({ slot }) => slot !== missed),
+        inReach: active.inReach.filter(({ slot }) => slot !== missed),
+      }
+    );
+  });
+  expect(() => play(plain)).toThrow(AssertionError);
+});
+
+test('a step of an update reads no more of the state with ten times the replicas', () => {
+  const [few = 0, many] = [20, 200].map((scale) => {
+    const world = updating({ ...plain, scale });
+    const leaving = () => allOf(world.view, 'task').find((one) => one.desired === 'removed');
+    for (let count = 0; count < 12 || leaving() === undefined; count += 1) world.tick();
+    const draft = new Draft(world.view, world.nowMs);
+    draft.apply(report(world.view, leaving(), { state: 'removed', desired: 'removed' }));
+    const reads = vi.spyOn(PersistentMap.prototype, 'get');
+    converge(draft, [], world.idGenerator);
+    const count = reads.mock.calls.length;
+    reads.mockRestore();
+    expect(draft.changes().length).toBeGreaterThan(1);
+    return count;
+  });
+  expect(many).toBeLessThan(few + 100);
+});
