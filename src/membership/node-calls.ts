@@ -106,7 +106,15 @@ export class NodeCalls {
     return new Promise<Duplex>((resolve, reject) => {
       const cancel = this.#clock.after(
         answerMsMax,
-        () => reject(unreachable(hostname, 'it does not answer')),
+        () =>
+          reject(
+            unreachable(
+              hostname,
+              this.#asked.get(nodeId)?.has(callId) === true
+                ? 'it does not answer'
+                : 'the leader is too busy to ask it',
+            ),
+          ),
         true,
       );
       const take = (socket: Duplex): void => {
@@ -130,7 +138,8 @@ export class NodeCalls {
   #endWait(nodeId: string, callId: string): void {
     for (const calls of [this.#waiting, this.#queued, this.#asked.get(nodeId)]) calls?.delete(callId);
     if (this.#asked.get(nodeId)?.size === 0) this.#asked.delete(nodeId);
-    for (const [id, next] of this.#queued) {
+    // The newest first, so that a single call doesn't wait behind a question to all nodes.
+    for (const [id, next] of [...this.#queued].reverse()) {
       if (this.#clock.monotonicMs() < next.untilMs && !this.#tryToAsk(next.nodeId, id)) return;
       this.#queued.delete(id);
     }

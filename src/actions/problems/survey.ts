@@ -88,8 +88,12 @@ function recentAnswers(context: ManagerContext, memory: Pick<Memory, 'round'>): 
   const basis = `${hasProxies} ${nodeIds.join()}`;
   if (memory.round?.basis === basis && clock.monotonicMs() < memory.round.untilMs)
     return memory.round.answers;
+  // A busy leader doesn't get to ask hundreds of nodes, so each round begins with another one.
+  const first = Math.floor(clock.nowMs()) % nodeIds.length;
+  const ask = (id: string): ReturnType<typeof askNode> => askNode(context, id);
+  const fromFirst = nodeIds.slice(first).map(ask);
   const answers = Promise.all([
-    Promise.all(nodeIds.map((id) => askNode(context, id))),
+    Promise.all([...nodeIds.slice(0, first).map(ask), ...fromFirst]),
     hasProxies ? askProxies(context, new AbortController().signal) : [],
   ])
     .then(([reports, proxies]) => ({ reports: new Map(reports.flat()), proxies }))
