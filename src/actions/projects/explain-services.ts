@@ -31,12 +31,8 @@ export async function explain(
     .services(projectName)
     .flatMap((one) => (isJobRun(one) && !names.includes(one.name) ? [] : one.name));
   const chosen = new Set(known.filter((one) => names.length === 0 || names.includes(one)).sort());
-  const failed = queries
-    .tasks(projectName)
-    .filter(
-      (one) =>
-        chosen.has(one.serviceName) && (needsOutput(one.status) || isCrashing(one, clock.nowMs())),
-    );
+  const tasksOf = Map.groupBy(queries.tasks(projectName), (one) => one.serviceName);
+  const failed = [...chosen].flatMap((name) => tasksToShow(tasksOf.get(name) ?? [], clock.nowMs()));
   const byNode = [...Map.groupBy(failed, (one) => one.nodeId).values()];
   const outputs = new Map(
     (await Promise.all(byNode.map((tasks) => outputsOnNode(parts, tasks, signal)))).flat(),
@@ -69,9 +65,16 @@ export async function explain(
   });
 }
 
-function needsOutput({ state, health, exitCode }: TaskStatus): boolean {
-  // A check that can never pass would otherwise only be shown after the whole `start_period`.
-  if (state === 'running' && health === 'starting') return true;
+/** The failed tasks of a service, or else one that is starting: its health check may be one that can never pass. */
+function tasksToShow(tasks: readonly TaskObject[], nowMs: number): TaskObject[] {
+  const failed = tasks.filter((one) => hasFailed(one.status) || isCrashing(one, nowMs));
+  if (failed.length > 0) return failed;
+  return tasks
+    .filter(({ status }) => status.state === 'running' && status.health === 'starting')
+    .slice(0, 1);
+}
+
+function hasFailed({ state, health, exitCode }: TaskStatus): boolean {
   return health === 'unhealthy' || ((state === 'exited' || state === 'restarting') && exitCode !== 0);
 }
 
