@@ -65,17 +65,20 @@ export class Traffic {
   }
 
   /**
-   * Waits until no node sends new connections to a container. `whenApplied` does that, up to a time. An overloaded
-   * node may need many seconds, which delay no request if other containers serve. Errors: those of `whenDrained`.
+   * Waits until no node sends new connections to a container: up to 30 s if other containers serve, because a node may
+   * be overloaded; otherwise 2 s. Errors: those of `whenDrained`.
    */
   async whenWithdrawn(
     assigned: AssignedTask,
     whenApplied: (msMax: number) => Promise<unknown>,
   ): Promise<void> {
     if (assigned.task.isDraining !== true) return whenApplied(withdrawMsMax).then(() => undefined);
+    const { clock, log } = this.#parts;
+    const lateMs = clock.monotonicMs() + withdrawMsMax;
     const applied = whenApplied(drainMsMax.beside).then(() => true);
-    while (!(await Promise.race([applied, this.#parts.clock.sleep(repeatMs)])))
-      if (!this.#mayWait(assigned)) return;
+    while (!(await Promise.race([applied, clock.sleep(repeatMs)]))) if (!this.#mayWait(assigned)) return;
+    if (clock.monotonicMs() > lateMs)
+      log.warn('agent.withdrawn-late', { container: assigned.task.containerName });
   }
 
   async #drain(
