@@ -91,6 +91,9 @@ export async function* share(
     let shownBytes = 0;
     const onSent = (currentBytes: number): void => {
       if (currentBytes - shownBytes < shownEveryBytes) return;
+      // Logs only show this event.
+      if (shownBytes === 0)
+        void queue.push({ kind: 'progress', id, status: 'working', text: 'Copying' });
       shownBytes = currentBytes;
       void queue.push({ kind: 'progress', id, status: 'working', text: 'Copying', currentBytes });
     };
