@@ -37,7 +37,7 @@ export const variables = mapOf(variable);
 export const effectTexts = {
   changed: 'not applied yet',
   overridden: 'overridden by the shell or --env-file',
-  unused: 'not applied yet, or not used',
+  unused: 'new, or not used by the running revision',
 } as const;
 
 /** One set as JSON, and the sets of all applications. */
