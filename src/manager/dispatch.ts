@@ -144,7 +144,7 @@ export class Dispatch {
    */
   readonly askNodes: AskNodes = (nodeIds, onAnswered) => {
     if (!this.#options.store.leadership().isLeader) return null;
-    // The command is about to end, and its user expects all nodes to know the result.
+    // When a command ends, its user expects all nodes to know the result.
     this.#publisher.flush();
     const remote = nodeIds.filter((id) => this.#sessions.get(id)?.heardMs() !== Infinity);
     return remote.length === 0 ? null : this.#responses.ask(remote, onAnswered);

@@ -58,7 +58,7 @@ export class Publisher {
     this.#options.outbox.addSteps(this.#round());
   }
 
-  /** Whatever is added to the outbox next runs after all nodes have been sent what any node has been sent. */
+  /** Ends the pause if a node is still waiting for its first update. */
   catchUp(): void {
     if (this.#newcomers.size > 0) this.flush();
   }
