@@ -158,13 +158,10 @@ export class AgentSession {
   resume(): void {
     if (this.#isSending || this.#isClosed) return;
     this.#isSending = true;
-    this.#write()
-      .catch((error: unknown) => {
-        this.#options.log.error('manager.report-lost', { node: this.nodeId, error: String(error) });
-      })
-      .finally(() => {
-        this.#isSending = false;
-      });
+    this.#write().catch((error: unknown) => {
+      this.#isSending = false;
+      this.#options.log.error('manager.report-lost', { node: this.nodeId, error: String(error) });
+    });
   }
 
   close(): void {
@@ -209,6 +206,7 @@ export class AgentSession {
       try {
         await this.#submit({ statuses, removedVolumes, news });
       } catch (error) {
+        this.#isSending = false;
         // Keep the reports for the next attempt, unless there are newer ones.
         for (const [taskId, status] of statuses)
           if (!this.#statuses.has(taskId)) this.#statuses.set(taskId, status);
@@ -225,6 +223,8 @@ export class AgentSession {
         return;
       }
     }
+    // NOTE: not after the promise has resolved, because the next report may arrive before that.
+    this.#isSending = false;
     if (this.#isClosed) return;
     for (const onResponse of this.#probes.splice(0)) onResponse();
   }
