@@ -368,7 +368,19 @@ describe('for any settings and failures', () => {
           ).toEqual(Array.from({ length: scale }, (_, index) => `shop-web-${index + 1}`));
         },
       ),
-      { numRuns: 150 },
+      // An update that fails after it has interrupted another one.
+      {
+        numRuns: 150,
+        examples: [
+          [
+            2,
+            [
+              [{ parallelism: 0 }, { health: 'healthy' }, 3],
+              [{}, { exits: 1 }, 0],
+            ],
+          ],
+        ],
+      },
     );
   });
 });

@@ -46,7 +46,7 @@ export function fillSlot(
   )
     return successor !== undefined && isUnmade(successor)
       ? [...changes, removal(successor, service)]
-      : changes;
+      : [...changes, ...(tasks.length === 1 ? takeName(service, slot.outdated[0]) : [])];
   const advanced =
     successor === undefined ? undefined : advanceSuccessor(context, slot, successor, update.isItsTurn);
   if (successor === undefined) changes.push(put(newTask(context, slot)));
@@ -70,10 +70,14 @@ export function fillSlot(
         ),
       );
   }
-  // It is the only one now: it takes the name of the container that it replaced.
-  if (advanced?.rollout?.isSideBySide === true && tasks.length === 1)
-    changes.push(patch<'task'>(advanced, renamed(advanced, nameOf(service, slot.slot), false)));
-  return changes;
+  return tasks.length === 1 ? [...changes, ...takeName(service, advanced)] : changes;
+}
+
+/** The only task of a slot takes the name of the container that it has replaced. */
+function takeName(service: ServiceContext['service'], task: TaskObject | undefined): Change[] {
+  return task?.rollout?.isSideBySide === true
+    ? [patch<'task'>(task, renamed(task, nameOf(service, task.slot), false))]
+    : [];
 }
 
 /** See departures/reinstate.ts. The node of a sole writer stops it by itself. */

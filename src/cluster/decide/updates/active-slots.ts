@@ -12,7 +12,7 @@ import { asVersionOf } from '../versions.ts';
 import { isUnproven } from './canary.ts';
 import { failuresOf } from './update-failure.ts';
 
-/** A part of a service, in the orders of `wantedSlots`, `tasksOfService` and ``. */
+/** A part of a service, in the orders of `wantedSlots`, `tasksOfService` and `sortedTasksInReach`. */
 export type ActiveSlots = {
   readonly wanted: readonly number[];
   readonly tasks: readonly TaskObject[];
