@@ -3,6 +3,7 @@ import { isContainerId } from '../../model/services/borrowed.ts';
 import type { InjectedFile } from '../../model/container-spec.ts';
 import { removeTree } from '../../os/files.ts';
 import { listCgroups } from '../../os/cgroup.ts';
+import { findProcesses } from '../../os/machine.ts';
 import { isAlive } from '../../os/process-handle.ts';
 import {
   listDirSync,
@@ -14,7 +15,7 @@ import {
 } from '../../os/sync-files.ts';
 import { unmountAll } from '../../os/mount.ts';
 import { unpinAll } from '../volume/pinned-mount.ts';
-import { destroyRun } from './clear-run.ts';
+import { clearFinishedRun, destroyRun } from './clear-run.ts';
 import { clearFormerBoot } from './former-boot.ts';
 import { newManagedContainer } from './managed-container.ts';
 import type { ManagedContainer } from './managed-container.ts';
@@ -36,13 +37,15 @@ export async function adopt(context: EngineContext): Promise<Map<string, Managed
   const { layout } = context;
   prepareRunRoot(context);
   const entries = new Map<string, ManagedContainer>();
+  // Once, instead of for each of the hundreds of containers that have exited.
+  const commandWords = new Set(findProcesses([]).flatMap((one) => one.argv));
   for (const id of listDirSync(layout.containers)) {
     const state = isContainerId(id) ? readState(context, id) : null;
     const container = state === null ? null : readContainer(context, id, state);
     if (container === null || container.state.phase !== 'ready')
       await removeEverything(context, id, state);
     else {
-      await recoverRun(context, container);
+      await recoverRun(context, container, { isNamedByProcess: commandWords.has(id) });
       entries.set(id, container);
     }
   }
@@ -89,14 +92,18 @@ function readContainer(context: EngineContext, id: string, state: StoredState): 
   return container;
 }
 
-async function recoverRun(context: EngineContext, container: ManagedContainer): Promise<void> {
+async function recoverRun(
+  context: EngineContext,
+  container: ManagedContainer,
+  { isNamedByProcess }: { readonly isNamedByProcess: boolean },
+): Promise<void> {
   const { layout, bootId } = context;
   const run = container.state.run;
   const isOver = run === null || run.finishedMs !== null;
   if (isOver || run.bootId !== bootId) {
     if (!isOver && run.wanted) recordLost(context, container);
     else if (!isOver) container.state = { ...container.state, run: null };
-    return await destroyRun(context, container.id);
+    return await (isNamedByProcess ? destroyRun : clearFinishedRun)(context, container.id);
   }
   // If its monitor is running but there is no exit code yet, the monitor will write it, and the watcher sees
   // that.
