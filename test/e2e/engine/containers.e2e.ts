@@ -208,15 +208,20 @@ describe('logs', () => {
       command: [
         'sh',
         '-c',
-        'for i in $(seq 1 3000); do echo $i 0123456789012345678901234567890123456789; done; sleep 1.3; echo end',
+        'for i in $(seq 1 3000); do echo $i 0123456789012345678901234567890123456789 $i; done; sleep 1.3; echo end',
       ],
       logging: { driver: 'local', maxSizeBytes: 100_000, maxFiles: 3 },
     });
     const followed = await lines(id);
     expect(followed.at(-1)?.text).toBe('end');
-    const numbers = joined(followed)
-      .slice(0, -1)
-      .map((line) => Number(line.split(' ')[0]));
+    const texts = joined(followed).slice(0, -1);
+    const numbers = texts.flatMap((line) => /^(\d+) \d{40} \1$/.exec(line)?.[1] ?? []).map(Number);
+    // The monitor can fill and replace a file this small before the engine has linked it, which may cut a line.
+    const lostFiles = [...numbers, 3001].filter(
+      (one, index) => one - (numbers[index - 1] ?? 0) > 100,
+    ).length;
+    expect(texts.length - numbers.length).toBeLessThanOrEqual(lostFiles);
+    expect(numbers.length).toBeGreaterThan(0);
     expect(numbers).toEqual([...new Set(numbers)].sort((a, b) => a - b));
     const total = execFileSync('du', ['-sb', join(roots.dataRoot, 'containers', id, 'logs')], {
       encoding: 'utf8',
