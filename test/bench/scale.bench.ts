@@ -171,15 +171,21 @@ const largeCluster: Bench = {
       const [manager] = cluster.managers;
       const marks = await fill(cluster, large);
       context.note(`${JSON.stringify(marks)}, ${peakMb(manager).toFixed(0)} MB`);
-      const limits = { back: { goal: '<= 10' }, memory: { goal: '<= 600' } };
+      const limits = { back: { goal: '<= 10' }, memory: { bar: '<= 1100', goal: '<= 600' } };
       const rate = tasksOf(large) / marks.placed.seconds;
       return [
-        line({ name: 'scale/placements', unit: '/s', ours: rate, goal: '>= 1000' }),
+        line({ name: 'scale/placements', unit: '/s', ours: rate, bar: '>= 220', goal: '>= 1000' }),
         ...Object.entries(marks).flatMap(([name, mark]) => timeLines(`scale/${name}`, mark)),
         line({ name: 'scale/sent', unit: 'MB', ours: cluster.counts().receivedBytes / 1e6 }),
         await idleLine(manager),
         ...(await commandLines(manager)),
-        line({ name: 'scale/memory', unit: 'MB', ours: peakMb(manager), goal: '<= 600' }),
+        line({
+          name: 'scale/memory',
+          unit: 'MB',
+          ours: peakMb(manager),
+          bar: '<= 1100',
+          goal: '<= 600',
+        }),
         ...(await leaderLines(cluster, { name: 'scale/leader', size: large, limits }, context)),
       ];
     } finally {
@@ -228,7 +234,9 @@ function tenTimes(axis: string, size: Size): Bench {
           ...limits,
         });
       const joins =
-        size.nodes === tenth.nodes ? [] : [compared('join', 's', 'joinSeconds', { goal: '<= 11' })];
+        size.nodes === tenth.nodes
+          ? []
+          : [compared('join', 's', 'joinSeconds', { bar: '<= 15', goal: '<= 11' })];
       return [
         ...joins,
         compared('time', 's', 'seconds'),
@@ -260,9 +268,9 @@ const threeHundred: Bench = {
           peerName: 'a tenth',
           ...limits,
         });
-      const limits = { back: { goal: '<= 5' } };
+      const limits = { back: { bar: '<= 12', goal: '<= 5' } };
       return [
-        compared('deploy', 'seconds', { goal: '<= 12' }),
+        compared('deploy', 'seconds', { bar: '<= 15', goal: '<= 12' }),
         compared('deploy-cpu', 'cpuSeconds'),
         line({ name: `${name}-sent`, unit: 'MB', ours: cluster.counts().receivedBytes / 1e6 }),
         ...(await leaderLines(cluster, { name: `${name}-leader`, size, limits }, context)),
@@ -302,6 +310,7 @@ const rollingUpdate: Bench = {
         ours: cost[key],
         peer: small[key],
         peerName: 'a tenth',
+        bar: '<= 13',
         goal: '<= 11',
       });
     return [compared('time', 'seconds'), compared('cpu', 'cpuSeconds')];
