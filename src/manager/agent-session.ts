@@ -223,7 +223,7 @@ export class AgentSession {
         return;
       }
     }
-    // NOTE: not after the promise has resolved, because the next report may arrive before that.
+    // NOTE: the write ends here, because the next report may arrive before this promise resolves.
     this.#isSending = false;
     if (this.#isClosed) return;
     for (const onResponse of this.#probes.splice(0)) onResponse();

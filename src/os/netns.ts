@@ -100,7 +100,7 @@ let namespaceDevice: number | undefined;
 export function isNetworkNamespace(path: string): boolean {
   try {
     namespaceDevice ??= statSync(here).dev;
-    // NOTE: an exception would cost ten times as much, for every container that has exited.
+    // NOTE: exceptions are slow, and the path is missing for every container that has exited.
     return statSync(path, { throwIfNoEntry: false })?.dev === namespaceDevice;
   } catch (error) {
     if (errorName(error) === 'ENOENT' || errorName(error) === 'ENOTDIR') return false;

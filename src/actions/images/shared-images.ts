@@ -91,7 +91,7 @@ export async function* share(
     let shownBytes = 0;
     const onSent = (currentBytes: number): void => {
       if (currentBytes - shownBytes < shownEveryBytes) return;
-      // Logs only show this event.
+      // The log of a push leaves out the events that count bytes.
       if (shownBytes === 0)
         void queue.push({ kind: 'progress', id, status: 'working', text: 'Copying' });
       shownBytes = currentBytes;

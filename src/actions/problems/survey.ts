@@ -88,7 +88,7 @@ function recentAnswers(context: ManagerContext, memory: Pick<Memory, 'round'>): 
   const basis = `${hasProxies} ${nodeIds.join()}`;
   if (memory.round?.basis === basis && clock.monotonicMs() < memory.round.untilMs)
     return memory.round.answers;
-  // A busy leader doesn't get to ask hundreds of nodes, so each round begins with another one.
+  // A busy leader doesn't get to ask hundreds of nodes, so each round begins with another node.
   const first = Math.floor(clock.nowMs()) % nodeIds.length;
   const ask = (id: string): ReturnType<typeof askNode> => askNode(context, id);
   const fromFirst = nodeIds.slice(first).map(ask);

@@ -32,12 +32,12 @@ export async function explain(
     .flatMap((one) => (isJobRun(one) && !names.includes(one.name) ? [] : one.name));
   const chosen = new Set(known.filter((one) => names.length === 0 || names.includes(one)).sort());
   const tasksOf = Map.groupBy(queries.tasks(projectName), (one) => one.serviceName);
-  const failed = [...chosen].flatMap((name) => tasksToShow(tasksOf.get(name) ?? [], clock.nowMs()));
-  const byNode = [...Map.groupBy(failed, (one) => one.nodeId).values()];
+  const shown = [...chosen].flatMap((name) => tasksToShow(tasksOf.get(name) ?? [], clock.nowMs()));
+  const byNode = [...Map.groupBy(shown, (one) => one.nodeId).values()];
   const outputs = new Map(
     (await Promise.all(byNode.map((tasks) => outputsOnNode(parts, tasks, signal)))).flat(),
   );
-  const byService = Map.groupBy(failed, (one) => one.serviceName);
+  const byService = Map.groupBy(shown, (one) => one.serviceName);
   const timed = new Map<string, readonly string[] | undefined>();
   for (const service of queries.services(projectName))
     if (chosen.has(service.name)) timed.set(service.name, await parts.schedules?.explain(service));
@@ -65,7 +65,7 @@ export async function explain(
   });
 }
 
-/** The failed tasks of a service, or else one that is starting: its health check may be one that can never pass. */
+/** The failed tasks of a service, or else a starting task, whose health check may never pass. */
 function tasksToShow(tasks: readonly TaskObject[], nowMs: number): TaskObject[] {
   const failed = tasks.filter((one) => hasFailed(one.status) || isCrashing(one, nowMs));
   if (failed.length > 0) return failed;

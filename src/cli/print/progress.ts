@@ -110,7 +110,7 @@ function plainPrinter(out: Output, isDryRun: boolean): ProgressPrinter {
 }
 
 const composeWords =
-  /^(?:(?:Creat|Start|Restart|Stopp|Remov|Kill|Paus|Unpaus)(?:ing|ed)|Recreated?|Running|Waiting|Healthy|Exited|Error)$/;
+  /^((Creat|Start|Restart|Stopp|Remov|Kill|Paus|Unpaus)(ing|ed)|Recreated?|Running|Waiting|Healthy|Exited|Error)$/;
 
 /** NOTE: Docker Compose 2 prints two spaces before the state of these objects, and scripts match on them. */
 function plainLine({ id, text }: ProgressEvent, details: string): string {

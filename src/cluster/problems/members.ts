@@ -44,7 +44,8 @@ export function* lostAddresses(facts: Facts): Iterable<Finding> {
       subject: nodeSubject(node),
       cause: `the manager ${node.hostname} no longer has ${address}, the address at which other nodes look for it`,
       fix:
-        `on ${node.hostname}, run \`flotilla swarm set-address --advertise-addr ${present.length === 1 ? present.join() : 'ADDRESS'}\`; ` +
+        `on ${node.hostname}, run \`flotilla swarm set-address --advertise-addr ` +
+        `${present.length === 1 ? present.join() : 'ADDRESS'}\`; ` +
         'if other managers have moved too, add their new addresses to the command',
     };
   }

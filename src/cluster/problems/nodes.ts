@@ -56,7 +56,7 @@ const contactCheck = 'that its daemon is running, and that it reaches port 2377/
 /** In a large cluster, the last probe of a node can be this old. */
 const probeAgeMsMax = 10_000;
 
-/** A node that still reaches the machine of a lost one. That machine may be writing data, so nobody should give it up. */
+/** A node that still reaches a lost node's machine. That machine may be writing data, so nobody should give it up. */
 export function witnessOf(facts: Facts, lost: NodeObject): NodeObject | undefined {
   const afterMs = (lost.lastContactMs ?? lost.updatedMs) + probeAgeMsMax;
   return reportsOf(facts).find(
@@ -84,7 +84,8 @@ function deadRecordsAdvice({ view, hostRecords }: Facts, node: NodeObject): stri
   );
   if (records.length === 0) return '';
   const more = records.length > shownRecordsMax ? ` and ${records.length - shownRecordsMax} more` : '';
-  return `DNS still sends visitors to it, so remove or change these records until it is back: ${records.slice(0, shownRecordsMax).join(', ')}${more}; `;
+  const shown = records.slice(0, shownRecordsMax).join(', ');
+  return `DNS still sends visitors to it, so remove or change these records until it is back: ${shown}${more}; `;
 }
 
 const clockOffsetMsMax = 10_000;

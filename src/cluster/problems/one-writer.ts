@@ -28,7 +28,9 @@ export function* withheldContainers(facts: Facts): Iterable<Finding> {
           key: `leader-${task.slot}`,
           severity: 'critical',
           title: 'Waits for a leader',
-          cause: `${task.containerName} stays stopped until ${node.hostname} reaches a leader, because ${reasons[reason]}`,
+          cause:
+            `${task.containerName} stays stopped until ${node.hostname} reaches a leader, ` +
+            `because ${reasons[reason]}`,
           fix: 'start the missing managers, or repair the network; if they are lost for good: `flotilla store recover --help`',
         };
     }

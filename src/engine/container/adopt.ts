@@ -37,7 +37,7 @@ export async function adopt(context: EngineContext): Promise<Map<string, Managed
   const { layout } = context;
   prepareRunRoot(context);
   const entries = new Map<string, ManagedContainer>();
-  // Once, instead of for each of the hundreds of containers that have exited.
+  // The processes are read once, because hundreds of containers may have exited.
   const commandWords = new Set(findProcesses([]).flatMap((one) => one.argv));
   for (const id of listDirSync(layout.containers)) {
     const state = isContainerId(id) ? readState(context, id) : null;
