@@ -1,14 +1,14 @@
 #!/bin/bash
 # Runs the benchmarks. As root, it first installs the programs and images that several of them need; the others install
-# their own. Without root, benchmarks that need it are left out.
+# their own. They then get a network of their own, so the machine's firewall and routes don't change.
+# Without root, benchmarks that need it are left out.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-if [ "$(id -u)" = 0 ]; then
-  packaging/dependencies.sh >&2
-  scripts/need.sh docker-registry=docker-registry curl=curl git=git unshare=util-linux pgrep=procps tini=tini \
-    etcd=etcd-server >&2
-  [ -n "${FLOTILLA_TEST_MIRROR:-}" ] || examples/images/registry.sh url >/dev/null || node examples/images/build.ts >&2
-fi
-FLOTILLA_TEST_MIRROR=${FLOTILLA_TEST_MIRROR:-$(examples/images/registry.sh url || true)}
+[ "$(id -u)" = 0 ] || exec node test/bench/main.ts
+packaging/dependencies.sh >&2
+scripts/need.sh docker-registry=docker-registry curl=curl git=git unshare=util-linux pgrep=procps tini=tini \
+  slirp4netns=slirp4netns etcd=etcd-server >&2
+node examples/images/build.ts >&2
+FLOTILLA_TEST_MIRROR=$(examples/images/registry.sh url)
 export FLOTILLA_TEST_MIRROR
-exec node test/bench/main.ts
+exec scripts/isolated.sh node test/bench/main.ts

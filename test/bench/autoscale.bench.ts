@@ -6,7 +6,7 @@ import { type Bench, line } from './harness.ts';
 import type { Side } from './measured-side.ts';
 import { copyPrograms, node } from './node-programs.ts';
 import { startOurs } from './ours.ts';
-import { image, serveImage } from './pair.ts';
+import { image } from './pair.ts';
 
 const port = 28_490;
 const host = 'autoscale.localhost';
@@ -75,7 +75,7 @@ function fivefold(name: string, fields: object): Bench {
     name,
     needsRoot: true,
     run: async ({ runs, note }) => {
-      const ours = await startOurs({ mirror: await serveImage(), image, env: proxy });
+      const ours = await startOurs({ image, env: proxy });
       let load: ReturnType<typeof startLoad> | null = null;
       try {
         await deploy(ours, fields);

@@ -2,15 +2,14 @@ import { type Lab, openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
 import { startLoad } from '../lab/start-load.ts';
 import { eventually } from '../e2e/product/world.ts';
-import { type Bench, type BenchLine, line, median, secondsOf } from './harness.ts';
+import { type Bench, type BenchLine, line, median, mirror, secondsOf } from './harness.ts';
 
 // A cluster of five machines on this one: three managers and two workers; a sixth is a client. Each time includes the
 // command, which takes about 0.1 s. swarm.bench.ts has the comparison with Docker Swarm.
-// In: FLOTILLA_TEST_MIRROR, a registry on this host's loopback with busybox.
 let opened: Promise<Lab> | null = null;
 
 async function startCluster(joins: number[]): Promise<Lab> {
-  const lab = await openLab({ nodes: 6, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
+  const lab = await openLab({ nodes: 6, mirror });
   const [first, ...others] = lab.machines.slice(0, 5);
   await first?.ok(['swarm', 'init']);
   for (const [index, machine] of others.entries()) {

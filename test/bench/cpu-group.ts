@@ -1,4 +1,5 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { runId } from './harness.ts';
 
 /**
  * A control group that measures the CPU time of everything started in it, including processes that have
@@ -18,7 +19,7 @@ const tree = isUnified ? '/sys/fs/cgroup' : '/sys/fs/cgroup/cpuacct';
 
 /** Containers move to their own groups, so this measures the engine, not the application. */
 export function makeCpuGroup(name: string): CpuGroup {
-  const dir = `${tree}/flotilla-bench-${name}-${process.pid}`;
+  const dir = `${tree}/flotilla-bench-${name}-${runId}`;
   mkdirSync(dir, { recursive: true });
   return {
     add: (pid) => writeFileSync(`${dir}/cgroup.procs`, String(pid)),

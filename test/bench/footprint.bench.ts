@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { openLab } from '../lab/lab.ts';
 import { startSwarm } from '../lab/start-swarm.ts';
 import { cpuGroupOf, usedMsOf } from './cpu-group.ts';
-import { type Bench, type BenchLine, line, median } from './harness.ts';
+import { type Bench, type BenchLine, line, median, mirror } from './harness.ts';
 import type { Side } from './measured-side.ts';
-import { image, type Pair, serveImage, startPair } from './pair.ts';
+import { image, type Pair, startPair } from './pair.ts';
 import {
   anonymousBytes,
   childrenOf,
@@ -86,7 +86,7 @@ const cluster: Bench = {
   name: 'footprint/cluster',
   needsRoot: true,
   run: async ({ note }) => {
-    const lab = await openLab({ nodes: 2, mirror: await serveImage() });
+    const lab = await openLab({ nodes: 2, mirror });
     try {
       await startSwarm(lab.machines);
       const roles = ['manager', 'worker'];

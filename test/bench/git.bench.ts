@@ -18,10 +18,6 @@ const changes = [
 
 /** From the beginning of `git commit` and `git push` to the first response with the change, under load. */
 async function measure({ runs, note }: BenchContext): Promise<BenchLine[]> {
-  const images = await run(process.execPath, [join(home, 'examples', 'images', 'build.ts')], {
-    maxBuffer: 1 << 24,
-  });
-  process.env['FLOTILLA_TEST_MIRROR'] = images.stdout.trim().split('\n').at(-1);
   await using cleanup = new AsyncDisposableStack();
   const gitea = cleanup.adopt(await startGitea(), (one) => one.close());
   const world = cleanup.adopt(await makeWorld(), (one) => one.close().then(() => undefined));

@@ -1,5 +1,12 @@
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+
+/** The registry with the examples' base images, which scripts/bench.sh has started. */
+export const mirror: string = process.env['FLOTILLA_TEST_MIRROR'] ?? '';
+
+/** For names that other runs can see. Each run has its own process IDs, so they are not unique. */
+export const runId: string = randomBytes(4).toString('hex');
 
 /**
  * A row of the result. `ratio` is our value divided by the other tool's; `ok` is whether the budget is kept,

@@ -2,6 +2,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { admit } from '../lab/admit.ts';
 import { openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
+import { mirror } from './harness.ts';
 
 const file = `
 services:
@@ -15,11 +16,11 @@ services:
 `;
 
 /**
- * How long it takes from the result of a health check until the tables of all nodes match it. Needs a registry on
- * this host's loopback with busybox. Out: milliseconds, one for each change.
+ * How long it takes from the result of a health check until the tables of all nodes match it.
+ * Out: milliseconds, one for each change.
  */
 export async function healthTimes(nodes: number, changes: number): Promise<readonly number[]> {
-  const lab = await openLab({ nodes, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
+  const lab = await openLab({ nodes, mirror });
   try {
     const [first, ...others] = lab.machines;
     const last = others.at(-1);

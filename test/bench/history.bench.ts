@@ -6,8 +6,8 @@ import { historyMs, minuteMs } from '../../src/model/history/series.ts';
 import { openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
 import { rawClient } from '../raw-client.ts';
-import { type Bench, line, median, processCpuMs, secondsOf, timed } from './harness.ts';
-import { image, serveImage } from './pair.ts';
+import { type Bench, line, median, mirror, processCpuMs, secondsOf, timed } from './harness.ts';
+import { image } from './pair.ts';
 import { linesPerMinute, writeHistory, writeLog } from './past.ts';
 import { daemonPid } from './scale/large-cluster.ts';
 
@@ -38,7 +38,7 @@ const run: Bench['run'] = async ({ runs }) => {
     while (all.length < runs) all.push(await secondsOf(work));
     return median(all);
   };
-  const lab = await openLab({ nodes: 1, mirror: await serveImage() });
+  const lab = await openLab({ nodes: 1, mirror });
   try {
     const [machine] = lab.machines as [Machine];
     const [path, nowMs] = [join(machine.dir, 'root/history.db'), Date.now()];

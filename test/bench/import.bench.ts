@@ -3,10 +3,10 @@ import { eventually } from '../e2e/product/world.ts';
 import { installDocker } from '../lab/docker.ts';
 import { importDocker, inside, slow, writeFiles } from '../lab/import/site.ts';
 import { openLab } from '../lab/lab.ts';
-import { type Bench, line, median, timed } from './harness.ts';
+import { type Bench, line, median, mirror, timed } from './harness.ts';
 
 // The service notes the time twenty times a second, and changes one of its files each time. It is down for the
-// longest gap. In: FLOTILLA_TEST_MIRROR, a registry on this host's loopback with busybox.
+// longest gap.
 const compose = `services:
   db:
     image: busybox
@@ -36,7 +36,7 @@ export const benches: readonly Bench[] = [
     needsRoot: true,
     run: async ({ runs }) => {
       await timed([join(import.meta.dirname, '../../scripts/need.sh'), 'rsync=rsync']);
-      const lab = await openLab({ nodes: 1, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
+      const lab = await openLab({ nodes: 1, mirror });
       try {
         const machine = lab.machines[0]!;
         const docker = await installDocker(machine);

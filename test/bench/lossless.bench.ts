@@ -3,12 +3,12 @@ import { type Lab, openLab } from '../lab/lab.ts';
 import { healthcheck, startPosts, statusOn, writeSite } from '../lab/ordinary-site.ts';
 import { loadText } from '../lab/start-load.ts';
 import { startSwarm } from '../lab/start-swarm.ts';
-import { type Bench, line } from './harness.ts';
+import { type Bench, line, mirror } from './harness.ts';
 
 let opened: Promise<Lab> | null = null;
 
 async function openCluster(): Promise<Lab> {
-  const lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
+  const lab = await openLab({ nodes: 3, mirror });
   opened = Promise.resolve(lab);
   await startSwarm(lab.machines);
   return lab;

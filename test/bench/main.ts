@@ -25,6 +25,7 @@ for (const file of files) {
       process.stderr.write(`${bench.name}: left out, it needs root\n`);
       continue;
     }
+    const beganMs = performance.now();
     try {
       for (const line of await bench.run({
         runs,
@@ -39,6 +40,7 @@ for (const file of files) {
         `${bench.name}: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
       );
     }
+    process.stderr.write(`${bench.name}: took ${Math.round((performance.now() - beganMs) / 1000)} s\n`);
   }
   await close?.();
 }

@@ -5,22 +5,14 @@ import { join } from 'node:path';
 import { instanceOf } from '../../src/membership/identity.ts';
 import { kernelNames } from '../../src/net/link-names.ts';
 import { makeCpuGroup } from './cpu-group.ts';
-import { processMemory, timed } from './harness.ts';
+import { mirror, processMemory, timed } from './harness.ts';
 import { type Side, spend } from './measured-side.ts';
 
 export const home: string = join(import.meta.dirname, '..', '..');
 const flotilla = join(home, 'bin', 'flotilla');
 
-/**
- * Not chosen by the daemon, because another daemon on this machine could choose the same. Part of a range that
- * is reserved for benchmarks, so that two of them can run at once.
- */
-const part = process.pid % 32;
-const pools = [{ cidr: `198.${18 + Math.floor(part / 16)}.${(part % 16) * 16}.0/20`, prefixLength: 24 }];
-
 /** A separate Flotilla with its own data, sockets and kernel names. */
 export async function startOurs(options: {
-  readonly mirror: string;
   readonly image: string;
   readonly env?: Readonly<Record<string, string>>;
 }): Promise<Side> {
@@ -28,8 +20,7 @@ export async function startOurs(options: {
   writeFileSync(
     join(dir, 'config.json'),
     JSON.stringify({
-      registries: { mirrors: { 'docker.io': [options.mirror] } },
-      addressPools: pools,
+      registries: { mirrors: { 'docker.io': [mirror] } },
       logLevel: 'warn',
     }),
   );

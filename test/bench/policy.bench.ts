@@ -1,7 +1,7 @@
 import { makeKeyPair, packageLayer, scannersIn } from '../e2e/images/supply-chain.ts';
 import { ownImages } from '../e2e/product/own-images.ts';
 import { makeWorld } from '../e2e/product/world.ts';
-import { type Bench, line, median, processCpuMs } from './harness.ts';
+import { type Bench, line, median, mirror, processCpuMs } from './harness.ts';
 
 const serviceCount = 10;
 
@@ -12,11 +12,9 @@ const knownImages: Bench = {
   run: async ({ runs, note }) => {
     const images = await ownImages();
     images.make('library/busybox');
-    const mirror = process.env['FLOTILLA_TEST_MIRROR'];
     process.env['FLOTILLA_TEST_MIRROR'] = images.registry.url;
     const world = await makeWorld().finally(() => {
-      if (mirror === undefined) delete process.env['FLOTILLA_TEST_MIRROR'];
-      else process.env['FLOTILLA_TEST_MIRROR'] = mirror;
+      process.env['FLOTILLA_TEST_MIRROR'] = mirror;
     });
     try {
       const scanners = await scannersIn(world.dir);

@@ -1,6 +1,6 @@
 import { startLaptop } from '../e2e/rootless/laptop.ts';
-import { type Bench, inTurn, line } from './harness.ts';
-import { image, serveImage } from './pair.ts';
+import { type Bench, inTurn, line, mirror } from './harness.ts';
+import { image } from './pair.ts';
 
 const services = Array.from(
   { length: 10 },
@@ -17,7 +17,7 @@ export const benches: readonly Bench[] = [
     name: 'rootless/up10',
     needsRoot: true,
     run: async ({ runs }) => {
-      const laptop = await startLaptop(await serveImage());
+      const laptop = await startLaptop(mirror);
       try {
         laptop.write('ten/compose.yaml', `services:\n${services.join('')}`);
         await laptop.ok('flotilla rootless enable');

@@ -23,7 +23,7 @@ import {
 } from './scale/large-cluster.ts';
 
 // Real managers with simulated agents (scale/simulated-agent.ts). Each benchmark runs once, whatever RUNS says.
-// In: FLOTILLA_TEST_MIRROR, a registry with busybox; SCALE=0.1 makes `scale/large` and the update a tenth as large.
+// SCALE=0.1 makes `scale/large` and the update a tenth as large.
 const factor = Number(process.env['SCALE'] ?? 1);
 const large: Size = { nodes: 1000 * factor, applications: 500 * factor, replicas: 20 };
 const tenth: Size = { nodes: 100, applications: 20, replicas: 20 };

@@ -10,7 +10,7 @@ import type { Visit } from '../lab/fault-timeline.ts';
 import { startWatch, type Watch } from '../lab/fault-watch.ts';
 import { type Lab, openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
-import { type Bench, line, secondsOf } from './harness.ts';
+import { type Bench, line, mirror, secondsOf } from './harness.ts';
 
 // Faults of cheap servers, as the visitor of `make lab-faults` sees them. The shop's web server needs 25 s to start,
 // and its database is on node1. Each benchmark has a new cluster, and runs once.
@@ -37,7 +37,7 @@ function scene(name: string, setting: Setting, measure: (site: Site) => Promise<
   const run: Bench['run'] = async ({ note }) => {
     const lab = await openLab({
       nodes: setting.hasBalancer ? 4 : 3,
-      mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null,
+      mirror,
     });
     const [nodes, balancer] = [lab.machines.slice(0, 3), lab.machines[3]];
     let watch: Watch | undefined;

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Lab, openLab } from '../lab/lab.ts';
@@ -6,7 +5,7 @@ import type { Machine } from '../lab/machine.ts';
 import { type SmallMachine, startSmallMachine } from '../lab/small-machine.ts';
 import { loadText, startLoad } from '../lab/start-load.ts';
 import { startSwarm } from '../lab/start-swarm.ts';
-import { type Bench, type BenchContext, type BenchLine, line } from './harness.ts';
+import { type Bench, type BenchContext, type BenchLine, line, mirror } from './harness.ts';
 import { home } from './ours.ts';
 
 // examples/fullstack on machines with 512 MB and one CPU: from the first pull, through updates under load to the
@@ -24,18 +23,7 @@ function smallNodes(name: string, count: number): Bench {
     name,
     needsRoot: true,
     run: async (context) => {
-      const images = [
-        join(home, 'examples', 'images', 'build.ts'),
-        'node',
-        'nginx',
-        'postgres',
-        'redis',
-      ];
-      const mirror = execFileSync(process.execPath, images, { encoding: 'utf8' })
-        .trim()
-        .split('\n')
-        .at(-1);
-      const lab = await openLab({ nodes: count + 1, mirror: mirror ?? null });
+      const lab = await openLab({ nodes: count + 1, mirror });
       try {
         return await measure(name, lab, context);
       } finally {

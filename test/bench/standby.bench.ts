@@ -5,7 +5,7 @@ import type { Machine } from '../lab/machine.ts';
 import { nextCopy, standbyOf, untilStatus } from '../lab/standby-lab.ts';
 import { startSwarm } from '../lab/start-swarm.ts';
 import { runProcess } from '../run-process.ts';
-import { type Bench, type BenchContext, type BenchLine, line, median } from './harness.ts';
+import { type Bench, type BenchContext, type BenchLine, line, median, mirror } from './harness.ts';
 
 // PostgreSQL with 500 MB and 100 transactions a second runs on a worker, and the manager has its standby copy.
 // COPIES: how many copies are started and checked, on ext4 and XFS together; by default 20 for each of RUNS.
@@ -49,7 +49,7 @@ type Bank = { readonly fileSystem: FileSystem; readonly manager: Machine; readon
 /** Leaves the load running. */
 async function openBank(fileSystem: FileSystem, labs: Lab[]): Promise<Bank> {
   const disk = fileSystem === 'xfs' ? { diskMb: 8_000, fileSystem } : {};
-  const lab = await openLab({ nodes: 2, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null, ...disk });
+  const lab = await openLab({ nodes: 2, mirror, ...disk });
   labs.push(lab);
   const [manager, worker] = lab.machines as [Machine, Machine];
   // Without reflinks, a duplicate in memory keeps the disk free for the copies.

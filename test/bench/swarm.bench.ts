@@ -1,9 +1,9 @@
-import { type Bench, line, median } from './harness.ts';
+import { type Bench, line, median, mirror } from './harness.ts';
 import { startDockerEngine, startFlotilla } from './swarm/products.ts';
 import { type Figure, measureRound } from './swarm/round.ts';
 
 // Real Docker Swarm and Flotilla take turns on the lab's machines. A round takes minutes, so there is one for every
-// five RUNS. In: FLOTILLA_TEST_MIRROR, a registry with the images of the examples.
+// five RUNS.
 const bars = { s: { bar: '<= 0.3334' }, MB: { bar: '<= 1.15', goal: '<= 1' } };
 
 const swarm: Bench = {
@@ -14,7 +14,7 @@ const swarm: Bench = {
     const ours = { name: 'Flotilla', start: startFlotilla, figures: [] as Figure[] };
     for (let round = 0; round < runs / 5; round += 1)
       for (const side of [peer, ours])
-        for await (const figure of measureRound(side.start, process.env['FLOTILLA_TEST_MIRROR'] ?? '')) {
+        for await (const figure of measureRound(side.start, mirror)) {
           note(`${side.name}, ${figure.name}: ${figure.value.toFixed(1)} ${figure.unit}`);
           side.figures.push(figure);
         }

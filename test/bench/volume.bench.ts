@@ -5,10 +5,10 @@ import { eventually } from '../e2e/product/world.ts';
 import { openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
 import { startSwarm } from '../lab/start-swarm.ts';
-import { type Bench, line, median, timed } from './harness.ts';
+import { type Bench, line, median, mirror, timed } from './harness.ts';
 
 // A volume of 1 GB moves between two workers, through their manager. The service notes the time ten times a second;
-// it is away for the longest gap. In: FLOTILLA_TEST_MIRROR, a registry on this host's loopback with busybox.
+// it is away for the longest gap.
 const [fileCount, fileBytes, pageBytes] = [64, 16 * 1024 * 1024, 8192];
 
 const stack = `
@@ -79,7 +79,7 @@ export const benches: readonly Bench[] = [
     needsRoot: true,
     run: async ({ runs }) => {
       await timed([join(import.meta.dirname, '../../scripts/need.sh'), 'rsync=rsync']);
-      const lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
+      const lab = await openLab({ nodes: 3, mirror });
       try {
         const [manager, ...workers] = lab.machines as [Machine, Machine, Machine];
         await startSwarm(lab.machines);

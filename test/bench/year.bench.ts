@@ -8,8 +8,16 @@ import { isOpen } from '../../src/model/schedules/schedules.ts';
 import { openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
 import { rawClient } from '../raw-client.ts';
-import { type Bench, type BenchLine, inTurn, line, processMemory, secondsOf } from './harness.ts';
-import { image, serveImage } from './pair.ts';
+import {
+  type Bench,
+  type BenchLine,
+  inTurn,
+  line,
+  mirror,
+  processMemory,
+  secondsOf,
+} from './harness.ts';
+import { image } from './pair.ts';
 import { writeHistory, writeLog } from './past.ts';
 import { daemonPid } from './scale/large-cluster.ts';
 
@@ -134,7 +142,7 @@ async function startSeconds(machine: Machine): Promise<number> {
 }
 
 const run: Bench['run'] = async ({ runs, note }) => {
-  const lab = await openLab({ nodes: 2, mirror: await serveImage() });
+  const lab = await openLab({ nodes: 2, mirror });
   const [used, fresh] = lab.machines;
   const lines: BenchLine[] = [];
   const compare = async (

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:f
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { makeCpuGroup } from '../cpu-group.ts';
-import { processMemory, timed } from '../harness.ts';
+import { processMemory, runId, timed } from '../harness.ts';
 import { type Side, spend } from '../measured-side.ts';
 import { home } from '../ours.ts';
 
@@ -145,7 +145,7 @@ export async function installPeers(): Promise<Omit<Peers, 'name' | 'share'>> {
 async function preparePeers(): Promise<Peers> {
   const peers = await installPeers();
   runs += 1;
-  const name = `bench-${process.pid}-${runs}`;
+  const name = `bench-${runId}-${runs}`;
   const share = join(peers.dir, 'share', name);
   mkdirSync(share, { recursive: true });
   return { ...peers, name, share };

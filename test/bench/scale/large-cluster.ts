@@ -13,6 +13,7 @@ import { deployment, service } from '../../cluster/world.ts';
 import { openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import type { Counts } from './simulated-agent.ts';
+import { mirror } from '../harness.ts';
 
 /** Each application has one network and `servicesPerApplication` services. */
 export type Size = { readonly nodes: number; readonly applications: number; readonly replicas: number };
@@ -52,7 +53,7 @@ const updateParallelism = 50;
 export async function openLargeCluster(size: Size, managerCount: number): Promise<LargeCluster> {
   const lab = await openLab({
     nodes: managerCount + 1,
-    mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null,
+    mirror,
   });
   try {
     const host = lab.machines[managerCount];

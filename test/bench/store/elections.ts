@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rawClient } from '../../raw-client.ts';
-import { type Bench, line, median, timed } from '../harness.ts';
-import { home, startOurs } from '../ours.ts';
+import { type Bench, line, median } from '../harness.ts';
+import { startOurs } from '../ours.ts';
 import { etcd, folder, noPeer, script, startTasks } from './bench-folder.ts';
 import { startEtcd } from './etcd-side.ts';
 import { openClient, pause } from './load.ts';
@@ -194,12 +194,7 @@ export const containers: Bench = {
   name: 'store/containers',
   needsRoot: true,
   run: async (context) => {
-    const { stdout } = await timed([
-      process.execPath,
-      join(home, 'examples', 'images', 'build.ts'),
-      'busybox',
-    ]);
-    const daemon = await startOurs({ mirror: stdout.trim().split('\n').at(-1) ?? '', image: 'busybox' });
+    const daemon = await startOurs({ image: 'busybox' });
     const managers = await startOurStore(folder, 3).catch(async (error: unknown) => {
       await daemon.close();
       throw error;

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { home } from '../ours.ts';
 import { end, freePorts, type StoreMember, type StoreSide, until } from './store-side.ts';
+import { runId } from '../harness.ts';
 
 /**
  * How etcd is started here, and a directory on the same disk that both sides use. `inside`: its path as seen
@@ -25,7 +26,7 @@ export function findEtcd(): EtcdPlace | null {
   const scripts = process.env['PEERS'] ?? join(home, '..', 'shared', 'peers');
   const dir =
     process.env['PEERS_DIR'] ?? join(process.env['HOME'] ?? '/root', '.cache', 'flotilla-peers');
-  const name = `store-bench-${process.pid}`;
+  const name = `store-bench-${runId}`;
   if (existsSync(join(scripts, 'enter')) && existsSync(join(dir, 'sid', 'usr', 'bin', 'etcd'))) {
     const folder = join(dir, 'share', name);
     mkdirSync(folder, { recursive: true });
