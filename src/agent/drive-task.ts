@@ -8,6 +8,7 @@ import { isClosedFor, type TaskImage, type TaskState, type TaskStatus } from '..
 import { hasOtherLogins, hasOtherPolicy } from './changed-assignment.ts';
 import type { DriverParts } from './driver-parts.ts';
 import { EmptyVolumes } from './empty-volumes.ts';
+import { EndedRun } from './ended-run.ts';
 import { EvidenceReader } from './failure-evidence.ts';
 import { TaskHooks } from './task-hooks.ts';
 import { judgeHealth } from './judge-health.ts';
@@ -40,6 +41,7 @@ export class TaskDriver {
   readonly #data: UntouchedData;
   readonly #hooks: TaskHooks;
   readonly #ports: RoutedPorts;
+  readonly #ended: EndedRun;
   #preparing: AbortController | null = null;
   /**
    * Counts changes of the desired state: a failure under an earlier one is not a failure of the current one.
@@ -53,6 +55,7 @@ export class TaskDriver {
     this.#assigned = assigned;
     this.#hooks = new TaskHooks(parts, () => this.#assigned);
     this.#ports = new RoutedPorts(parts, () => this.kick());
+    this.#ended = new EndedRun(parts.clock, () => this.kick());
     this.#retry = new Retry(parts, () => this.kick());
     this.#evidence = new EvidenceReader(parts.engine.containers, () => this.#report());
     this.#data = new UntouchedData(parts);
@@ -143,6 +146,7 @@ export class TaskDriver {
   close(): void {
     this.#isClosed = true;
     this.#hooks.close();
+    this.#ended.drop();
     this.#retry.reset();
     this.#dropRestart();
   }
@@ -167,8 +171,10 @@ export class TaskDriver {
   }
 
   #step(): Step {
-    const { task, spec } = this.#assigned;
+    const { task, spec, service } = this.#assigned;
     const container = this.#container();
+    const isKept = service.run !== undefined && task.desired !== 'removed' && !this.isRestartPending;
+    this.#ended.follow(isKept && container?.state === 'exited' ? container.finishedMs : null);
     const { isToEnd, noted } = judgeHealth(
       this.#assigned,
       container,
@@ -190,6 +196,7 @@ export class TaskDriver {
       hasWrongName: (container?.name ?? task.containerName) !== task.containerName,
       mayDiffer: !this.#isAdjusted && spec !== null,
       isToEnd,
+      isToDisconnect: this.#ended.isDue,
     });
   }
 
@@ -242,6 +249,10 @@ export class TaskDriver {
           else await looking;
           break;
         }
+        case 'disconnect':
+          this.#ended.drop();
+          await this.#parts.resources.disconnect(this.#assigned);
+          break;
         case 'remove':
           this.#begin('stopping');
           await this.#remove();

@@ -20,6 +20,7 @@ export type DriverParts = {
     | 'adjust'
     | 'connect'
     | 'withdraw'
+    | 'disconnect'
     | 'release'
     | 'networkChanged'
     | 'isWarmingUp'

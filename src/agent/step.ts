@@ -50,6 +50,8 @@ export type StepInput = {
   readonly mayDiffer: boolean;
   /** It is unhealthy, and its restart policy restarts such containers. */
   readonly isToEnd: boolean;
+  /** It is only kept for its output: see ended-run.ts. */
+  readonly isToDisconnect: boolean;
 };
 
 /**
@@ -71,11 +73,18 @@ export type Step =
   /** Limits, and files that are replaced in place. */
   | { readonly kind: 'adjust' }
   | { readonly kind: 'end-unhealthy' }
+  /** Removes its network namespace, which the next start creates again. */
+  | { readonly kind: 'disconnect' }
   | { readonly kind: 'remove' }
   | { readonly kind: 'forget' };
 
 /** Pure: the same input gives the same step, so a step that a crash interrupted is taken again. */
 export function nextStep(input: StepInput): Step {
+  const step = stepToDesired(input);
+  return step.kind === 'idle' && input.isToDisconnect ? { kind: 'disconnect' } : step;
+}
+
+function stepToDesired(input: StepInput): Step {
   const { container, desired } = input;
   // After a failure, wait for the next attempt, whatever the desired state is.
   if (input.isRejected && input.isRestartPending) return { kind: 'idle' };

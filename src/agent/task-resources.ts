@@ -123,7 +123,8 @@ export class TaskResources {
     this.#objects = objects;
     this.#containerIds = new Map(objects.tasks.map(({ task }) => [task.id, task.containerId]));
     for (const [taskId, containerId] of this.#containerIds) {
-      if (!before.has(taskId) && this.#options.engine.containers.get(containerId) !== null)
+      const isNew = !before.has(taskId) && !this.#options.hasGivenUp(taskId);
+      if (isNew && this.#options.engine.containers.get(containerId) !== null)
         this.#namespaces.add(containerId);
     }
     for (const one of tasksOnMacvlan(objects))
@@ -330,6 +331,15 @@ export class TaskResources {
     this.networkChanged();
   }
 
+  /** Like `release`, unless another container uses the namespace. If it fails, the namespace goes with the task. */
+  async disconnect(assigned: AssignedTask): Promise<void> {
+    const { id, containerId } = assigned.task;
+    const usesIt = (other: AssignedTask): boolean =>
+      other.task.id !== id && namespaceOwner(other, this.#objects)?.task.id === id;
+    if (!this.#namespaces.has(containerId) || this.#objects.tasks.some(usesIt)) return;
+    await this.release(assigned).catch((error: unknown) => this.#namespaceStays(containerId, error));
+  }
+
   /** Removes the namespace and its links. */
   async release(assigned: AssignedTask): Promise<void> {
     const { containerId } = assigned.task;
@@ -339,6 +349,8 @@ export class TaskResources {
       // The network state changes before the namespace is removed: a run in between would fail because
       // the namespace is missing.
       await this.sync();
+      // Another container has joined it meanwhile.
+      if (this.#namespaces.has(containerId)) return;
       await this.#macvlan.disconnect(assigned, this.#objects);
       await this.#options.net.removeNamespace(containerId);
     } catch (error) {
@@ -376,9 +388,7 @@ export class TaskResources {
       (one) => !known.has(one) && engine.containers.get(one) === null,
     )) {
       log.info('agent.remove-stray-namespace', { container: id });
-      this.removeNamespace(id).catch((error: unknown) =>
-        log.warn('agent.namespace-stays', { container: id, error: String(error) }),
-      );
+      this.removeNamespace(id).catch((error: unknown) => this.#namespaceStays(id, error));
     }
   }
 
@@ -468,6 +478,10 @@ export class TaskResources {
       ...this.#objects,
       networks: this.#objects.networks.filter((one) => attached.has(one.id)),
     };
+  }
+
+  #namespaceStays(container: string, error: unknown): void {
+    this.#options.log.warn('agent.namespace-stays', { container, error: String(error) });
   }
 
   #notApplied(error: unknown): void {

@@ -46,6 +46,7 @@ function driven(engine: FakeEngine = fakeEngine({ clock: { nowMs: () => 1 } })):
     fetch: untilEnded,
     connect: async () => undefined,
     adjust: async () => true,
+    disconnect: async () => undefined,
     release: async () => undefined,
     networkChanged: () => undefined,
     isWarmingUp: () => false,

@@ -34,6 +34,7 @@ const base: StepInput = {
   hasWrongName: false,
   mayDiffer: false,
   isToEnd: false,
+  isToDisconnect: false,
 };
 const ran = { ...freshMemory, fulfilled: 'running' as const };
 
