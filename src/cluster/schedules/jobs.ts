@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { isEqual } from '../../base/record.ts';
 import { scheduleText } from '../../model/schedules/cron.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { isOpen, type JobRecord, jobRecords, type Run } from '../../model/schedules/schedules.ts';
@@ -6,7 +7,6 @@ import { hasTriggers, isJobRun } from '../../model/services/service-kinds.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { type IdGenerator, patch, put } from '../decide/draft.ts';
-import { stableText } from '../decide/stable-text.ts';
 import { putRecord, recordOf, recordsOf, removeRecord } from '../state/records.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { jobsOfProject } from './job-deployment.ts';
@@ -178,9 +178,11 @@ function changesOf(view: View, { services, givenUp, overdue }: JobState, record:
     !givenUp.has(id) && next.runs.some((one) => one.id === id);
   const stored = recordOf(view, jobRecords, keyOf(record))?.value;
   // The tasks show how far a run in progress is.
-  const textOf = (one: JobRecord): string =>
-    stableText({ ...one, runs: one.runs.map((run) => (isOpen(run) ? run.id : run)) });
-  const isSame = stored !== undefined && textOf(stored) === textOf(next);
+  const lasting = (one: JobRecord): object => ({
+    ...one,
+    runs: one.runs.map((run) => (isOpen(run) ? run.id : run)),
+  });
+  const isSame = stored !== undefined && isEqual(lasting(stored), lasting(next));
   return [
     ...(isSame ? [] : [putRecord(jobRecords, keyOf(record), next)]),
     ...services.filter((one) => !isKept(one)).map(removal),
