@@ -11,21 +11,19 @@ import { newerKeysOf } from '../cluster/lower/newer-keys.ts';
 import { lowerResources } from '../cluster/lower/resources.ts';
 import { reloadSignal } from '../cluster/lower/reload-signal.ts';
 import type { TaskFacts } from '../cluster/lower/task-facts.ts';
-import { volumeIdsOf } from '../cluster/lower/templates.ts';
 import { isAwaited, isSuccessor } from '../cluster/lower/rotation.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { AssignedTask, NodeObjects } from '../model/assignment.ts';
 import type { ContainerSpec } from '../model/container-spec.ts';
-import { copyLabels } from '../model/data/data-hold.ts';
 import type { TaskImage, TaskObject } from '../model/task-object.ts';
 import { publishedIps } from '../model/published-ips.ts';
 import type { Net } from '../net/net.ts';
 import type { HostNames } from '../os/node-facts.ts';
 import { withBorrowedMounts } from './borrowed-mounts.ts';
+import { createVolumes } from './create-volumes.ts';
 import { clientsOf, drainMs, whenDrained } from './drain.ts';
 import { fetchImages, withImageIds } from './fetch-images.ts';
 import { noObjects } from './held.ts';
-import { renameLeftVolume } from './leaving-volumes.ts';
 import { containerSpecOf, isNameFile, namespaceOwner } from './lowering.ts';
 import { MacvlanLinks } from './macvlan-links.ts';
 import { ProjectFiles } from './project-files.ts';
@@ -154,7 +152,7 @@ export class TaskResources {
     await pace(() => refuseNewer(assigned));
     const [images] = await Promise.all([
       fetchImages(this.#imageSources, assigned, signal),
-      this.#ensureVolumes(assigned),
+      createVolumes(this.#options.engine.volumes, assigned, this.#objects),
       this.#files.provide(assigned),
     ]);
     await this.#options.yieldTurn();
@@ -401,20 +399,6 @@ export class TaskResources {
   /** Finishes what is under way, and then leaves the network alone. */
   async close(): Promise<void> {
     await this.#network.close();
-  }
-
-  async #ensureVolumes({ refs, task }: AssignedTask): Promise<void> {
-    const wanted = new Set(volumeIdsOf(refs, task));
-    const needed = this.#objects.volumes.filter((volume) => wanted.has(volume.id));
-    // The node may still have the data from before a move under one of these names.
-    for (const one of this.#objects.volumes)
-      if (needed.some(({ name }) => name === one.labels[copyLabels.of]))
-        await renameLeftVolume(this.#options.engine.volumes, one);
-    await Promise.all(
-      needed.map(({ name, labels, driver, options }) =>
-        this.#options.engine.volumes.create({ name, labels, driver, options }),
-      ),
-    );
   }
 
   #specOf(assigned: AssignedTask, networkPath: string | null): ContainerSpec {
