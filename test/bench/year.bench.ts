@@ -32,17 +32,21 @@ const names = ['s0', 's1', 's2', 's3', 's4'];
 const apiOf = (machine: Machine) =>
   rawClient(machine.pathOnHost(join(machine.dir, 'run/flotilla.sock')));
 
-/** Each version replaces one of the five containers. */
-function up(machine: Machine, project: string, version = 0, others = names): Promise<string> {
+/**
+ * Each version replaces one container. `isEarly`: it is the only one, and the job uses the host's network, which halves
+ * the time of a run.
+ */
+function up(machine: Machine, project: string, version = 0, isEarly = false): Promise<string> {
   const service = {
     image,
     command: ['sh', '-c', 'seq 1000; exec sleep 999999'],
     stop_grace_period: '0s',
   };
-  const services = Object.fromEntries(others.map((name) => [name, service]));
+  const services = Object.fromEntries((isEarly ? [] : names).map((name) => [name, service]));
+  const network = isEarly ? { network_mode: 'host' } : {};
   const file = {
     services: { ...services, s0: { ...service, environment: { VERSION: version } } },
-    jobs: { report: { image, command: 'seq 100', triggers: { manual: true } } },
+    jobs: { report: { image, command: 'seq 100', triggers: { manual: true }, ...network } },
   };
   return machine.ok(['compose', '-p', project, '-f', '-', 'up', '-d'], {
     input: JSON.stringify(file),
@@ -74,7 +78,7 @@ async function forEach(all: readonly string[], work: (project: string) => Promis
 
 /**
  * Three applications have most of the past, from before the others came: beside 150 containers, making it would take
- * a whole day. Then each application gets as many revisions and job runs as the server keeps.
+ * many hours. Then each application gets as many revisions and job runs as the server keeps.
  */
 async function deployAndRun(machine: Machine, note: (text: string) => void): Promise<void> {
   const api = apiOf(machine);
@@ -83,7 +87,7 @@ async function deployAndRun(machine: Machine, note: (text: string) => void): Pro
   const runsEach = Math.ceil((jobRuns - projects.length * keptPerProject) / oldest.length);
   await forEach(oldest, async (project) => {
     for (let done = 1, runs = 0; done <= early; done += 1) {
-      await up(machine, project, keptPerProject + done, []);
+      await up(machine, project, keptPerProject + done, true);
       for (; runs < (runsEach * done) / early; runs += 1) await runReport(api, project);
       if (project !== oldest[0] || done % 20 !== 0) continue;
       const megabytes = Math.round(processMemory(daemonPid(machine)).rssBytes / 1e6);
