@@ -3,7 +3,8 @@ import { get } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../e2e/product/world.ts';
-import { openLab } from '../../lab/lab.ts';
+import { type Lab, openLab } from '../../lab/lab.ts';
+import type { Machine } from '../../lab/machine.ts';
 import { runProcess } from '../../run-process.ts';
 import { secondsOf } from '../harness.ts';
 import { exclusivePssBytes, programOf } from '../process-set.ts';
@@ -58,8 +59,8 @@ export async function* measureRound(start: StartNode, mirror: string): AsyncGene
       value: await deploy(first, { replicas: 30, version: 2 }, old),
     };
     await sleep(settleMs);
-    yield await loseWorker(first, worker);
-    yield await loseLeader(nodes.slice(0, 3));
+    yield await loseWorker(lab, first, worker);
+    yield await loseLeader(lab, nodes.slice(0, 3));
   } finally {
     await lab.close();
   }
@@ -158,20 +159,26 @@ async function deploy(
   return seconds;
 }
 
+/** The link goes first: otherwise the kernel would close the machine's connections, and so tell the others at once. */
+function cutPower(lab: Lab, machine: Machine): Promise<void> {
+  lab.isolate(machine.name);
+  return machine.powerOff();
+}
+
 /** From the power cut until its containers run elsewhere. */
-async function loseWorker(manager: SwarmNode, { machine }: SwarmNode): Promise<Figure> {
+async function loseWorker(lab: Lab, manager: SwarmNode, { machine }: SwarmNode): Promise<Figure> {
   const { ID: nodeId } = await read<{ ID: string }>(manager, `/nodes/${machine.name}`);
   const tasks = await read<Task[]>(manager, '/tasks');
   if (!tasks.some((one) => one.NodeID === nodeId && one.DesiredState === 'running'))
     throw new Error(`${machine.name} has no container to lose`);
   return timeOf('node-lost', async () => {
-    await machine.powerOff();
+    await cutPower(lab, machine);
     await untilRunning(manager, 30, (task) => task.NodeID !== nodeId);
   });
 }
 
 /** From the power cut until another manager accepts a change. */
-async function loseLeader(managers: readonly SwarmNode[]): Promise<Figure> {
+async function loseLeader(lab: Lab, managers: readonly SwarmNode[]): Promise<Figure> {
   const roles = await managers[0].run('node ls --format {{.Hostname}}={{.ManagerStatus}}');
   const leader = managers.find(({ machine }) => roles.includes(`${machine.name}=Leader`));
   const other = managers.find((one) => one !== leader);
@@ -182,7 +189,7 @@ async function loseLeader(managers: readonly SwarmNode[]): Promise<Figure> {
       .run(`node update --label-add changed=1 ${other.machine.name}`, { timeoutMs: 3_000 })
       .then(() => null, String);
   return timeOf('leader-lost', async () => {
-    await leader.machine.powerOff();
+    await cutPower(lab, leader.machine);
     await until(change, (failure) => failure === null);
   });
 }
