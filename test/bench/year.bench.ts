@@ -12,6 +12,7 @@ import {
   type Bench,
   type BenchLine,
   inTurn,
+  type Limits,
   line,
   mirror,
   processMemory,
@@ -28,6 +29,14 @@ const jobRuns = 10 * deployments;
 const keptPerProject = 10;
 const projects = Array.from({ length: 30 }, (_, index) => `app${index}`);
 const names = ['s0', 's1', 's2', 's3', 's4'];
+
+/** As ratios to the new server. */
+const budgets = {
+  command: { bar: '<= 1.2' },
+  overview: { bar: '<= 1.6', goal: '<= 1.2' },
+  memory: { bar: '<= 1.75', goal: '<= 1.5' },
+  start: { bar: '<= 1.9', goal: '<= 1.5' },
+};
 
 const apiOf = (machine: Machine) =>
   rawClient(machine.pathOnHost(join(machine.dir, 'run/flotilla.sock')));
@@ -152,7 +161,7 @@ const run: Bench['run'] = async ({ runs, note }) => {
   const compare = async (
     name: string,
     unit: string,
-    goal: string,
+    limits: Limits,
     measure: (one: Machine) => Promise<number>,
   ) => {
     const figures = await inTurn(
@@ -164,7 +173,7 @@ const run: Bench['run'] = async ({ runs, note }) => {
       line({
         name: `year/${name} after ${days} days`,
         unit,
-        goal,
+        ...limits,
         ...figures,
         peerName: 'a new server',
       }),
@@ -179,9 +188,16 @@ const run: Bench['run'] = async ({ runs, note }) => {
     for (const project of projects) await up(fresh, project);
     await sleep(60_000);
     for (const [name, command] of Object.entries(commands))
-      await compare(name, 's', '<= 1.2', (one) => secondsOf(() => command(one)));
-    await compare('memory', 'MB', '<= 1.5', async (one) => processMemory(daemonPid(one)).rssBytes / 1e6);
-    await compare('start', 's', '<= 1.5', startSeconds);
+      await compare(name, 's', name === 'overview' ? budgets.overview : budgets.command, (one) =>
+        secondsOf(() => command(one)),
+      );
+    await compare(
+      'memory',
+      'MB',
+      budgets.memory,
+      async (one) => processMemory(daemonPid(one)).rssBytes / 1e6,
+    );
+    await compare('start', 's', budgets.start, startSeconds);
     for (const one of lab.machines)
       note(`files of ${one.name}:\n${one.shell(`cd ${one.dir}/root; du -x --inodes -d 2`)}`);
     return lines;
