@@ -19,7 +19,7 @@ import {
 import { createPortKeeper, createStateChecker } from './checked-state.ts';
 import type { CheckedPort, CheckedState } from './checked-state.ts';
 import { NameClient } from './dns/name-client.ts';
-import { createBalancedList } from './element-rules.ts';
+import { createBalancedList, createCallerList } from './element-rules.ts';
 import { createFilter } from './filter.ts';
 import { createHostFirewall } from './firewall/host-firewall.ts';
 import { createTrafficCheck } from './firewall/traffic-check.ts';
@@ -333,6 +333,7 @@ function createParts(
     filter,
     firewall,
     balancedOf: createBalancedList(),
+    callersOf: createCallerList(),
     membersOf: createMemberIndex(),
     flows,
     forwarding,

@@ -1,5 +1,6 @@
 import type { Ip, IpFamily } from '../base/cidr.ts';
-import { joinedLists, mappedList } from '../base/kept-lists.ts';
+import { joinedLists, listChanges, mappedList } from '../base/kept-lists.ts';
+import { isEqual } from '../base/record.ts';
 import type { NftElement } from '../os/netlink-nft.ts';
 import type { Balanced } from './balance.ts';
 import type { CheckedAttachment, CheckedPort, CheckedService, CheckedState } from './checked-state.ts';
@@ -12,7 +13,7 @@ import type { KernelNames } from './link-names.ts';
 /**
  * Translates the desired state into elements of the sets and maps in filter-rules.ts.
  * In: a checked state, and the address families whose forwarding was disabled before. Out: all elements in
- * the order of the state, except those that balance connections (`buildBalanced`). Bound: O(attachments).
+ * the order of the state, except those of services (`buildBalanced`, `createCallerList`). Bound: O(attachments).
  */
 export type Element = {
   readonly set: string;
@@ -40,12 +41,26 @@ export function buildElements(
         attachmentElements(one, hostLinkName(names, endpoint.id, one.interfaceName)),
       ),
     ),
-    ...callerElements(state.services),
   ];
 }
 
+/**
+ * Returns a function that gives the elements with which a service's only container connects from the service's address.
+ * The list stays the same object until one of these addresses changes.
+ */
+export function createCallerList(): (services: readonly CheckedService[]) => readonly Element[] {
+  let before: readonly CheckedService[] = [];
+  let elements: readonly Element[] = [];
+  return (services) => {
+    const { removed, added } = listChanges(before, services);
+    if (!isEqual(callerElements(removed), callerElements(added))) elements = callerElements(services);
+    before = services;
+    return elements;
+  };
+}
+
 /** NOTE: the kernel rejects a key that is given twice, and with it the whole table. */
-function callerElements(services: readonly CheckedService[]): Iterable<Element> {
+function callerElements(services: readonly CheckedService[]): Element[] {
   const found = new Map<bigint, Element>();
   for (const service of services)
     for (const caller of service.callers ?? [])
@@ -57,7 +72,7 @@ function callerElements(services: readonly CheckedService[]): Iterable<Element> 
           element(setNames.callers[at(ip)], [{ kind: 'ip', ip }], [{ kind: 'ip', ip: virtual }]),
         );
       }
-  return found.values();
+  return [...found.values()];
 }
 
 /** In the kernel's format: each part is padded to 4 bytes, except a single protocol number. */

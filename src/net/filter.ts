@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { isAppError } from '../base/app-error.ts';
 import type { IpFamily } from '../base/cidr.ts';
+import { derived } from '../base/derived.ts';
 import { listChanges } from '../base/kept-lists.ts';
 import { type Pacer, runPaced } from '../base/pacer.ts';
 import type { OverlayPorts } from '../model/node-network.ts';
@@ -49,7 +50,8 @@ export type Filter = {
    * the table itself had to be created.
    */
   readonly make: (
-    elements: readonly Element[],
+    /** In lists. A list that is the same object as in the last call is skipped. */
+    elements: readonly (readonly Element[])[],
     balanced: readonly Balanced[],
     ports: OverlayPorts | null,
   ) => Promise<{
@@ -171,16 +173,13 @@ export function createFilter(names: KernelNames, pace: Pacer): Filter {
         known = null;
         wasMade = !isIntact();
         if (wasMade) {
-          await remake(elements, balanced);
+          await remake(elements.flat(), balanced);
           current = generation(socket);
         }
         now = await pace(read);
         haveVipsLeft = true;
       }
-      const desired = [
-        elements.map(encodeElement).map((one) => [elementKey(one), one] as const),
-        ...(await runPaced(balance(balanced, now), pace)),
-      ];
+      const desired = [...elements.map(groupOf), ...(await runPaced(balance(balanced, now), pace))];
       // Only compares groups that are not the same as before.
       const changedGroups = listChanges(known === null ? [] : groups, desired);
       const steps = replaceElements(now, {
@@ -293,3 +292,7 @@ function digestOf(parts: readonly Buffer[]): number {
   for (const part of parts) hash.update(part);
   return hash.digest().readUInt32LE(0);
 }
+
+const groupOf = derived((elements: readonly Element[]) =>
+  elements.map(encodeElement).map((one) => [elementKey(one), one] as const),
+);

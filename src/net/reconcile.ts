@@ -11,7 +11,12 @@ import { kernelHasIpv6 } from '../os/sysctl.ts';
 import type { CheckedPort, CheckedState } from './checked-state.ts';
 import type { NameClient } from './dns/name-client.ts';
 import { verdictKey } from './balanced-elements.ts';
-import { buildBalanced, buildElements, type createBalancedList } from './element-rules.ts';
+import {
+  buildBalanced,
+  buildElements,
+  type createBalancedList,
+  type createCallerList,
+} from './element-rules.ts';
 import type { Filter } from './filter.ts';
 import type { HostFirewall } from './firewall/host-firewall.ts';
 import type { Forwarding } from './forwarding.ts';
@@ -45,6 +50,7 @@ export type NetParts = {
   readonly filter: Filter;
   readonly firewall: HostFirewall;
   readonly balancedOf: ReturnType<typeof createBalancedList>;
+  readonly callersOf: ReturnType<typeof createCallerList>;
   readonly membersOf: ReturnType<typeof createMemberIndex>;
   readonly flows: NetlinkSocket;
   readonly forwarding: Forwarding;
@@ -106,7 +112,11 @@ export async function reconcile(parts: NetParts, desiredState: DesiredState): Pr
   const isConnected = (overlay?.peers.length ?? 0) > 0 && parts.overlay.isConnected();
   const early = isConnected ? await prepareOverlay(parts, state) : null;
   if (early?.routes != null) parts.overlay.extend(early.routes);
-  const rules = await filter.make(elements, balanced, overlay?.ports ?? null);
+  const rules = await filter.make(
+    [elements, parts.callersOf(usable.services)],
+    balanced,
+    overlay?.ports ?? null,
+  );
   if (needed.length > 0) await parts.firewall.follow(overlay?.ports.plain ?? null);
   forwarding.open(needed);
   const { encryption, routes } = early ?? (await prepareOverlay(parts, state));

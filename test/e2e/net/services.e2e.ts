@@ -338,9 +338,9 @@ test('a change of rules by others is noticed, even while elements change', async
   try {
     await filter.make([], [], null);
     expect(filter.isUntouched()).toBe(true);
-    await filter.make([slowElement], [], null);
+    await filter.make([[slowElement]], [], null);
     expect(filter.isUntouched()).toBe(false);
-    await filter.make([element], [], null);
+    await filter.make([[element]], [], null);
     await filter.make([], [], null);
     expect(filter.isUntouched()).toBe(true);
   } finally {
