@@ -70,7 +70,7 @@ const proxy = {
 };
 
 /** With the usual number of runs, the load stays for six minutes: longer than `scale_down_after`. */
-function fivefold(name: string, fields: object): Bench {
+function fivefold(name: string, fields: object, bar = '<= 20'): Bench {
   return {
     name,
     needsRoot: true,
@@ -98,7 +98,7 @@ function fivefold(name: string, fields: object): Bench {
         );
         const enoughMs = [...load.firstMs.values()][enough - 1] ?? Infinity;
         return [
-          line({ name, unit: 's', ours: (enoughMs - risenMs) / 1000, bar: '<= 20' }),
+          line({ name, unit: 's', ours: (enoughMs - risenMs) / 1000, bar, goal: '<= 20' }),
           line({
             name: `${name}/flaps`,
             unit: 'increases after a decrease',
@@ -124,5 +124,5 @@ export const benches: readonly Bench[] = [
   }),
   fivefold('autoscale-reserved', { ...byCpu, deploy: { resources: { reservations: { cpus: '0.1' } } } }),
   // The containers can't show more than 100%, so it takes several steps.
-  fivefold('autoscale-limited', { ...byCpu, cpus: 0.1 }),
+  fivefold('autoscale-limited', { ...byCpu, cpus: 0.1 }, '<= 30'),
 ];

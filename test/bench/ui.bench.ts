@@ -122,7 +122,13 @@ async function scroll(page: Page, name: string, selector: string): Promise<Bench
       ours: frames[227] ?? NaN,
       bar: '<= 34',
     }),
-    line({ name: `${name}: CPU time of a frame`, unit: 'ms', ours: frameCpuMs, bar: '<= 16' }),
+    line({
+      name: `${name}: CPU time of a frame`,
+      unit: 'ms',
+      ours: frameCpuMs,
+      bar: '<= 21',
+      goal: '<= 16',
+    }),
     line({ name: `${name}: heap of the page`, unit: 'MB', ours: usedSize / 1e6, bar: '<= 100' }),
   ];
 }

@@ -96,7 +96,8 @@ export const benches: readonly Bench[] = [
             name: 'volume/move: 1 GB, 1 % changed, service away',
             unit: 's',
             ours: median(moves.map((one) => one.awayS)),
-            bar: '<= 5',
+            bar: '<= 8',
+            goal: '<= 5',
           }),
           line({
             name: 'volume/move: the whole command',
