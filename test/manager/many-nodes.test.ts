@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../src/base/log.ts';
 import { runAtOnce } from '../../src/base/pacer.ts';
-import { patch } from '../../src/cluster/decide/draft.ts';
+import { guestsOf } from '../../src/cluster/decide/docker-clients/guests.ts';
+import { Draft, patch, put, remove } from '../../src/cluster/decide/draft.ts';
 import { leaderGraceMs } from '../../src/cluster/decide/node-health.ts';
 import { decideReport } from '../../src/cluster/decide/report.ts';
 import { applyTransaction } from '../../src/cluster/state/apply.ts';
@@ -11,6 +12,9 @@ import type { ObjectChanges } from '../../src/cluster/view/tracked-assignment.ts
 import { Outbox } from '../../src/manager/outbox.ts';
 import { Publisher } from '../../src/manager/publisher.ts';
 import { decodeTransaction, encodeTransaction } from '../../src/manager/store/transaction-codec.ts';
+import { sectionNames } from '../../src/model/directory/sections.ts';
+import { projectLabel, serviceLabel } from '../../src/model/services/compose-labels.ts';
+import { standaloneProject } from '../../src/model/standalone.ts';
 import type { Change } from '../../src/model/transaction.ts';
 import { deployment, service, World } from '../cluster/world.ts';
 
@@ -106,4 +110,37 @@ test('if a bug ends a round, all nodes begin again with the next commit', () => 
   for (const node of allOf(world.view, 'node'))
     world.decide(() => [patch<'node'>(node, { hostname: `renamed-${node.id}` })]);
   expect(sequences).toEqual([0, 0, 0, 1, 0, 0, 0, 1, 1, 1]);
+});
+
+test('a node that joins or leaves one network is only told about the sections of that network', () => {
+  const world = cluster(3);
+  const networks = { default: { name: 'blog_default', ipam: {} } };
+  world.up(deployment({ web: service({ scale: 3 }) }, { name: 'blog', project: { networks } }));
+  world.settle();
+  const { commit } = connected(world);
+  const task = tasksOfNode(world.view, 'node1').find((one) => one.projectName === 'blog');
+  const [{ networkId }] = task.attachments;
+  const names = [sectionNames.network(networkId), sectionNames.tasks(networkId)];
+  expect(commit([remove(task)]).flatMap((one) => one.left)).toEqual(names);
+  const sections = commit([put(task)]).flatMap((one) => one.sections);
+  expect(sections.filter((one) => one.isWhole).map((one) => one.section)).toEqual(names);
+});
+
+test("an application's guests follow their labels", () => {
+  const { view } = cluster(1);
+  const [web] = allOf(view, 'service');
+  const guestOf = (project) => ({
+    ...web,
+    id: 'guest',
+    projectName: standaloneProject('guest'),
+    spec: { ...web.spec, labels: { [projectLabel]: project, [serviceLabel]: 'db' } },
+  });
+  const draft = new Draft(view, 0);
+  const countsAfter = (change) => {
+    draft.apply([change]);
+    return ['shop', 'blog'].map((name) => guestsOf(draft.view, name).length);
+  };
+  expect(countsAfter(put(guestOf('shop')))).toEqual([1, 0]);
+  expect(countsAfter(put(guestOf('blog')))).toEqual([0, 1]);
+  expect(countsAfter(remove(guestOf('blog')))).toEqual([0, 0]);
 });

@@ -3,6 +3,7 @@ import type { Change, Transaction, Outcome, StoreEvent } from '../../model/trans
 import type { ServiceObject, StoredObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { ObjectKind } from '../../model/object-base.ts';
+import { guestOf } from '../../model/services/compose-labels.ts';
 import { withChange } from './node-use.ts';
 import { Outcomes } from './outcomes.ts';
 import {
@@ -233,7 +234,11 @@ function hasSameKeys(a: StoredObject, b: StoredObject): boolean {
       a.isAllocated === b.isAllocated
     );
   return (
-    a.kind === 'service' && b.kind === 'service' && a.refs === b.refs && a.addresses === b.addresses
+    a.kind === 'service' &&
+    b.kind === 'service' &&
+    a.spec === b.spec &&
+    a.refs === b.refs &&
+    a.addresses === b.addresses
   );
 }
 
@@ -242,10 +247,7 @@ function indexKeys(object: StoredObject): readonly (readonly [IndexName, string]
     case 'task':
       return keysOfTask(object);
     case 'service':
-      return [
-        ['servicesByProject', object.projectName],
-        ...[...networksOf(object)].map((id) => ['servicesByNetwork', id] as const),
-      ];
+      return keysOfService(object);
     case 'network':
       return object.projectName === null ? [] : [['networksByProject', object.projectName]];
     case 'volume':
@@ -285,6 +287,14 @@ function keysOfTask(task: TaskObject): (readonly [IndexName, string])[] {
     ? desired === 'fetched' || (desired === 'prepared' && ports.length > 0)
     : desired !== 'removed';
   if (isWaiting) keys.push(['waitingTasks', projectName]);
+  return keys;
+}
+
+function keysOfService(service: ServiceObject): (readonly [IndexName, string])[] {
+  const keys: (readonly [IndexName, string])[] = [['servicesByProject', service.projectName]];
+  for (const id of networksOf(service)) keys.push(['servicesByNetwork', id]);
+  const guest = guestOf(service);
+  if (guest !== null) keys.push(['guestsByProject', guest.projectName]);
   return keys;
 }
 

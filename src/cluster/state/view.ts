@@ -37,6 +37,8 @@ export type View = {
     /** By the networks that they have an address on, or will get one on. */
     readonly servicesByNetwork: Index;
     readonly servicesByProject: Index;
+    /** The services of containers that other tools have made for an application: see `guestOf`. */
+    readonly guestsByProject: Index;
     readonly networksByProject: Index;
     readonly volumesByProject: Index;
     readonly secretsByProject: Index;
@@ -106,6 +108,7 @@ export function emptyView(): View {
       waitingTasks: index(),
       servicesByNetwork: index(),
       servicesByProject: index(),
+      guestsByProject: index(),
       networksByProject: index(),
       volumesByProject: index(),
       secretsByProject: index(),
@@ -187,6 +190,10 @@ export function servicesOnNetwork(view: View, networkId: string): ObjectOfKind<'
 
 export function servicesOfProject(view: View, projectName: string): ObjectOfKind<'service'>[] {
   return lookUp(view, 'service', view.indexes.servicesByProject.get(projectName));
+}
+
+export function guestsOfProject(view: View, projectName: string): ObjectOfKind<'service'>[] {
+  return lookUp(view, 'service', view.indexes.guestsByProject.get(projectName));
 }
 
 export function networksOfProject(view: View, projectName: string): ObjectOfKind<'network'>[] {

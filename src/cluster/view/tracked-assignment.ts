@@ -62,7 +62,7 @@ export class TrackedAssignment {
       if (this.#volumes.has(id) || this.#users.has(id) || isLeavingNode(volume, this.#nodeId))
         touched.volumes.add(id);
     const own = this.#changes(view, touched, digest.hasCertificates);
-    const networks = { networkIds: this.#networkIds, hasOtherNetworks: touched.networks.size > 0 };
+    const networks = { networkIds: this.#networkIds, touchedIds: touched.networks };
     const changes = { ...own, ...this.#sections.changes(view, news, networks) };
     const hasAny = Object.values(changes).some((one) => !Array.isArray(one) || one.length > 0);
     return hasAny ? { sequence: (this.#sequence += 1), ...changes } : null;

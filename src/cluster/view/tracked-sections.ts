@@ -6,18 +6,22 @@ import {
 import type { View } from '../state/view.ts';
 import type { Directory, DirectoryNews } from './directory.ts';
 import { hasProxy } from './ingress.ts';
-import { sharedKeys } from './shared-keys.ts';
 
 export type SectionsToSend = {
   readonly sections: readonly SectionUpdate[];
   readonly left: readonly string[];
 };
 
+/** These traits and a node's networks decide which sections it reads. */
+type NodeTraits = { readonly hasProxy: boolean; readonly isSpanned: boolean };
+
+const readsAll: NodeTraits = { hasProxy: true, isSpanned: true };
+
 /** The part of `TrackedAssignment` that knows which sections of the directory a node reads. */
 export class TrackedSections {
   readonly #nodeId: string;
   readonly #directory: Directory;
-  #names: ReadonlySet<string> = new Set();
+  #names = new Set<string>();
 
   constructor(nodeId: string, directory: Directory) {
     this.#nodeId = nodeId;
@@ -26,7 +30,7 @@ export class TrackedSections {
 
   /** Names every section that the node reads. Those that it has in their present version come without entries. */
   initial(view: View, networkIds: ReadonlySet<string>, versions: SectionVersions): SectionsToSend {
-    this.#names = this.#namesFor(view, networkIds);
+    this.#names = namesFor(networkIds, this.#traits(view));
     const sections = [...this.#names].map((name): SectionUpdate => {
       const section = this.#directory.section(name);
       const { version } = section;
@@ -36,40 +40,49 @@ export class TrackedSections {
   }
 
   isConcerned(news: DirectoryNews): boolean {
-    return sharedKeys(this.#names, news).length > 0;
+    return !this.#names.isDisjointFrom(news);
   }
 
-  /** `hasOtherNetworks`: than at the last call. */
+  /**
+   * `touchedIds`: the networks that the node may have joined or left since the last call. Its other networks are only
+   * read if networks begin or cease to span the node.
+   */
   changes(
     view: View,
     news: DirectoryNews,
     {
       networkIds,
-      hasOtherNetworks,
-    }: { readonly networkIds: ReadonlySet<string>; readonly hasOtherNetworks: boolean },
+      touchedIds,
+    }: { readonly networkIds: ReadonlySet<string>; readonly touchedIds: ReadonlySet<string> },
   ): SectionsToSend {
-    const before = this.#names;
-    const isSame =
-      !hasOtherNetworks &&
-      before.has(sectionNames.nodes) === this.#directory.spans(this.#nodeId) &&
-      before.has(sectionNames.routes) === hasProxy(view, this.#nodeId);
-    const now = isSame ? before : this.#namesFor(view, networkIds);
-    this.#names = now;
-    const sections = sharedKeys(before, news).flatMap((name) => {
+    const names = this.#names;
+    const traits = this.#traits(view);
+    const ids =
+      names.has(sectionNames.nodes) === traits.isSpanned ? touchedIds : touchedIds.union(networkIds);
+    const wanted = namesFor(ids.intersection(networkIds), traits);
+    const left = [...namesFor(ids, readsAll).intersection(names).difference(wanted)];
+    for (const name of left) names.delete(name);
+    const sections = [...names.intersection(news)].flatMap((name) => {
       const one = news.get(name);
-      return one === undefined || one.notFor === this.#nodeId || !now.has(name) ? [] : one.update();
+      return one === undefined || one.notFor === this.#nodeId ? [] : one.update();
     });
-    if (isSame) return { sections, left: [] };
-    for (const name of now.difference(before)) sections.push(this.#directory.section(name).whole);
-    return { sections, left: [...before.difference(now)] };
+    for (const name of wanted.difference(names)) {
+      names.add(name);
+      sections.push(this.#directory.section(name).whole);
+    }
+    return { sections, left };
   }
 
-  #namesFor(view: View, networkIds: ReadonlySet<string>): ReadonlySet<string> {
-    const ids = [...networkIds];
-    const names = ids.map(sectionNames.network);
-    if (hasProxy(view, this.#nodeId)) names.push(sectionNames.routes);
-    if (this.#directory.spans(this.#nodeId))
-      names.push(sectionNames.nodes, sectionNames.entrances, ...ids.map(sectionNames.tasks));
-    return new Set(names);
+  #traits(view: View): NodeTraits {
+    return { hasProxy: hasProxy(view, this.#nodeId), isSpanned: this.#directory.spans(this.#nodeId) };
   }
+}
+
+function namesFor(networkIds: ReadonlySet<string>, traits: NodeTraits): Set<string> {
+  const ids = [...networkIds];
+  const names = ids.map(sectionNames.network);
+  if (traits.hasProxy) names.push(sectionNames.routes);
+  if (traits.isSpanned)
+    names.push(sectionNames.nodes, sectionNames.entrances, ...ids.map(sectionNames.tasks));
+  return new Set(names);
 }

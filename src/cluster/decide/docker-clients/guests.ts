@@ -3,7 +3,7 @@ import { type Guest, guestOf, projectLabel } from '../../../model/services/compo
 import type { NetworkObject, ServiceObject, VolumeObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { allOf, tasksOfService, type View } from '../../state/view.ts';
+import { allOf, guestsOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { patch } from '../draft.ts';
 import { isLeaving, isLost } from '../facts.ts';
 
@@ -16,9 +16,9 @@ export type GuestService = Guest & { readonly service: ServiceObject };
 
 export function guestsOf(view: View, projectName: string): GuestService[] {
   if (isStandalone(projectName)) return [];
-  return allOf(view, 'service').flatMap((service) => {
+  return guestsOfProject(view, projectName).flatMap((service) => {
     const guest = guestOf(service);
-    return guest?.projectName === projectName ? [{ ...guest, service }] : [];
+    return guest === null ? [] : { ...guest, service };
   });
 }
 
