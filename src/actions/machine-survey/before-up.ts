@@ -42,8 +42,9 @@ export async function surveyBeforeUp(
     const chosen = choices.get(one.service.name)?.nodeIds ?? [];
     return chosen.length === 0 ? one : { ...one, nodeIds: () => chosen };
   });
+  const claimsOn = claimsOf(context, { deployment, services });
   const answers = await askNodes(context, signal, (node, late) => {
-    const body = claimsOn(context, node.id, { deployment, services });
+    const body = claimsOn(node.id);
     return Object.values(body).some((list) => list.length > 0)
       ? node.call(surveyNode, { body }, late)
       : null;
@@ -62,27 +63,27 @@ export async function surveyBeforeUp(
   };
 }
 
-function claimsOn(
+/** Returns the claims on a node. Most of them are the same for all nodes. */
+function claimsOf(
   { queries }: Context,
-  nodeId: string,
   { deployment, services }: Omit<Survey, 'answers'>,
-): Claims {
+): (nodeId: string) => Claims {
   const { name } = deployment.project;
   const isFirst =
-    nodeId === deployment.nodeId &&
     deployment.run === undefined &&
     queries.services(name).length === 0 &&
     queries.all('volume').every((one) => one.projectName !== name);
-  return {
-    projects: isFirst ? [name] : [],
-    volumes: [...new Set(services.flatMap((one) => one.volumes))],
-    writes: services.flatMap((one) =>
-      one.writes.length > 0 && one.nodeIds().includes(nodeId) ? one.writes : [],
-    ),
-    subnets: [
-      ...new Map(services.flatMap((one) => one.subnets).map((one) => [one.subnet, one])).values(),
-    ],
-  };
+  const volumes = [...new Set(services.flatMap((one) => one.volumes))];
+  const subnets = [
+    ...new Map(services.flatMap((one) => one.subnets).map((one) => [one.subnet, one])).values(),
+  ];
+  const writers = services.filter((one) => one.writes.length > 0);
+  return (nodeId) => ({
+    projects: isFirst && nodeId === deployment.nodeId ? [name] : [],
+    volumes,
+    writes: writers.flatMap((one) => (one.nodeIds().includes(nodeId) ? one.writes : [])),
+    subnets,
+  });
 }
 
 function diagnosticsOf(context: Context, survey: Survey): Diagnostic[] {

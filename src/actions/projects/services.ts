@@ -34,7 +34,7 @@ export const serviceActions: readonly Action[] = [
     const names = project === undefined ? queries.all('project').map((one) => one.name) : [project];
     // `compose run` makes a service of its own for its container, which is not one of the application.
     const services = names.flatMap((name) => queries.services(name));
-    const tasks = Map.groupBy(queries.tasks(project ?? null), (task) => task.serviceId);
+    const tasks = Map.groupBy(names.flatMap(queries.tasks), (task) => task.serviceId);
     return services
       .filter((one) => one.run === undefined && !hasTriggers(one.spec))
       .map((one) => summaryOf(queries, one, tasks.get(one.id) ?? []));

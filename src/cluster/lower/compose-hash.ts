@@ -1,3 +1,4 @@
+import { derived } from '../../base/derived.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
 import { volumesSourcesOf } from '../../model/services/borrowed.ts';
@@ -24,12 +25,16 @@ export function composeHashOf(service: ServiceObject, { joins }: Pick<TaskObject
   const lenders = volumesSourcesOf(spec).map(({ kind, name }) =>
     kind === 'service' ? ids.get(name) : name,
   );
+  if (namespaces.length + lenders.length === 0) return hashOfFile(service);
   return serviceHash({
     ...asInFile(service),
     ...Object.fromEntries(namespaces),
     ...(lenders.length === 0 ? {} : { volumes_from: lenders }),
   });
 }
+
+/** Lists and events ask again and again for the hashes of job runs, which store none. */
+const hashOfFile = derived((service: ServiceObject) => serviceHash(asInFile(service)));
 
 /** Without the name that a build has given the image. */
 function asInFile({ spec, projectName, name }: ServiceObject): Service {
