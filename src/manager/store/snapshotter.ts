@@ -20,6 +20,8 @@ export type SnapshotterOptions = {
 
 const sliceBytes = 128 * 1024;
 const retryFullMs = 5000;
+/** A store is idle after this time without an entry. */
+const idleMs = 10_000;
 const smallBytes = 1024 * 1024;
 /**
  * For a large state, a snapshot is only due after this many times its size in log entries, or this many times
@@ -47,6 +49,7 @@ export class Snapshotter {
   #isRunning = false;
   #isStopped = false;
   #notBeforeMs = 0;
+  #idleFromMs = Infinity;
   #waiting: ((error: AppError | null) => void)[] = [];
   #next: ((error: AppError | null) => void)[] = [];
   /** Called when old files were removed. */
@@ -93,7 +96,17 @@ export class Snapshotter {
     return tunedLimits(this.#member.options.limits, cluster?.tuning);
   }
 
+  /** An idle store replaces a log that is larger than its state, because each start would have to replay that log. */
+  tick(): void {
+    if (this.#bytesSince < Math.max(this.#newestBytes, smallBytes)) return;
+    if (this.#member.env.clock.monotonicMs() >= Math.max(this.#idleFromMs, this.#notBeforeMs))
+      this.#start();
+  }
+
+  /** Call this when entries have been applied. */
   maybeStart(): void {
+    const nowMs = this.#member.env.clock.monotonicMs();
+    this.#idleFromMs = nowMs + idleMs;
     const { snapshotEntries, snapshotBytes, snapshotBytesMin } = this.#limits();
     // NOTE: a large state is only written after several times its size in log entries, so that frequent
     // writes don't cause it over and over.
@@ -103,7 +116,7 @@ export class Snapshotter {
     );
     const dueEntries = snapshotEntries * (this.#newestBytes > smallBytes ? expensiveEntriesFactor : 1);
     if (this.#entriesSince < dueEntries && this.#bytesSince < dueBytes) return;
-    if (this.#member.env.clock.monotonicMs() >= this.#notBeforeMs) this.#start();
+    if (nowMs >= this.#notBeforeMs) this.#start();
   }
 
   /**

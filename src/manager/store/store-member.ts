@@ -446,6 +446,7 @@ export class StoreMember {
     this.#transfers.tick();
     this.membership.tick();
     this.#spare.tick();
+    this.#snapshotter.tick();
     this.#pump();
   }
 
