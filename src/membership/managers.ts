@@ -6,7 +6,7 @@ import { type Clock, timeout } from '../base/clock.ts';
 import { limits } from '../base/limits.ts';
 import { identityOf } from '../trust/certificate.ts';
 import type { HttpTransport, SwitchedConnection } from '../wire/http-client.ts';
-import { type NodeCredentials, nodeTransport, tlsOptionsOf } from '../wire/node-tls.ts';
+import { type NodeCredentials, nodeTransport, secureContextOf } from '../wire/node-tls.ts';
 import type { PeerSecurity } from '../wire/peer-transport.ts';
 import { overWebSocket } from '../wire/web-socket.ts';
 import type { ManagerStore } from '../manager/store/manager-store.ts';
@@ -128,7 +128,10 @@ export function peerSecurity(membership: OwnMembership): PeerSecurity {
   return {
     server: {},
     get client() {
-      return { ...tlsOptionsOf(membership.now.credentials), checkServerIdentity: () => undefined };
+      return {
+        secureContext: secureContextOf(membership.now.credentials),
+        checkServerIdentity: () => undefined,
+      };
     },
     memberOf: (socket) => {
       const identity = socket.authorized ? identityOf(socket.getPeerCertificate().subject) : null;

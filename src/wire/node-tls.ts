@@ -3,8 +3,15 @@ import type { IncomingMessage } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import { isIPv6 } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { connect, type PeerCertificate, TLSSocket } from 'node:tls';
+import {
+  connect,
+  createSecureContext,
+  type PeerCertificate,
+  type SecureContext,
+  TLSSocket,
+} from 'node:tls';
 import { AppError } from '../base/app-error.ts';
+import { derived } from '../base/derived.ts';
 import type { Secret } from '../base/secret.ts';
 import { realClock } from '../os/real-clock.ts';
 import { silentBeatsMax, watchedCalls } from './call-watch.ts';
@@ -128,7 +135,7 @@ export function nodeTransport(options: {
         host,
         port,
         socket: options.tunnel,
-        ...tlsOptionsOf(credentials),
+        secureContext: secureContextOf(credentials),
         rejectUnauthorized: credentials.ca !== undefined,
         checkServerIdentity: (_host, { subject }) => {
           const problem = refusal(subject);
@@ -161,6 +168,11 @@ function lost(address: NodeAddress, what: string): AppError {
     hint: 'if the change was stored, it continues under the next leader: flotilla service ls shows the current state',
   });
 }
+
+/** Reading a key and certificates takes milliseconds, so all connections with the same credentials share the result. */
+export const secureContextOf: (credentials: Partial<NodeCredentials>) => SecureContext = derived(
+  (credentials) => createSecureContext(tlsOptionsOf(credentials)),
+);
 
 export function tlsOptionsOf({ certificate, privateKey, ca }: Partial<NodeCredentials>) {
   return {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { connect, createSecureContext, type SecureContext } from 'node:tls';
+import { connect, type SecureContext } from 'node:tls';
 import { noObjects } from '../../../src/agent/held.ts';
 import { Inbox } from '../../../src/agent/inbox.ts';
 import { type Client, createClient } from '../../../src/api/client.ts';
@@ -23,7 +23,7 @@ import {
   type SwitchedConnection,
   transportOver,
 } from '../../../src/wire/http-client.ts';
-import { tlsOptionsOf } from '../../../src/wire/node-tls.ts';
+import { secureContextOf } from '../../../src/wire/node-tls.ts';
 import { AgentLink } from '../../../src/wire/session-link.ts';
 import type { Framing, NodeFacts } from '../../../src/wire/session.ts';
 import { overWebSocket } from '../../../src/wire/web-socket.ts';
@@ -90,7 +90,7 @@ export class SimulatedAgent {
       overlay: { publicKey: randomBytes(32).toString('base64'), acceptsDirect: true },
     };
     this.#counts = options.counts;
-    this.#context = createSecureContext(tlsOptionsOf(credentials));
+    this.#context = secureContextOf(credentials);
     this.#managers = managers;
     this.#inbox = new Inbox(identity.nodeId);
     this.#readsAll = options.readsAll;
