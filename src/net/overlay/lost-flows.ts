@@ -21,8 +21,9 @@ export function newlyLost(former: Remote | null, { overlay: now, endpoints }: Re
       return ip === null ? [] : [formatIp(ip)];
     }),
   );
+  const nodeIds = new Set(now.peers.map((one) => one.nodeId));
   const subnets = (before?.peers ?? [])
-    .filter(({ nodeId }) => !now.peers.some((one) => one.nodeId === nodeId))
+    .filter(({ nodeId }) => !nodeIds.has(nodeId))
     .flatMap((one) => one.subnets.flatMap(({ subnet }) => parseCidr(subnet) ?? []));
   if (ips.size + subnets.length === 0) return null;
   // A single address in such a block may be on another node, or on this one.
