@@ -14,7 +14,6 @@ type HostParts = {
   readonly agent: { readonly objects: NodeObjects; readonly hasHeard: boolean };
 };
 
-/** Dumping the routes takes about 0.3 ms. */
 const checkMs = 30_000;
 
 /** Tells the manager about changes of the host's network. */

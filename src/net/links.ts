@@ -34,6 +34,7 @@ import type { LinkFacts, RouteFacts } from '../os/netlink-route.ts';
 import { netlinkFamily, openNetlink } from '../os/netlink-socket.ts';
 import type { NetlinkSocket } from '../os/netlink-socket.ts';
 import { detachTrafficPrograms } from '../os/netlink-traffic.ts';
+import { routingGroups, watchedDump } from '../os/netlink-watch.ts';
 import { inNetworkNamespace, openNamespace } from '../os/netns.ts';
 import { kernelHasIpv6 } from '../os/sysctl.ts';
 import type { ForeignRoute } from './host-subnets.ts';
@@ -71,7 +72,7 @@ export type Links = {
   /** Removes the BPF programs that version 0.1.0 attaches to the links, which forward packets past the rules. */
   readonly detachPrograms: () => void;
   /** The routes of other programs, without default routes. */
-  readonly foreignRoutes: () => ForeignRoute[];
+  readonly foreignRoutes: () => readonly ForeignRoute[];
   readonly overlappingLinks: Net['overlappingLinks'];
   /** All addresses of the host, in hexadecimal. */
   readonly hostAddresses: () => ReadonlySet<string>;
@@ -83,6 +84,13 @@ const byKernel = 2;
 const errno = { enodev: 19, eopnotsupp: 95 } as const;
 /** Every link has addresses in this subnet, which no network of ours can have. */
 const linkLocal: Cidr = { family: 6, value: 0xfe80n << 112n, prefix: 10 };
+/** NOTE: the kernel doesn't report the IPv4 routes that it removes with a link, an address or a next hop. */
+const routeGroups = [
+  routingGroups.routes,
+  routingGroups.links,
+  routingGroups.addresses,
+  routingGroups.nextHops,
+].flat();
 
 export function createLinks(names: KernelNames): Links {
   const socket = openNetlink(netlinkFamily.route);
@@ -94,6 +102,8 @@ export function createLinks(names: KernelNames): Links {
       .dump(getLinks())
       .filter((reply) => readLinkName(reply).startsWith(names.linkPrefix))
       .map(readLink);
+  /** Each deployment asks twice, and a dump includes our own links and routes to all containers and nodes. */
+  const foreign = watchedDump(routeGroups, () => foreignRoutes(socket, list(), names));
 
   // One removal at a time: otherwise, replies on the socket could be mixed up.
   let removing: Promise<unknown> = Promise.resolve();
@@ -152,7 +162,7 @@ export function createLinks(names: KernelNames): Links {
     detachPrograms: () => {
       for (const link of list()) detachTrafficPrograms(socket, link.index, 'flotilla');
     },
-    foreignRoutes: () => foreignRoutes(socket, list(), names),
+    foreignRoutes: foreign.read,
     overlappingLinks: (subnets) => overlappingLinks(socket, subnets, names),
     hostAddresses: () =>
       new Set(
@@ -161,6 +171,7 @@ export function createLinks(names: KernelNames): Links {
     close: () => {
       socket.close();
       slowSocket.close();
+      foreign.close();
     },
   };
 }

@@ -1,7 +1,7 @@
 import { type Cidr, cidrContains, formatCidr } from '../base/cidr.ts';
 import { delMarkRule, getRules, type MarkRule, newMarkRule, readMarkRule } from '../os/netlink-rules.ts';
 import { netlinkFamily, openNetlink } from '../os/netlink-socket.ts';
-import { openNetlinkWatch } from '../os/netlink-watch.ts';
+import { routingGroups, watchedDump } from '../os/netlink-watch.ts';
 import type { CheckedState } from './checked-state.ts';
 import { type KernelNames, overlayProtocol, routeProtocol } from './link-names.ts';
 import { missingErrors, mustAll } from './link-requests.ts';
@@ -18,20 +18,18 @@ export type PolicyRules = {
 
 const main = { table: 254, priority: 32_766 } as const;
 const eexist = 17;
-/** linux/rtnetlink.h: RTNLGRP_IPV4_RULE and RTNLGRP_IPV6_RULE. */
-const ruleGroups = [8, 19];
 
 export function createPolicyRules(names: KernelNames): PolicyRules {
   const socket = openNetlink(netlinkFamily.route);
-  const watch = openNetlinkWatch(ruleGroups, () => true);
   /** There are rules for each other node, so they are only read again after a change. */
-  let all: readonly MarkRule[] | null = null;
+  const rules = watchedDump(routingGroups.rules, () =>
+    ([4, 6] as const).flatMap((family) => socket.dump(getRules(family)).map(readMarkRule)),
+  );
   const keyOf = ({ priority, target }: MarkRule): string =>
     `${priority} ${target && formatCidr(target)}`;
   return {
     set: (state) => {
-      if (watch.hasChanged()) all = null;
-      all ??= ([4, 6] as const).flatMap((family) => socket.dump(getRules(family)).map(readMarkRule));
+      const all = rules.read();
       const foreign = all.filter(
         ({ priority, protocol }) =>
           priority > 0 &&
@@ -62,7 +60,7 @@ export function createPolicyRules(names: KernelNames): PolicyRules {
       mustAll(socket, own.filter((one) => !wantedKeys.has(keyOf(one))).map(delMarkRule), missingErrors);
     },
     close: () => {
-      watch.close();
+      rules.close();
       socket.close();
     },
   };

@@ -13,6 +13,15 @@ export type NetlinkWatch = {
   readonly close: () => void;
 };
 
+/** The groups of notifications, for IPv4 and IPv6. Source: linux/rtnetlink.h, RTNLGRP_*. */
+export const routingGroups = {
+  links: [1],
+  addresses: [5, 9],
+  routes: [7, 11],
+  nextHops: [32],
+  rules: [8, 19],
+} as const;
+
 const addMembership = 1;
 const doNotWait = 0x40;
 const enobufs = 105;
@@ -45,5 +54,21 @@ export function openNetlinkWatch(
       }
     },
     close: () => libc.close(fd),
+  };
+}
+
+/** Keeps the result of `dump` until the kernel sends a notification to one of these groups. */
+export function watchedDump<T extends object>(
+  groups: readonly number[],
+  dump: () => T,
+): { readonly read: () => T; readonly close: () => void } {
+  const watch = openNetlinkWatch(groups, () => true);
+  let known: T | null = null;
+  return {
+    read: () => {
+      if (watch.hasChanged()) known = null;
+      return (known ??= dump());
+    },
+    close: watch.close,
   };
 }

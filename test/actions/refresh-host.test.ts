@@ -62,10 +62,8 @@ describe('before a deployment', () => {
     expect([one.ended(), one.listeners()]).toEqual([true, 0]);
   });
 
-  test('simultaneous ones read the routes once, and a later one reads them again', async () => {
+  test('each deployment asks the agent again', async () => {
     const one = setup([], []);
-    await Promise.all([one.refresh(), one.refresh()]);
-    expect(one.reads()).toBe(1);
     await one.refresh();
     expect(one.reads()).toBe(2);
   });

@@ -1,6 +1,5 @@
 import type { Agent } from '../../agent/agent.ts';
 import type { Clock } from '../../base/clock.ts';
-import { SharedWork } from '../../base/shared-work.ts';
 import { waitUntil } from '../../base/wait-until.ts';
 import type { Queries } from '../../manager/queries.ts';
 
@@ -9,8 +8,7 @@ const waitMs = 2_000;
 
 /**
  * Returns what runs before new networks get their subnets: it tells the manager which subnets the host can reach now,
- * since a VPN may have connected. Usually nothing has changed, and it only costs a dump of the routes. That dump grows
- * with the cluster, so simultaneous deployments share it.
+ * since a VPN may have connected. Usually nothing has changed, and it costs nearly nothing.
  */
 export function hostRefresher(options: {
   readonly agent: Promise<Pick<Agent, 'refreshHost'>>;
@@ -19,10 +17,8 @@ export function hostRefresher(options: {
   readonly nodeId: string;
 }): () => Promise<void> {
   const { agent, queries, clock, nodeId } = options;
-  const reads = new SharedWork<string, never>();
-  const work = async (): Promise<string> => JSON.stringify(await (await agent).refreshHost());
   return async () => {
-    const subnets = await reads.run(nodeId, { signal: undefined, work });
+    const subnets = JSON.stringify(await (await agent).refreshHost());
     const isKnown = (): boolean =>
       JSON.stringify(queries.get('node', nodeId)?.hostSubnets ?? null) === subnets;
     await waitUntil(isKnown, (check) => queries.onCommit(check), { clock, msMax: waitMs });

@@ -22,7 +22,7 @@ import { delMarkRule, getRules, newMarkRule, readMarkRule } from '../../os/netli
 import type { MarkRule } from '../../os/netlink-rules.ts';
 import { netlinkFamily, openNetlink } from '../../os/netlink-socket.ts';
 import type { NetlinkSocket } from '../../os/netlink-socket.ts';
-import { openNetlinkWatch } from '../../os/netlink-watch.ts';
+import { openNetlinkWatch, routingGroups } from '../../os/netlink-watch.ts';
 import type { NetlinkWatch } from '../../os/netlink-watch.ts';
 import { kernelHasIpv6, readSysctl, writeSysctl } from '../../os/sysctl.ts';
 import { overlayProtocol, routeProtocol } from '../link-names.ts';
@@ -65,8 +65,12 @@ const linkMtu = 65_000;
 const tryPort = 65_535;
 const families: readonly IpFamily[] = [4, 6];
 
-/** The kernel's notifications about links, addresses, routes and rules: linux/rtnetlink.h, RTNLGRP_*. */
-const watchedGroups = [1, 5, 7, 8, 9, 11, 19];
+const watchedGroups = [
+  routingGroups.links,
+  routingGroups.addresses,
+  routingGroups.routes,
+  routingGroups.rules,
+].flat();
 
 export function createOverlayLinks(names: KernelNames): OverlayLinks {
   const socket = openNetlink(netlinkFamily.route);

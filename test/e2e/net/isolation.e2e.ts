@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Net } from '../../../src/net/net.ts';
 import { attachment, endpoint, network, openLab, stateOf } from './lab.ts';
 import type { Lab, Peer } from './lab.ts';
@@ -208,6 +208,23 @@ describe('the host', () => {
     // The networks, not individual containers in them.
     expect(ofOther.filter((one) => one.startsWith('10.77.1.'))).toEqual(['10.77.1.0/24']);
     await other.close();
+  });
+
+  test.for([
+    ['is deleted', 'ip route del 10.99.0.0/16'],
+    ['goes with its link', 'ip link set vpn down'],
+    ['goes with its address', 'ip address flush dev vpn'],
+  ])("notices a VPN's new route at once, and that it %s", async ([, removal]) => {
+    lab.run(`ip link add vpn type veth peer name vpn-end
+      sysctl -qw net.ipv6.conf.vpn.disable_ipv6=1
+      ip address add 10.98.0.1/24 dev vpn
+      ip link set vpn up`);
+    onTestFinished(() => void lab.run('ip link del vpn'));
+    expect(await net.hostSubnets()).not.toContain('10.99.0.0/16');
+    lab.run('ip route add 10.99.0.0/16 via 10.98.0.2');
+    expect(await net.hostSubnets()).toContain('10.99.0.0/16');
+    lab.run(removal);
+    expect(await net.hostSubnets()).not.toContain('10.99.0.0/16');
   });
 
   test('can reach every container, including those on internal networks', async () => {
