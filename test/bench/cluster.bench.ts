@@ -1,4 +1,4 @@
-import { type Lab, openLab } from '../lab/lab.ts';
+import { cutPower, type Lab, openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
 import { startLoad } from '../lab/start-load.ts';
 import { eventually } from '../e2e/product/world.ts';
@@ -233,8 +233,8 @@ const node: Bench = {
   name: 'cluster/node-lost',
   needsRoot: true,
   run: async ({ runs }) => {
-    const { machines } = await cluster();
-    const [first, worker] = [machines[0], machines[4]];
+    const running = await cluster();
+    const [first, worker] = [running.machines[0], running.machines[4]];
     const runningElsewhere = async (): Promise<number> => {
       const format = '{{.Node}} {{.CurrentState}}';
       const rows = (await first?.ok(['stack', 'ps', 'bench', '--format', format]))?.split('\n') ?? [];
@@ -248,10 +248,11 @@ const node: Bench = {
       await scale(first, 10);
       times.push(
         await secondsOf(async () => {
-          await worker?.powerOff();
+          await cutPower(running, worker);
           await eventually(runningElsewhere, (count) => count === 10, 60_000);
         }),
       );
+      running.heal();
       await worker?.powerOn();
       await worker?.ok(['info']);
     }

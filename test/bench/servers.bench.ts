@@ -8,7 +8,7 @@ import { boot, shutDown, succeed } from '../lab/fault-catalog.ts';
 import { Shop } from '../lab/fault-shop.ts';
 import type { Visit } from '../lab/fault-timeline.ts';
 import { startWatch, type Watch } from '../lab/fault-watch.ts';
-import { type Lab, openLab } from '../lab/lab.ts';
+import { cutPower, type Lab, openLab } from '../lab/lab.ts';
 import type { Machine } from '../lab/machine.ts';
 import { type Bench, line, mirror, secondsOf } from './harness.ts';
 
@@ -190,11 +190,11 @@ async function bootAlone({ nodes, watch, note }: Site): Promise<number> {
   return seconds;
 }
 
-async function cutPower(site: Site): Promise<number> {
+async function loseHost(site: Site): Promise<number> {
   const host = hostOf(site);
   const other = site.nodes[host.name === 'node2' ? 2 : 1];
   await other.ok(['pull', 'busybox']);
-  await host.powerOff();
+  await cutPower(site.lab, host);
   return secondsOf(() => eventually(() => hasWeb(other), Boolean));
 }
 
@@ -215,5 +215,5 @@ export const benches: readonly Bench[] = [
   scene('servers/broken-path', { role: 'worker', replicas: 3, ...lossless }, breakPath),
   scene('servers/mtu', { role: 'worker', replicas: 3, ...lossless }, loseLargePackets),
   scene('servers/no-quorum', { role: 'manager', replicas: 3, unit: 's', bar: '<= 45' }, bootAlone),
-  scene('servers/power-cut', { role: 'worker', replicas: 1, unit: 's', bar: '<= 3.7' }, cutPower),
+  scene('servers/power-cut', { role: 'worker', replicas: 1, unit: 's', bar: '<= 3.7' }, loseHost),
 ];

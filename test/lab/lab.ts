@@ -122,3 +122,12 @@ function configOf(mirror: string | null): unknown {
   if (mirror === null) return {};
   return { registries: { mirrors: { 'docker.io': [`http://${mirror}`] }, insecure: [mirror] } };
 }
+
+/**
+ * The link goes first: otherwise the kernel would close the machine's connections, and so tell the others at once.
+ * `heal` gives the link back.
+ */
+export function cutPower(lab: Lab, machine: Machine): Promise<void> {
+  lab.isolate(machine.name);
+  return machine.powerOff();
+}

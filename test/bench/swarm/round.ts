@@ -3,8 +3,7 @@ import { get } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../e2e/product/world.ts';
-import { type Lab, openLab } from '../../lab/lab.ts';
-import type { Machine } from '../../lab/machine.ts';
+import { cutPower, type Lab, openLab } from '../../lab/lab.ts';
 import { runProcess } from '../../run-process.ts';
 import { secondsOf } from '../harness.ts';
 import { exclusivePssBytes, programOf } from '../process-set.ts';
@@ -157,12 +156,6 @@ async function deploy(
     }),
   ]);
   return seconds;
-}
-
-/** The link goes first: otherwise the kernel would close the machine's connections, and so tell the others at once. */
-function cutPower(lab: Lab, machine: Machine): Promise<void> {
-  lab.isolate(machine.name);
-  return machine.powerOff();
 }
 
 /** From the power cut until its containers run elsewhere. */
