@@ -44,6 +44,14 @@ test('a renewed key is announced first, and used once the other nodes expect it'
   expect(readdirSync(join(dir, 'keys'))).toEqual(['key']);
 });
 
+test('simultaneous callers announce the same renewed key', async () => {
+  const own = keys();
+  await own.announce();
+  days = 31;
+  const announced = await Promise.all([own.announce(), own.announce(), own.announce()]);
+  expect(new Set(announced)).toEqual(new Set([await keys().announce()]));
+});
+
 test('a key that the node does not have is ignored', async () => {
   const first = await keys().announce();
   expect((await keys().use('somebody else')).publicKey).toBe(first);

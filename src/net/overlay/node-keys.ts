@@ -40,14 +40,17 @@ export function createNodeKeys({
     now.catch(() => (now = null));
     return now;
   };
+  const announce = async (): Promise<string> => {
+    const { publicKey } = await current();
+    const next = await readKey(nextFile);
+    if (next !== null) return next.publicKey;
+    const madeMs = (await fileFacts(keyFile))?.modifiedMs ?? clock.nowMs();
+    return clock.nowMs() - madeMs < renewAfterMs ? publicKey : (await makeKey(nextFile)).publicKey;
+  };
+  let announcing: Promise<string> | null = null;
   return {
-    announce: async () => {
-      const { publicKey } = await current();
-      const next = await readKey(nextFile);
-      if (next !== null) return next.publicKey;
-      const madeMs = (await fileFacts(keyFile))?.modifiedMs ?? clock.nowMs();
-      return clock.nowMs() - madeMs < renewAfterMs ? publicKey : (await makeKey(nextFile)).publicKey;
-    },
+    // NOTE: simultaneous callers would each make another key.
+    announce: () => (announcing ??= announce().finally(() => (announcing = null))),
     use: async (known) => {
       const key = await current();
       if (known === null || known === key.publicKey) return key;
