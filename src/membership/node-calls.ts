@@ -138,10 +138,11 @@ export class NodeCalls {
   #endWait(nodeId: string, callId: string): void {
     for (const calls of [this.#waiting, this.#queued, this.#asked.get(nodeId)]) calls?.delete(callId);
     if (this.#asked.get(nodeId)?.size === 0) this.#asked.delete(nodeId);
-    // The newest first, so that a single call doesn't wait behind a question to all nodes.
+    const nowMs = this.#clock.monotonicMs();
+    // The newest first, so that a single call doesn't wait behind a question to all nodes. A node whose turn has come
+    // also gets its older calls.
     for (const [id, next] of [...this.#queued].reverse()) {
-      if (this.#clock.monotonicMs() < next.untilMs && !this.#tryToAsk(next.nodeId, id)) return;
-      this.#queued.delete(id);
+      if (nowMs >= next.untilMs || this.#tryToAsk(next.nodeId, id)) this.#queued.delete(id);
     }
   }
 }

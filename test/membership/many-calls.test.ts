@@ -57,13 +57,13 @@ test('many calls to a silent node hold up no other node', async () => {
   expect(asked).toHaveLength(101);
 });
 
-test('a single call does not wait behind a question to all nodes', async () => {
+test('a single call does not wait behind a question to all nodes, and its node gets the older call too', async () => {
   const { clock, calls, nodeIds, asked, errors, call } = hundredNodes();
   await call(nodeIds);
   await call(['node50']);
   calls.answer(asked[0].callId, asked[0].nodeId, new PassThrough());
   await clock.advance(0);
   await clock.advance(3_000);
-  expect(asked.slice(32)).toMatchObject([{ nodeId: 'node50' }]);
+  expect(asked.slice(32)).toMatchObject([{ nodeId: 'node50' }, { nodeId: 'node50' }]);
   expect(errors.join()).toContain('the leader is too busy');
 });
