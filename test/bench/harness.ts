@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 
@@ -162,7 +162,12 @@ export function processMemory(pid: number): { readonly rssBytes: number; readonl
   return { rssBytes: field('Rss'), pssBytes: field('Pss') };
 }
 
-/** MemAvailable of the machine, in bytes. */
+/** MemAvailable omits the free pages that the kernel keeps for each CPU. They vary by over 100 MB, so they are added. */
 export function availableBytes(): number {
-  return Number(/MemAvailable:\s+(\d+) kB/.exec(readFileSync('/proc/meminfo', 'utf8'))?.[1] ?? 0) * 1024;
+  const kilobytes = Number(
+    /MemAvailable:\s+(\d+) kB/.exec(readFileSync('/proc/meminfo', 'utf8'))?.[1] ?? 0,
+  );
+  const lists = readFileSync('/proc/zoneinfo', 'utf8').matchAll(/^ +count: +(\d+)$/gm);
+  const pageBytes = Number(execFileSync('getconf', ['PAGESIZE']));
+  return lists.reduce((sum, [, pages]) => sum + Number(pages) * pageBytes, kilobytes * 1024);
 }
