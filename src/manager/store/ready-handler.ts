@@ -190,7 +190,7 @@ export class ReadyHandler {
     );
     this.#context.core.applied(appliedIndex(this.#current.state));
     this.#options.reads.applied();
-    this.#options.snapshotter.maybeStart();
+    this.#options.snapshotter.entriesApplied();
     if (this.#applyQueue.length > 0 && !this.#isApplyPlanned) {
       this.#isApplyPlanned = true;
       this.#context.env.soon(() => {

@@ -98,13 +98,13 @@ export class Snapshotter {
 
   /** An idle store replaces a log that is larger than its state, because each start would have to replay that log. */
   tick(): void {
-    if (this.#bytesSince < Math.max(this.#newestBytes, smallBytes)) return;
+    const bytesMin = this.#member.options.limits.snapshotBytesMin / expensiveBytesFactor;
+    if (this.#bytesSince < Math.max(this.#newestBytes, bytesMin)) return;
     if (this.#member.env.clock.monotonicMs() >= Math.max(this.#idleFromMs, this.#notBeforeMs))
       this.#start();
   }
 
-  /** Call this when entries have been applied. */
-  maybeStart(): void {
+  entriesApplied(): void {
     const nowMs = this.#member.env.clock.monotonicMs();
     this.#idleFromMs = nowMs + idleMs;
     const { snapshotEntries, snapshotBytes, snapshotBytesMin } = this.#limits();
