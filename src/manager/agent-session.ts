@@ -223,7 +223,7 @@ export class AgentSession {
         return;
       }
     }
-    // NOTE: the write ends here, because the next report may arrive before this promise resolves.
+    // NOTE: if the caller cleared this flag, a report that arrives before the promise resolves would not be written.
     this.#isSending = false;
     if (this.#isClosed) return;
     for (const onResponse of this.#probes.splice(0)) onResponse();

@@ -25,7 +25,7 @@ export function composeHashOf(service: ServiceObject, { joins }: Pick<TaskObject
   const lenders = volumesSourcesOf(spec).map(({ kind, name }) =>
     kind === 'service' ? ids.get(name) : name,
   );
-  if (namespaces.length + lenders.length === 0) return hashOfFile(service);
+  if (namespaces.length + lenders.length === 0) return plainHashOf(service);
   return serviceHash({
     ...asInFile(service),
     ...Object.fromEntries(namespaces),
@@ -34,7 +34,7 @@ export function composeHashOf(service: ServiceObject, { joins }: Pick<TaskObject
 }
 
 /** Lists and events ask again and again for the hashes of job runs, which store none. */
-const hashOfFile = derived((service: ServiceObject) => serviceHash(asInFile(service)));
+const plainHashOf = derived((service: ServiceObject) => serviceHash(asInFile(service)));
 
 /** Without the name that a build has given the image. */
 function asInFile({ spec, projectName, name }: ServiceObject): Service {

@@ -13,7 +13,11 @@ export type SectionsToSend = {
 };
 
 /** These traits and a node's networks decide which sections it reads. */
-type NodeTraits = { readonly hasProxy: boolean; readonly isSpanned: boolean };
+type NodeTraits = {
+  readonly hasProxy: boolean;
+  /** The node's containers can share networks with those of other nodes. */
+  readonly isSpanned: boolean;
+};
 
 const readsAll: NodeTraits = { hasProxy: true, isSpanned: true };
 
@@ -45,7 +49,7 @@ export class TrackedSections {
 
   /**
    * `touchedIds`: the networks that the node may have joined or left since the last call. Its other networks are only
-   * read if networks begin or cease to span the node.
+   * read when `isSpanned` changes.
    */
   changes(
     view: View,
@@ -60,7 +64,8 @@ export class TrackedSections {
     const ids =
       names.has(sectionNames.nodes) === traits.isSpanned ? touchedIds : touchedIds.union(networkIds);
     const wanted = namesFor(ids.intersection(networkIds), traits);
-    const left = [...namesFor(ids, readsAll).intersection(names).difference(wanted)];
+    const readBefore = namesFor(ids, readsAll).intersection(names);
+    const left = [...readBefore.difference(wanted)];
     for (const name of left) names.delete(name);
     const sections = [...names.intersection(news)].flatMap((name) => {
       const one = news.get(name);
