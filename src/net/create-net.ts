@@ -39,6 +39,7 @@ import { createOverlayLinks } from './overlay/overlay-links.ts';
 import { createPathMtus } from './overlay/path-mtus.ts';
 import { createPolicyRules } from './policy-rules.ts';
 import { createPortReservations } from './port-reservations.ts';
+import { createQueue } from './queue.ts';
 import { aliveEndpoints, isSameKernelPart, kernelPart, reconcile, serveNames } from './reconcile.ts';
 import type { Changes, KernelPart, NetParts, DesiredState, Reconciled } from './reconcile.ts';
 import { createSpareNamespace, type SpareNamespace } from './spare-namespace.ts';
@@ -411,16 +412,6 @@ function ensureNamespace(
     });
   }
   return { path, isNew: true };
-}
-
-/** Runs functions one after the other; an error only rejects the promise of its caller. */
-function createQueue(): <T>(work: () => Promise<T>) => Promise<T> {
-  let last: Promise<unknown> = Promise.resolve();
-  return (work) => {
-    const result = last.then(work, work);
-    last = result.catch(() => undefined);
-    return result;
-  };
 }
 
 /**

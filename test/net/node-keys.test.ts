@@ -1,6 +1,7 @@
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createNodeKeys, removeNodeKeys } from '../../src/net/overlay/node-keys.ts';
 import type { NodeKeys } from '../../src/net/overlay/node-keys.ts';
@@ -50,6 +51,22 @@ test('simultaneous callers announce the same renewed key', async () => {
   days = 31;
   const announced = await Promise.all([own.announce(), own.announce(), own.announce()]);
   expect(new Set(announced)).toEqual(new Set([await keys().announce()]));
+});
+
+test('the old key is not announced while the node changes to the new one', async () => {
+  const own = keys();
+  await own.announce();
+  days = 31;
+  const renewed = await own.announce();
+  days = 0;
+  const [used, announced] = await Promise.all([
+    own.use(renewed),
+    (async () => {
+      while (existsSync(join(dir, 'keys', 'key.next'))) await setImmediate();
+      return own.announce();
+    })(),
+  ]);
+  expect([used.publicKey, announced]).toEqual([renewed, renewed]);
 });
 
 test('a key that the node does not have is ignored', async () => {

@@ -9,6 +9,7 @@ import {
   writeFileDurable,
 } from '../../os/files.ts';
 import { makeWireguardKey, publicKeyOf } from '../../os/wireguard.ts';
+import { createQueue } from '../queue.ts';
 
 /**
  * This node's WireGuard keys. Only root can read the private ones, and they never leave the node. A key is renewed
@@ -33,13 +34,9 @@ export function createNodeKeys({
   readonly clock: Clock;
 }): NodeKeys {
   const nextFile = nextOf(keyFile);
-  let now: Promise<NodeKey> | null = null;
-  // NOTE: the first callers come at the same time, and must get the same key.
-  const current = (): Promise<NodeKey> => {
-    now ??= readKey(keyFile).then((key) => key ?? makeKey(keyFile));
-    now.catch(() => (now = null));
-    return now;
-  };
+  let now: NodeKey | null = null;
+  const current = async (): Promise<NodeKey> =>
+    (now ??= (await readKey(keyFile)) ?? (await makeKey(keyFile)));
   const announce = async (): Promise<string> => {
     const { publicKey } = await current();
     const next = await readKey(nextFile);
@@ -47,20 +44,18 @@ export function createNodeKeys({
     const madeMs = (await fileFacts(keyFile))?.modifiedMs ?? clock.nowMs();
     return clock.nowMs() - madeMs < renewAfterMs ? publicKey : (await makeKey(nextFile)).publicKey;
   };
-  let announcing: Promise<string> | null = null;
-  return {
-    // NOTE: simultaneous callers would each make another key.
-    announce: () => (announcing ??= announce().finally(() => (announcing = null))),
-    use: async (known) => {
-      const key = await current();
-      if (known === null || known === key.publicKey) return key;
-      const next = await readKey(nextFile);
-      if (next?.publicKey !== known) return key;
-      await renameDurable(nextFile, keyFile);
-      now = Promise.resolve(next);
-      return next;
-    },
+  const use = async (known: string | null): Promise<NodeKey> => {
+    const key = await current();
+    if (known === null || known === key.publicKey) return key;
+    const next = await readKey(nextFile);
+    if (next?.publicKey !== known) return key;
+    await renameDurable(nextFile, keyFile);
+    now = next;
+    return next;
   };
+  // NOTE: callers take turns, so that only one of them makes a key, and none gets a key that is being replaced.
+  const queue = createQueue();
+  return { announce: () => queue(announce), use: (known) => queue(() => use(known)) };
 }
 
 /** After the node has left its cluster: in the next one, it is another node. */
