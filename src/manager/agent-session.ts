@@ -223,7 +223,7 @@ export class AgentSession {
         return;
       }
     }
-    // NOTE: if the caller cleared this flag, a report that arrives before the promise resolves would not be written.
+    // NOTE: the flag is cleared before the promise resolves, because a report in between must start a new write.
     this.#isSending = false;
     if (this.#isClosed) return;
     for (const onResponse of this.#probes.splice(0)) onResponse();

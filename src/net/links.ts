@@ -84,7 +84,7 @@ const byKernel = 2;
 const errno = { enodev: 19, eopnotsupp: 95 } as const;
 /** Every link has addresses in this subnet, which no network of ours can have. */
 const linkLocal: Cidr = { family: 6, value: 0xfe80n << 112n, prefix: 10 };
-/** Links, addresses and next hops are watched too: the kernel doesn't report the IPv4 routes that go with them. */
+/** When a link, address or next hop is removed, the kernel silently removes its IPv4 routes. So all are watched. */
 const routeGroups = [
   routingGroups.routes,
   routingGroups.links,

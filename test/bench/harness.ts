@@ -162,7 +162,7 @@ export function processMemory(pid: number): { readonly rssBytes: number; readonl
   return { rssBytes: field('Rss'), pssBytes: field('Pss') };
 }
 
-/** MemAvailable omits the free pages that the kernel keeps for each CPU. They vary by over 100 MB, so they are added. */
+/** MemAvailable plus the free pages that the kernel keeps for each CPU, which vary by over 100 MB. */
 export function availableBytes(): number {
   const kilobytes = Number(
     /MemAvailable:\s+(\d+) kB/.exec(readFileSync('/proc/meminfo', 'utf8'))?.[1] ?? 0,

@@ -64,8 +64,8 @@ export class TrackedSections {
     const ids =
       names.has(sectionNames.nodes) === traits.isSpanned ? touchedIds : touchedIds.union(networkIds);
     const wanted = namesFor(ids.intersection(networkIds), traits);
-    const readBefore = namesFor(ids, readsAll).intersection(names);
-    const left = [...readBefore.difference(wanted)];
+    const previousNames = namesFor(ids, readsAll).intersection(names);
+    const left = [...previousNames.difference(wanted)];
     for (const name of left) names.delete(name);
     const sections = [...names.intersection(news)].flatMap((name) => {
       const one = news.get(name);

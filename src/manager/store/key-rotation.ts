@@ -22,7 +22,7 @@ export type KeyRotationOptions = {
 
 /**
  * Changes the encryption keys while the store is running. A new data key is durable in the key file before it
- * is used; then new records use it, and a snapshot is created unless the newest one is current. When no file needs
+ * is used; then new records use it, and a snapshot is created if the state has changed. When no file needs
  * an old key, it is removed: at the latest after two more snapshots, because the last two are kept, with the log back
  * to the older one. After a crash, all keys still exist.
  */

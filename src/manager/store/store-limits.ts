@@ -16,7 +16,7 @@ export type StoreLimits = {
   /** A snapshot is created after this many entries or bytes of entries. */
   readonly snapshotEntries: number;
   readonly snapshotBytes: number;
-  /** The log is kept in memory, so a small state gets its snapshot after this much already. */
+  /** The log is kept in memory, so a small state gets its snapshot after this much, or a quarter of it when idle. */
   readonly snapshotBytesMin: number;
   /** A member that has just started has more important things to do. */
   readonly snapshotDelayMs: number;
