@@ -21,7 +21,7 @@ export function printYaml(project: Project, style: YamlStyle): string {
 export function printValueYaml(value: unknown, style: YamlStyle): string {
   const out: string[] = [];
   if (isDict(value) && Object.keys(value).length > 0)
-    writeEntries(out, sortedEntries(value), anyKind, 0, style);
+    writeEntries(out, Object.entries(value), anyKind, 0, style);
   else out.push(scalarText(value, 0, style));
   return `${out.join('\n')}\n`;
 }
@@ -44,13 +44,8 @@ function writeStruct(
       continue;
     writePair(out, field.name, child, field.kind, depth, style);
   }
-  writeEntries(
-    out,
-    sortedEntries(value).filter(([key]) => key.startsWith('x-')),
-    anyKind,
-    depth,
-    style,
-  );
+  const extensions = Object.entries(value).filter(([key]) => key.startsWith('x-'));
+  writeEntries(out, extensions, anyKind, depth, style);
 }
 
 function writeEntries(
@@ -60,7 +55,8 @@ function writeEntries(
   depth: number,
   style: YamlStyle,
 ): void {
-  for (const [key, value] of entries) writePair(out, key, value, kind, depth, style);
+  for (const [key, value] of entries.toSorted(([a], [b]) => compareNatural(a, b)))
+    writePair(out, key, value, kind, depth, style);
 }
 
 function writePair(
@@ -71,15 +67,24 @@ function writePair(
   depth: number,
   style: YamlStyle,
 ): void {
-  const indent = '  '.repeat(depth);
-  const name = scalarText(key, depth, style);
-  if (isDict(value) && !isEmptyStruct(kind, value)) {
-    out.push(`${indent}${name}:`);
-    writeMapping(out, kind, value, depth + 1, style);
-  } else if (Array.isArray(value) && value.length > 0) {
-    out.push(`${indent}${name}:`);
-    writeList(out, kind, value, depth + 1, style);
-  } else out.push(`${indent}${name}: ${scalarText(value, depth, style)}`);
+  const head = `${'  '.repeat(depth)}${scalarText(key, depth, style)}:`;
+  const headIndex = out.push(head) - 1;
+  if (!writeCollection(out, kind, value, depth + 1, style))
+    out[headIndex] = `${head} ${scalarText(value, depth, style)}`;
+}
+
+/** Returns false if it has written no line: the value is a scalar, or has nothing to show. */
+function writeCollection(
+  out: string[],
+  kind: Kind,
+  value: unknown,
+  depth: number,
+  style: YamlStyle,
+): boolean {
+  const lineCount = out.length;
+  if (isDict(value)) writeMapping(out, kind, value, depth, style);
+  else if (Array.isArray(value)) writeList(out, kind, value, depth, style);
+  return out.length > lineCount;
 }
 
 function writeMapping(out: string[], kind: Kind, value: object, depth: number, style: YamlStyle): void {
@@ -87,7 +92,7 @@ function writeMapping(out: string[], kind: Kind, value: object, depth: number, s
   else if (kind.kind === 'leaf' && kind.keys !== undefined)
     for (const name of kind.keys)
       writePair(out, name, Reflect.get(value, name) ?? 0, anyKind, depth, style);
-  else writeEntries(out, sortedEntries(value), kind.kind === 'map' ? kind.of : anyKind, depth, style);
+  else writeEntries(out, Object.entries(value), kind.kind === 'map' ? kind.of : anyKind, depth, style);
 }
 
 function writeList(
@@ -101,9 +106,8 @@ function writeList(
   const indent = '  '.repeat(depth);
   for (const item of list) {
     const inner: string[] = [];
-    if (isDict(item) && !isEmptyStruct(of, item)) writeMapping(inner, of, item, depth + 1, style);
-    else if (Array.isArray(item) && item.length > 0) writeList(inner, of, item, depth + 1, style);
-    else inner.push(`${indent}  ${scalarText(item, depth, style)}`);
+    if (!writeCollection(inner, of, item, depth + 1, style))
+      inner.push(`${indent}  ${scalarText(item, depth, style)}`);
     const [first = '', ...rest] = inner;
     out.push(`${indent}- ${first.slice(indent.length + 2)}`, ...rest);
   }
@@ -213,22 +217,8 @@ function isPrintable(text: string): boolean {
   return !/[\u0000-\u0008\u000b-\u001f\u007f-\u00a0\u2028\u2029\ufeff]|[\ud800-\udfff]|\t/u.test(text);
 }
 
-function isEmptyStruct(kind: Kind, value: object): boolean {
-  if (kind.kind === 'leaf' && kind.keys !== undefined) return false;
-  if (Object.keys(value).length === 0) return true;
-  if (kind.kind !== 'struct') return false;
-  const out: string[] = [];
-  writeStruct(out, kind.fields, value, 0, { escapeDollars: false });
-  return out.length === 0;
-}
-
 function isEmptyDeep(value: unknown): boolean {
   return isDict(value) && Object.values(value).every(isEmptyDeep);
-}
-
-function sortedEntries(value: object): [string, unknown][] {
-  const entries: [string, unknown][] = Object.entries(value);
-  return entries.toSorted((a, b) => compareNatural(a[0], b[0]));
 }
 
 /**
