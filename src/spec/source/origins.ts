@@ -1,5 +1,6 @@
 import { isMap, isScalar, isSeq } from 'yaml';
-import type { LineCounter, Node, YAMLMap, YAMLSeq } from 'yaml';
+import type { LineCounter, Node, Pair, YAMLMap, YAMLSeq } from 'yaml';
+import { derived } from '../../base/derived.ts';
 import type { Dict, List } from './values.ts';
 
 /** A file, or one document in it, with the data to find positions. */
@@ -129,14 +130,20 @@ export class Origins {
       const item = typeof key === 'number' ? origin.node.items[key] : undefined;
       return item === undefined ? undefined : { source: origin.source, key: null, value: nodeOf(item) };
     }
-    const pair = origin.node.items.find(
-      (one) => isScalar(one.key) && String(one.key.source ?? one.key.value) === key,
-    );
+    const pair = pairsByKey(origin.node).get(key);
     return pair === undefined
       ? undefined
       : { source: origin.source, key: nodeOf(pair.key), value: nodeOf(pair.value) };
   }
 }
+
+/** If a key is repeated, its first pair counts. */
+const pairsByKey = derived((map: YAMLMap) => {
+  const pairs = new Map<string | number, Pair>();
+  for (const pair of map.items.toReversed())
+    if (isScalar(pair.key)) pairs.set(String(pair.key.source ?? pair.key.value), pair);
+  return pairs;
+});
 
 function nodeOf(value: unknown): Node | null {
   return isMap(value) || isSeq(value) || isScalar(value) ? value : null;
