@@ -7,6 +7,7 @@ import { judgeGoal } from '../../src/cluster/decide/goals.ts';
 import { locationsOf } from '../../src/cluster/decide/locations/record.ts';
 import { decideReport } from '../../src/cluster/decide/report.ts';
 import * as slots from '../../src/cluster/decide/updates/active-slots.ts';
+import * as state from '../../src/cluster/state/view.ts';
 import { allOf, type View } from '../../src/cluster/state/view.ts';
 import { PersistentMap } from '../../src/base/persistent-map.ts';
 import { ProgressReporter } from '../../src/manager/progress-reporter.ts';
@@ -27,9 +28,25 @@ const accidents: Partial<TaskStatus>[] = [
   { image: { id: 'sha256:1', hasVolumes: true, hasHealthcheck: false } },
 ];
 
+const mounts = {
+  none: [],
+  path: [{ type: 'bind', source: '/data', target: '/data' }],
+  'read-only path': [{ type: 'bind', source: '/data', target: '/data', read_only: true }],
+  volume: [{ type: 'volume', source: 'data', target: '/data' }],
+} as const;
+
 const history = fc.record({
   scale: fc.constantFrom(6, 9),
-  hasMount: fc.constantFrom(false, false, true),
+  mount: fc.constantFrom('none', 'none', 'path', 'read-only path', 'volume'),
+  isAtomic: fc.boolean(),
+  /** How a third service depends on the updated one. */
+  dependent: fc.option(
+    fc.record({
+      condition: fc.constantFrom('service_started', 'service_healthy', 'service_completed_successfully'),
+      required: fc.boolean(),
+    }),
+    { freq: 2 },
+  ),
   config: fc.option(
     fc.record({
       parallelism: fc.constantFrom(1, 2),
@@ -55,19 +72,24 @@ const history = fc.record({
 type History = typeof history extends fc.Arbitrary<infer T> ? T : never;
 
 function application(
-  { scale, config, hasMount }: History,
+  { scale, config, mount, isAtomic, dependent }: History,
   version: number,
 ): ReturnType<typeof deployment> {
-  return deployment({
+  const services = {
     db: service({ healthcheck: { test: ['CMD', 'true'] } }),
     web: service({
       image: `web:${version}`,
       scale,
       depends_on: dependsOn({ db: 'service_healthy' }),
-      ...(hasMount && { volumes: [{ type: 'bind', source: '/data', target: '/data' }] }),
+      volumes: mounts[mount],
       ...(config && { deploy: { resources: {}, placement: {}, update_config: { ...config } } }),
     }),
-  });
+    ...(dependent && {
+      front: service({ image: `front:${version}`, depends_on: { web: { ...dependent } } }),
+    }),
+  };
+  const project = mount === 'volume' ? { volumes: { data: { name: 'shop_data' } } } : {};
+  return deployment(services, { project, options: { isAtomic: isAtomic && version > 0 } });
 }
 
 function updating(given: History): World {
@@ -155,7 +177,9 @@ test('an update takes the same steps at the same times, and shows the same, as i
 
 const plain: History = {
   scale: 6,
-  hasMount: false,
+  mount: 'none',
+  isAtomic: false,
+  dependent: null,
   config: {
     parallelism: 2,
     delay: '500ms',
@@ -186,17 +210,27 @@ test.for<[string, (task: TaskObject) => boolean]>([
   expect(() => play(plain)).toThrow(AssertionError);
 });
 
-test('a step of an update reads no more of the state with ten times the replicas', () => {
+test.for<[string, Partial<History>]>([
+  ['a plain service', {}],
+  ['a service with a read-only path', { mount: 'read-only path' }],
+  ['a service with a volume', { mount: 'volume' }],
+  [
+    'a service that another one waits for',
+    { dependent: { condition: 'service_started', required: true } },
+  ],
+  ['an atomic deployment', { isAtomic: true }],
+])('a step reads no more of the state with ten times the replicas: %s', ([, fields]) => {
   const [few = 0, many] = [20, 200].map((scale) => {
-    const world = updating({ ...plain, scale });
+    const world = updating({ ...plain, ...fields, scale });
     const leaving = () => allOf(world.view, 'task').find((one) => one.desired === 'removed');
     for (let count = 0; count < 12 || leaving() === undefined; count += 1) world.tick();
     const draft = new Draft(world.view, world.nowMs);
     draft.apply(report(world.view, leaving(), { state: 'removed', desired: 'removed' }));
     const reads = vi.spyOn(PersistentMap.prototype, 'get');
+    const lists = vi.spyOn(state, 'tasksOfService');
     converge(draft, [], world.idGenerator);
-    const count = reads.mock.calls.length;
-    reads.mockRestore();
+    const count = reads.mock.calls.length + lists.mock.results.flatMap((one) => one.value).length;
+    vi.restoreAllMocks();
     expect(draft.changes().length).toBeGreaterThan(1);
     return count;
   });

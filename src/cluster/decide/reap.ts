@@ -86,7 +86,7 @@ export function reap(view: View, projectName: string, resting: Resting = noneRes
     .map(remove)
     .concat(
       keepHistory(view, goneTasks, leftTasks),
-      keepHostnames(view, goneTasks),
+      keepHostnames(view, goneTasks, leftTasks),
       forgetRevisions(view, projectName),
       leftServices
         .filter(isRead)

@@ -1,6 +1,6 @@
 import { compareText } from '../../../base/compare-text.ts';
 import { derived } from '../../../base/derived.ts';
-import { volumesSourcesOf } from '../../../model/services/borrowed.ts';
+import { volumesSourcesOf, writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
 import type { DataRecord } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
@@ -53,13 +53,21 @@ function findLocations(view: View, projectName: string): Location[] {
 
 /** All tasks that may have data, or have completed. Resting slots have no anonymous volumes. */
 function tasksWithData(view: View, service: ServiceObject): readonly TaskObject[] {
-  const active = knownVersions(service).some(hasMounts) ? null : activeSlots(view, service);
+  const active = knownVersions(service).some((one) => mayRecordMounts(service, one))
+    ? null
+    : activeSlots(view, service);
   return active?.tasks ?? tasksOfService(view, service.id);
 }
 
-function hasMounts({ spec, refs }: Pick<ServiceObject, 'spec' | 'refs'>): boolean {
+/** Whether a container of this version may write to a path of its node, or to a copy of a volume. */
+function mayRecordMounts(
+  { places }: ServiceObject,
+  { spec, refs }: Pick<ServiceObject, 'spec' | 'refs'>,
+): boolean {
   return (
-    (spec.volumes?.length ?? 0) + (spec.volumes_from?.length ?? 0) + Object.keys(refs.volumes).length > 0
+    writtenPaths(spec).length > 0 ||
+    writesBorrowedVolumes(spec) ||
+    Object.values(refs.volumes).some((id) => places !== undefined || isCopy(id, spec, Infinity))
   );
 }
 
@@ -129,7 +137,8 @@ export function writtenBy(view: View, service: ServiceObject, task: TaskObject):
   const { nodeId, projectName, id: taskId, createdMs: sinceMs } = task;
   if (nodeId === null) return [];
   const { spec, refs } = asVersionOf(service, task);
-  if (!hasMounts({ spec, refs }) && !hasAnonymousVolumes(spec, task.status.image)) return [];
+  if (!mayRecordMounts(service, { spec, refs }) && !hasAnonymousVolumes(spec, task.status.image))
+    return [];
   const isOneOff = service.run !== undefined;
   const copies = Object.values(refs.volumes)
     .filter((id) => service.places !== undefined || isCopy(id, spec, task.slot))

@@ -10,6 +10,7 @@ import { type GoalScope, judgeGoal, obstaclesOf, provenAtMs } from '../goals.ts'
 import type { Orchestration } from '../orchestrate.ts';
 import { updatePolicyOf } from '../../../model/services/update-policy.ts';
 import { isReady, presentUpdate } from '../update.ts';
+import { activeSlots } from '../updates/active-slots.ts';
 import { isOnTrial } from '../updates/canary.ts';
 import { evidenceText } from '../updates/update-text.ts';
 import { changedSince } from './begin-release.ts';
@@ -96,7 +97,7 @@ function failedUpdate(release: Release, services: readonly ServiceObject[]): Obj
 
 /** null while a canary serves: its trial has a duration of its own. Times that the file asks for don't count either. */
 function deadlineOf(
-  { tasks }: ProjectGraph,
+  { view, tasks }: ProjectGraph,
   { startedMs, timeoutMs }: Release,
   services: readonly ServiceObject[],
 ): number | null {
@@ -104,8 +105,10 @@ function deadlineOf(
   let progressMs = startedMs;
   for (const service of services) {
     const { delayMs, monitorMs } = updatePolicyOf(service.spec, false);
-    for (const task of tasks.get(service.name) ?? []) {
-      if (isOnTrial(service) && isCurrent(task, service) && isReady(task, service)) return null;
+    // The slots that were replaced last are among the active ones.
+    for (const task of activeSlots(view, service)?.inReach ?? tasks.get(service.name) ?? []) {
+      if (!isCurrent(task, service)) continue;
+      if (isOnTrial(service) && isReady(task, service)) return null;
       const readyMs = task.rollout?.readyMs ?? null;
       if (readyMs !== null) progressMs = Math.max(progressMs, readyMs + Math.max(delayMs, monitorMs));
     }
