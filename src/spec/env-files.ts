@@ -29,11 +29,10 @@ export function resolveEnvFiles(
   for (const [name, service] of Object.entries(project.services)) {
     let next = service;
     if (phases.resolveEnvironment) {
-      const place = service.env_file && locate(['services', name, 'env_file']);
+      const place = locate(['services', name, 'env_file']);
       next = withEnvironment(session, next, { environment, place, isUsed: Object.hasOwn(used, name) });
     }
-    if (service.label_file !== undefined)
-      next = withLabels(session, next, locate(['services', name, 'label_file']));
+    next = withLabels(session, next, locate(['services', name, 'label_file']));
     if (phases.discardEnvFiles) {
       const { env_file: envFiles, label_file: labelFiles, ...rest } = next;
       const isDiscarded =
@@ -91,8 +90,9 @@ function withEnvironment(
 }
 
 function withLabels(session: Session, service: Service, place: Place): Service {
+  if (service.label_file === undefined) return service;
   const values = new Map<string, string>();
-  for (const path of service.label_file ?? []) {
+  for (const path of service.label_file) {
     const read = readEnvFile(
       session,
       { path },

@@ -173,6 +173,25 @@ describe('a release', () => {
     expect([shop.images(), shop.result()]).toEqual([first, expect.stringContaining('DAEMON_TIMEOUT')]);
   });
 
+  test('does not count a container of the previous version as progress', () => {
+    const shop = new Shop();
+    shop.deploy(shopOf(2));
+    shop.behaviours['web:3'] = { health: 'starting' };
+    const deploy = {
+      resources: {},
+      placement: {},
+      update_config: { monitor: '10m', order: 'start-first' },
+    };
+    shop.begin(shopOf(3, { web: { deploy } }));
+    shop.run(60);
+    shop.nowMs += 16 * 60_000;
+    shop.run(5);
+    expect(shop.release).toMatchObject({
+      state: 'failed',
+      failure: { error: { code: 'DAEMON_TIMEOUT' } },
+    });
+  });
+
   test('is not failed by a service that was broken before and is unchanged', () => {
     const shop = new Shop();
     shop.behaviours['side'] = { exits: 1 };

@@ -1,7 +1,7 @@
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { hasEnded } from '../state/node-use.ts';
-import { get, tasksOfService, type View } from '../state/view.ts';
+import { get, type View } from '../state/view.ts';
 import { type IdGenerator, put, remove, unstored } from './draft.ts';
 import { isLeaving } from './facts.ts';
 import { keepHostnames } from './locations/hostnames.ts';
@@ -15,14 +15,10 @@ export function afterLoss(view: View, tasks: readonly TaskObject[]): Change[] {
   const { ended = [], gone = [] } = Object.groupBy(tasks, (one) =>
     staysEnded(view, one) ? 'ended' : 'gone',
   );
-  const goneIds = new Set(gone.map((one) => one.id));
-  const left = [...new Set(gone.map((one) => one.serviceId))]
-    .flatMap((id) => tasksOfService(view, id))
-    .filter((one) => !goneIds.has(one.id));
   return [
     ...ended.map((one) => put(withoutNode(one))),
     ...gone.map(remove),
-    ...keepHostnames(view, gone, left),
+    ...keepHostnames(view, gone),
   ];
 }
 

@@ -86,7 +86,7 @@ export function reap(view: View, projectName: string, resting: Resting = noneRes
     .map(remove)
     .concat(
       keepHistory(view, goneTasks, leftTasks),
-      keepHostnames(view, goneTasks, leftTasks),
+      keepHostnames(view, goneTasks),
       forgetRevisions(view, projectName),
       leftServices
         .filter(isRead)

@@ -2,20 +2,12 @@ import { type ErrorFact, seeLogs } from '../../base/error-fact.ts';
 import type { Edge } from '../../graph/graph.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
-import {
-  isCurrent,
-  isLeaving,
-  standingTasks,
-  type ProjectGraph,
-  wantedSlots,
-  withoutStopped,
-} from './facts.ts';
+import { isLeaving, standingTasks, type ProjectGraph, wantedSlots, withoutStopped } from './facts.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
 import { hasHealthcheck } from './update-config.ts';
 import { isHalted, isSteady } from './update.ts';
 import { namespaceKeys, namespaceServices } from './namespaces.ts';
-import { activeSlots } from './updates/active-slots.ts';
 
 /** Whether a dependency meets its condition. `failed` remains until the dependency changes. */
 export type Verdict =
@@ -105,18 +97,8 @@ function needsOf(
 
 function isFinished(project: ProjectGraph, name: string): boolean {
   const service = project.services.get(name);
-  const tasks = service === undefined ? [] : standingTasks(service, tasksToJudge(project, service));
+  const tasks = service === undefined ? [] : standingTasks(service, project.tasks.get(name) ?? []);
   return tasks.length > 0 && tasks.every((task) => task.isDone);
-}
-
-/**
- * While an update has old containers left, its active slots stand for the resting ones: none of those is done, and the
- * dependents wait for the update anyway.
- */
-function tasksToJudge(project: ProjectGraph, service: ServiceObject): readonly TaskObject[] {
-  const active = activeSlots(project.view, service)?.inReach ?? [];
-  const hasOld = active.some((task) => !isLeaving(task) && !isCurrent(task, service));
-  return hasOld ? active : (project.tasks.get(service.name) ?? []);
 }
 
 /** The optional dependencies of a service that have failed, in the words of Docker Compose. */
@@ -152,22 +134,7 @@ function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
   const dependency = project.services.get(edge.to);
   if (dependency === undefined || dependency.desired !== 'running' || dependency.replicas === 0)
     return holds;
-  const verdict = verdictOfTasks(project, edge, {
-    dependency,
-    tasks: tasksToJudge(project, dependency),
-  });
-  if (verdict.kind !== 'failed') return verdict;
-  // The failure names the first of all containers, whose slot may be resting.
-  return edge.isRequired
-    ? verdictOfTasks(project, edge, { dependency, tasks: project.tasks.get(edge.to) ?? [] })
-    : holds;
-}
-
-function verdictOfTasks(
-  project: ProjectGraph,
-  edge: Edge,
-  { dependency, tasks }: { readonly dependency: ServiceObject; readonly tasks: readonly TaskObject[] },
-): Verdict {
+  const tasks = project.tasks.get(edge.to) ?? [];
   const staying = isHalted(dependency)
     ? tasks.filter((task) => !isLeaving(task))
     : standingTasks(dependency, tasks);
@@ -178,7 +145,7 @@ function verdictOfTasks(
   );
   for (const [index, task] of awaited.entries()) {
     const verdict = verdicts[index];
-    if (verdict?.kind === 'failed') return { ...verdict, task };
+    if (verdict?.kind === 'failed') return edge.isRequired ? { ...verdict, task } : holds;
   }
   if (!isSteady(dependency, tasks)) return { kind: 'waits', reason: `${edge.to} is being replaced` };
   return verdicts.find((one) => one.kind === 'waits') ?? holds;

@@ -53,15 +53,12 @@ export function hostnamesOfVolume(view: View, volumeId: string): KeptHostname[] 
   return passedOn(view, writers);
 }
 
-/** `gone`: tasks that are being deleted from the store. `left`: at least the other tasks of their slots. */
-export function keepHostnames(
-  view: View,
-  gone: readonly TaskObject[],
-  left: readonly TaskObject[],
-): Change[] {
+/** In: tasks that are being deleted from the store. */
+export function keepHostnames(view: View, gone: readonly TaskObject[]): Change[] {
   const named = gone.filter((one) => hasData(view, one) || keptIn(view).has(keyOf(one)));
-  if (named.length === 0) return [];
-  const filled = bySlot(left);
+  const ids = new Set(gone.map((one) => one.id));
+  const all = [...new Set(named.map((one) => one.serviceId))].flatMap((id) => tasksOfService(view, id));
+  const filled = bySlot(all.filter((one) => !ids.has(one.id)));
   const last = named.filter((one) => !filled.has(keyOf(one)));
   return keep(view, passedOn(view, last), last);
 }

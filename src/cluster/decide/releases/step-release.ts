@@ -105,7 +105,7 @@ function deadlineOf(
   let progressMs = startedMs;
   for (const service of services) {
     const { delayMs, monitorMs } = updatePolicyOf(service.spec, false);
-    // The slots that were replaced last are among the active ones.
+    // Only containers of the new version count as progress. The one that became ready last is in an active slot.
     for (const task of activeSlots(view, service)?.inReach ?? tasks.get(service.name) ?? []) {
       if (!isCurrent(task, service)) continue;
       if (isOnTrial(service) && isReady(task, service)) return null;
