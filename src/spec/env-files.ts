@@ -29,10 +29,10 @@ export function resolveEnvFiles(
   for (const [name, service] of Object.entries(project.services)) {
     let next = service;
     if (phases.resolveEnvironment) {
-      const place = locate(['services', name, 'env_file']);
+      const place = service.env_file && locate(['services', name, 'env_file']);
       next = withEnvironment(session, next, { environment, place, isUsed: Object.hasOwn(used, name) });
     }
-    next = withLabels(session, next, locate(['services', name, 'label_file']));
+    next = withLabels(session, next, service.label_file && locate(['services', name, 'label_file']));
     if (phases.discardEnvFiles) {
       const { env_file: envFiles, label_file: labelFiles, ...rest } = next;
       const isDiscarded =
