@@ -39,6 +39,7 @@ const history = fc.record({
   scale: fc.constantFrom(6, 9),
   mount: fc.constantFrom('none', 'none', 'path', 'read-only path', 'volume'),
   isAtomic: fc.boolean(),
+  hasCheck: fc.boolean(),
   /** How a third service depends on the updated one. */
   dependent: fc.option(
     fc.record({
@@ -72,7 +73,7 @@ const history = fc.record({
 type History = typeof history extends fc.Arbitrary<infer T> ? T : never;
 
 function application(
-  { scale, config, mount, isAtomic, dependent }: History,
+  { scale, config, mount, isAtomic, hasCheck, dependent }: History,
   version: number,
 ): ReturnType<typeof deployment> {
   const services = {
@@ -82,6 +83,7 @@ function application(
       scale,
       depends_on: dependsOn({ db: 'service_healthy' }),
       volumes: mounts[mount],
+      ...(hasCheck && { healthcheck: { test: ['CMD', 'true'] } }),
       ...(config && { deploy: { resources: {}, placement: {}, update_config: { ...config } } }),
     }),
     ...(dependent && {
@@ -95,6 +97,7 @@ function application(
 function updating(given: History): World {
   const world = new World();
   world.behaviours['db'] = { health: 'healthy' };
+  if (given.hasCheck) world.behaviours['web'] = { health: 'healthy' };
   world.join('node2');
   world.connectNetworks();
   world.up(application(given, 0));
@@ -179,6 +182,7 @@ const plain: History = {
   scale: 6,
   mount: 'none',
   isAtomic: false,
+  hasCheck: false,
   dependent: null,
   config: {
     parallelism: 2,
@@ -217,6 +221,10 @@ test.for<[string, Partial<History>]>([
   [
     'a service that another one waits for',
     { dependent: { condition: 'service_started', required: true } },
+  ],
+  [
+    'a service that has to be healthy for another one',
+    { hasCheck: true, dependent: { condition: 'service_healthy', required: true } },
   ],
   ['an atomic deployment', { isAtomic: true }],
 ])('a step reads no more of the state with ten times the replicas: %s', ([, fields]) => {

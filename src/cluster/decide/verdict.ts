@@ -2,12 +2,20 @@ import { type ErrorFact, seeLogs } from '../../base/error-fact.ts';
 import type { Edge } from '../../graph/graph.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
-import { isLeaving, standingTasks, type ProjectGraph, wantedSlots, withoutStopped } from './facts.ts';
+import {
+  isCurrent,
+  isLeaving,
+  standingTasks,
+  type ProjectGraph,
+  wantedSlots,
+  withoutStopped,
+} from './facts.ts';
 import { hasEnded, isAlive } from '../state/node-use.ts';
 import { get } from '../state/view.ts';
 import { hasHealthcheck } from './update-config.ts';
 import { isHalted, isSteady } from './update.ts';
 import { namespaceKeys, namespaceServices } from './namespaces.ts';
+import { activeSlots } from './updates/active-slots.ts';
 
 /** Whether a dependency meets its condition. `failed` remains until the dependency changes. */
 export type Verdict =
@@ -97,8 +105,18 @@ function needsOf(
 
 function isFinished(project: ProjectGraph, name: string): boolean {
   const service = project.services.get(name);
-  const tasks = service === undefined ? [] : standingTasks(service, project.tasks.get(name) ?? []);
+  const tasks = service === undefined ? [] : standingTasks(service, tasksToJudge(project, service));
   return tasks.length > 0 && tasks.every((task) => task.isDone);
+}
+
+/**
+ * While an update has old containers left, the dependents wait unless a container has failed. The active slots are
+ * enough to tell that, because a resting slot has neither failed nor completed.
+ */
+function tasksToJudge(project: ProjectGraph, service: ServiceObject): readonly TaskObject[] {
+  const active = activeSlots(project.view, service)?.inReach ?? [];
+  const hasOld = active.some((task) => !isLeaving(task) && !isCurrent(task, service));
+  return hasOld ? active : (project.tasks.get(service.name) ?? []);
 }
 
 /** The optional dependencies of a service that have failed, in the words of Docker Compose. */
@@ -134,7 +152,10 @@ function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
   const dependency = project.services.get(edge.to);
   if (dependency === undefined || dependency.desired !== 'running' || dependency.replicas === 0)
     return holds;
-  const tasks = project.tasks.get(edge.to) ?? [];
+  // A container whose image has no health check fails the condition, even in a resting slot.
+  const mayLackCheck =
+    edge.condition === 'service_healthy' && !hasHealthcheck(dependency.spec, undefined);
+  const tasks = mayLackCheck ? (project.tasks.get(edge.to) ?? []) : tasksToJudge(project, dependency);
   const staying = isHalted(dependency)
     ? tasks.filter((task) => !isLeaving(task))
     : standingTasks(dependency, tasks);

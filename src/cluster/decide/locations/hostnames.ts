@@ -17,6 +17,7 @@ import { patch } from '../draft.ts';
 import { isLeaving } from '../facts.ts';
 import { endOf } from '../task-history.ts';
 import { writtenData } from '../updates/opened-data.ts';
+import { activeSlots, tasksOfSlot } from '../updates/active-slots.ts';
 import { asVersionOf } from '../versions.ts';
 
 /** A task with data passes its host name to the next one in its slot. While a slot is empty, the cluster keeps it. */
@@ -57,10 +58,20 @@ export function hostnamesOfVolume(view: View, volumeId: string): KeptHostname[] 
 export function keepHostnames(view: View, gone: readonly TaskObject[]): Change[] {
   const named = gone.filter((one) => hasData(view, one) || keptIn(view).has(keyOf(one)));
   const ids = new Set(gone.map((one) => one.id));
-  const all = [...new Set(named.map((one) => one.serviceId))].flatMap((id) => tasksOfService(view, id));
+  const all = [...Map.groupBy(named, (one) => one.serviceId)].flatMap(([id, own]) =>
+    tasksInSlots(view, id, own),
+  );
   const filled = bySlot(all.filter((one) => !ids.has(one.id)));
   const last = named.filter((one) => !filled.has(keyOf(one)));
   return keep(view, passedOn(view, last), last);
+}
+
+/** The tasks of a service in these slots. Outside of an update, the result has its other tasks too. */
+function tasksInSlots(view: View, serviceId: string, slots: readonly Slot[]): readonly TaskObject[] {
+  const service = get(view, 'service', serviceId);
+  return service === undefined || activeSlots(view, service) === null
+    ? tasksOfService(view, serviceId)
+    : slots.flatMap(({ slot }) => tasksOfSlot(view, service, slot) ?? []);
 }
 
 /** For restored data: gives slots these names, and replaces their containers that have others. */

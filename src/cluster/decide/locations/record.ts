@@ -53,14 +53,17 @@ function findLocations(view: View, projectName: string): Location[] {
 
 /** All tasks that may have data, or have completed. Resting slots have no anonymous volumes. */
 function tasksWithData(view: View, service: ServiceObject): readonly TaskObject[] {
-  const active = knownVersions(service).some((one) => mayRecordMounts(service, one))
+  const active = knownVersions(service).some((one) => mayWriteNodeData(service, one))
     ? null
     : activeSlots(view, service);
   return active?.tasks ?? tasksOfService(view, service.id);
 }
 
-/** Whether a container of this version may write to a path of its node, or to a copy of a volume. */
-function mayRecordMounts(
+/**
+ * Whether a container of this version may write to a path of its node, to volumes of `volumes_from`, or to a copy of a
+ * volume. High slots get a copy first, so the slot `Infinity` tells whether any does.
+ */
+function mayWriteNodeData(
   { places }: ServiceObject,
   { spec, refs }: Pick<ServiceObject, 'spec' | 'refs'>,
 ): boolean {
@@ -137,7 +140,7 @@ export function writtenBy(view: View, service: ServiceObject, task: TaskObject):
   const { nodeId, projectName, id: taskId, createdMs: sinceMs } = task;
   if (nodeId === null) return [];
   const { spec, refs } = asVersionOf(service, task);
-  if (!mayRecordMounts(service, { spec, refs }) && !hasAnonymousVolumes(spec, task.status.image))
+  if (!mayWriteNodeData(service, { spec, refs }) && !hasAnonymousVolumes(spec, task.status.image))
     return [];
   const isOneOff = service.run !== undefined;
   const copies = Object.values(refs.volumes)
