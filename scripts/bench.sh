@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 [ "$(id -u)" = 0 ] || exec node test/bench/main.ts
 packaging/dependencies.sh >&2
 scripts/need.sh docker-registry=docker-registry curl=curl git=git unshare=util-linux pgrep=procps tini=tini \
-  slirp4netns=slirp4netns etcd=etcd-server >&2
+  slirp4netns=slirp4netns etcd=etcd-server 'chromium|google-chrome=chromium' >&2
 node examples/images/build.ts >&2
 FLOTILLA_TEST_MIRROR=$(examples/images/registry.sh url)
 export FLOTILLA_TEST_MIRROR
