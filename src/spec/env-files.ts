@@ -11,6 +11,8 @@ import type { Session } from './session.ts';
 import { whyUnread } from './unread-file.ts';
 
 type Place = ReturnType<Loaded['locate']>;
+/** Where an entry of a service's `env_file` or `label_file` is. */
+type PlaceOf = (key: 'env_file' | 'label_file', index: number) => Place;
 
 /**
  * Adds the values of env files and label files to the services. Values of the service take precedence over
@@ -28,11 +30,10 @@ export function resolveEnvFiles(
   const services: { [name: string]: Service } = Object.create(null);
   for (const [name, service] of Object.entries(project.services)) {
     let next = service;
-    if (phases.resolveEnvironment) {
-      const place = service.env_file && locate(['services', name, 'env_file']);
-      next = withEnvironment(session, next, { environment, place, isUsed: Object.hasOwn(used, name) });
-    }
-    next = withLabels(session, next, service.label_file && locate(['services', name, 'label_file']));
+    const placeOf: PlaceOf = (key, index) => locate(['services', name, key, String(index)]);
+    if (phases.resolveEnvironment)
+      next = withEnvironment(session, next, { environment, placeOf, isUsed: Object.hasOwn(used, name) });
+    next = withLabels(session, next, placeOf);
     if (phases.discardEnvFiles) {
       const { env_file: envFiles, label_file: labelFiles, ...rest } = next;
       const isDiscarded =
@@ -58,11 +59,11 @@ function withEnvironment(
   service: Service,
   {
     environment,
-    place,
+    placeOf,
     isUsed,
   }: {
     readonly environment: ReadonlyMap<string, string>;
-    readonly place: Place;
+    readonly placeOf: PlaceOf;
     readonly isUsed: boolean;
   },
 ): Service {
@@ -75,9 +76,9 @@ function withEnvironment(
   const values = new Map<string, string>();
   for (const [key, value] of own) if (value !== null) values.set(key, value);
   const lookup: Lookup = (name) => environment.get(name) ?? own.get(name) ?? undefined;
-  for (const envFile of service.env_file ?? []) {
+  for (const [index, envFile] of (service.env_file ?? []).entries()) {
     const wanted = isUsed ? envFile : { ...envFile, required: false };
-    const read = readEnvFile(session, wanted, { lookup, earlier: values }, place);
+    const read = readEnvFile(session, wanted, { lookup, earlier: values }, placeOf('env_file', index));
     for (const [key, value] of read ?? []) values.set(key, value);
     if (wanted.path === `${session.input.workingDir}/.env`)
       for (const [name, value] of Object.entries(session.input.storedVariables ?? {}))
@@ -89,15 +90,15 @@ function withEnvironment(
   return reordered(service, { ...rest, environment: sortedMap(all) });
 }
 
-function withLabels(session: Session, service: Service, place: Place): Service {
+function withLabels(session: Session, service: Service, placeOf: PlaceOf): Service {
   if (service.label_file === undefined) return service;
   const values = new Map<string, string>();
-  for (const path of service.label_file) {
+  for (const [index, path] of service.label_file.entries()) {
     const read = readEnvFile(
       session,
       { path },
       { lookup: (name) => values.get(name), earlier: values },
-      place,
+      placeOf('label_file', index),
     );
     for (const [key, value] of read ?? []) values.set(key, value);
   }

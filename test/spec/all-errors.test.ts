@@ -56,6 +56,11 @@ volumes:
     ]);
   });
 
+  test.for(['env_file', 'label_file'])('a missing file of %s is reported at its entry', (key) => {
+    const text = `services:\n  a:\n    image: a\n    ${key}:\n      - a.env\n      - missing.env\n`;
+    expect(errorsOf(text, { 'a.env': 'A=1\n' })).toEqual(['SPEC_FILE_NOT_FOUND 6']);
+  });
+
   test('neither does a missing variable', () => {
     expect(
       errorsOf(

@@ -115,7 +115,7 @@ export function envFileForm(short: Short): Value {
       ]),
     ];
   if (!isList(value)) return wrongKind(short, 'a path or a list');
-  return value.map((entry, index) => {
+  const files = value.map((entry, index) => {
     if (isDict(entry)) {
       if (!('required' in entry)) entry['required'] = true;
       return entry;
@@ -127,6 +127,8 @@ export function envFileForm(short: Short): Value {
     report.origins.expand(made, value, index);
     return made;
   });
+  report.origins.carry(files, value);
+  return files;
 }
 
 export function extendsForm(short: Short): Value {
