@@ -9,7 +9,7 @@ import {
 } from '../../model/revisions/deployment-record.ts';
 import type { CliContext } from '../context.ts';
 import { spanText } from '../print/human.ts';
-import { plainLine, plainText } from '../print/plain-text.ts';
+import { plainLine } from '../print/plain-text.ts';
 import { formatTable } from '../print/table.ts';
 import type { ComposeFlags } from './flags.ts';
 import { projectNameOf } from './project-name.ts';
@@ -64,10 +64,10 @@ export function historyText(
       const name = one.number === null ? '-' : `${one.number}${one.isPresent ? ' *' : ''}`;
       const [first = '', ...others] = [
         ...(one.number === null
-          ? [plainText(one.reason)]
+          ? [one.reason]
           : [...changeTexts(one, one === oldest), ...resultTexts(one)]),
-        ...originTexts(one).map(plainText),
-      ];
+        ...originTexts(one),
+      ].map(plainLine);
       return [
         [name, `${spanText(nowMs - one.deployedMs)} ago`, ...column(one.commit), first],
         ...others.map((text) => ['', '', ...column(), text]),
