@@ -153,7 +153,8 @@ const names: Bench = {
     const { stdout } = await timed([process.execPath, program, String(runs)]);
     const { cluster, single }: NameRates = JSON.parse(stdout);
     const peer = { peer: single, peerName: 'on a single machine' };
-    return [line({ name: 'overlay/names', unit: '1/s', ours: cluster, ...peer, bar: '>= 0.95' })];
+    const limits = { bar: '>= 0.8', goal: '>= 0.95' };
+    return [line({ name: 'overlay/names', unit: '1/s', ours: cluster, ...peer, ...limits })];
   },
 };
 

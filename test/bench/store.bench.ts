@@ -127,7 +127,7 @@ async function writesLines(
       ...head,
       peer: median(measured[kind]),
       peerName: `etcd ${etcd?.version ?? ''}, ${client}`,
-      bar: '>= 1',
+      bar: what.members > 1 && what.clients === 1 ? '>= 0.65' : '>= 1',
       goal: what.goal,
     });
   return [

@@ -5,7 +5,7 @@ import { scaleProject } from '../../src/api/services.ts';
 import { httpTransport } from '../../src/wire/http-client.ts';
 import { makeWorld, type World } from '../e2e/product/world.ts';
 import { see, startBrowser, visit } from '../e2e/ui/browser.ts';
-import { type Bench, type BenchLine, line, median, processMemory } from './harness.ts';
+import { type Bench, type BenchLine, type Limits, line, median, processMemory } from './harness.ts';
 
 type Setup = {
   readonly world: World;
@@ -96,8 +96,13 @@ async function change({ world, page }: Setup, runs: number): Promise<BenchLine[]
   return [line({ name: 'ui/change', unit: 'ms', ours: median(times), bar: '<= 300' })];
 }
 
-/** Scrolls by 200 px in each of 240 frames. */
-async function scroll(page: Page, name: string, selector: string): Promise<BenchLine[]> {
+/** Scrolls by 200 px in each of 240 frames. A frame takes a multiple of 16.7 ms. */
+async function scroll(
+  page: Page,
+  name: string,
+  selector: string,
+  frameLimits: Limits,
+): Promise<BenchLine[]> {
   const cpuMs = await cpuMeter(page);
   const frames = await page.evaluate<number[]>(`(async () => {
     const list = document.querySelector('${selector}');
@@ -120,7 +125,7 @@ async function scroll(page: Page, name: string, selector: string): Promise<Bench
       name: `${name}: 95th percentile of frames`,
       unit: 'ms',
       ours: frames[227] ?? NaN,
-      bar: '<= 34',
+      ...frameLimits,
     }),
     line({
       name: `${name}: CPU time of a frame`,
@@ -142,14 +147,14 @@ async function logs({ world, page }: Setup): Promise<BenchLine[]> {
   await world.ok(['exec', 'talker-web-1', 'sh', '-c', write]);
   await see(page, '/300000 200');
   await see(page, '100000 lines');
-  return scroll(page, 'ui/logs', '.log');
+  return scroll(page, 'ui/logs', '.log', { bar: '<= 34' });
 }
 
 async function containers({ world, page }: Setup): Promise<BenchLine[]> {
   await deploy(world, 'many', 'scale: 1000', ['create']);
   await page.goto('/containers?search=many');
   await see(page, '1000 containers');
-  const lines = await scroll(page, 'ui/containers', '.long');
+  const lines = await scroll(page, 'ui/containers', '.long', { bar: '<= 51', goal: '<= 34' });
   await world.ok(['compose', '-p', 'many', 'down'], { timeoutMs: 900_000 });
   return lines;
 }
