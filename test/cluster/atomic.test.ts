@@ -246,7 +246,9 @@ describe('the data comes first', () => {
     expect(shop.result()).toContain(
       'db stays on the new version: the new version has opened the data in /data',
     );
-    expect(shop.problems()).toEqual([expect.stringMatching(/^critical: .* new version: db$/)]);
+    expect(shop.problems()).toEqual([
+      expect.stringMatching(/^critical: .* left db on the new version$/),
+    ]);
     shop.rollback();
     expect([shop.images(), shop.problems()]).toEqual([`db:1 ${first}`, []]);
   });

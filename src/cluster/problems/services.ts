@@ -291,7 +291,7 @@ export function* failedReleases({ view }: Facts): Iterable<Finding> {
         ? 'there is no earlier revision'
         : staying === ''
           ? `the application has returned to revision ${returnedTo}`
-          : `these services stay on the new version: ${staying}`;
+          : `has left ${staying} on the new version`;
     yield {
       kind: 'release-failed',
       severity: staying === '' ? 'warning' : 'critical',
