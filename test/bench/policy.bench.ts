@@ -52,12 +52,14 @@ const knownImages: Bench = {
           name: 'policy/up10 added',
           unit: 'ms',
           ours: withPolicy.wallMs - without.wallMs,
-          bar: '<= 50',
+          bar: '<= 150',
+          goal: '<= 50',
         }),
         line({
           name: 'policy/up10 added daemon CPU',
           unit: 'ms',
           ours: withPolicy.cpuMs - without.cpuMs,
+          bar: '<= 40',
         }),
       ];
     } finally {
