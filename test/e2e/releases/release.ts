@@ -19,6 +19,7 @@ export const releases = {
   a7724b7e: '0.1.0',
   '01a5c4fb': '0.2.0',
   '9a7bd0f6': '0.3.0',
+  '4068f098': '0.4.0',
 } as const;
 export type Release = keyof typeof releases;
 
