@@ -9,9 +9,7 @@ const largeBytes = 256 * 1024;
 
 /** Parses the whole body as JSON; undefined if it is empty. Errors: WIRE_BODY_TOO_LARGE, WIRE_BAD_JSON. */
 export async function readJsonBody(body: AsyncIterable<Uint8Array>): Promise<unknown> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of atMost(body, limits.requestBytesMax)) chunks.push(chunk);
-  const content = Buffer.concat(chunks);
+  const content = await readWhole(body, limits.requestBytesMax);
   if (content.length === 0) return undefined;
   let value: unknown;
   try {
@@ -27,6 +25,12 @@ export async function readJsonBody(body: AsyncIterable<Uint8Array>): Promise<unk
   // Checking a large message takes as long again, so timers get a turn in between.
   if (content.length > largeBytes) await setTimeout(1);
   return value;
+}
+
+async function readWhole(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of atMost(body, bytesMax)) chunks.push(chunk);
+  return Buffer.concat(chunks);
 }
 
 /** Errors: WIRE_BODY_TOO_LARGE. */
@@ -45,18 +49,45 @@ export async function* atMost(
 /** Chunks are decoded from their start whenever more arrive, so there can't be many. */
 const chunkedBytesMax = 64 * 1024;
 
+/** Node.js 26 parses the body of an upgrade request like any other. Earlier versions leave it on the socket. */
+const isBodyParsed = Number.parseInt(process.versions.node) >= 26;
+
+type Upgrade = { readonly head: Uint8Array; readonly bytesMax: number };
+
 /**
- * Reads the body of an upgrade request, which Node leaves to us. `rest`: what followed it. The socket is
- * paused afterwards.
+ * Reads the body of an upgrade request. `rest`: what followed it. The socket is paused afterwards.
+ * Errors: WIRE_BODY_TOO_LARGE, WIRE_LOST.
  */
 export async function readBeforeSwitch(
   request: IncomingMessage,
   socket: Duplex,
-  { head, bytesMax }: { readonly head: Uint8Array; readonly bytesMax: number },
+  upgrade: Upgrade,
 ): Promise<BodyAndRest> {
-  const isChunked = request.headers['transfer-encoding'] !== undefined;
   const size = Number(request.headers['content-length'] ?? 0);
-  if (size > bytesMax) throw tooLarge(bytesMax);
+  if (size > upgrade.bytesMax) throw tooLarge(upgrade.bytesMax);
+  const reading = isBodyParsed
+    ? readFromRequest(request, socket, upgrade)
+    : readFromSocket(socket, { ...upgrade, size, isChunked: 'transfer-encoding' in request.headers });
+  return await new Promise<BodyAndRest>((resolve, reject) => {
+    const lost = (): void => reject(disconnected());
+    socket.once('close', lost);
+    void reading.then(resolve, reject).finally(() => socket.off('close', lost));
+  });
+}
+
+async function readFromRequest(
+  request: IncomingMessage,
+  socket: Duplex,
+  { head, bytesMax }: Upgrade,
+): Promise<BodyAndRest> {
+  socket.pause();
+  return { body: await readWhole(request.iterator({ destroyOnReturn: false }), bytesMax), rest: head };
+}
+
+function readFromSocket(
+  socket: Duplex,
+  { head, bytesMax, size, isChunked }: Upgrade & { readonly size: number; readonly isChunked: boolean },
+): Promise<BodyAndRest> {
   const chunks: Uint8Array[] = [];
   let arrivedBytes = 0;
   const add = (chunk: Uint8Array): BodyAndRest | null => {
@@ -71,7 +102,7 @@ export async function readBeforeSwitch(
     if ((decoded?.body.length ?? arrivedBytes) > limit) throw tooLarge(limit);
     return decoded;
   };
-  return await new Promise<BodyAndRest>((resolve, reject) => {
+  return new Promise<BodyAndRest>((resolve, reject) => {
     const take = (chunk: Uint8Array): boolean => {
       try {
         const complete = add(chunk);
@@ -84,16 +115,14 @@ export async function readBeforeSwitch(
       socket.off('data', take);
       return true;
     };
-    if (take(head)) return;
-    socket.on('data', take);
-    socket.once('close', () =>
-      reject(
-        new AppError({
-          code: 'WIRE_LOST',
-          message: 'the client disconnected before its request was complete',
-        }),
-      ),
-    );
+    if (!take(head)) socket.on('data', take);
+  });
+}
+
+function disconnected(): AppError {
+  return new AppError({
+    code: 'WIRE_LOST',
+    message: 'the client disconnected before its request was complete',
   });
 }
 
