@@ -34,7 +34,10 @@ export const planCases = wikiCases({
     await up({ db });
     await write('wiki_db', 'a');
     await run('compose -p wiki backup --init');
-    await run('compose -p copy restore --from wiki', /^failed[^]*variables of its own/);
+    await run(
+      'compose -p copy restore --from wiki --dry-run',
+      /^ok[^]*has stored variables[^]*keys of wiki/,
+    );
     await up({ db }, { db: { name: 'staged' } }, { name: 'copy' });
     await run('compose -p copy restore --from wiki', /^ok[^]*only gets the data/);
     await has('staged', 'a');
@@ -49,6 +52,38 @@ export const planCases = wikiCases({
     await run('compose -f wiki.yaml -p copy create');
     await run('compose -p copy restore --from wiki', /^ok[^]*only gets the data/);
     assert.doesNotMatch(await run('env ls copy'), /KEY/);
+  },
+  'a copy is made again after the original has changed the variables that the last copy left': async ({
+    up,
+    run,
+    write,
+    has,
+  }) => {
+    await up({ db });
+    await write('wiki_db', 'a');
+    await run('compose -p wiki backup --init');
+    // Version 0.3.0 kept no record of a copy, so only its variables are left.
+    await run('env set copy KEY=first');
+    await run('env set wiki KEY=second');
+    await run('compose -p wiki backup');
+    await run('compose -p copy restore --from wiki', /^ok[^]*copy has stored variables/);
+    await has('copy_db', 'a');
+  },
+  'a proved restore outlasts `down`, but does not count for other data under the same name': async ({
+    up,
+    run,
+    world,
+  }) => {
+    await up({ db });
+    await run('compose -p wiki backup --init');
+    await run('compose -p wiki restore');
+    await world.pass(5_000);
+    await run('compose -p wiki down');
+    await up({ db });
+    await run('status wiki', /Last proved restore: .* ago/);
+    await run('compose -p wiki down -v');
+    await up({ other: db });
+    await run('status wiki', /Last proved restore: never/);
   },
   'a plan names another password, and newer files that are kept': async ({
     up,

@@ -23,7 +23,7 @@ export function isOwnApplication({ queries }: ManagerContext, name: string): boo
     : (revision?.configFiles ?? []).length > 0;
 }
 
-/** An application that is down still exists, so it must not become a copy. Errors: CLUSTER_BACKUP_REFUSED. */
+/** An application that is down still has its volumes, so it must not become a copy. Errors: CLUSTER_BACKUP_REFUSED. */
 export function requireFreeName(command: Command, copy: Manifest, from: string): void {
   const { queries } = command.context;
   const { name: project } = copy.deployment.project;
@@ -43,16 +43,21 @@ export function requireFreeName(command: Command, copy: Manifest, from: string):
   const names = Object.keys({ ...own, ...saved });
   // A removed copy leaves the variables of its original.
   const isLeftover = names.length > 0 && names.every((name) => own[name]?.value === saved[name]?.value);
-  if (hasVolumes || (hasVariables && !isLeftover))
+  const forDataAlone =
+    `to give it only the data, first run \`flotilla compose -p ${project} create\` in the directory of its ` +
+    'compose file';
+  if (hasVolumes)
     throw new AppError({
       code: 'CLUSTER_BACKUP_REFUSED',
-      message:
-        `${project} is not deployed, but has ${hasVolumes ? 'volumes' : 'variables'} of its own, ` +
-        `so it must not get the keys of ${from}`,
-      hint:
-        `to give it only the data, first run \`flotilla compose -p ${project} create\` in the directory of its ` +
-        'compose file; to make a copy, choose a new name with -p, or remove its volumes and variables',
+      message: `${project} is not deployed, but has volumes of its own, so it must not get the keys of ${from}`,
+      hint: `${forDataAlone}; to make a copy, choose a new name with -p, or remove its volumes`,
     });
+  // Other values may be those of a copy too, because the original may have changed its variables since.
+  if (hasVariables && !isLeftover)
+    warn(
+      command,
+      `${project} has stored variables, but becomes a copy that runs with the keys of ${from} (${forDataAlone})`,
+    );
   // After a `down` with version 0.3.0, nothing tells whether the application was a copy.
   if (volumes.length > 0)
     warn(

@@ -15,6 +15,7 @@ import { isLeaving } from '../facts.ts';
 import { unmetConstraint } from '../schedule/filters.ts';
 import { standbysOf } from '../standby/groups.ts';
 import { currentData } from './node-data.ts';
+import { locationsOf } from './record.ts';
 import { applicationScheduleOf, backupScheduleOf, leavesOut, usersOf } from './rescue.ts';
 
 type Risk = Pick<Protection['risks'][number], 'cause' | 'remedy'> & { readonly isLasting?: boolean };
@@ -52,13 +53,26 @@ export function protectionOf(view: View, projectName: string): Protection {
       }),
     );
   });
-  const provedMs = recordOf(view, lastBackupRecords, `proved/${projectName}`)?.value.timeMs ?? null;
+  const provedMs = provedMsOf(view, projectName, [...data.values()].flat());
   const first =
     recordOf(view, lastBackupRecords, `application/${projectName}`) === null
       ? applicationScheduleOf(view, projectName)
       : undefined;
   const note = first === undefined ? '' : ` (schedule ${first.name} has made none yet)`;
   return { unsaved: [...new Set(unsaved.map((one) => dataText(one) + note))], provedMs, risks };
+}
+
+/** A restore proves nothing about a later application with the same name, which has other services and data. */
+function provedMsOf(view: View, projectName: string, data: readonly NodeData[]): number | null {
+  const provedMs = recordOf(view, lastBackupRecords, `proved/${projectName}`)?.value.timeMs;
+  if (provedMs === undefined) return null;
+  const has = (name: string): boolean => data.some((one) => one.name === name);
+  const beginnings = [
+    ...servicesOfProject(view, projectName).map((one) => one.createdMs),
+    ...volumesOfProject(view, projectName).flatMap((one) => (has(one.name) ? one.createdMs : [])),
+    ...locationsOf(view, projectName).flatMap((one) => (has(one.source) ? one.sinceMs : [])),
+  ];
+  return beginnings.some((beganMs) => beganMs <= provedMs) ? provedMs : null;
 }
 
 function isSaved(view: View, projectName: string, data: NodeData): boolean {
