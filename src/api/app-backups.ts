@@ -187,6 +187,8 @@ const backupStep = named(
       repository,
       snapshot: text,
       content: oneOf('dir', 'file', 'dump'),
+      /** The mount has `x-backup: true`, so even a path of the system is replaced. */
+      isClaimed: optional(flag),
     }),
     swap: object({
       kind: oneOf('swap'),

@@ -53,9 +53,13 @@ export async function resolveLinks(path: string): Promise<string> {
   return path;
 }
 
+export async function pathExists(path: string): Promise<boolean> {
+  return (await fileFacts(path)) !== null;
+}
+
 export function setOwnerAndMode(): void {}
 
 export async function* readPieces(): AsyncGenerator<Uint8Array> {}
 
 export { ensureDir as writeFileDurable, renamePath as renameDurable, syncDir as syncTree };
-export { freeBytes } from './memory-files.ts';
+export { freeBytes, readTextIfThere } from './memory-files.ts';

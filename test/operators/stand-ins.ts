@@ -12,7 +12,7 @@ const standIns: readonly (readonly [RegExp, string])[] = [
   [/\/src\/deploy\/read-project\.ts \.\.\/os\/plain-file\.ts$/, './memory-files.ts'],
   [/\/src\/actions\/(volume-data|app-backups|standby)\/\S+ \S+\/program-pipe\.ts$/, './memory-files.ts'],
   [
-    /\/(save-steps|restore-steps|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
+    /\/(save-steps|restore-steps|system-paths|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
     './fake-disk.ts',
   ],
   [/\/src\/actions\/\S+ \S+\/programs\/restic\.ts$/, './fake-restic.ts'],

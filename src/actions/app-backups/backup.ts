@@ -8,6 +8,8 @@ import { humanSize } from '../../base/units.ts';
 import { targetLabel, volumesOfSlots } from '../../engine/volume/local-volumes.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
+import { claimedPaths } from '../../model/backups/backup-key.ts';
+import { isSystemPath } from '../../model/data/system-paths.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import type { Place } from '../../model/backups/records.ts';
 import { manifestTag, partialTag, tagsOf } from '../../model/data/snapshots.ts';
@@ -69,6 +71,7 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
   const tags = tagsOf({ application: project, installation: archive.installation, set: id });
   const saving = { ...command, archive, wanted, tags };
   for (const one of data.lacks) warn(command, `the backup lacks ${one}`);
+  warnOfSystemPaths(command, data);
   const images = await saveImages(saving, data, wanted.hasAllImages === true);
   const saved: (readonly [Part, Saved])[] = [];
   for (const [nodeId, pieces] of Map.groupBy(data.pieces, (one) => one.nodeId))
@@ -316,4 +319,15 @@ export function containerOf(
     `flotilla compose -p ${project} ps ${service}`,
     { isTemporary: task === undefined },
   );
+}
+
+function warnOfSystemPaths(command: Command, { deployment, pieces }: Data): void {
+  const claimed = claimedPaths(Object.values(deployment.project.services));
+  for (const path of new Set(pieces.flatMap((one) => (one.kind === 'path' ? one.name : []))))
+    if (isSystemPath(path) && !claimed.includes(path))
+      warn(
+        command,
+        `${path} belongs to the system, so a restore will only put its files beside it. ` +
+          'Give the mount `x-backup: false` to leave it out, or `x-backup: true` to let a restore replace it',
+      );
 }

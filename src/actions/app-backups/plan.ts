@@ -1,7 +1,9 @@
 import { isRecord } from '../../base/record.ts';
 import { humanSize } from '../../base/units.ts';
+import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { type Manifest, partText } from '../../model/backups/manifest.ts';
 import { copyLabels, isSetAside, keptAdvice } from '../../model/data/data-hold.ts';
+import { isSystemPath } from '../../model/data/system-paths.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
 import { variableSets } from '../../model/revisions/variables.ts';
 import { variablesOf } from '../revisions/variables.ts';
@@ -34,6 +36,12 @@ export function variablesToAdd(
       Object.entries(variables['production'] ?? {}).filter(([name]) => !Object.hasOwn(present, name)),
     ),
   };
+}
+
+/** The paths of the system that a restore may replace. A deployed application has the say, not its older backup. */
+export function claimedFor({ context }: Command, { deployment: { project } }: Manifest): string[] {
+  const deployed = context.queries.services(project.name).map((one) => one.spec);
+  return claimedPaths(deployed.length > 0 ? deployed : Object.values(project.services));
 }
 
 /** In: `COMMAND` or `VOLUME=COMMAND`. Errors: ENGINE_VOLUME_BACKUP. */
@@ -72,18 +80,23 @@ export function warnOfNewerFiles(command: Command, { backup, savedMs }: RestoreS
 }
 
 /** Says which data, variables, images and routes a restore changes. It shows no values. */
-export function reportPlan(
-  { context: { queries }, report }: Command,
-  { backup, text, isDataOnly }: RestoreSource,
-): void {
+export function reportPlan(command: Command, { backup, text, isDataOnly }: RestoreSource): void {
+  const {
+    context: { queries },
+    report,
+  } = command;
   const { project } = backup.deployment;
   const say = (subject: string, change: string): void =>
     report({ kind: 'progress', id: `Plan: ${subject}`, status: 'done', text: change });
-  for (const one of backup.parts)
+  const claimed = claimedFor(command, backup);
+  for (const one of backup.parts) {
+    const saved = `${one.dump === undefined ? 'the files' : 'the dump'} of ${text} (${humanSize(one.sizeBytes)})`;
+    const isSpared = one.kind === 'path' && isSystemPath(one.name) && !claimed.includes(one.name);
     say(
       partText(one),
-      `gets ${one.dump === undefined ? 'the files' : 'the dump'} of ${text} (${humanSize(one.sizeBytes)})`,
+      isSpared ? `belongs to the system and stays; ${saved} go beside it` : `gets ${saved}`,
     );
+  }
   if (queries.services(project.name).length > 0)
     say(
       `Application ${project.name}`,

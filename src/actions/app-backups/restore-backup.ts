@@ -13,7 +13,14 @@ import { backupFailure } from '../volume-data/container-command.ts';
 import { noteBackup } from '../volume-data/pause.ts';
 import { chooseBackup } from './choose.ts';
 import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication } from './copies.ts';
-import { differingVariables, reportPlan, variablesToAdd, warnOfNewerFiles, withLoads } from './plan.ts';
+import {
+  claimedFor,
+  differingVariables,
+  reportPlan,
+  variablesToAdd,
+  warnOfNewerFiles,
+  withLoads,
+} from './plan.ts';
 import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
 import { giveUpRestore } from './restore-record.ts';
@@ -102,6 +109,7 @@ export async function sourceOf(
       `these variables keep their present values, which differ from the backup: ${differing}. ` +
         'The restored containers have the values of the backup until the next deployment',
     );
+  const claimed = claimedFor(command, backup);
   return {
     backup: {
       ...backup,
@@ -116,7 +124,13 @@ export async function sourceOf(
     loadImages: (restoring) => loadImages(restoring, archive),
     fetch: async (restoring, { snapshot, dump, isFile }, { nodeId, place }) => {
       const content = dump !== undefined ? 'dump' : isFile === true ? 'file' : 'dir';
-      const step = { place, suffix: restoring.suffix, repository: archive.variables, snapshot };
+      const step = {
+        place,
+        suffix: restoring.suffix,
+        repository: archive.variables,
+        snapshot,
+        ...(claimed.includes(place.name) && { isClaimed: true }),
+      };
       return (
         (await ask(restoring, context.node(nodeId), { kind: 'fetch', ...step, content })).inode ?? ''
       );

@@ -7,7 +7,7 @@ import { asideOf, type Place } from '../../model/backups/records.ts';
 import { fileInVolume } from '../../model/backups/rehearsal.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
 import { dumpTag } from '../../model/data/snapshots.ts';
-import { exchange, identityOf, resolveLinks } from '../../os/exchange.ts';
+import { exchange, identityOf } from '../../os/exchange.ts';
 import {
   ensureDir,
   fileFacts,
@@ -26,6 +26,7 @@ import { setOwnerAndMode } from '../../os/sync-files.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runLoad, strictly } from '../volume-data/container-command.ts';
 import { whileStopped } from '../volume-data/volume-users.ts';
+import { isEmptyEntry, pathToReplace, removeUnusedStandIn, spareSystemPath } from './system-paths.ts';
 
 /**
  * Restored files wait on disk beside their place, and then the two are exchanged. The inode tells which is where, so
@@ -45,9 +46,10 @@ export async function fetchPart(
 ): Promise<BackupStepResult> {
   const { place, suffix, content } = step;
   const { signal } = repository;
-  if (place.kind === 'path')
+  if (place.kind === 'path') {
+    await spareSystemPath(step, repository.warn);
     await fetchPath(step, (dir) => fetchEntry(context, { ...step, dir }, repository), signal);
-  else {
+  } else {
     const transfers = await context.engine.volumes.transfers();
     const incoming = { name: asideOf(place, suffix), id: suffix };
     const isDump = content === 'dump';
@@ -123,7 +125,7 @@ async function fetchPath(
   fetchTo: (dir: string) => Promise<string>,
   signal: AbortSignal,
 ): Promise<void> {
-  const path = await resolveLinks(place.name);
+  const path = await pathToReplace(place.name, suffix);
   const aside = asideOf({ kind: 'path', name: path }, suffix);
   await ensureDir(dirname(path), 0o755);
   const [own, parent] = [await identityOf(path), await identityOf(dirname(path))];
@@ -211,12 +213,13 @@ export async function finishPart(context: Context, step: Step<'finish'>): Promis
     for (const one of [dumpOf(step), { name, id: suffix }]) await transfers.discard(one);
     if (inode !== undefined && (await identityOf(path ?? ''))?.inode === inode)
       await transfers.renew(place.name);
-  } else await removeTree(`${name}.part`);
-  const found = await fileFacts(aside ?? '');
-  if (aside === null || found === null) return {};
+  } else {
+    await removeTree(`${name}.part`);
+    await removeUnusedStandIn(place.name, suffix);
+  }
+  if (aside === null || (await fileFacts(aside)) === null) return {};
   const isFormer = inode !== undefined && (await identityOf(aside))?.inode !== inode;
-  const isEmpty = found.kind === 'dir' ? (await listDir(aside)).length === 0 : found.sizeBytes === 0;
-  if (isFormer && !isEmpty) return { kept: name };
+  if (isFormer && !(await isEmptyEntry(aside))) return { kept: name };
   await (place.kind === 'volume' ? volumes.remove(name) : removeTree(aside));
   return {};
 }
@@ -227,7 +230,7 @@ async function pathsOf(
   { place, suffix }: Staging,
 ): Promise<{ readonly path: string | null; readonly aside: string | null }> {
   if (place.kind === 'path') {
-    const path = await resolveLinks(place.name);
+    const path = await pathToReplace(place.name, suffix);
     return { path, aside: asideOf({ kind: 'path', name: path }, suffix) };
   }
   const [own, aside] = [await volumes.get(place.name), await volumes.get(asideOf(place, suffix))];

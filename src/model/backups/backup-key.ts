@@ -1,7 +1,11 @@
+import { cleanPath } from '../../base/clean-path.ts';
 import { isRecord } from '../../base/record.ts';
-import type { Extensions, Project } from '../project.ts';
+import type { Extensions, Project, Service } from '../project.ts';
 
-/** `x-backup` of a volume or a bind mount: `false` leaves it out, and a volume can be saved as a dump. */
+/**
+ * `x-backup` of a volume or a bind mount: `false` leaves it out. A volume can be saved as a dump. With `true`, a
+ * restore replaces a bind mount even if that is a path of the system.
+ */
 export const backupKey = 'x-backup';
 
 /** On a volume that was created with `x-backup: false`. A revision only declares the volumes that it mounts. */
@@ -18,6 +22,13 @@ export type BackupKeyProblem = {
 
 export function isLeftOut(declared: Extensions | undefined): boolean {
   return declared?.[backupKey] === false;
+}
+
+/** The paths that these services mount with `x-backup: true`. */
+export function claimedPaths(services: readonly Service[]): string[] {
+  return services
+    .flatMap((one) => one.volumes ?? [])
+    .flatMap((one) => (one[backupKey] === true ? cleanPath(one.source ?? '') : []));
 }
 
 /** null: the files of this volume are saved. In: a project without problems. */
@@ -39,14 +50,14 @@ export function backupKeyProblems(project: Project): BackupKeyProblem[] {
   );
   const ofServices = Object.entries(project.services).flatMap(([name, service]) => {
     const misplaced = (service.volumes ?? []).flatMap((one, index) =>
-      one[backupKey] === undefined || (one.type === 'bind' && isLeftOut(one))
+      one[backupKey] === undefined || (one.type === 'bind' && typeof one[backupKey] === 'boolean')
         ? []
         : [['volumes', index]],
     );
     return [...(service[backupKey] === undefined ? [] : [[]]), ...misplaced].map((path) => ({
       path: ['services', name, ...path, backupKey],
       message: `service \`${name}\`: \`${backupKey}\` has no effect here`,
-      hint: `write it below a volume of the top-level \`volumes\`, or write \`${backupKey}: false\` in a bind mount`,
+      hint: `write it below a volume of the top-level \`volumes\`, or write \`${backupKey}: false\` or \`true\` in a bind mount`,
     }));
   });
   return [...ofVolumes, ...ofServices];
