@@ -24,14 +24,15 @@ export const releases = {
 export type Release = keyof typeof releases;
 
 export type ReleaseLab = Lab & {
+  /** The path of the released command. */
+  readonly program: string;
   /** The released command on a machine. */
   readonly oldOn: (machine: Machine) => Command;
 };
 
 /** Builds a release and opens a lab for the tests of a file. They are skipped if the clone lacks the commit. */
 export function useRelease(commit: Release, nodes: number, take: (lab: ReleaseLab) => void): void {
-  const isMissing =
-    spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: home }).status !== 0;
+  const isMissing = skipWithout(commit);
   let lab: Lab | undefined;
   beforeAll(async () => {
     if (isMissing) return;
@@ -39,12 +40,19 @@ export function useRelease(commit: Release, nodes: number, take: (lab: ReleaseLa
       encoding: 'utf8',
     }).trim();
     lab = await openLab({ nodes, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
-    take({ ...lab, oldOn: (machine) => commandOf(program, machine) });
+    take({ ...lab, program, oldOn: (machine) => commandOf(program, machine) });
   }, 300_000);
+  afterAll(() => lab?.close());
+}
+
+/** Skips the tests of a file if the clone lacks the commit, and returns whether it does. */
+export function skipWithout(commit: Release): boolean {
+  const isMissing =
+    spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: home }).status !== 0;
   beforeEach(({ skip }) =>
     skip(isMissing, `this clone lacks the release ${commit}; run: git fetch --unshallow`),
   );
-  afterAll(() => lab?.close());
+  return isMissing;
 }
 
 function commandOf(program: string, machine: Machine): Command {

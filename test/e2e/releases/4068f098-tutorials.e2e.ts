@@ -1,0 +1,19 @@
+import { test } from 'vitest';
+import { followText, labOfTest } from '../manual/follow-page.ts';
+import { skipWithout } from './release.ts';
+import { releasedPage } from './released-manual.ts';
+
+skipWithout('4068f098');
+
+test.for([
+  { page: 'docs/getting-started.md', nodes: 1 },
+  { page: 'docs/updates.md', nodes: 1 },
+  { page: 'docs/builds.md', nodes: 1 },
+  { page: 'docs/cluster.md', nodes: 3 },
+])(
+  'the commands of $page of 0.4.0 print what that page shows',
+  { timeout: 300_000 },
+  async ({ page, nodes }) => {
+    await followText(releasedPage('4068f098', page), await labOfTest(nodes));
+  },
+);
