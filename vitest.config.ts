@@ -1,16 +1,16 @@
-import { globSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import type { ViteUserConfig } from 'vitest/config';
-import { longUnitTests } from './test/long-unit-tests.ts';
+import { readPasses } from './test/record/record.ts';
+import { isSlowUnit, unitFiles } from './test/record/suites.ts';
 
 // `make test` sets SUITE=short, and `make test-long` SUITE=long. Otherwise, all files run.
 const suite = process.env['SUITE'];
+const passes = readPasses();
 // What needs root, a runtime or a registry lives in test/e2e and has a runner of its own: `make e2e`.
-const files = globSync('test/**/*.test.ts', { exclude: ['test/e2e/**'] }).filter(
-  (file) => suite !== (longUnitTests.includes(file) ? 'short' : 'long'),
-);
+const files = unitFiles().filter((file) => suite !== (isSlowUnit(file, passes) ? 'short' : 'long'));
 
 /** The tests of these modules get their clock, disk and network as parameters, and leave nothing in their process. */
 const selfContained =

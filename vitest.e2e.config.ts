@@ -1,13 +1,15 @@
 import { defineConfig } from 'vitest/config';
 import type { ViteUserConfig } from 'vitest/config';
-import { ciSuite } from './test/e2e/ci-suite.ts';
 import { isolatedPool } from './test/e2e/isolated-pool.ts';
 import { shortSuite } from './test/e2e/short-suite.ts';
 import { SlowFirst } from './test/e2e/slow-first.ts';
+import { readPasses } from './test/record/record.ts';
+import { e2eWorkers } from './test/record/staleness.ts';
+import { e2eFilesOfCi } from './test/record/suites.ts';
 
 // `make test` sets SUITE=short, `make test-long` SUITE=long, and `make test-ci` SUITE=ci. Otherwise, all files run.
 const suite = process.env['SUITE'] ?? 'all';
-const listed: Record<string, string[]> = { short: [...shortSuite], ci: [...shortSuite, ...ciSuite] };
+const listed: Record<string, string[]> = { short: [...shortSuite], ci: e2eFilesOfCi(readPasses()) };
 
 // The tests that need root, the kernel, a runtime or a registry.
 const config: ViteUserConfig = defineConfig({
@@ -21,8 +23,7 @@ const config: ViteUserConfig = defineConfig({
     setupFiles: ['test/e2e/keep-logs.ts'],
     pool: isolatedPool,
     isolate: true,
-    // They wait for containers most of the time.
-    maxWorkers: 3,
+    maxWorkers: e2eWorkers,
     sequence: { sequencer: SlowFirst },
     testTimeout: 120_000,
     hookTimeout: 60_000,

@@ -8,4 +8,7 @@ scripts/e2e-packages.sh >&2
 node examples/images/build.ts >&2
 FLOTILLA_TEST_MIRROR=$(examples/images/registry.sh url)
 export FLOTILLA_TEST_MIRROR
-exec vitest run --config vitest.e2e.config.ts "$@"
+reporters=()
+[[ $* == *--reporter* ]] || reporters=(--reporter=default)
+[ "${SUITE:-}" = short ] || reporters+=(--reporter=./test/record/reporter.ts)
+exec vitest run --config vitest.e2e.config.ts "$@" "${reporters[@]}"

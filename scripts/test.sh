@@ -53,6 +53,7 @@ count() {  # count NAME <OUTPUT
   cat >"$COUNTS/output"
   # The summary has a line of its own for missing sets.
   grep '^SKIPPED ' "$COUNTS/output" | grep -v 'set CASES=DIR$' >>"$COUNTS/all-skipped"
+  grep '^STALE ' "$COUNTS/output" >>"$COUNTS/parts"
   if [[ $(tail -1 "$COUNTS/output") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
     add "$name" "${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
     [ "${BASH_REMATCH[2]}" -gt 0 ] || return 0
@@ -158,7 +159,11 @@ set -m
 in_idle_time </dev/null &
 background=$!
 set +m
-suite 'unit tests' env SUITE="$SUITE" vitest run
+[ "$SUITE" != ci ] || counted 'age of the other tests' check-stale
+# `make test` leaves the checkout as it is. The other suites write their passes to the record.
+recorder=()
+[ "$SUITE" = short ] || recorder=(--reporter=./test/record/reporter.ts)
+suite 'unit tests' env SUITE="$SUITE" vitest run "${recorder[@]}"
 [ "$SUITE" = short ] || long_suite
 with_containers suite 'end-to-end tests' env SUITE="$SUITE" IS_CHECKED=1 scripts/e2e.sh
 wait

@@ -48,7 +48,7 @@ export default class CountReporter implements Reporter {
   }
 }
 
-function secondsOf(module: TestModule): number {
+export function secondsOf(module: TestModule): number {
   const { prepareDuration, collectDuration, duration } = module.diagnostic();
   return (prepareDuration + collectDuration + duration) / 1000;
 }

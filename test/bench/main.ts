@@ -1,39 +1,35 @@
-// make bench [ONLY=name,…] [RUNS=n]: prints a JSON line for each result, and a table at the end. A file
-// *.bench.ts exports `benches`, and `close` if they share resources. The exit code is 1 if a budget is broken
-// or a benchmark could not run.
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
-import type { Bench, BenchLine } from './harness.ts';
+// make bench [ONLY=name,…] [RUNS=n]: prints a JSON line for each result, and a table at the end. The exit code is 1 if
+// a budget is broken or a benchmark could not run.
+import { recordRuns } from '../record/record.ts';
+import { benchFiles, loadBenches } from './bench-files.ts';
+import type { BenchLine } from './harness.ts';
 
 const only = (process.env['ONLY'] ?? '').split(',').filter((one) => one !== '');
 const runs = Number(process.env['RUNS'] ?? 5);
-const files = readdirSync(import.meta.dirname)
-  .filter((name) => name.endsWith('.bench.ts'))
-  .sort();
 const lines: BenchLine[] = [];
 const failures: string[] = [];
 
-for (const file of files) {
-  const { benches, close } = (await import(join(import.meta.dirname, file))) as {
-    readonly benches: readonly Bench[];
-    readonly close?: () => Promise<void>;
-  };
+for (const file of benchFiles()) {
+  const { benches, close } = await loadBenches(file);
   for (const bench of benches) {
-    if (only.length > 0 && !only.some((one) => bench.name === one || bench.name.startsWith(one)))
-      continue;
+    if (only.length > 0 && !only.some((one) => `${bench.name}$`.startsWith(one))) continue;
     if (bench.needsRoot && process.getuid?.() !== 0) {
       process.stderr.write(`${bench.name}: left out, it needs root\n`);
       continue;
     }
     const beganMs = performance.now();
     try {
-      for (const line of await bench.run({
+      const results = await bench.run({
         runs,
         note: (text) => process.stderr.write(`${bench.name}: ${text}\n`),
-      })) {
+      });
+      for (const line of results) {
         lines.push(line);
         process.stdout.write(`${JSON.stringify(line)}\n`);
       }
+      const seconds = (performance.now() - beganMs) / 1000;
+      if (results.length > 0 && results.every((one) => one.ok !== false))
+        recordRuns([{ name: `bench/${bench.name}`, result: 'passed', seconds }]);
     } catch (error) {
       failures.push(bench.name);
       process.stderr.write(

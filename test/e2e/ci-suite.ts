@@ -1,12 +1,40 @@
 /**
- * The end-to-end tests that CI takes from `make test-long`. CI must end within 45 minutes on two slow cores, so a new
- * entry has to replace another one. The tests of released versions come first.
+ * The end-to-end tests that CI always takes from `make test-long`: the upgrade from the last release, every test of
+ * roles, permits and escapes, and the main stories. CI must end within 45 minutes on two slow cores, so another entry
+ * has to replace one of these.
  */
 export const ciSuite: readonly string[] = Object.entries({
-  releases: ['2aa70211', 'a7724b7e', '9a7bd0f6', '9a7bd0f6-cluster', 'going-back'],
-  cluster: ['budgets', 'judged-faults', 'problems/problems', 'releases', 'standby'],
-  ingress: ['metrics', 'proxy-guards', 'proxy-responses', 'streams', 'updates'],
+  releases: ['4068f098', '4068f098-cluster', '4068f098-manual'],
+  cluster: [
+    'access',
+    'budgets',
+    'judged-faults',
+    'pipeline',
+    'problems/problems',
+    'releases',
+    'standby',
+    'trust',
+    'users',
+  ],
+  docker: ['mounted-socket'],
+  etcd: ['access'],
+  images: ['scans'],
+  ingress: ['metrics', 'proxy-guards', 'proxy-responses', 'published-ui', 'streams', 'updates'],
   manual: ['production', 'tutorials'],
-  product: ['app-backup', 'bad-input', 'deployers', 'habits', 'recovery', 'releases', 'revisions'],
-  ui: ['tasks'],
+  net: ['forgery'],
+  product: [
+    'app-backup',
+    'bad-input',
+    'deployers',
+    'habits',
+    'hostile-builds',
+    'image-configs',
+    'other-users',
+    'permit-ways',
+    'previews',
+    'recovery',
+    'releases',
+    'revisions',
+  ],
+  ui: ['cluster', 'repositories', 'tasks'],
 }).flatMap(([dir, names]) => names.map((name) => `test/e2e/${dir}/${name}.e2e.ts`));

@@ -128,10 +128,12 @@ type Peers = {
   readonly env: NodeJS.ProcessEnv;
 };
 
+const scripts = process.env['PEERS'] ?? join(home, '..', 'shared', 'peers');
+export const hasPeers = existsSync(join(scripts, 'enter'));
+
 /** Creates the other tools' root if it is missing. */
 export async function installPeers(): Promise<Omit<Peers, 'name' | 'share'>> {
-  const scripts = process.env['PEERS'] ?? join(home, '..', 'shared', 'peers');
-  if (!existsSync(join(scripts, 'enter')))
+  if (!hasPeers)
     throw new Error(`the peers' scripts are not in ${scripts}: PEERS=dir says where they are`);
   const dir =
     process.env['PEERS_DIR'] ?? join(process.env['HOME'] ?? '/root', '.cache', 'flotilla-peers');
