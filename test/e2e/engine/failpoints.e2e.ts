@@ -90,7 +90,7 @@ test('a container whose spec was not yet on disk leaves no volume behind', async
       roots.dataRoot,
       roots.runRoot,
       roots.cgroupParent,
-      'launch:begin',
+      'create:files',
     ],
     { encoding: 'utf8', timeout: 60_000 },
   );

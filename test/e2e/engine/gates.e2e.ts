@@ -191,18 +191,19 @@ test('a container that shares namespaces can be created before the other one run
   expect(await startToEnd(late)).toEqual({ out: '1', exitCode: 0 });
 });
 
-test('a container without dependencies is launched before its start: its process exists', async () => {
-  const id = await create({ mounts: [volume('/own', { volumeName: '' })] });
-  expect(existsSync(join(roots.runRoot, 'bundles', id, 'pid'))).toBe(true);
+test('a container is launched before its start, unless a restore could still replace its volume', async () => {
+  const isLaunched = (id: string): boolean => existsSync(join(roots.runRoot, 'bundles', id, 'pid'));
+  expect(isLaunched(await create({}))).toBe(true);
+  expect(isLaunched(await create({ mounts: [volume('/own', { volumeName: '' })] }))).toBe(false);
 });
 
-test("a container that can't be launched leaves no volume behind, and no volume in use", async () => {
+test("a container that can't be created leaves no volume behind, and no volume in use", async () => {
   const id = newId();
   await expect(
     engine.containers.create(
       id,
       specOf({
-        mounts: [volume('/own', { volumeName: '' }), volume('/etc/passwd', { volumeName: '' })],
+        mounts: [volume('/own', { volumeName: '' }), volume('/', { volumeName: '' })],
       }),
     ),
   ).rejects.toMatchObject({ code: 'ENGINE_MOUNT_TARGET' });

@@ -76,7 +76,8 @@ describe.skipIf(!hasMicromamba)('a real API server', { timeout: 600_000 }, () =>
   test.for([...cases, ['fullstack', ['compose.yaml', 'second.yaml']] as const])(
     'accepts the example %s: %j',
     async ([name, files]) => {
-      expect(await check(join(examples, name), files)).toMatchObject(clean);
+      const env = name === 'shop' ? { DB_PASSWORD: 'secret' } : {};
+      expect(await check(join(examples, name), files, env)).toMatchObject(clean);
     },
   );
 
