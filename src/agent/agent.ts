@@ -12,6 +12,7 @@ import type { AgentEnd, AssignmentMessage, NodeFacts } from '../wire/session.ts'
 import { Arrivals } from './arrivals.ts';
 import { Fence } from './fence.ts';
 import {
+  droppedTaskIds,
   type FollowedObjects,
   heldObjects,
   noObjects,
@@ -140,6 +141,7 @@ export class Agent {
         this.#hasOtherNodes
           ? this.#otherNodes.whenApplied(this.#authority?.revision ?? 0, msMax)
           : Promise.resolve(),
+      whenLeftoversGone: () => this.#unknown.whenRemoved(),
       onChange: () => this.ingress.changed(),
       onListening: (containerId) => this.#drivers.ofContainer(containerId)?.kick(),
     });
@@ -401,6 +403,10 @@ export class Agent {
     this.#loneStart?.end();
     this.#fence.heard();
     this.ingress.takeCertificates(assignment.certificates, isFirst);
+    // The disk has gone back in time, to before the removal of these tasks.
+    if (message.kind === 'update' && message.update.isContinuation === true)
+      for (const id of droppedTaskIds(this.#followed ?? this.#memory.formerObjects, objects))
+        this.#memory.noteRemoval(id);
     this.#received = { authority, ...objects, sections: this.#inbox.sections };
     this.#followWithUnnamed(this.#received);
     this.#resources.removeStrayNamespaces(this.#knownContainers());
@@ -417,9 +423,11 @@ export class Agent {
     const { sections: _, ...objects } = received;
     const all = withUnnamed(objects, this.#objects, {
       isHere: (taskId) => this.#drivers.isHere(taskId),
+      isToBeRemoved: (taskId) => this.#memory.isToBeRemoved(taskId),
       containers: this.#options.engine.containers,
     });
-    this.#follow(all === objects ? received : { ...objects, ...all });
+    const unnamedIds = all.tasks.slice(objects.tasks.length).map((one) => one.task.id);
+    this.#follow({ ...(all === objects ? received : { ...objects, ...all }), unnamedIds });
   }
 
   #serve(objects: NodeObjects): void {

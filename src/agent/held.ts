@@ -18,6 +18,8 @@ export type FollowedObjects = NodeObjects & {
   readonly authority: Authority;
   /** The versions that these objects have in the directory; missing if they are not exactly those. */
   readonly sections?: readonly SavedSection[];
+  /** The tasks that it has kept although the assignment did not name them. Missing: saved by version 0.4 or earlier. */
+  readonly unnamedIds?: readonly string[];
 };
 
 export const noObjects: NodeObjects = { tasks: [], networks: [], volumes: [], services: [] };
@@ -58,6 +60,13 @@ function isSame(a: Authority, b: Authority): boolean {
   );
 }
 
+/** The tasks that the first assignment has named, and the second one doesn't. */
+export function droppedTaskIds(before: FollowedObjects | null, now: NodeObjects): string[] {
+  if (before?.unnamedIds === undefined) return [];
+  const kept = new Set([...before.unnamedIds, ...now.tasks.map((one) => one.task.id)]);
+  return before.tasks.flatMap(({ task }) => (kept.has(task.id) ? [] : task.id));
+}
+
 /**
  * The assignment, extended by tasks that it does not include but that still exist here, with their
  * networks and volumes.
@@ -65,17 +74,23 @@ function isSame(a: Authority, b: Authority): boolean {
 export function withUnnamed(
   assignment: NodeObjects,
   before: NodeObjects,
-  node: { readonly isHere: (taskId: string) => boolean; readonly containers: Pick<Containers, 'get'> },
+  node: {
+    readonly isHere: (taskId: string) => boolean;
+    readonly isToBeRemoved: (taskId: string) => boolean;
+    readonly containers: Pick<Containers, 'get'>;
+  },
 ): NodeObjects {
   const named = new Set(assignment.tasks.map((one) => one.task.id));
   // A task that has only fetched its image has nothing to keep, and no manager would ever adopt or remove it.
-  const endedIfEmpty = (one: AssignedTask): AssignedTask =>
-    one.task.desired === 'fetched' && node.containers.get(one.task.containerId) === null
+  const isEmpty = ({ task }: AssignedTask): boolean =>
+    task.desired === 'fetched' && node.containers.get(task.containerId) === null;
+  const endedIfOver = (one: AssignedTask): AssignedTask =>
+    one.task.desired !== 'removed' && (isEmpty(one) || node.isToBeRemoved(one.task.id))
       ? { ...one, task: { ...one.task, desired: 'removed' } }
       : one;
   const unnamed = before.tasks
     .filter((one) => !named.has(one.task.id) && node.isHere(one.task.id))
-    .map(endedIfEmpty);
+    .map(endedIfOver);
   if (unnamed.length === 0) return assignment;
   const networkIds = new Set(
     unnamed.flatMap((one) => one.task.attachments.map((attachment) => attachment.networkId)),

@@ -398,10 +398,12 @@ async function readSaved<T>(
   return null;
 }
 
-type SavedObjects = NodeObjects & { readonly authority?: Authority };
+type SavedObjects = NodeObjects &
+  Pick<FollowedObjects, 'unnamedIds'> & { readonly authority?: Authority };
 const followedShape = struct<SavedObjects>({
   ...nodeObjectsFields,
   authority: optional(authorityShape),
+  unnamedIds: optional(listOf(text)),
 });
 const clusterShape = struct<ClusterObjects>({
   services: nodeObjectsFields.services,
@@ -413,6 +415,7 @@ const clusterShape = struct<ClusterObjects>({
 const formerShape = struct<FormerObjects>({
   ...nodeObjectsFields,
   authority: authorityShape,
+  unnamedIds: optional(listOf(text)),
   bootId: text,
 });
 const tasksShape = object({

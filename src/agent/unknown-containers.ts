@@ -10,12 +10,13 @@ type Parts = Pick<DriverParts, 'engine' | 'log'> & {
 };
 
 /**
- * Containers without a known task. If their removal had been requested, a power cut has brought them
- * back, and they are removed again. All others are left alone: they may hold somebody's data.
+ * Containers without a known task. If their removal had been requested, a power cut or an older copy of the disk
+ * has brought them back, and they are removed again. All others are left alone: they may hold somebody's data.
  */
 export class UnknownContainers {
   readonly #parts: Parts;
   readonly #seen = new Set<string>();
+  #removals: Promise<unknown> = Promise.resolve();
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -27,7 +28,8 @@ export class UnknownContainers {
       const taskId = container.labels[taskLabel];
       if (taskId === undefined || isKnown(taskId) || this.#seen.has(container.id)) continue;
       this.#seen.add(container.id);
-      if (memory.isToBeRemoved(taskId)) void this.remove(container);
+      if (memory.isToBeRemoved(taskId))
+        this.#removals = Promise.all([this.#removals, this.remove(container)]);
       else
         log.warn('agent.container-unknown', {
           code: 'AGENT_CONTAINER_UNKNOWN',
@@ -35,6 +37,11 @@ export class UnknownContainers {
           hint: `flotilla rm -f ${container.name} removes it`,
         });
     }
+  }
+
+  /** Resolves when the removals that `check` has begun are over. */
+  async whenRemoved(): Promise<void> {
+    await this.#removals;
   }
 
   /** NOTE: its volumes stay, because its successor may use them. */

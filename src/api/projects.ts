@@ -92,7 +92,8 @@ export type Revision = ValueOf<typeof revision>;
 const revision = named(
   'Revision',
   'An application as it was deployed, and what was changed then. `subject` and `author` are those of the commit, ' +
-    'and `run` has the log of a push. `restores`: the revision that a rollback has restored.',
+    'and `run` has the log of a push. `restores`: the revision that a rollback has restored. ' +
+    '`adoptedFrom`: the nodes whose containers were newer than the store, and have made this revision.',
   object({
     number: integer,
     deployedMs: number,
@@ -104,6 +105,7 @@ const revision = named(
     author: optional(text),
     run: optional(integer),
     restores: optional(integer),
+    adoptedFrom: optional(texts),
     failedService: optional(text),
     changes: texts,
   }),

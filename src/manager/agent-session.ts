@@ -2,7 +2,9 @@ import { isAppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { unknownTasks } from '../cluster/decide/adopt.ts';
+import { isStoreBehind } from '../cluster/decide/node-past.ts';
 import { decideHello, decideReport } from '../cluster/decide/report.ts';
+import { withAdoptedRevisions } from '../cluster/decide/revisions/adopted-revision.ts';
 import { decideStopFailures } from '../cluster/decide/updates/stop-failures.ts';
 import type { View } from '../cluster/state/view.ts';
 import type { Receiver } from '../cluster/view/assignments.ts';
@@ -37,6 +39,8 @@ type AgentSessionOptions = {
   readonly activity: NodeActivity | undefined;
   readonly held: HeldObjects | null;
   readonly follows: Authority | null;
+  /** The store's revision when this manager became the leader. */
+  readonly ledFromRevision: () => number;
   /** What the node has of the directory; null: it is of a version that knows no sections. */
   readonly versions: SectionVersions | null;
   readonly hasSamples: boolean;
@@ -60,6 +64,8 @@ export class AgentSession {
   /** Only kept until the introduction is committed: it is as large as the node's assignment. */
   #held: HeldObjects | null;
   #isIntroduced = false;
+  /** The store has been through the state that the node followed before this session. */
+  #hasSeenFollowed = false;
   #isSending = false;
   #isClosed = false;
   #statuses = new Map<string, TaskStatus>();
@@ -136,6 +142,7 @@ export class AgentSession {
       ...changes,
       authority: { ...clusterOf(store), term: store.leadership().term, revision },
       succeeds: changes.sequence === 0 ? follows : null,
+      ...(changes.sequence === 0 && this.#hasSeenFollowed ? { isContinuation: true } : {}),
     };
     const translate = this.#translate;
     outbox.send(
@@ -229,13 +236,42 @@ export class AgentSession {
     for (const onResponse of this.#probes.splice(0)) onResponse();
   }
 
-  /** The node's last assignment was newer than this state, or from another cluster. */
   #isBehind(view: View): boolean {
-    if (this.#held === null) return false;
-    const { clusterId, incarnation } = clusterOf(this.#options.store);
-    const { authority } = this.#held;
-    const isSame = authority.clusterId === clusterId && authority.incarnation === incarnation;
-    return !isSame || authority.revision > view.revision;
+    const { store, follows, end, ledFromRevision } = this.#options;
+    if (follows === null) return false;
+    // The agent of a single machine shares the store's disk, so the two only differ if the store was replaced.
+    if (end.peer === null && this.#held !== null && unknownTasks(view, this.#held).length > 0)
+      return true;
+    const place = {
+      ...clusterOf(store),
+      term: store.leadership().term,
+      ledFromRevision: ledFromRevision(),
+    };
+    return isStoreBehind(view, place, { nodeId: this.nodeId, follows });
+  }
+
+  async #introduce(): Promise<void> {
+    const { planner, facts, activity, follows, log } = this.#options;
+    const held = this.#held;
+    const { result } = await planner.submit((view, idGenerator) => {
+      const isBehind = this.#isBehind(view);
+      const changes = decideHello(view, { ...facts, activity }, held, isBehind);
+      return {
+        changes: withAdoptedRevisions(view, { changes, hostname: facts.hostname }, idGenerator),
+        result: { isBehind, adopted: isBehind && held !== null ? unknownTasks(view, held).length : 0 },
+      };
+    });
+    if (result.adopted > 0)
+      log.warn('manager.containers-adopted', {
+        node: facts.nodeId,
+        containers: result.adopted,
+        follows,
+      });
+    this.#hasSeenFollowed = follows !== null && !result.isBehind;
+    this.#isIntroduced = true;
+    this.#held = null;
+    this.#options.onIntroduced();
+    this.begin();
   }
 
   async #submit({
@@ -247,24 +283,8 @@ export class AgentSession {
     readonly removedVolumes: ReadonlySet<string>;
     readonly news: NodeNews;
   }): Promise<void> {
-    const { store, planner, facts, activity, log } = this.#options;
-    if (!this.#isIntroduced) {
-      const held = this.#held;
-      const { result: adopted } = await planner.submit((view) => ({
-        changes: decideHello(view, { ...facts, activity }, held, this.#isBehind(view)),
-        result: held === null ? 0 : unknownTasks(view, held).length,
-      }));
-      if (adopted > 0)
-        log.warn('manager.containers-adopted', {
-          node: facts.nodeId,
-          containers: adopted,
-          follows: held?.authority,
-        });
-      this.#isIntroduced = true;
-      this.#held = null;
-      this.#options.onIntroduced();
-      this.begin();
-    }
+    const { store, planner, facts } = this.#options;
+    if (!this.#isIntroduced) await this.#introduce();
     if (statuses.size + removedVolumes.size + Object.keys(news).length === 0) return;
     const tasks = [...statuses].map(([taskId, status]) => ({ taskId, status }));
     // First, because the report may end the task, and with it the command that has to warn.

@@ -40,9 +40,11 @@ export class Dispatch {
   readonly #sampler: Sampler;
   readonly #drains: Drains;
   readonly #unsubscribe: readonly (() => void)[];
+  #ledFromRevision: number;
 
   constructor(options: DispatchOptions) {
     this.#options = options;
+    this.#ledFromRevision = options.store.view().revision;
     this.gate = new SessionGate({ ...options, sessionOf: (nodeId) => this.#sessions.get(nodeId) });
     this.#outbox = new Outbox(options);
     this.#publisher = new Publisher({
@@ -84,6 +86,7 @@ export class Dispatch {
         }
       }),
       options.store.onLeadership(({ isLeader }) => {
+        if (isLeader) this.#ledFromRevision = view().revision;
         for (const session of this.#sessions.values())
           if (isLeader) session.resume();
           else session.disconnect();
@@ -207,6 +210,7 @@ export class Dispatch {
       activity,
       held: this.needsHeld(end.peer) ? held : null,
       follows: held?.authority ?? follows ?? null,
+      ledFromRevision: () => this.#ledFromRevision,
       versions: sections ?? null,
       outbox: this.#outbox,
       publisher: this.#publisher,

@@ -437,6 +437,7 @@ const ownFields = {
 export const assignmentUpdateShape: Shape<AssignmentUpdate> = struct<AssignmentUpdate>({
   ...ownFields,
   sequence: integer,
+  isContinuation: optional(flag),
   sections: listOf(
     struct<SectionUpdate>({
       section: text,

@@ -9,6 +9,11 @@ export type AssignmentUpdate = AssignmentHead &
   OwnObjects & {
     /** Counts from 0. A node that has missed one asks for everything. */
     readonly sequence: number;
+    /**
+     * Only in the first update: the store has been through the state that the node followed. So a task that was
+     * assigned then, and is missing now, was removed meanwhile. Missing up to version 0.4.
+     */
+    readonly isContinuation?: boolean;
     readonly sections: readonly SectionUpdate[];
     /** The names of the sections that the node no longer reads. */
     readonly left: readonly string[];

@@ -148,7 +148,7 @@ describe('if the store knows less than the node', () => {
     };
     world.sim.reboot();
     world.view = new World().view;
-    world.decide((view) => decideHello(view, { ...node, bootId: 'boot2' }, withoutSecrets));
+    world.decide((view) => decideHello(view, { ...node, bootId: 'boot2' }, withoutSecrets, true));
     world.settle();
     expect(world.show()).toBe('job-1 stopped/exited\nweb-1 running/running\nweb-2 running/running');
     expect(allOf(world.view, 'secret')).toEqual([]);

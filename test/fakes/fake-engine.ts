@@ -26,6 +26,8 @@ export type FakeEngine = Engine & {
   readonly writeLog: (id: string, stream: 'stdout' | 'stderr', text: string) => void;
   /** The next call with this name fails with the error. */
   readonly failNext: (call: 'pull' | 'create' | 'start' | 'stop' | 'remove', error: AppError) => void;
+  /** Out: puts the containers back as a boot would find them, and the volumes that were removed since. */
+  readonly snapshot: () => () => void;
   /** The calls in order: `create name`, `start name` … */
   readonly calls: readonly string[];
 };
@@ -455,6 +457,16 @@ export function fakeEngine(options: {
         isPartial: false,
       });
       one.waiters.splice(0).forEach((done) => done());
+    },
+    snapshot: () => {
+      const savedRows = [...rows.values()].map((one) => ({ ...one, waiters: [] }));
+      const savedVolumes = [...volumes.values()].map((one) => ({ ...one }));
+      return () => {
+        rows.clear();
+        for (const one of savedRows) rows.set(one.info.id, { ...one });
+        for (const id of rows.keys()) end(id, 255, false);
+        for (const one of savedVolumes) if (!volumes.has(one.name)) volumes.set(one.name, one);
+      };
     },
     failNext: (call, error) => failures.set(call, error),
     calls,

@@ -13,6 +13,7 @@ import {
 } from './faults.ts';
 import { settleLostVolumes } from './lost-volumes.ts';
 import { moveData } from './moves.ts';
+import { withOldDisk } from './old-disks.ts';
 import { change, deploy, flotilla, type Operator } from './operator.ts';
 import { prune, scaleToZeroAndBack } from './prune.ts';
 import { releaseSteps } from './releases/steps.ts';
@@ -60,6 +61,8 @@ export const steps: readonly Step[] = (
     [2, reboot],
     [1, rebootAll],
     [1, restartDaemon],
+    [2, withOldDisk(deployNewVersion)],
+    [1, withOldDisk(removeStack)],
   ] as const
 ).flatMap(([weight, step]) => Array<Step>(weight).fill(step));
 

@@ -16,6 +16,7 @@ export type Invariant =
   | 'release'
   | 'preview'
   | 'digest'
+  | 'old disk'
   | 'ready'
   | 'assignment'
   | 'exit 0'

@@ -2,6 +2,7 @@ import { elections } from './scenarios/elections.ts';
 import { growth } from './scenarios/growth.ts';
 import { keys } from './scenarios/keys.ts';
 import { members } from './scenarios/members.ts';
+import { oldDisks } from './scenarios/old-disks.ts';
 import type { Scenario } from './scenarios/scenario.ts';
 import { snapshots } from './scenarios/snapshots.ts';
 import { transfers } from './scenarios/transfers.ts';
@@ -17,6 +18,7 @@ export const scenarios: readonly Scenario[] = [
   ...snapshots,
   ...transfers,
   ...keys,
+  ...oldDisks,
   // These take longest, and `make mutations` stops at the first scenario that catches a mistake.
   ...growth,
 ];

@@ -171,6 +171,28 @@ export class SimDisk implements Disk {
     return [...this.#names.keys()].sort();
   }
 
+  /** The content of all files, as a snapshot of the disk has it. */
+  snapshot(): ReadonlyMap<string, Uint8Array> {
+    return new Map([...this.#names].map(([path, inode]) => [path, inode.bytes.slice(0, inode.size)]));
+  }
+
+  /** Goes back in time to a snapshot. */
+  rewind(snapshot: ReadonlyMap<string, Uint8Array>): void {
+    this.wipe();
+    for (const [path, bytes] of snapshot) {
+      const size = bytes.length;
+      this.#names.set(path, {
+        bytes,
+        isShared: true,
+        size,
+        before: new Map(),
+        durableSize: size,
+        doomed: new Map(),
+      });
+    }
+    this.#durableNames = new Map(this.#names);
+  }
+
   wipe(): void {
     this.#names = new Map();
     this.#durableNames = new Map();

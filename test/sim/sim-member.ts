@@ -118,6 +118,7 @@ export class SimMember {
   readonly lanes: { readonly log: Lane; readonly bulk: Lane } = { log: new Lane(), bulk: new Lane() };
   #life = 0;
   #backups = 0;
+  #isRewound = false;
   #frozenUntilMs = 0;
 
   constructor(options: SimMemberOptions) {
@@ -289,6 +290,13 @@ export class SimMember {
     this.state = 'down';
   }
 
+  /** Loses power, and gets an older copy of its disk. */
+  rewind(snapshot: ReadonlyMap<string, Uint8Array>): void {
+    this.crash('for an older disk');
+    this.options.disk.rewind(snapshot);
+    this.#isRewound = true;
+  }
+
   /**
    * Writes the current state to a file elsewhere, with a separate thread like the store, and reads it again.
    */
@@ -412,6 +420,12 @@ export class SimMember {
     if (life !== this.#life) return;
     this.options.trace?.(`${this.id} stops itself: ${error.code} ${error.message}`);
     if (error.cause instanceof SimFailure) throw error.cause;
+    // The leader knows that it has acknowledged more than it has now.
+    if (error.code === 'RAFT_LOG_DIVERGED' && this.#isRewound) {
+      this.#stop();
+      this.state = 'refused';
+      return;
+    }
     if (
       error.code === 'BASE_INTERNAL' ||
       error.code === 'RAFT_LOG_DIVERGED' ||

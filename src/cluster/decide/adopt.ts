@@ -36,26 +36,27 @@ export function unknownTasks(view: View, held: HeldObjects): DefinedTask[] {
  * Adopts what runs on a node and is missing in the store, because the store was lost or replaced by an older
  * copy.
  *
- * A task is only forgotten after its node has confirmed that nothing of it is left, and IDs are never reused.
- * So a container without a known task is newer than the store, and if the two differ, the node is right: its
+ * If the store is behind the node, a container without a known task is newer than the store, and the node is right: its
  * definitions replace those in the store. Tasks that the store has on this node but the node does not have
  * are recreated, with addresses and ports that are free now. After a restore, commands since then come first.
  *
- * `isBehind`: the store is older than the last state that the node followed, or belongs to another cluster.
- * Removals in it may have been withdrawn since.
+ * `isBehind`: see `isStoreBehind`. Removals in such a store may have been withdrawn since. Any other store learns
+ * nothing from a node, except what it has lost since a restore.
  */
 export function decideAdopt(
   view: View,
   {
     nodeId,
-    held,
+    held: reported,
     isBehind,
   }: { readonly nodeId: string; readonly held: HeldObjects; readonly isBehind: boolean },
 ): Change[] {
+  const held = isBehind ? reported : knownPart(view, reported);
   const adoption = { nodeId, held, restore: restoreAwaiting(view, nodeId) };
   const unknown = unknownTasks(view, held);
   const draft = new Draft(view, 0);
-  if (isBehind) draft.apply(withdrawRemovals(view, adoption));
+  if (isBehind || adoption.restore !== null) draft.apply(keepVolumes(view, adoption));
+  if (isBehind) draft.apply(keepServices(view, adoption));
   if (unknown.length === 0 && adoption.restore === null) return draft.changes();
   const there = new Set(held.tasks.map((one) => one.task.id));
   draft.apply(
@@ -88,23 +89,34 @@ export function decideAdopt(
   return draft.changes();
 }
 
-/**
- * The node may have begun to remove a task, so that removal stays; volumes and services can be kept. What a
- * command has removed since a restore stays removed.
- */
-function withdrawRemovals(view: View, adoption: Adoption): Change[] {
-  const { nodeId, held, restore } = adoption;
-  const used = new Set(held.tasks.filter((one) => !isLeaving(one.task)).map((one) => one.service.id));
-  const volumes = allOf(view, 'volume').filter(
-    (one) =>
-      one.desired === 'removed' &&
-      (restore === null || (one.version <= restore.revision && (one.nodeId ?? nodeId) === nodeId)),
+function knownPart(view: View, held: HeldObjects): HeldObjects {
+  return {
+    ...held,
+    tasks: held.tasks.filter((one) => get(view, 'task', one.task.id)?.nodeId != null),
+    networks: held.networks.filter((one) => get(view, 'network', one.id) !== undefined),
+    volumes: held.volumes.filter((one) => get(view, 'volume', one.id) !== undefined),
+  };
+}
+
+/** Withdraws the removals of volumes. What a command has removed since a restore stays removed. */
+function keepVolumes(view: View, { nodeId, restore }: Adoption): Change[] {
+  return allOf(view, 'volume')
+    .filter(
+      (one) =>
+        one.desired === 'removed' &&
+        (restore === null || (one.version <= restore.revision && (one.nodeId ?? nodeId) === nodeId)),
+    )
+    .map((one) => patch<'volume'>(one, { desired: 'present' }));
+}
+
+/** The same for services. The node may have begun to remove a task, so that removal stays. */
+function keepServices(view: View, adoption: Adoption): Change[] {
+  const used = new Set(
+    adoption.held.tasks.filter((one) => !isLeaving(one.task)).map((one) => one.service.id),
   );
-  const services = allOf(view, 'service').filter((one) => one.desired === 'removed' && used.has(one.id));
-  return [
-    ...volumes.map((one) => patch<'volume'>(one, { desired: 'present' })),
-    ...services.flatMap((one) => adoptService(view, one.id, adoption)),
-  ];
+  return allOf(view, 'service')
+    .filter((one) => one.desired === 'removed' && used.has(one.id))
+    .flatMap((one) => adoptService(view, one.id, adoption));
 }
 
 /**

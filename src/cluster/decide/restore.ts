@@ -36,6 +36,7 @@ export function decideRestore(view: View, options: RestoreOptions): Change[] {
     revision: view.revision,
     waitMs,
     nodeIds: allOf(view, 'node').map((one) => one.id),
+    stillAwaitedIds: allOf(view, 'node').flatMap((one) => (one.isAwaited === true ? one.id : [])),
     specHashes: Object.fromEntries(allOf(view, 'service').map((one) => [one.id, one.specHash])),
     managers: others.flatMap(({ id, memberId = '' }) => {
       const address = addresses.get(memberId) ?? '';

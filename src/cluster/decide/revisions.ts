@@ -85,6 +85,7 @@ export function recordRevision(
     isRepeated &&
     commit === same.commit &&
     !hasFailed(same) &&
+    same.deployment?.adoptedFrom === undefined &&
     !['failed', 'interrupted'].includes(same.deployment?.result ?? '') &&
     stableText([kept ?? null, texts]) === stableText([same.kept ?? null, same.source ?? []])
   )

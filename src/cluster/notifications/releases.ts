@@ -41,7 +41,7 @@ function noticeOf(view: View, revision: RevisionObject, nowMs: number): Notice {
   const result = resultOf(view, revision);
   const outcome =
     result === 'succeeded'
-      ? 'was deployed'
+      ? `was ${revision.deployment?.adoptedFrom === undefined ? 'deployed' : 'adopted from running containers'}`
       : result === 'failed'
         ? 'could not be deployed'
         : 'was interrupted by another command';

@@ -14,7 +14,7 @@ import { failingUpkeep } from './protection.ts';
 import { failingReceivers } from './receivers.ts';
 import { emptyServices, lostNetworks } from './removed-containers.ts';
 import { badCertificates, deadRoutes, failedProxies, failingRoutes } from './routes.ts';
-import { isRehearsal, unfinishedImports, waitingRestores, withRecovery } from './restores.ts';
+import { adoptions, isRehearsal, unfinishedImports, waitingRestores, withRecovery } from './restores.ts';
 import {
   failedGitRuns,
   failingBackups,
@@ -63,6 +63,7 @@ const finders: readonly Finder[] = [
   failingBackups,
   failingUpkeep,
   waitingRestores,
+  adoptions,
   unfinishedImports,
   failedGitRuns,
   pausedRepositories,

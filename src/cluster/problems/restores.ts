@@ -4,7 +4,7 @@ import { giveUpRestore } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
 import { nodesToRecover, recoveryAdvice } from '../decide/locations/rescue.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
-import { get, type View } from '../state/view.ts';
+import { allOf, get, revisionsOfProject, type View } from '../state/view.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId } from './nodes.ts';
 
@@ -41,6 +41,30 @@ export function* waitingRestores({ view }: Facts): Iterable<Finding> {
         detail: value.failure,
         fix: advice`remove the cause, and Flotilla tries again; to leave the data as it is: ${giveUpRestore(name)}`,
       };
+  }
+}
+
+const adoptionListedMs = 24 * 60 * 60 * 1000;
+
+/** An application has changed without a deployment. That is listed until the next one, for a day at most. */
+export function* adoptions({ view, nowMs }: Facts): Iterable<Finding> {
+  for (const { name } of allOf(view, 'project')) {
+    const [newest] = revisionsOfProject(view, name);
+    const hostnames = newest?.deployment?.adoptedFrom;
+    if (newest === undefined || hostnames === undefined || nowMs - newest.updatedMs > adoptionListedMs)
+      continue;
+    yield {
+      kind: 'adopted',
+      severity: 'warning',
+      title: 'Adopted',
+      subject: { type: 'application', name },
+      projectName: name,
+      sinceMs: newest.updatedMs,
+      cause:
+        `the containers of ${name} on ${hostnames.join(', ')} were newer than the store, ` +
+        `so their definitions have become revision ${newest.number}`,
+      fix: `check the changes with \`flotilla compose -p ${name} history\`, and deploy ${name} again from its files`,
+    };
   }
 }
 

@@ -18,7 +18,7 @@ import { TrackedCertificates } from './tracked-certificates.ts';
 import { TrackedSections } from './tracked-sections.ts';
 
 /** An update, without what the session adds. */
-export type ObjectChanges = Omit<AssignmentUpdate, 'authority' | 'succeeds'>;
+export type ObjectChanges = Omit<AssignmentUpdate, 'authority' | 'succeeds' | 'isContinuation'>;
 
 /**
  * What one node has been sent, and how commits change that.

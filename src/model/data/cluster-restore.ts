@@ -8,6 +8,8 @@ export type ClusterRestore = {
   readonly waitMs: number;
   /** Its nodes, and those that have come back since: one of them that is missing in the store was removed. */
   readonly nodeIds: readonly string[];
+  /** Those that had not connected since an earlier restore. Missing: an earlier release has made this one. */
+  readonly stillAwaitedIds?: readonly string[];
   /** The version of each of its services, by ID. */
   readonly specHashes: Readonly<Record<string, string>>;
   /** Volumes, by ID, and slots with anonymous volumes whose containers were gone when their node came back. */

@@ -38,6 +38,7 @@ export const problemKinds = [
   'backup-damaged',
   'backup-not-removed',
   'restore-unfinished',
+  'adopted',
   'standby-missing',
   'standby-old',
   'standby-waiting',

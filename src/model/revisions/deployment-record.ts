@@ -19,6 +19,8 @@ export type DeploymentRecord = {
   readonly run?: number;
   /** A rollback has restored the revision with this number. */
   readonly restores?: number;
+  /** Nobody has deployed it: the store was behind these nodes, and has adopted what they ran. By hostname. */
+  readonly adoptedFrom?: readonly string[];
   readonly failedService?: string;
   /** Set with the result. It can quote the output of containers. */
   readonly log?: readonly string[];
@@ -35,13 +37,14 @@ export type DeploymentRecord = {
 type Shown = { readonly [Key in keyof DeploymentRecord]?: DeploymentRecord[Key] | undefined };
 
 /** Where a deployment has come from, in a few words each. */
-export function originTexts({ user, subject, author, run, restores }: Shown): string[] {
+export function originTexts({ user, subject, author, run, restores, adoptedFrom }: Shown): string[] {
   const isOfPush = run !== undefined && (user === undefined || user.startsWith('git:'));
   const isOfRoot = user === undefined || user === unnamed.socket;
   // Root is only named where the author of the commit would be taken for the deployer.
   const isNamed = !isOfPush && (!isOfRoot || subject !== undefined);
   return [
     ...(restores === undefined ? [] : [`rollback to revision ${restores}`]),
+    ...(adoptedFrom === undefined ? [] : [`adopted from the containers on ${adoptedFrom.join(', ')}`]),
     ...(subject === undefined
       ? []
       : [`commit${author === undefined ? '' : ` by ${author}`}: ${subject}`]),

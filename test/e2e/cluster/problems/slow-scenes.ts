@@ -359,15 +359,20 @@ async function schedule({ manager, ok }: Site, name: string, ...flags: string[])
 }
 
 const restoredStore: Scene = {
-  kinds: ['backup-paused'],
+  kinds: ['backup-paused', 'adopted'],
   cause: async (site) => {
-    const { manager, ok } = site;
+    const { manager, ok, up } = site;
+    const newer = `services: {web: ${serviceOn('node.hostname==node1', sleeps)}}`;
     await schedule(site, 'paused');
     await ok('store backup swarm.backup');
+    await up('newer', newer);
     await stopDaemon(manager);
     for (const line of ['store recover --rejoin', 'store restore swarm.backup', 'swarm init'])
       await ok(line);
-    return () => ok('backup resume paused');
+    return async () => {
+      await ok('backup resume paused');
+      await up('newer', newer);
+    };
   },
 };
 
