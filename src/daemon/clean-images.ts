@@ -9,18 +9,22 @@ import type { DaemonConfig } from './config.ts';
 const answerMsMax = 30_000;
 const batchSize = 50;
 
-/** Starts the removal of old images, if this node is in a cluster. Returns the function that ends it. */
+/** Starts the removal of old images. Returns the function that ends it. */
 export function cleanImages(
-  { engine, membership, manager, leader, clock, log }: Context,
+  { engine, builder, membership, manager, queries, leader, clock, log }: Context,
   config: DaemonConfig,
 ): () => void {
-  if (membership === null || config.keepImages) return () => undefined;
+  if (config.keepImages) return () => undefined;
   const findUnneeded = async (all: readonly ImageInfo[]): Promise<readonly string[]> => {
     const unneeded: string[] = [];
     for (let at = 0; at < all.length; at += batchSize) {
       const images = all
         .slice(at, at + batchSize)
         .map(({ id, tags, repoDigests }) => ({ id, names: [...tags, ...repoDigests] }));
+      if (membership === null) {
+        unneeded.push(...queries.unneededImages(images));
+        continue;
+      }
       const { ids } = await leader().call(
         findUnneededImages,
         { body: { images } },
@@ -33,9 +37,13 @@ export function cleanImages(
   return new ImageCleaner({
     images: engine.images,
     usedImages: () => new Set(engine.containers.list().map((one) => one.imageId)),
-    diskSpace: () => diskSpace(`${config.rootDir}/engine`),
+    diskSpace: async () => {
+      await builder.giveWay();
+      return await diskSpace(`${config.rootDir}/engine`);
+    },
     findUnneeded,
     isWorker: manager === null,
+    isSingle: membership === null,
     clock,
     log,
   }).start();

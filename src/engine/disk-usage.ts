@@ -1,14 +1,16 @@
 import { dirname } from 'node:path';
 import { isUp } from '../model/container.ts';
 import type { CacheUsage, DiskShare, DiskUsage, VolumeUsage } from '../model/disk-usage.ts';
-import type { DiskUser } from '../model/problems/node-report.ts';
+import type { DiskUser, UnusedData } from '../model/problems/node-report.ts';
 import { statFileSync } from '../os/sync-files.ts';
 import { measureTrees, treeSizes } from '../os/tree-size.ts';
 import type { BuildStore } from './build/build-store.ts';
 import type { Engine } from './engine.ts';
+import type { Images } from './image/open-images.ts';
 import type { Snapshots } from './snapshot/overlay.ts';
 
-type Parts = Pick<Engine, 'images' | 'containers' | 'volumes'> & {
+type Parts = Pick<Engine, 'containers' | 'volumes'> & {
+  readonly images: Images;
   readonly snapshots: Snapshots;
   readonly store: BuildStore;
 };
@@ -46,10 +48,8 @@ export async function diskUsage(parts: Parts): Promise<DiskUsage> {
 }
 
 /** A volume with options is left out, because its files are on another file system. */
-export async function diskUsers(
-  { containers, volumes, snapshots }: Parts,
-  signal: AbortSignal,
-): Promise<DiskUser[]> {
+export async function diskUsers(parts: Parts, signal: AbortSignal): Promise<(DiskUser | UnusedData)[]> {
+  const { containers, volumes, snapshots } = parts;
   const places = [
     ...containers.list().flatMap(({ id: containerId, name }) => [
       { dir: dirname(containers.paths(containerId).log), kind: 'log' as const, name, containerId },
@@ -63,10 +63,30 @@ export async function diskUsers(
     places.map((one) => one.dir),
     signal,
   );
-  return places.map(({ dir, ...user }) => {
+  const users = places.map(({ dir, ...user }) => {
     const { sizeBytes = 0, fileCount = 0 } = sizes.get(dir) ?? {};
     return { ...user, sizeBytes, fileCount };
   });
+  return [...users, ...(await unusedData(parts, signal))];
+}
+
+async function unusedData({ images, store }: Parts, signal: AbortSignal): Promise<UnusedData[]> {
+  const ofImages = await images.layerIds();
+  const layerDirs = store.records().flatMap(({ layer }) => {
+    if (layer === null) return [];
+    if (layer.diffId === null) return store.layerDir(layer);
+    return ofImages.has(layer.diffId) ? [] : images.layerFiles(layer.diffId);
+  });
+  const dirs = new Set([...layerDirs, ...(await store.cacheNames()).map(store.cacheDir)]);
+  const cache = [...(await measureTrees([...dirs], signal)).values()];
+  return [
+    {
+      kind: 'cache',
+      sizeBytes: cache.reduce((sum, one) => sum + one.sizeBytes, 0),
+      fileCount: cache.reduce((sum, one) => sum + one.fileCount, 0),
+    },
+    { kind: 'images', sizeBytes: (await images.usage()).reclaimableBytes, fileCount: 0 },
+  ];
 }
 
 function shareOf(items: readonly { readonly sizeBytes: number; readonly isUsed: boolean }[]): DiskShare {

@@ -25,7 +25,7 @@ import type {
 } from '../model/image-facts.ts';
 import type { Credentials, CredentialSource } from '../os/registry-credentials.ts';
 import type { DiskUsage } from '../model/disk-usage.ts';
-import type { DiskUser } from '../model/problems/node-report.ts';
+import type { DiskUser, UnusedData } from '../model/problems/node-report.ts';
 import type { ContainerMemory } from '../model/problems/shortages.ts';
 import type { ImageSettings } from '../model/build-plan.ts';
 import type { RegistryQueries } from './image/registry-queries.ts';
@@ -48,7 +48,7 @@ export type Engine = {
   readonly canRun: (architecture: string) => Promise<boolean>;
   readonly diskUsage: () => Promise<DiskUsage>;
   /** What grows on the disk by itself. When `signal` is aborted, it returns what it has counted. */
-  readonly diskUsers: (signal: AbortSignal) => Promise<readonly DiskUser[]>;
+  readonly diskUsers: (signal: AbortSignal) => Promise<readonly (DiskUser | UnusedData)[]>;
   /** What containers have written into their own file systems, by ID. */
   readonly writtenBytes: (containerIds: readonly string[]) => Promise<ReadonlyMap<string, number>>;
   /** Where the files of a container are on this machine. */

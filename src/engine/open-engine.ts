@@ -148,6 +148,7 @@ export async function openEngine(
     log,
     proxies: options.registries.proxies,
     network: options.buildNetwork,
+    syncQueue: disk,
     cacheBytesMax: options.buildCacheBytesMax ?? limits.buildCacheBytesMax,
   });
   const diskParts = { images, containers: opened.containers, volumes: opened.volumes, snapshots, store };

@@ -99,14 +99,12 @@ export function unmountAll(target: string): void {
  * the disk below, which may take seconds: that happens in the thread pool when the returned function is called, and
  * nobody waits for it.
  */
-export function unmountOverlay(target: string): () => void {
+export function unmountOverlay(target: string): () => Promise<unknown> {
   // The descriptors keep the file system; closing them in the thread pool ends it there.
   const fds: number[] = [];
   do fds.push(openSync(target, openFlags.path | openFlags.noFollow));
   while (unmount(target) && fds.length < 64);
-  return () => {
-    for (const fd of fds) close(fd, () => undefined);
-  };
+  return () => Promise.all(fds.map((fd) => new Promise((resolve) => close(fd, resolve))));
 }
 
 /**

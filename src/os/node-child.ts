@@ -14,6 +14,8 @@ export type NodeChild = {
   /** Called once, when it has exited or could not be started. */
   readonly onEnd: (listener: (why: string) => void) => void;
   readonly kill: () => void;
+  readonly pause: () => void;
+  readonly resume: () => void;
   /** Whether it keeps this process alive. */
   readonly hold: (isHeld: boolean) => void;
 };
@@ -49,6 +51,8 @@ export function startWorker(name: WorkerName): NodeChild {
       else listener(ended);
     },
     kill: () => void child.kill('SIGKILL'),
+    pause: () => void child.kill('SIGSTOP'),
+    resume: () => void child.kill('SIGCONT'),
     hold: (isHeld) => {
       if (isHeld) {
         child.ref();

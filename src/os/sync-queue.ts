@@ -12,8 +12,8 @@ export type SyncQueue = {
    * Adds files that were written, and directories with created or removed files. `prepare` is called before
    * they are synced. Missing files are skipped.
    */
-  readonly add: (paths: readonly string[], prepare?: () => void) => void;
-  /** Syncs everything that is waiting; resolves when it is on disk. */
+  readonly add: (paths: readonly string[], prepare?: () => unknown) => void;
+  /** Syncs everything that is waiting; resolves when it is on disk, and what `prepare` has begun has ended. */
   readonly flush: () => Promise<void>;
 };
 
@@ -26,8 +26,9 @@ export function openSyncQueue(options: { readonly clock: Clock; readonly log: Lo
   const { clock, log } = options;
   /** A set keeps the order of insertion: files come before their directories. */
   let paths = new Set<string>();
-  let preparations: (() => void)[] = [];
+  let preparations: (() => unknown)[] = [];
   let cancel: (() => void) | null = null;
+  let preparing: Promise<void> = Promise.resolve();
   let running: Promise<void> = Promise.resolve();
 
   const syncAll = async (): Promise<void> => {
@@ -42,9 +43,9 @@ export function openSyncQueue(options: { readonly clock: Clock; readonly log: Lo
         log.error('os.not-on-disk', { path, error: String(error) }),
       );
   };
-  const attempt = (prepare: () => void): void => {
+  const attempt = (prepare: () => unknown): void => {
     try {
-      prepare();
+      preparing = Promise.allSettled([preparing, prepare()]).then(() => undefined);
     } catch (error) {
       log.error('os.not-on-disk', { error: String(error) });
     }
@@ -52,6 +53,7 @@ export function openSyncQueue(options: { readonly clock: Clock; readonly log: Lo
   const flush = async (): Promise<void> => {
     running = running.then(syncAll);
     await running;
+    await preparing;
   };
   return {
     add: (more, prepare) => {

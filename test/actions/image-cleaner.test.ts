@@ -14,7 +14,7 @@ const pulled = (id: string, createdMs: number) => ({
 });
 
 /** A disk of 1,000 bytes, with images of 10 bytes. */
-function nodeWith(list: Partial<ImageInfo>[], freeBytes: number) {
+function nodeWith(list: Partial<ImageInfo>[], freeBytes: number, isSingle = false) {
   const images = list.map(
     (one) => ({ tags: [], repoDigests: [], createdMs: 0, sizeBytes: 10, ...one }) as ImageInfo,
   );
@@ -40,6 +40,7 @@ function nodeWith(list: Partial<ImageInfo>[], freeBytes: number) {
       return node.hasLeader ? Promise.resolve(ids) : Promise.reject(new Error('no leader'));
     },
     isWorker: false,
+    isSingle,
     clock: { monotonicMs: () => node.nowMs, after: () => () => undefined },
     log: { info: () => undefined } as unknown as Log,
   });
@@ -66,10 +67,16 @@ test('with enough space, only copies without a name are removed', async () => {
 });
 
 test('on a full disk, the oldest images go after their grace, until there is space', async () => {
-  const { lookAt } = nodeWith([pulled('new', 3), pulled('older', 2), pulled('oldest', 1)], 185);
+  const { lookAt } = nodeWith([pulled('new', 3), pulled('older', 2), pulled('oldest', 1)], 135);
   expect(await lookAt(0)).toEqual([]);
   expect(await lookAt(119)).toEqual([]);
   expect(await lookAt(120)).toEqual(['oldest', 'older']);
+});
+
+test('a single machine with a full disk only loses images without a name', async () => {
+  const { lookAt } = nodeWith([pulled('named', 1), { id: 'dangling' }], 0, true);
+  expect(await lookAt(0)).toEqual([]);
+  expect(await lookAt(120)).toEqual(['dangling']);
 });
 
 test('an image that has been used needs no grace', async () => {

@@ -28,6 +28,15 @@ describe('nodes', () => {
   });
 
   test.for([
+    ['cache', /^the build cache has 9GB: on .*`flotilla builder prune -af`/],
+    ['images', /^images that no container uses have 9GB: on .*`flotilla image prune -af`/],
+  ])('a filling disk names the command that removes the %s', ([kind, fix]) => {
+    const unusedData = { kind, sizeBytes: 9e9, fileCount: 1 };
+    const facts = reported({ usage: { ...usage, diskFreeBytes: 0 }, unusedData });
+    expect(problemsOf(deployed(), facts)[0].fix).toMatch(fix);
+  });
+
+  test.for([
     [{}, []],
     [{ usage: { ...usage, diskFreeBytes: 3e9 } }, ['warning disk-filling']],
     [{ usage: { ...usage, diskFreeBytes: 1e9 } }, ['critical disk-filling']],

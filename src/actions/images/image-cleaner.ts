@@ -4,16 +4,20 @@ import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import type { ImageStore } from '../../engine/engine.ts';
 import type { ImageInfo } from '../../model/container.ts';
+import { type Disk, isBelow } from '../../model/free-space.ts';
 
 export type ImageCleanerParts = {
   readonly images: Pick<ImageStore, 'list' | 'remove'>;
   /** The IDs of the images of this node's containers, running or not. */
   readonly usedImages: () => ReadonlySet<string>;
-  readonly diskSpace: () => Promise<{ readonly freeBytes: number; readonly sizeBytes: number }>;
+  /** The disk after the build cache has given way: the cache goes first, and it may hold the layers of an image. */
+  readonly diskSpace: () => Promise<Disk>;
   /** Asks the leader which of these no revision needs. */
   readonly findUnneeded: (images: readonly ImageInfo[]) => Promise<readonly string[]>;
   /** A worker only gets copies of what is deployed already. */
   readonly isWorker: boolean;
+  /** A single machine keeps every image that has a name, as Docker does. */
+  readonly isSingle: boolean;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs'>;
   readonly log: Log;
 };
@@ -23,10 +27,9 @@ const lookEveryMs = 5_000;
 const askAgainMs = 5 * 60_000;
 /** An image that has just arrived may be about to be deployed. */
 const graceMs = 2 * 60_000;
-const freeShareMin = 0.2;
 
 /**
- * Removes images that no container and no revision needs from a node of a cluster: copies that have lost their name at
+ * Removes images that no container and no revision needs from a node: copies that have lost their name at
  * once, and others when the disk runs low, the oldest first. Named images that may exist only here stay.
  */
 export class ImageCleaner {
@@ -56,7 +59,7 @@ export class ImageCleaner {
   }
 
   async look(): Promise<void> {
-    const { images, usedImages, findUnneeded, isWorker, clock, log } = this.#parts;
+    const { images, usedImages, findUnneeded, isWorker, isSingle, clock, log } = this.#parts;
     const [all, used, nowMs] = [await images.list(), usedImages(), clock.monotonicMs()];
     this.#safeUntilMs = new Map(
       all.map(({ id, isCopy }) => [
@@ -66,10 +69,12 @@ export class ImageCleaner {
           : (this.#safeUntilMs.get(id) ?? nowMs + graceMs),
       ]),
     );
-    const largestBytes = Math.max(0, ...all.map((one) => one.sizeBytes));
+    const largestBytes = isSingle ? 0 : Math.max(0, ...all.map((one) => one.sizeBytes));
     const isLow = await this.#isLow(largestBytes);
     const candidates = all
-      .filter((one) => !used.has(one.id))
+      .filter(
+        (one) => !used.has(one.id) && (!isSingle || one.tags.length + one.repoDigests.length === 0),
+      )
       .filter(
         (one) =>
           isLeftOver(one) ||
@@ -96,8 +101,8 @@ export class ImageCleaner {
 
   /** A pull needs room for an image both compressed and unpacked. */
   async #isLow(largestBytes: number): Promise<boolean> {
-    const { freeBytes, sizeBytes } = await this.#parts.diskSpace();
-    return freeBytes < Math.max(sizeBytes * freeShareMin, 3 * largestBytes);
+    const disk = await this.#parts.diskSpace();
+    return isBelow('low', disk) || disk.freeBytes < 3 * largestBytes;
   }
 }
 

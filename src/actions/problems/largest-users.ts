@@ -1,11 +1,11 @@
 import { timeout } from '../../base/clock.ts';
 import { derived } from '../../base/derived.ts';
-import type { DiskUser, NodeReport, NodeUsage } from '../../model/problems/node-report.ts';
+import type { DiskUser, NodeReport, NodeUsage, UnusedData } from '../../model/problems/node-report.ts';
 import { diskShortageOf, memoryShortageOf } from '../../model/problems/shortages.ts';
 import type { NodeParts } from '../context.ts';
 
 type Parts = Pick<NodeParts, 'engine' | 'clock' | 'log'>;
-type Measurement = { users: readonly DiskUser[]; nextMs: number };
+type Measurement = { users: readonly (DiskUser | UnusedData)[]; nextMs: number };
 
 /** A measurement reads the entry of every file, so it is cut short, and takes a twentieth of the time at most. */
 const measureMsMax = 30_000;
@@ -22,9 +22,13 @@ const measurementOf = derived<object, Measurement>(() => ({ users: [], nextMs: -
 export async function largestUsers(
   parts: Parts,
   usage: NodeUsage,
-): Promise<Pick<NodeReport, 'diskUser' | 'lowMemory'>> {
-  const [diskUser, lowMemory] = [await diskUserOf(parts, usage), lowMemoryOf(parts, usage)];
-  return { ...(diskUser && { diskUser }), ...(lowMemory && { lowMemory }) };
+): Promise<Pick<NodeReport, 'diskUser' | 'unusedData' | 'lowMemory'>> {
+  const user = await diskUserOf(parts, usage);
+  const lowMemory = lowMemoryOf(parts, usage);
+  return {
+    ...(user && ('name' in user ? { diskUser: user } : { unusedData: user })),
+    ...(lowMemory && { lowMemory }),
+  };
 }
 
 function lowMemoryOf({ engine: { containers } }: Parts, usage: NodeUsage): NodeReport['lowMemory'] {
@@ -37,7 +41,7 @@ function lowMemoryOf({ engine: { containers } }: Parts, usage: NodeUsage): NodeR
   return largest && { ...shortage, ...largest };
 }
 
-async function diskUserOf(parts: Parts, usage: NodeUsage): Promise<DiskUser | undefined> {
+async function diskUserOf(parts: Parts, usage: NodeUsage): Promise<DiskUser | UnusedData | undefined> {
   const { engine, clock } = parts;
   const [shortage, measurement] = [diskShortageOf(usage), measurementOf(engine)];
   if (shortage === null) {

@@ -1,7 +1,7 @@
 import { counted, humanSize } from '../../base/units.ts';
 import { recreateService, removeContainer } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
-import type { DiskUser } from '../../model/problems/node-report.ts';
+import type { DiskUser, UnusedData } from '../../model/problems/node-report.ts';
 import { diskShortageOf } from '../../model/problems/shortages.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import { get, tasksOfNode, type View } from '../state/view.ts';
@@ -10,7 +10,7 @@ import { nodeSubject, reportsOf } from './nodes.ts';
 import { aboutService } from './services.ts';
 
 export function* fillingDisks(facts: Facts): Iterable<Finding> {
-  for (const [node, { usage, diskUser }] of reportsOf(facts)) {
+  for (const [node, { usage, diskUser, unusedData }] of reportsOf(facts)) {
     const shortage = diskShortageOf(usage);
     if (shortage === null) continue;
     const { diskPath, diskBytes, diskFreeBytes, diskInodes, diskFreeInodes } = usage;
@@ -18,9 +18,8 @@ export function* fillingDisks(facts: Facts): Iterable<Finding> {
     const left = isOfInodes
       ? `${diskFreeInodes} of ${diskInodes} inodes`
       : `${humanSize(diskFreeBytes)} of ${humanSize(diskBytes)}`;
-    const amount = isOfInodes
-      ? counted(diskUser?.fileCount ?? 0, 'file')
-      : humanSize(diskUser?.sizeBytes ?? 0);
+    const user = unusedData ?? diskUser;
+    const amount = isOfInodes ? counted(user?.fileCount ?? 0, 'file') : humanSize(user?.sizeBytes ?? 0);
     yield {
       kind: 'disk-filling',
       severity: shortage.severity,
@@ -28,12 +27,24 @@ export function* fillingDisks(facts: Facts): Iterable<Finding> {
       subject: nodeSubject(node),
       cause: `${diskPath} on ${node.hostname} has ${left} left`,
       fix:
-        diskUser === undefined
+        user === undefined
           ? `on ${node.hostname}, \`sudo du -x ${isOfInodes ? '--inodes' : '-h'} -d 3 / | sort -h | tail\` shows ` +
-            'the largest directories; if they hold images, run `flotilla image prune`'
-          : diskFix(facts.view, { nodeId: node.id, user: diskUser, amount }),
+            "the largest directories, and `flotilla system df` shows Flotilla's share"
+          : 'name' in user
+            ? diskFix(facts.view, { nodeId: node.id, user, amount })
+            : unusedFix(user, { hostname: node.hostname, amount }),
     };
   }
+}
+
+function unusedFix(
+  { kind }: UnusedData,
+  { hostname, amount }: { readonly hostname: string; readonly amount: string },
+): string {
+  return kind === 'cache'
+    ? `the build cache has ${amount}: on ${hostname}, \`flotilla builder prune -af\` removes what no build is using`
+    : `images that no container uses have ${amount}: on ${hostname}, \`flotilla image prune -af\` removes them, ` +
+        'including those for a rollback';
 }
 
 function diskFix(

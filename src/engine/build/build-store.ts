@@ -77,7 +77,9 @@ export type BuildStore = {
   readonly cacheDir: (name: string) => string;
   readonly cacheNames: () => Promise<readonly string[]>;
   readonly removeCache: (name: string) => Promise<void>;
-  /** Diff IDs of layers in the image store that steps have created. */
+  /** Keeps these layers of the image store until no build runs, even if their image is removed. Returns them. */
+  readonly pin: (diffIds: readonly string[]) => readonly string[];
+  /** Diff IDs of layers in the image store that steps have created, or that running builds need. */
   readonly layersInUse: () => readonly string[];
   readonly records: () => readonly StepRecord[];
   /**
@@ -110,6 +112,8 @@ export async function openBuildStore(options: BuildStoreOptions): Promise<BuildS
   const unsettled = new Set<string>();
   /** Steps used since the first of the running builds started. */
   const busy = new Set<string>();
+  /** The layers below running builds. A step that is repeated replaces the record of its former layer. */
+  const pinned = new Set<Pick<BuiltLayer, 'diffId'>>();
   /** The layers of steps that failed or were repeated. */
   const clearLayers = async (): Promise<void> => {
     const used = new Set(
@@ -131,6 +135,7 @@ export async function openBuildStore(options: BuildStoreOptions): Promise<BuildS
       const record = records.get(key);
       if (record === undefined) return null;
       busy.add(key);
+      if (record.layer !== null) pinned.add(record.layer);
       const beforeMs = record.usedMs;
       record.usedMs = clock.nowMs();
       if (record.usedMs - beforeMs > usedStepMs) writeRecord(record);
@@ -139,6 +144,7 @@ export async function openBuildStore(options: BuildStoreOptions): Promise<BuildS
     keep: (record) => {
       records.set(record.key, record);
       busy.add(record.key);
+      if (record.layer !== null) pinned.add(record.layer);
       unsettled.add(record.key);
       writeRecord(record);
     },
@@ -172,6 +178,7 @@ export async function openBuildStore(options: BuildStoreOptions): Promise<BuildS
     workDir: (name) => join(dirs.work, name),
     clearWork: async (but) => {
       busy.clear();
+      pinned.clear();
       for (const name of await listDir(dirs.work))
         if (!but.has(name)) await removeTree(join(dirs.work, name));
       await clearLayers();
@@ -183,7 +190,12 @@ export async function openBuildStore(options: BuildStoreOptions): Promise<BuildS
       renamePathSync(join(dirs.caches, name), aside);
       await removeTree(aside);
     },
-    layersInUse: () => [...records.values()].flatMap((one) => one.layer?.diffId ?? []),
+    pin: (diffIds) => {
+      for (const diffId of diffIds) pinned.add({ diffId });
+      return diffIds;
+    },
+    layersInUse: () =>
+      [...[...records.values()].map((one) => one.layer), ...pinned].flatMap((one) => one?.diffId ?? []),
     records: () => [...records.values()],
     forget: async (keys) => {
       const removed = withChildren(records, keys, busy);

@@ -1,7 +1,9 @@
+import { isAppError } from '../../base/app-error.ts';
 import { randomHexId } from '../../base/ids.ts';
 import type { ImageInfo } from '../../model/container.ts';
 import type { BaseImage } from '../../model/build-plan.ts';
 import { packFolder } from '../../os/pack-folder.ts';
+import type { SyncQueue } from '../../os/sync-queue.ts';
 import { SharedWork } from '../../base/shared-work.ts';
 import type { BuildNetwork, BuildParts, BuildRequest } from './build-context.ts';
 import type { BuildStore, BuiltLayer } from './build-store.ts';
@@ -11,6 +13,7 @@ import { type CommitRequest, committer } from './commit.ts';
 import { createContexts } from './contexts.ts';
 import type { Contexts } from './contexts.ts';
 import { type FileProcess, startFileProcess } from './file-process.ts';
+import { keepSpaceFree } from './give-way.ts';
 import { explainFullDisk } from './full-disk.ts';
 import { readBaseImage } from './image-document.ts';
 import { pruneCache } from './prune-cache.ts';
@@ -18,6 +21,7 @@ import type { Pruned, PruneRequest } from './prune-cache.ts';
 import { publish, publishCache } from './publish.ts';
 import { buildLabel } from './run-spec.ts';
 import { Solver } from './solve.ts';
+import { guardSpace, type SpaceGuard } from './space-guard.ts';
 import { createSpareProcess } from './spare-process.ts';
 
 /** Builds images on this node; they can be used here immediately. */
@@ -40,6 +44,8 @@ export type Builder = {
   readonly files: (reference: string) => AsyncIterable<Uint8Array>;
   /** Removes entries from the build cache. */
   readonly prune: (request: PruneRequest) => Promise<Pruned>;
+  /** Removes entries from the build cache while the disk is low. The builder also does so by itself. */
+  readonly giveWay: () => Promise<void>;
   readonly close: () => Promise<void>;
 };
 
@@ -47,7 +53,11 @@ export type Builder = {
 const checkIntervalMs = 60_000;
 
 export async function openBuilder(
-  options: BuildParts & { readonly network: BuildNetwork; readonly cacheBytesMax: number },
+  options: BuildParts & {
+    readonly network: BuildNetwork;
+    readonly cacheBytesMax: number;
+    readonly syncQueue: SyncQueue;
+  },
 ): Promise<Builder> {
   const { clock, containers, images, log, network, store } = options;
   // If the daemon crashed during a RUN instruction, its container still exists.
@@ -58,15 +68,23 @@ export async function openBuilder(
   }
   const caches = createCacheMounts(store);
   const spare = createSpareProcess({ clock, start: startFileProcess });
+  const pruning = { store, caches, layersOfImages: () => images.layersOfImages() };
+  const sweep = async (): Promise<void> => {
+    await images.sweep();
+    // NOTE: the deleted files of a step keep their space until this queue has ended their mount.
+    await options.syncQueue.flush();
+  };
+  const freeSpace = keepSpaceFree({ ...pruning, sweep, clock, log });
+  const guard = (): Promise<SpaceGuard> => guardSpace({ ...freeSpace, clock });
   const contexts = createContexts({
     ...options,
+    guard,
     onArrival: (path) => spare.prepare(path),
     onFailure: () => spare.close(),
   });
   const shared = new SharedWork<BuiltLayer | null, never>();
   const publishing = new Map<string, Promise<void>>();
   const turn = createTurn({ store, contexts });
-  const pruning = { store, caches, layersOfImages: () => images.layersOfImages() };
   const prune = async (request: PruneRequest): Promise<Pruned> => {
     const pruned = await pruneCache(request, pruning);
     await images.sweep();
@@ -98,14 +116,16 @@ export async function openBuilder(
   return {
     withFileProcess,
     build: async (request) => {
+      using space = await guard();
       const done = await turn.begin();
-      // Keeps the images that the build uses, even if somebody removes them.
-      const release = await images.hold();
       const stop = new AbortController();
-      const signal = AbortSignal.any([request.signal, stop.signal]);
+      const signal = AbortSignal.any([request.signal, stop.signal, space.signal]);
       const files = spare.take();
+      space.writers.add(files);
+      space.signal.addEventListener('abort', files.close);
       const parts = {
         ...options,
+        space,
         files,
         caches,
         contexts,
@@ -116,23 +136,31 @@ export async function openBuilder(
       const solver = new Solver(parts);
       try {
         const { target, keys } = await solver.solve(request.plan);
-        const image = await publish(parts, target);
-        await publishCache(parts, keys);
-        return image;
+        await space.check();
+        const release = await images.hold();
+        try {
+          const image = await publish(parts, target);
+          await publishCache(parts, keys);
+          return image;
+        } finally {
+          release();
+        }
       } catch (error) {
         stop.abort(error);
-        throw explainFullDisk(error);
+        const isLateEffect = space.signal.aborted && !isAppError(error, 'ENGINE_DISK_FULL');
+        throw isLateEffect ? space.signal.reason : explainFullDisk(error);
       } finally {
         await solver.close();
         files.close();
-        release();
         await contexts.release([...request.contexts.values()]);
         await done();
         if (!isClosed) spare.expect();
+        await freeSpace.giveWay();
         limitCache();
       }
     },
     prune,
+    giveWay: freeSpace.giveWay,
     baseImage: async (reference) => readBaseImage(await images.document(reference)),
     contexts,
     importCache: async (reference) => {
@@ -147,6 +175,7 @@ export async function openBuilder(
       spare.close();
       await shared.close();
       await limiting;
+      await freeSpace.close();
     },
   };
 }

@@ -14,6 +14,7 @@ import { fetchUrl } from './fetch-source.ts';
 import { startFileProcess } from './file-process.ts';
 import { explainFullDisk } from './full-disk.ts';
 import { inflaterFor } from './inflater.ts';
+import type { SpaceGuard } from './space-guard.ts';
 
 /** The files of a context: an uploaded archive, or the directory of a repository. */
 export type ContextFiles = {
@@ -56,6 +57,7 @@ export function createContexts({
   random,
   clock,
   proxies,
+  guard,
   onArrival,
   onFailure,
 }: {
@@ -63,6 +65,7 @@ export function createContexts({
   readonly random: Random;
   readonly clock: Clock;
   readonly proxies: ProxySettings | undefined;
+  readonly guard: () => Promise<SpaceGuard>;
   /** More of the archive at this path has arrived: its build will follow. */
   readonly onArrival: (path: string) => void;
   /** The arrival failed, and nothing may hold what is there of the archive: the disk may be full. */
@@ -84,34 +87,38 @@ export function createContexts({
     return found;
   };
   /** A context that did not arrive completely leaves nothing. */
-  const arrive = async <T>(work: (id: string, path: string) => Promise<T>): Promise<T> => {
+  const arrive = async <T>(
+    work: (id: string, path: string, space: SpaceGuard) => Promise<T>,
+  ): Promise<T> => {
+    using space = await guard();
     const id = randomHexId(random);
     const path = store.workDir(id);
     // NOTE: registered from the start, so that the end of another build does not remove it.
     keep(id, { from: 'disk', path });
     try {
-      return await work(id, path);
+      return await work(id, path, space);
     } catch (error) {
       known.delete(id);
       onFailure();
       for (const left of [path, plainPath(path)]) await removeTree(left);
-      throw error;
+      throw space.signal.reason ?? error;
     }
   };
   return {
     files,
     hide: (id, hidden) => void keep(id, { ...files(id), hidden }),
     receive: async (content) =>
-      await arrive(async (id, path) => {
-        await save(content, path, () => onArrival(path));
-        if (await unpacked(path)) return keep(id, { from: 'archive', path });
+      await arrive(async (id, path, space) => {
+        await save(content, { path, space }, () => onArrival(path));
+        if (await unpacked(path, space)) return keep(id, { from: 'archive', path });
         throw new AppError({
           code: 'ENGINE_BUILD_FILES',
           message: 'the build context is not an archive',
         });
       }),
-    fetch: async ({ kind, url, keepGitDir }, { signal, sshSocket }) =>
-      await arrive(async (id, dir) => {
+    fetch: async ({ kind, url, keepGitDir }, { signal: canceled, sshSocket }) =>
+      await arrive(async (id, dir, space) => {
+        const signal = AbortSignal.any([canceled, space.signal]);
         if (kind === 'git') {
           const source = { url, checksum: null, keepGitDir };
           const path = await fetchGit(source, { dir, signal, sshSocket, proxies });
@@ -119,7 +126,7 @@ export function createContexts({
         }
         const { path } = await fetchUrl({ url, checksum: null }, { dir, proxies, signal });
         keep(id, { from: 'archive', path });
-        const text = (await unpacked(path))
+        const text = (await unpacked(path, space))
           ? null
           : new TextDecoder().decode(headOf(path, limits.dockerfileCharsMax));
         return { id, text };
@@ -146,7 +153,7 @@ export function createContexts({
 /** `onGrown` is called at the beginning, and then for each megabyte. */
 async function save(
   content: AsyncIterable<Uint8Array>,
-  path: string,
+  { path, space }: { readonly path: string; readonly space: SpaceGuard },
   onGrown: () => void = () => undefined,
 ): Promise<void> {
   const file = await openGrowing(path);
@@ -158,6 +165,7 @@ async function save(
       if (file.sizeBytes() - reportedBytes >= growthBytes) {
         reportedBytes = file.sizeBytes();
         onGrown();
+        await space.check();
       }
       if (file.sizeBytes() > limits.layerBytesMax)
         throw new AppError({
@@ -178,7 +186,7 @@ function plainPath(path: string): string {
 }
 
 /** Decompresses an archive in place. Returns whether it is one. */
-async function unpacked(path: string): Promise<boolean> {
+async function unpacked(path: string, space: SpaceGuard): Promise<boolean> {
   const inflater = inflaterFor(headOf(path, tarBlockBytes));
   if (inflater !== null) {
     const { input } = inflater;
@@ -186,7 +194,7 @@ async function unpacked(path: string): Promise<boolean> {
       input.destroy(error instanceof Error ? error : new Error(String(error))),
     );
     await removeTree(plainPath(path));
-    await save(inflater.output, plainPath(path));
+    await save(inflater.output, { path: plainPath(path), space });
     await inflater.ended;
     await renamePath(plainPath(path), path);
   }

@@ -9,6 +9,8 @@ export type FileProcess = {
   /** Processes jobs in the order of the calls. */
   readonly ask: (job: FileJob) => Promise<FileResult>;
   readonly isRunning: () => boolean;
+  readonly pause: () => void;
+  readonly resume: () => void;
   /** Stops it; unfinished jobs fail. */
   readonly close: () => void;
 };
@@ -42,6 +44,8 @@ export function startFileProcess(): FileProcess {
       };
     },
     isRunning: () => isRunning,
+    pause: child.pause,
+    resume: child.resume,
     close: () => child.kill(),
   };
 }

@@ -6,7 +6,7 @@ import type { RunOptions } from './run-options.ts';
  * Runs a container to its end, and reports its output. Returns its exit code. Aborting the signal stops it.
  */
 export async function runContainer(
-  { containers, request, id: step }: RunOptions,
+  { containers, request, space, id: step }: RunOptions,
   {
     id,
     spec,
@@ -30,6 +30,11 @@ export async function runContainer(
     });
   });
   const output = gather((stream, text) => request.onEvent({ kind: 'output', id: step, stream, text }));
+  const writer = {
+    pause: () => containers.setPaused(id, true),
+    resume: () => containers.setPaused(id, false),
+  };
+  space.writers.add(writer);
   try {
     await containers.start(id);
     const read = async (): Promise<void> => {
@@ -57,6 +62,7 @@ export async function runContainer(
     await Promise.race([read(), aborted]);
     return containers.get(id)?.exitCode ?? 1;
   } finally {
+    space.writers.delete(writer);
     unsubscribe();
     signal.removeEventListener('abort', onAbort);
   }

@@ -3,6 +3,7 @@ import type { BuildNetwork, BuildParts, BuildRequest } from './build-context.ts'
 import type { CacheMounts } from './cache-mounts.ts';
 import type { Chain } from './chain.ts';
 import type { FileProcess } from './file-process.ts';
+import type { SpaceGuard } from './space-guard.ts';
 
 export type StepSource = { readonly root: string } | { readonly tree: string };
 
@@ -11,6 +12,7 @@ export type RunOptions = BuildParts & {
   readonly files: FileProcess;
   readonly network: BuildNetwork;
   readonly caches: CacheMounts;
+  readonly space: SpaceGuard;
   readonly step: RunStep;
   /** The number of the step, for progress events. */
   readonly id: number;

@@ -5,6 +5,7 @@ import type { RunStep } from '../../model/build-plan.ts';
 import { freeBytes } from '../../os/files.ts';
 import type { BuiltLayer } from './build-store.ts';
 import { keyOf } from './chain.ts';
+import { freeSpaceHint } from './full-disk.ts';
 import { missingPlaces, removeMountPoints } from './mount-places.ts';
 import { runContainer } from './run-container.ts';
 import type { RunOptions } from './run-options.ts';
@@ -116,7 +117,7 @@ async function shortageOf({ containers, store }: RunOptions, id: string): Promis
   if (containers.get(id)?.oomKilled === true)
     return 'the step has run out of memory: for a push, flotilla git update APP --build-memory sets its limit';
   return (await freeBytes(store.workDir(''))) < fullBytes
-    ? 'the disk is full: flotilla builder prune, flotilla image prune'
+    ? `the disk is full: ${freeSpaceHint}`
     : undefined;
 }
 

@@ -24,6 +24,7 @@ import type { CopyPlace, FileItem, Sources } from './file-job.ts';
 import type { FileProcess } from './file-process.ts';
 import type { RunOptions } from './run-options.ts';
 import { makeRun, runKey } from './run-step.ts';
+import type { SpaceGuard } from './space-guard.ts';
 import { isUnchanged } from './written.ts';
 
 export type SolveOptions = BuildParts & {
@@ -32,6 +33,7 @@ export type SolveOptions = BuildParts & {
   readonly network: BuildNetwork;
   readonly caches: CacheMounts;
   readonly contexts: Contexts;
+  readonly space: SpaceGuard;
   /** Steps that several builds need at the same time: only one executes them. */
   readonly shared: SharedWork<BuiltLayer | null, never>;
 };
@@ -114,7 +116,7 @@ export class Solver {
   }
 
   async #base(source: TreeSource): Promise<Chain> {
-    const { images, request } = this.#options;
+    const { images, request, store } = this.#options;
     // NOTE: SOURCE_DATE_EPOCH changes the times of files, so such builds have a separate cache.
     const { epochSeconds, cacheScope } = request;
     const epoch = cacheScope === undefined ? epochSeconds : [epochSeconds, cacheScope];
@@ -122,7 +124,8 @@ export class Solver {
     if (source.kind === 'scratch')
       return { key: keyOf('scratch', epoch), below: [], steps: [], timesMs: [] };
     if (source.kind === 'image') {
-      const below = await images.diffIds(request.imageIdOf(source));
+      const release = await images.hold();
+      const below = await images.diffIds(request.imageIdOf(source)).then(store.pin).finally(release);
       return { key: keyOf('image', below, epoch), below, steps: [], timesMs: [] };
     }
     const copy: CopyStep = {

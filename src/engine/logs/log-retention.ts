@@ -1,21 +1,14 @@
 import type { PreviousLog } from '../../model/container.ts';
+import { bytesAbove, type Disk } from '../../model/free-space.ts';
 
 export type KeptLog = Omit<PreviousLog, 'lines'> & { readonly sizeBytes: number };
-type Disk = { readonly sizeBytes: number; readonly freeBytes: number };
 
 const ageMsMax = 14 * 24 * 60 * 60_000;
 const countMax = 1_000;
 const bytesMax = 2e9;
 const diskShareMax = 0.05;
-/** The logs give way to keep this much free, which is before `status` reports the disk. */
-const reserve = { share: 0.15, bytes: 25e9 };
 /** Even on a full disk, the output of a version that has just failed is worth this. */
 const bytesMin = 10e6;
-
-/** Then the logs of present containers give way, too. */
-export function isNearlyFull({ sizeBytes, freeBytes }: Disk): boolean {
-  return freeBytes < Math.min(0.05 * sizeBytes, 1e9);
-}
 
 export function serviceKeyOf({ projectName, serviceName }: KeptLog): string {
   return `${projectName},${serviceName}`;
@@ -29,8 +22,7 @@ export function logsToRemove<Log extends KeptLog>(
   logs: readonly Log[],
   { nowMs, disk }: { readonly nowMs: number; readonly disk: Disk },
 ): Log[] {
-  const spareBytes =
-    bytesOf(logs) + disk.freeBytes - Math.min(reserve.share * disk.sizeBytes, reserve.bytes);
+  const spareBytes = bytesOf(logs) + bytesAbove('low', disk);
   const roomBytes = Math.max(bytesMin, Math.min(bytesMax, diskShareMax * disk.sizeBytes, spareBytes));
   const services = [
     ...Map.groupBy(

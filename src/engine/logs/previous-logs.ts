@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import type { LogLine, PreviousLog } from '../../model/container.ts';
+import { bytesAbove } from '../../model/free-space.ts';
 import {
   diskSpace,
   ensureDir,
@@ -15,7 +16,7 @@ import { statFileSync } from '../../os/sync-files.ts';
 import type { LogRange } from '../engine.ts';
 import { readLogs } from './log-reader.ts';
 import { dropOldestFile, goneBeforeMs, logFiles } from './log-rotation.ts';
-import { isNearlyFull, type KeptLog, logsToRemove, serviceKeyOf } from './log-retention.ts';
+import { type KeptLog, logsToRemove, serviceKeyOf } from './log-retention.ts';
 
 /*
  * The logs of containers that were replaced. Each has the name `TIME,PROJECT,SERVICE,SLOT,ID.FORM`. FORM is
@@ -52,7 +53,7 @@ export function keepPruning(
 ): () => void {
   const makeRoom = async (): Promise<void> => {
     await prunePreviousLogs(dir, clock.nowMs());
-    if (isNearlyFull(await diskSpace(dirname(dir)))) present().forEach(dropOldestFile);
+    if (bytesAbove('reserve', await diskSpace(dirname(dir))) < 0) present().forEach(dropOldestFile);
   };
   const prune = (): void => {
     cancel = clock.after(pruneMs, prune, true);

@@ -1,16 +1,14 @@
 import { AppError } from '../../base/app-error.ts';
+import { bytesAbove } from '../../model/free-space.ts';
 import { diskSpace } from '../../os/files.ts';
 import { realClock } from '../../os/real-clock.ts';
 
-/** A copy must leave this much of the disk to the programs whose data it copies. */
-const reserveShare = 0.05;
-const reserveBytesMax = 1024 ** 3;
 const checkMs = 50;
 
 /** What a copy may use of a disk; negative if the disk is nearly full. */
 export async function roomIn(dir: string, reserveBytes?: number): Promise<number> {
-  const { freeBytes, sizeBytes } = await diskSpace(dir);
-  return freeBytes - (reserveBytes ?? Math.min(sizeBytes * reserveShare, reserveBytesMax));
+  const disk = await diskSpace(dir);
+  return reserveBytes === undefined ? bytesAbove('reserve', disk) : disk.freeBytes - reserveBytes;
 }
 
 /** A move or a restore may be the only way out, so it only leaves a tenth of the free space, and at most 256 MiB. */

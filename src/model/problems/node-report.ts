@@ -27,6 +27,10 @@ const diskUserShape = object({
   fileCount: number,
 });
 
+/** All of the build cache, or all images that no container uses. */
+export type UnusedData = ValueOf<typeof unusedDataShape>;
+const unusedDataShape = object({ kind: oneOf('cache', 'images'), sizeBytes: number, fileCount: number });
+
 /** A task that its node only runs with a leader. `paused`: the last leader had stopped it for the moment. */
 export type WithheldTask = ValueOf<typeof withheldShape>;
 const withheldShape = object({ taskId: text, reason: oneOf('data', 'secrets', 'paused') });
@@ -54,6 +58,8 @@ export const nodeReportShape = object({
   withheld: optional(listOf(withheldShape)),
   /** While its disk is filling: the largest user, if it has a notable part in that. */
   diskUser: optional(diskUserShape),
+  /** Instead of `diskUser`, if this is larger. A leader of version 0.4.0 would refuse a new kind there. */
+  unusedData: optional(unusedDataShape),
   /** While it has little memory left: the container that uses the most. */
   lowMemory: optional(
     object({ freeBytes: number, totalBytes: number, containerName: text, usedBytes: number }),

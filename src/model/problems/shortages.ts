@@ -1,20 +1,20 @@
+import { lackOf, spaceAt } from '../free-space.ts';
 import type { NodeUsage } from './node-report.ts';
 import type { Severity } from './problem.ts';
 
 export type DiskShortage = { readonly severity: Severity; readonly of: 'bytes' | 'inodes' };
 
-/** A share alone would raise the alarm on a large disk with hundreds of gigabytes left. */
-const diskLevels = [
-  { severity: 'critical', freeShare: 0.05, freeBytes: 2e9, freeInodes: 10_000 },
-  { severity: 'warning', freeShare: 0.1, freeBytes: 20e9, freeInodes: 100_000 },
-] as const;
-
-/** A file system without a fixed number of inodes, such as Btrfs, reports 0 of them. */
 export function diskShortageOf(usage: NodeUsage): DiskShortage | null {
   const { diskBytes, diskFreeBytes, diskInodes = 0, diskFreeInodes = 0 } = usage;
-  for (const { severity, freeShare, freeBytes, freeInodes } of diskLevels) {
-    if (diskFreeBytes < Math.min(freeShare * diskBytes, freeBytes)) return { severity, of: 'bytes' };
-    if (diskFreeInodes < Math.min(freeShare * diskInodes, freeInodes)) return { severity, of: 'inodes' };
+  const disk = {
+    sizeBytes: diskBytes,
+    freeBytes: diskFreeBytes,
+    inodes: diskInodes,
+    freeInodes: diskFreeInodes,
+  };
+  for (const severity of ['critical', 'warning'] as const) {
+    const of = lackOf(disk, spaceAt(severity, disk));
+    if (of !== null) return { severity, of };
   }
   return null;
 }
