@@ -39,9 +39,13 @@ configs: { tool: { content: "#!/bin/sh\\ncat >/dev/null; echo 1\\n" } }
 `;
 const app = shop.replaceAll('db-data', 'data').replace(/^ *x-ingress.*\n/m, '');
 
-/** Runs a line in the directory of `shop`, with the paths of the manual moved into the machine's directory. */
+/** Runs a line in the directory of `shop`. */
 function shell(machine: Machine, program: string, line: string): Promise<Ran> {
-  const script = `flotilla() { ${program} "$@"; }\n${line.replaceAll(/ (?=\/(mnt|srv|var)\/)/g, ` ${machine.dir}`)}`;
+  const adapted = line
+    .replaceAll(/ (?=\/(mnt|srv|var)\/)/g, ` ${machine.dir}`)
+    // One of the two servers has this name.
+    .replaceAll('node2', 'node9');
+  const script = `flotilla() { ${program} "$@"; }\n${adapted}`;
   const options = {
     cwd: `${machine.dir}/shop`,
     env: {
