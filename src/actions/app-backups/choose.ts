@@ -17,7 +17,7 @@ import {
 import type { Service } from '../../model/project.ts';
 import { listSnapshots } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
-import { confined } from '../projects/deploy.ts';
+import { confined } from '../projects/deployment/accept.ts';
 import type { Command } from '../volume-data/command.ts';
 import { backupFailure } from '../volume-data/container-command.ts';
 import { warnOfLoss } from '../volume-data/loss-warning.ts';

@@ -12,7 +12,8 @@ import type { SlotHostname } from '../../model/data/hostnames.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import type { Caller } from '../caller.ts';
-import { up } from '../projects/deploy.ts';
+import { tryRestore } from '../projects/deployment/dry-run.ts';
+import { upForRestore } from '../projects/deployment/up.ts';
 import { follow } from '../projects/follow-change.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { restoreVariables } from '../revisions/variables.ts';
@@ -158,12 +159,7 @@ async function replace(restoring: Restoring): Promise<void> {
     Object.values(refs.volumes).some((id) => awaitsRestore(queries.get('volume', id)));
   // What a deployment would reject is found while the application still runs.
   try {
-    if (!isDataOnly)
-      for await (const _ of up(context, caller, deployment, {
-        goal: 'created',
-        dryRun: true,
-        isRestore: true,
-      }));
+    if (!isDataOnly) await tryRestore(context, caller, deployment);
   } catch (error) {
     // A service with a lost volume only gets a node once the record says `changing`.
     if (!isAppError(error, 'CLUSTER_NO_NODE') || !queries.services(project).some(isWaiting)) throw error;
@@ -210,8 +206,7 @@ async function replace(restoring: Restoring): Promise<void> {
   await restoring.holds.setHostnames(
     hostnamesToRestore(restoring).map((one) => ({ ...one, projectName: project })),
   );
-  if (!isDataOnly)
-    await relay(restoring, up(context, caller, deployment, { goal: 'created', isRestore: true }));
+  if (!isDataOnly) await relay(restoring, upForRestore(context, caller, deployment));
   const fetched = await fetchAll(restoring, { isDeployed: true, known: early });
   await note(({ staged }) => ({
     staged: staged.map((one) => ({
@@ -247,7 +242,7 @@ function hostnamesToRestore({ backup, holds, project, importId }: Restoring): Sl
   });
 }
 
-async function relay({ report, signal }: Command, events: ReturnType<typeof up>): Promise<void> {
+async function relay({ report, signal }: Command, events: ReturnType<typeof follow>): Promise<void> {
   for await (const event of events) if (event.kind !== 'done') report(event);
   signal.throwIfAborted();
 }

@@ -8,7 +8,7 @@ import type { ServiceVersion } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { ManagerContext } from '../context.ts';
-import { up } from '../projects/deploy.ts';
+import { up } from '../projects/deployment/up.ts';
 import { checkFreeName } from './free-name.ts';
 import { rollBack } from './runs.ts';
 import { standaloneDeployment } from './standalone-deployment.ts';

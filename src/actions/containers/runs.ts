@@ -18,7 +18,8 @@ import { onNode, standaloneDeployment } from './standalone-deployment.ts';
 import { waitForRemoval } from './wait-for-removal.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
 import { loginsFor } from '../revisions/logins.ts';
-import { ofProject, up } from '../projects/deploy.ts';
+import { ofProject } from '../projects/deploy.ts';
+import { up } from '../projects/deployment/up.ts';
 
 export const runActions: readonly Action[] = [
   managerAction(runContainer, async (context, { body: { container, logins = [], ...how } }, caller) => {

@@ -12,7 +12,8 @@ import {
 import { partText } from '../../model/backups/manifest.ts';
 import { endCommand, ownerText } from '../../model/standalone.ts';
 import type { Caller } from '../caller.ts';
-import { ofProject, up } from '../projects/deploy.ts';
+import { ofProject } from '../projects/deploy.ts';
+import { tryRestore } from '../projects/deployment/dry-run.ts';
 import { ask, type Importing, partOf, stepOn, warn } from './steps.ts';
 
 /** A deployment has these errors only until Docker has stopped, and the import has created what is external. */
@@ -52,11 +53,7 @@ export async function checkImport(
   for (const { project, deployment, images } of wanted.applications)
     try {
       const pinned = { ...ofProject(deployment, project), images, kept: null };
-      for await (const _ of up(context, caller, pinned, {
-        goal: 'created',
-        dryRun: true,
-        isRestore: true,
-      }));
+      await tryRestore(context, caller, pinned);
     } catch (error) {
       if (!isAppError(error)) throw error;
       const isLasting = ({ code }: { readonly code: string }): boolean =>

@@ -5,7 +5,7 @@ import type { ChangeEvent } from '../../model/progress.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
-import { up } from './deploy.ts';
+import { up } from './deployment/up.ts';
 import { withoutEnd } from './including-guests.ts';
 import { presentRevisionOf } from './sources.ts';
 

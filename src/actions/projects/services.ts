@@ -21,7 +21,7 @@ import { type Action, managerAction } from '../action.ts';
 import { isNodeDown } from '../containers/summaries.ts';
 import type { ManagerContext } from '../context.ts';
 import { serviceNotFound } from '../not-found.ts';
-import { confined } from './deploy.ts';
+import { confined } from './deployment/accept.ts';
 import { missingFilesOf } from './missing-files.ts';
 import { admitRollback, admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';

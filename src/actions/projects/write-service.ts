@@ -3,7 +3,7 @@ import type { ChangeEvent, Goal } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import { storedLogins } from '../images/image-transfers.ts';
-import { up } from './deploy.ts';
+import { up } from './deployment/up.ts';
 
 type Options = {
   readonly goal: Goal;

@@ -1,0 +1,94 @@
+import { isAppError } from '../../../base/app-error.ts';
+import { isLimited } from '../../../model/access/user.ts';
+import { asideSuffix, copyRecords } from '../../../model/backups/records.ts';
+import type { Deployment, PreparedDeployment } from '../../../model/deployment.ts';
+import type { Goal } from '../../../model/progress.ts';
+import { inlineSourceCharsMax } from '../../../model/revisions/revision-source.ts';
+import type { Caller } from '../../caller.ts';
+import type { ManagerContext } from '../../context.ts';
+import type { CheckOptions } from '../check-on-nodes.ts';
+
+export type Deployer = Caller & Pick<CheckOptions, 'logins'>;
+export type GivenDeployment = Deployment & Pick<PreparedDeployment, 'logins' | 'kept' | 'put'>;
+
+export type UpOptions = {
+  readonly goal: Goal;
+  readonly timeoutMs?: number | null | undefined;
+  /** The node whose images the user means, if it is not the one with the files. */
+  readonly imagesOn?: string | undefined;
+};
+
+/** A deployment that its caller may make. */
+export type DeploymentRequest = UpOptions & {
+  readonly context: ManagerContext;
+  readonly caller: Deployer;
+  readonly deployment: GivenDeployment;
+  readonly isDryRun: boolean;
+};
+
+/** Adds who has asked for the deployment, and how long it may take. Errors: those of `confined`. */
+export async function accept(request: DeploymentRequest): Promise<DeploymentRequest> {
+  const { context, caller, deployment, goal, timeoutMs = null } = request;
+  const wanted = {
+    ...deployment,
+    request: { user: caller.user?.name, goal },
+    ...(deployment.options.isAtomic === true && timeoutMs !== null && { releaseMsMax: timeoutMs }),
+  };
+  const accepted = await confined(context, wanted, caller);
+  // Only a new network needs a subnet.
+  if (Object.values(deployment.project.networks ?? {}).some((one) => one.external !== true))
+    await context.refreshHost();
+  return { ...request, deployment: accepted };
+}
+
+/**
+ * A restored copy must stay apart from its original, and the files that a restore has put aside are not deployed.
+ * Errors: CLUSTER_BACKUP_REFUSED.
+ */
+export async function guardRestoredCopies({
+  context,
+  deployment,
+  isDryRun,
+}: DeploymentRequest): Promise<void> {
+  if (context.queries.record(copyRecords, deployment.project.name) !== null)
+    await (await import('../../app-backups/copies.ts')).keepCopyApart(context, deployment, isDryRun);
+  if (asideSuffix.test(deployment.workingDir))
+    (await import('../../app-backups/copies.ts')).refuseFormerDirectory(context, deployment);
+}
+
+/** Every way to deploy passes here. Errors: DAEMON_NOT_PERMITTED if it is more than a deployer may have. */
+export async function confined<Given extends Deployment & Pick<PreparedDeployment, 'kept'>>(
+  context: ManagerContext,
+  deployment: Given,
+  caller: Deployer & { readonly isPlan?: boolean },
+): Promise<Given> {
+  // A rollback has the mark of its revision. An amended revision may have rights that an admin has added.
+  const { kept } = deployment;
+  const isMarked =
+    deployment.isConfined === true || (kept?.isConfined === true && kept.isAmended !== true);
+  if (!isLimited(caller.user) && !isMarked) return deployment;
+  const { confineDeployment } = await import('../../confine/deployments.ts');
+  return confineDeployment(context, { ...deployment, isConfined: true }, caller);
+}
+
+/**
+ * An ordinary `up` doesn't raise the feature level of the store: until something else has, a revision holds a small
+ * source itself. While a manager is too old for records, it has to do without a large one.
+ */
+export async function storable<Given extends Deployment>(
+  { records }: ManagerContext,
+  deployment: Given,
+): Promise<Given> {
+  const { loadedFrom, source } = deployment;
+  if (loadedFrom === undefined || records.isPrepared()) return deployment;
+  const isSmall = JSON.stringify(loadedFrom).length <= inlineSourceCharsMax;
+  try {
+    // Typed files are records in any case.
+    if (isSmall && source === undefined) return { ...deployment, isSourceInline: true };
+    await records.prepare();
+    return deployment;
+  } catch (error) {
+    if (!isAppError(error, 'MANAGER_FEATURE_LEVEL')) throw error;
+    return isSmall ? { ...deployment, isSourceInline: true } : { ...deployment, loadedFrom: undefined };
+  }
+}

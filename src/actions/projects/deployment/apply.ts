@@ -1,0 +1,76 @@
+import type { ControlResponse } from '../../../manager/control.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
+import type { RevisionObject } from '../../../model/objects.ts';
+import type { ChangeEvent } from '../../../model/progress.ts';
+import { share } from '../../images/shared-images.ts';
+import { currentGateOf } from '../../policy/admit.ts';
+import type { ImageGate } from '../../policy/gate.ts';
+import { awaitMigrations } from '../releases.ts';
+import { confined } from './accept.ts';
+import { type DeploymentPlan, locate, pinned } from './plan.ts';
+
+/** A deployment whose images are there, and are allowed. */
+export type Admitted = Omit<DeploymentPlan, 'checked'> & {
+  /** Absent if something has changed since the plan, so that the manager has to decide again. */
+  readonly checked: DeploymentPlan['checked'] | undefined;
+  readonly gate: ImageGate | null;
+};
+
+export type Applied = Admitted & {
+  readonly response: ControlResponse;
+  /** The revision that worked before. */
+  readonly before: RevisionObject | null;
+  /** Ends what the policies do for a deployment that has succeeded. */
+  readonly keepImages?: (() => Promise<ChangeEvent[]>) | undefined;
+};
+
+/** A single node has pulled its images by now. In a cluster, the managers get those that no registry has. */
+export async function* shareImages({
+  context,
+  caller,
+  choice,
+}: DeploymentPlan): AsyncGenerator<ChangeEvent, void, undefined> {
+  if (context.queries.all('node').length < 2) return;
+  for (const [source, names] of choice.unshared())
+    for await (const event of share(context, { names, source, signal: caller.signal }))
+      if (event.kind !== 'done') yield event;
+}
+
+/** Checks again what may have changed while the images were fetched, and lets the policies admit the images. */
+export async function* admit(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, Admitted, undefined> {
+  const { context, caller, choice, deployment: planned } = plan;
+  if (context.queries.all('node').length < 2) await choice.fromNodes();
+  if (planned.options.isAtomic === true) yield* awaitMigrations(context, planned, caller.signal);
+  // Containers may have written to the paths that were compared.
+  const hasComparedPaths = planned.missingFiles?.length !== 0;
+  const located = hasComparedPaths ? await locate(context, planned, caller) : planned;
+  const present = pinned({ ...plan, deployment: located });
+  const gate = await currentGateOf(context, caller);
+  const deployment = gate === null ? present : yield* gate.admit(present, { isDryRun: false });
+  const isAsPlanned = !hasComparedPaths && deployment === present && hasSameChoices(present, planned);
+  return { ...plan, deployment, gate, checked: isAsPlanned ? plan.checked : undefined };
+}
+
+/** Stores the deployment. `lastCheck` follows the last wait before that. */
+export async function store(admitted: Admitted, lastCheck?: () => void): Promise<Applied> {
+  const { context, caller, deployment, checked } = admitted;
+  // A permit may have been withdrawn by now.
+  await confined(context, admitted.accepted, { ...caller, isPlan: true });
+  lastCheck?.();
+  const before = context.queries.workingRevision(deployment.project.name);
+  return { ...admitted, before, response: await context.control.deploy(deployment, checked) };
+}
+
+/** Stores the deployment, and notes that the application uses its images from now on. */
+export async function apply(admitted: Admitted, lastCheck?: () => void): Promise<Applied> {
+  const applied = await store(admitted, lastCheck);
+  admitted.choice.renewTags();
+  return { ...applied, keepImages: admitted.gate?.keepImages() };
+}
+
+function hasSameChoices(present: PreparedDeployment, planned: PreparedDeployment): boolean {
+  return (
+    present.nodesWithFiles === undefined &&
+    JSON.stringify(present.images) === JSON.stringify(planned.images)
+  );
+}

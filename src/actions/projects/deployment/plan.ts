@@ -1,0 +1,114 @@
+import { createPacer } from '../../../base/pacer.ts';
+import type { CheckedDeployment } from '../../../manager/control.ts';
+import type { Deployment, PreparedDeployment } from '../../../model/deployment.ts';
+import type { ChangeEvent } from '../../../model/progress.ts';
+import type { Caller } from '../../caller.ts';
+import type { ManagerContext } from '../../context.ts';
+import type { Surveyed } from '../../machine-survey/before-up.ts';
+import { admitStart, imageGateOf } from '../../policy/admit.ts';
+import type { CheckOptions } from '../check-on-nodes.ts';
+import { ImageChoice } from '../image-choice.ts';
+import { missingFilesOf } from '../missing-files.ts';
+import { preflight, startedServices } from '../preflight.ts';
+import type { DeploymentRequest } from './accept.ts';
+
+/** A checked deployment, and the manager's decision about it. Nothing of it is stored yet. */
+export type DeploymentPlan = Omit<DeploymentRequest, 'deployment'> & {
+  /** As it was accepted. The permits are checked against this form. */
+  readonly accepted: DeploymentRequest['deployment'];
+  /** With the images that the decision is based on. */
+  readonly deployment: PreparedDeployment;
+  readonly choice: ImageChoice;
+  readonly checked: CheckedDeployment;
+  readonly surveyed: Surveyed;
+};
+
+/** Throws if the deployment must not be made. It may report events, and return what it has found on the nodes. */
+export type Check = (
+  plan: DeploymentPlan,
+) => AsyncGenerator<ChangeEvent, Surveyed | void> | Promise<void>;
+
+/** The checks before the change, in their order. */
+export const allChecks: readonly Check[] = [checkPolicies, surveyMachines, checkNeeds];
+
+/** For a deployment that brings its own data, or has none. */
+export const checksWithoutData: readonly Check[] = allChecks.filter((one) => one !== surveyMachines);
+
+/** Chooses the images, and runs the checks. This changes no application, but a single node may pull images. */
+export async function* planDeployment(
+  request: DeploymentRequest,
+  checks: readonly Check[],
+): AsyncGenerator<ChangeEvent, DeploymentPlan, undefined> {
+  const { context, caller, isDryRun, imagesOn = caller.nodeId } = request;
+  const located = await locate(context, request.deployment, caller);
+  const choice = new ImageChoice(context, request.deployment, { ...caller, nodeId: imagesOn, isDryRun });
+  await choice.fromNodes();
+  const deployment = { ...located, images: choice.pins() };
+  const checked = await createPacer(context.clock)(() => context.control.check(deployment));
+  const warnings = await choice.fromRegistries(checked);
+  let plan: DeploymentPlan = {
+    ...request,
+    accepted: request.deployment,
+    deployment,
+    choice,
+    checked,
+    surveyed: { warnings: [] },
+  };
+  for (const check of checks) {
+    const running = check(plan);
+    const surveyed = running instanceof Promise ? await running : yield* running;
+    if (surveyed !== undefined) plan = { ...plan, surveyed };
+  }
+  // An image that is missing everywhere is an error, which needs no warning before it.
+  yield* warnings;
+  return plan;
+}
+
+/** The deployment with what is known by now: the images that were fetched, and the nodes that have its files. */
+export function pinned({ deployment, choice, surveyed }: DeploymentPlan): PreparedDeployment {
+  const { nodesWithFiles } = surveyed;
+  return { ...deployment, images: choice.pins(), ...(nodesWithFiles && { nodesWithFiles }) };
+}
+
+/** Adds the node that its paths refer to, and what they lack if it comes from another directory. */
+export async function locate(
+  context: ManagerContext,
+  deployment: Deployment,
+  caller: Caller,
+): Promise<PreparedDeployment> {
+  const before = deployment.redeploy && context.queries.get('project', deployment.project.name)?.nodeId;
+  const isThere = before !== undefined && context.queries.get('node', before) !== null;
+  const located = { ...deployment, nodeId: isThere ? before : caller.nodeId };
+  return { ...located, missingFiles: await missingFilesOf(context, located, caller.signal) };
+}
+
+async function checkPolicies(plan: DeploymentPlan): Promise<void> {
+  const { context, caller, deployment, isDryRun } = plan;
+  const gate = await imageGateOf(context, caller);
+  if (gate === null) return;
+  await gate.checkEarly(pinned(plan), isDryRun);
+  if (!deployment.options.noRecreate) return;
+  const services = startedServices(deployment).map(([name]) => name);
+  await admitStart(context, caller, { projectName: deployment.project.name, services });
+}
+
+async function* surveyMachines(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, Surveyed | void> {
+  if (plan.checked.decision.changes.length === 0) return undefined;
+  const { surveyBeforeUp } = await import('../../machine-survey/before-up.ts');
+  const surveyed = await surveyBeforeUp(plan.context, plan.deployment, optionsOf(plan));
+  for (const one of surveyed.warnings) yield { kind: 'warning', ...one };
+  return surveyed;
+}
+
+function checkNeeds(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
+  const { context, deployment, choice } = plan;
+  return preflight(context, deployment, {
+    ...optionsOf(plan),
+    settled: choice.settled(),
+    moved: choice.moved(),
+  });
+}
+
+function optionsOf({ caller, checked, isDryRun }: DeploymentPlan): CheckOptions {
+  return { ...caller, checked, isDryRun };
+}

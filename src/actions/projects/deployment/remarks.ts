@@ -1,0 +1,104 @@
+import type { ChangeEvent } from '../../../model/progress.ts';
+import { standbyKey } from '../../../model/standby/policy.ts';
+import { routeEvents } from '../../ingress/in-deployments.ts';
+import { trafficWarnings } from '../../networks/traffic.ts';
+import { awaitRoutedPorts, follow } from '../follow-change.ts';
+import { pausedIn, pausedWarnings } from '../paused-containers.ts';
+import { startedServices } from '../preflight.ts';
+import { leftOnNewVersion } from '../releases.ts';
+import type { Admitted, Applied } from './apply.ts';
+
+type Events = Iterable<ChangeEvent> | AsyncIterable<ChangeEvent>;
+
+/** What the user is told after the change. A remark may also wait, or fail the command. */
+type Remark = (applied: Applied) => Events | Promise<Events>;
+
+export type Remarks = { readonly onSuccess: readonly Remark[]; readonly onFailure: readonly Remark[] };
+
+export const deploymentRemarks: Remarks = {
+  onSuccess: [keptImages, blockedTraffic, pausedContainers, failoverRisks, routes, routedPorts],
+  // A firewall may be the reason why a service has not become healthy.
+  onFailure: [blockedTraffic, partlyDeployed],
+};
+
+export const restoreRemarks: Remarks = {
+  ...deploymentRemarks,
+  onSuccess: deploymentRemarks.onSuccess.filter((one) => one !== failoverRisks),
+};
+
+export const oneOffRemarks: Remarks = {
+  onSuccess: [blockedTraffic, routes, routedPorts],
+  onFailure: [blockedTraffic],
+};
+
+/** Reports the progress of a stored deployment until its goal is reached, and then the remarks. */
+export async function* followDeployment(
+  applied: Applied,
+  { onSuccess, onFailure }: Remarks,
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const { context, caller, deployment, goal, timeoutMs = null, response } = applied;
+  try {
+    for await (const event of follow(
+      context,
+      caller,
+      deployment.project.name,
+      goal,
+      timeoutMs,
+      async () => response,
+    )) {
+      if (event.kind === 'done') for (const remark of onSuccess) yield* await remark(applied);
+      yield event;
+    }
+  } catch (error) {
+    for (const remark of onFailure) yield* await remark(applied);
+    throw error;
+  }
+}
+
+export function pausedContainers({ context, deployment }: Admitted): Events {
+  const services = startedServices(deployment).map(([name]) => name);
+  return pausedWarnings(pausedIn(context, { projectName: deployment.project.name, services }));
+}
+
+async function keptImages({ keepImages }: Applied): Promise<Events> {
+  return (await keepImages?.()) ?? [];
+}
+
+async function blockedTraffic(applied: Applied): Promise<Events> {
+  const { context, caller, deployment } = applied;
+  if (caller.signal.aborted) return [];
+  const services = startedNames(applied);
+  const tasks = context.queries
+    .tasks(deployment.project.name)
+    .filter((one) => services.has(one.serviceName));
+  return trafficWarnings(context, tasks, caller);
+}
+
+async function failoverRisks({ context, deployment: { project } }: Applied): Promise<Events> {
+  if (!Object.values(project.volumes ?? {}).some((one) => standbyKey in one)) return [];
+  return (await import('../../../manager/protection.ts')).failoverWarnings(
+    context.records,
+    project.name,
+  );
+}
+
+function routes({ context, caller, deployment }: Applied): Events {
+  return routeEvents(context, { deployment, services: startedServices(deployment) }, caller);
+}
+
+function routedPorts(applied: Applied): Events {
+  const { context, caller, deployment, goal, timeoutMs = null } = applied;
+  if (goal !== 'healthy' || deployment.options.isAtomic === true) return [];
+  const services = startedNames(applied);
+  return awaitRoutedPorts(context, caller, { name: deployment.project.name, services, timeoutMs });
+}
+
+/** An atomic deployment undoes itself, and the error of a single service says what has become of it. */
+function partlyDeployed({ context, deployment, response, before }: Applied): Events {
+  const isTold = deployment.options.isAtomic === true || response.services.length < 2;
+  return isTold || before === null ? [] : leftOnNewVersion(context, before);
+}
+
+function startedNames({ deployment }: Applied): ReadonlySet<string> {
+  return new Set(startedServices(deployment).map(([name]) => name));
+}

@@ -1,0 +1,59 @@
+import { requireDeployable } from '../../../manager/data-lock.ts';
+import type { ChangeEvent } from '../../../model/progress.ts';
+import type { Caller } from '../../caller.ts';
+import type { ManagerContext } from '../../context.ts';
+import { refuseProxyConflicts, routeEvents } from '../../ingress/in-deployments.ts';
+import { admitRollback } from '../../policy/admit.ts';
+import { follow } from '../follow-change.ts';
+import { missingFilesOf } from '../missing-files.ts';
+import { startedServices } from '../preflight.ts';
+import { confined } from './accept.ts';
+
+type RollbackRequest = {
+  readonly revision?: number | undefined;
+  readonly wait?: boolean | undefined;
+  readonly timeoutMs?: number | null | undefined;
+  readonly dryRun?: boolean | undefined;
+};
+
+export async function* rollback(
+  context: ManagerContext,
+  caller: Caller,
+  projectName: string,
+  { revision, wait: isWaiting = false, timeoutMs = null, dryRun: isDryRun = false }: RollbackRequest,
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const control = isDryRun ? context.dryRun(new Map(), caller.signal).control : context.control;
+  const wanted = { projectName, number: revision ?? null };
+  const deployment = context.queries.rollbackDeployment(wanted);
+  if (deployment !== null) await confined(context, deployment, caller);
+  requireDeployable(context, projectName);
+  await admitRollback(context, caller, deployment);
+  const missingFiles =
+    deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);
+  const restored = deployment && { deployment, services: startedServices(deployment) };
+  if (restored !== null) await refuseProxyConflicts(context, restored, caller.signal);
+  // After another deployment in the meantime, the previous revision is not the one that was checked.
+  const latest = context.queries.rollbackDeployment(wanted);
+  if (latest !== null) await confined(context, latest, caller);
+  const goal = isWaiting ? 'healthy' : 'started';
+  const result = await control.rollback({
+    ...wanted,
+    missingFiles,
+    request: { user: caller.user?.name, goal },
+  });
+  const id = `Revision ${result.restored}`;
+  yield { kind: 'progress', id, status: 'working', text: 'Restoring' };
+  for await (const event of follow(
+    { ...context, control },
+    caller,
+    projectName,
+    goal,
+    timeoutMs,
+    async () => result,
+  )) {
+    if (event.kind === 'done' && restored !== null && !isDryRun)
+      yield* routeEvents(context, restored, caller);
+    if (event.kind === 'done') yield { kind: 'progress', id, status: 'done', text: 'Restored' };
+    yield event;
+  }
+}
