@@ -11,7 +11,7 @@ test('each kind of deployment reports the same events in the same order', async 
   const play = async (...lines: string[]): Promise<void> => {
     for (const line of lines) {
       const printed = (await attempt(line))
-        .replaceAll(/ +$/gm, '')
+        .replaceAll(/ +$|^ +\d+\.\d+ +/gm, '')
         .replaceAll(/\b[0-9a-f]{12,}\b/g, 'ID');
       transcript.push(`$ ${line}\n${printed}\n`);
       await world.pass(15_000);
