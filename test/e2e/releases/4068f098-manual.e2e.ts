@@ -10,9 +10,9 @@ import { releasedCommands } from './released-manual.ts';
 let lab: ReleaseLab;
 useRelease('4068f098', 2, (opened) => void (lab = opened));
 
-/** These need other machines, change the system or replace the store, or run until Ctrl-C. */
+/** These need other machines or programs, change the system or replace the store, or run until Ctrl-C. */
 const leftOut = [
-  /:\/\/|@|--context|context |swarm (join |upgrade)|registry\.|image (verify|sign|sbom)|scan|login|push|pull/,
+  /:\/\/|@|--context|context |swarm (join |upgrade)|registry\.|image (verify|sign|sbom|policy set '\*')|scan|login|push|pull/,
   /doctor|daemon|rootless|import-docker|store (restore|recover)|\| *source/,
   /logs.* (-f|--follow)\b|stats|watch|port-forward|flotilla ui( *#|$)|compose up(?!.* -d)|(&&|\|)$/,
 ];
@@ -80,11 +80,12 @@ test('each command of the manual of 0.4.0 that succeeds with 0.4.0 still succeed
       const [before, after] = await onBoth(line, 'command flotilla');
       if (process.env['VERBOSE'])
         console.log(before.code, after.code, Math.round(after.wallMs), page, line);
+      if (line === deploy) expect(before.code, `before ${page}: ${before.stderr}`).toBe(0);
       if (before.code !== 0) continue;
       if (after.code !== 0) broken.push(`${page}: ${line}\n${after.stdout}${after.stderr}`);
       else if (line !== deploy) succeeded.push(line);
     }
   }
   expect(broken).toEqual([]);
-  expect(succeeded.length).toBeGreaterThan(80);
+  expect(succeeded.length).toBeGreaterThan(140);
 }, 900_000);
