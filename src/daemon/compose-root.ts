@@ -116,6 +116,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       : (await import('../manager/manager.ts')).createManager({
           ...{ store, clock, random, log, addressPools: config.addressPools },
           machine: { nodeId, bootId: facts.bootId },
+          reachedNodes: net.paths.reachedNodes,
         });
   const role = await roleParts({ member, manager, nodeId, clock, random, log });
   // Handles calls from the leader, on connections that this node opens for them.

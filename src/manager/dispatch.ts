@@ -21,6 +21,8 @@ type DispatchOptions = {
   readonly planner: Planner;
   readonly clock: Clock;
   readonly log: Log;
+  /** See `NodeWatch`. */
+  readonly reachedNodes?: (() => readonly number[]) | undefined;
 };
 
 const earlyMessagesMax = 16;

@@ -60,13 +60,15 @@ type ManagerOptions = {
   readonly addressPools: ClusterObject['addressPools'];
   /** The machine that this manager runs on. */
   readonly machine?: { readonly nodeId: string; readonly bootId: string };
+  /** The numbers of the nodes whose machines answer the pings of this one. */
+  readonly reachedNodes?: () => readonly number[];
 };
 
 /** The manager of one member. It only works while its store is the leader. */
 export function createManager(options: ManagerOptions): Manager {
   const { store, log, clock } = options;
   const planner = new Planner(options);
-  const dispatch = new Dispatch({ store, planner, clock, log });
+  const dispatch = new Dispatch({ store, planner, clock, log, reachedNodes: options.reachedNodes });
   const stopWaiting = watchAwaitedNodes({ store, planner, clock, log });
   const stopDuties = runDuties(options, [
     canaryDuty({ store, planner, clock, log, samples: dispatch.samples }),

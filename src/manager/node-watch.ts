@@ -6,7 +6,9 @@ import {
   decideNodeHealth,
   leaderGraceMs,
 } from '../cluster/decide/node-health.ts';
-import { allOf } from '../cluster/state/view.ts';
+import { decideGiveUp } from '../cluster/decide/run-once.ts';
+import { allOf, type View } from '../cluster/state/view.ts';
+import type { Change } from '../model/transaction.ts';
 import type { Planner } from './planner.ts';
 import type { ClusterStore } from './store/store.ts';
 
@@ -21,11 +23,13 @@ type NodeWatchOptions = {
   readonly log: Log;
   /** The last contact with each node; see `Contacts`. */
   readonly heardMs: () => ReadonlyMap<string, number>;
+  /** The numbers of the nodes whose machines answer pings, also without their daemons. */
+  readonly reachedNodes?: (() => readonly number[]) | undefined;
 };
 
 /**
- * Records which nodes are down while this manager is the leader. It checks regularly, which also tells it when the
- * leader itself has stalled. A laptop, with its only node in the same process, never has a timer.
+ * Records which nodes are down while this manager is the leader, and when the work on them is given up. It checks
+ * regularly, which also tells it when the leader itself has stalled. A laptop, with its only node in the same process, never has a timer.
  */
 export class NodeWatch {
   readonly #options: NodeWatchOptions;
@@ -34,6 +38,8 @@ export class NodeWatch {
   #notBeforeMs = 0;
   /** Each node extends a grace period once, so that one that keeps connecting hides no other's failure. */
   readonly #arrived = new Set<string>();
+  /** When the machines of nodes that are down have last answered a ping, monotonic. */
+  readonly #pingedMs = new Map<string, number>();
   /** The last check, by both clocks; null if no other one is planned. */
   #last: Pick<Contacts, 'nowMs' | 'timeMs'> | null = null;
   #cancelTimer = (): void => undefined;
@@ -73,7 +79,7 @@ export class NodeWatch {
       return;
     }
     const contacts = this.#contacts();
-    const { changes, wakeAtMs } = decideNodeHealth(store.view(), contacts);
+    const { changes, wakeAtMs } = this.#decide(store.view(), contacts);
     this.#last = changes.length === 0 && wakeAtMs === null ? null : contacts;
     if (this.#last === null) return;
     const waitMs = Math.min(checkMs, (wakeAtMs ?? Infinity) - contacts.nowMs);
@@ -93,10 +99,12 @@ export class NodeWatch {
     this.#isRecording = true;
     try {
       const { result: nodes } = await planner.submit((view) => {
-        const { changes } = decideNodeHealth(view, this.#contacts());
+        const { changes } = this.#decide(view, this.#contacts());
         return {
           changes,
-          result: changes.flatMap((one) => (one.kind === 'put' ? [one.object.id] : [])),
+          result: changes.flatMap((one) =>
+            one.kind === 'put' && one.object.kind === 'node' ? [one.object.id] : [],
+          ),
         };
       });
       if (nodes.length > 0) log.warn('manager.nodes-down', { nodes });
@@ -105,6 +113,24 @@ export class NodeWatch {
     } finally {
       this.#isRecording = false;
     }
+  }
+
+  #decide(
+    view: View,
+    contacts: Contacts,
+  ): { readonly changes: readonly Change[]; readonly wakeAtMs: number | null } {
+    const { nowMs, timeMs, leadsSinceMs, notBeforeMs, heardMs } = contacts;
+    const down = allOf(view, 'node').filter((one) => one.status === 'down');
+    const reached = down.length === 0 ? [] : (this.#options.reachedNodes?.() ?? []);
+    for (const { id, number = -1 } of down) if (reached.includes(number)) this.#pingedMs.set(id, nowMs);
+    const silentMsOf = (id: string): number =>
+      nowMs - Math.max(leadsSinceMs, notBeforeMs, heardMs.get(id) ?? 0, this.#pingedMs.get(id) ?? 0);
+    const health = decideNodeHealth(view, contacts);
+    const work = decideGiveUp(view, { silentMsOf, timeMs });
+    return {
+      changes: [...health.changes, ...work.changes],
+      wakeAtMs: health.wakeAtMs ?? (work.isWaiting ? nowMs + checkMs : null),
+    };
   }
 
   #contacts(): Contacts {

@@ -21,6 +21,7 @@ import type { AskNodes } from './responses.ts';
 import { watchSilence } from './silence.ts';
 import type { ClusterStore, Commit } from './store/store.ts';
 import { ReleaseWatch } from './release-watch.ts';
+import { WorkWarnings } from './work-warnings.ts';
 import { ProgressReporter, type Scope } from './progress-reporter.ts';
 
 type Parts = {
@@ -52,6 +53,15 @@ export async function* followProgress(
 async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ChangeEvent, void, undefined> {
   const { store } = parts;
   const reporter = new ProgressReporter(scope);
+  const work = new WorkWarnings(scope);
+  const warningsOf = (view: View, events: Commit['events']): ChangeEvent[] =>
+    isToRun(scope.goal)
+      ? Array.from(work.of(view, events), (message) => ({
+          kind: 'warning',
+          code: 'CLUSTER_NODE_DOWN',
+          message,
+        }))
+      : [];
   const pace = createPacer(parts.clock);
   const end = new AbortController();
   const abort = (): void => end.abort();
@@ -81,9 +91,11 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ChangeEve
             .filter((one) => one.run?.isAutoRemoved !== true)
             .map((one) => one.name);
     yield* reporter.unchanged(store.view());
+    yield* warningsOf(store.view(), []);
     if (store.view().revision <= scope.fromRevision && isOver(store.view())) return;
     for await (const commit of commitsFrom(store, scope.fromRevision, end.signal)) {
       yield* await pace(() => [...reporter.linesOf(commit)]);
+      yield* warningsOf(commit.view, commit.events);
       for (const { projectName: of, message } of stopFailuresIn(commit.events))
         if (of === projectName) yield { kind: 'warning', code: 'AGENT_HOOK_FAILED', message };
       if (release === null) refuseIfOverruled(commit.view, scope, desired);

@@ -56,6 +56,7 @@ import {
   type TaskPort,
   type TaskRollout,
   taskStates,
+  type TaskStart,
   type TaskStatus,
 } from './task-object.ts';
 import type { ObjectKind } from './object-base.ts';
@@ -271,6 +272,8 @@ const task: Shape<TaskObject> = struct<TaskObject>({
   rebalanceUntilMs: optional(number),
   hasBackup: optional(flag),
   isReinstatable: optional(flag),
+  givenUpMs: optional(number),
+  otherStarts: optional(listOf(struct<TaskStart>({ nodeId: text, startedMs: number }))),
   reinstatedMs: optional(number),
   displacedFrom: optional(text),
   avoidedNodes: optional(listOf(struct({ nodeId: text, untilMs: number, reason: text }))),

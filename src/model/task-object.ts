@@ -170,6 +170,8 @@ export type FormerTask = TaskEnd & {
   readonly nodeId: string;
 };
 
+export type TaskStart = { readonly nodeId: string; readonly startedMs: number };
+
 /** One container of a service, from its creation to its removal. */
 export type TaskObject = ObjectBase<'task'> & {
   readonly projectName: string;
@@ -220,6 +222,10 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly isReinstatable?: boolean;
   /** When such a removal was last undone. */
   readonly reinstatedMs?: number;
+  /** Its work must run once. This is when the leader stopped waiting for its node. */
+  readonly givenUpMs?: number;
+  /** The other containers that have begun the same work, because a node was lost. */
+  readonly otherStarts?: readonly TaskStart[];
   /** The node that had its slot, and went down or shut down. Absent once the service has been spread again. */
   readonly displacedFrom?: string;
   /** Nodes that the containers before it had to leave, and until when they are avoided. */

@@ -7,6 +7,7 @@ import {
   decideStop,
 } from '../../src/cluster/decide/commands.ts';
 import { decideRollback, summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
+import { decideGiveUp, giveUpAfterMs } from '../../src/cluster/decide/run-once.ts';
 import { planJobs } from '../../src/cluster/schedules/job-deployment.ts';
 import { decideJob, decideManualRun, jobNames } from '../../src/cluster/schedules/jobs.ts';
 import { decideDue, runsMax } from '../../src/cluster/schedules/timetable.ts';
@@ -248,6 +249,12 @@ describe('a run never gets a second container', () => {
     world.cut(nodeId);
     at(world, 4);
     expect(tasks(world)).toHaveLength(1);
+    // Its machine still answers pings.
+    at(world, 7);
+    expect(history(world)).toEqual(['1 waiting']);
+    world.decide(
+      (view) => decideGiveUp(view, { silentMsOf: () => giveUpAfterMs, timeMs: view.timeMs }).changes,
+    );
     at(world, 8);
     expect([history(world), other.log]).toEqual([
       [expect.stringMatching(/^1 failed: its node .* was lost/)],

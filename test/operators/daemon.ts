@@ -71,8 +71,22 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     ...(cluster.isSwarm ? { address } : {}),
   };
   const store = cluster.store.members.has(machine) ? cluster.store.open(machine) : null;
+  const reachedNodes = (): number[] =>
+    [...cluster.machines].flatMap((one) =>
+      one.hasTunnels && machine.canConnect(one) ? (cluster.nodeOf(one)?.number ?? []) : [],
+    );
+  machine.hasTunnels = true;
   const manager =
-    store && createManager({ store, clock, random, log, addressPools: [], machine: { nodeId, bootId } });
+    store &&
+    createManager({
+      store,
+      clock,
+      random,
+      log,
+      addressPools: [],
+      machine: { nodeId, bootId },
+      reachedNodes,
+    });
   const session =
     manager === null || cluster.isSwarm ? leaderSession(cluster, machine, store) : ownSession(manager);
   const agent = await Agent.start({

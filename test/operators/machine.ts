@@ -50,6 +50,8 @@ export class Machine {
   process: Process;
   readonly outage: Outage = { inUntilMs: 0, outUntilMs: 0 };
   bootCount = 1;
+  /** Its kernel answers the pings of other nodes, from the first daemon of a boot on. */
+  hasTunnels = false;
   /** When its containers have last lost their power. */
   cutMs: number = -Infinity;
   readonly #world: World;
@@ -152,6 +154,7 @@ export class Machine {
   cutPower(): void {
     this.process.kill({ hasPower: false });
     this.bootCount += 1;
+    this.hasTunnels = false;
     this.#leases.clear();
     this.cutMs = this.#world.nowMs;
     for (const { id } of this.runningContainers) this.engine.exit(id, 255);

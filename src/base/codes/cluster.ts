@@ -70,7 +70,8 @@ export const clusterCodes = {
   CLUSTER_NO_NODE: 'No node can run the container; the reasons are listed.',
   CLUSTER_NODE_SILENT:
     'A command waits for a node that is connected, but has reported nothing for a minute.',
-  CLUSTER_NODE_DOWN: 'A container waits for its node, which is down and has its data.',
+  CLUSTER_NODE_DOWN:
+    'A container waits for its node, which is down, and has its data or may still be running it.',
   CLUSTER_NODE_NOT_FOUND: 'The cluster has no such node, or the reference is ambiguous.',
   CLUSTER_NODE_NEEDED: "The node can't be removed: it is not down, is a manager, or has data.",
   CLUSTER_LABEL_NOT_FOUND: 'The label to be removed does not exist.',

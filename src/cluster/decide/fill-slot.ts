@@ -16,6 +16,7 @@ import {
   isServing,
   nameOf,
 } from './slots.ts';
+import { isWaitedFor, startsOf } from './run-once.ts';
 import { removal } from './stops.ts';
 import { type UpdateOrder, updateOrderOf } from './update-config.ts';
 import { isPaused, isReady, presentUpdate } from './update.ts';
@@ -80,9 +81,13 @@ function takeName(service: ServiceContext['service'], task: TaskObject | undefin
     : [];
 }
 
-/** See departures/reinstate.ts. The node of a sole writer stops it by itself. */
+/** See departures/reinstate.ts. The node of a sole writer stops it by itself, and work has departures/resume-work.ts. */
 function withWayBack({ view }: ServiceContext, task: TaskObject): TaskObject {
-  const isReinstatable = isOutOfReach(view, task) && isServing(task) && task.isSoleWriter !== true;
+  const isReinstatable =
+    isOutOfReach(view, task) &&
+    isServing(task) &&
+    task.isSoleWriter !== true &&
+    task.givenUpMs === undefined;
   return isReinstatable ? { ...task, isReinstatable } : task;
 }
 
@@ -115,7 +120,8 @@ function isRelieved(
   { successor, isItsTurn }: { readonly successor: TaskObject | undefined; readonly isItsTurn: boolean },
 ): boolean {
   if (successor === undefined) return false;
-  // Waiting for a node that is down gains nothing, nor does removing a task that can't run elsewhere.
+  if (isWaitedFor(context.view, task)) return false;
+  // Waiting for a node that is down gains nothing else, nor does removing a task that can't run elsewhere.
   if (isOutOfReach(context.view, task))
     return successor.nodeId !== null && successor.nodeId !== task.nodeId;
   if (task.misplacedBecause !== undefined && !isAlive(task)) return true;
@@ -254,6 +260,9 @@ function newTask(context: ServiceContext, slot: FilledSlot): TaskObject {
   const displacedFrom = slot.outdated.find((task) =>
     isAway(get(context.view, 'node', task.nodeId ?? '')),
   )?.nodeId;
+  const givenUp = slot.tasks.findLast(
+    (task) => task.givenUpMs !== undefined && !task.isDone && isCurrent(task, service),
+  );
   const hostname = inheritedHostname(context.view, service, slot);
   return {
     ...blankTask(service, slot.slot, idGenerator),
@@ -267,6 +276,7 @@ function newTask(context: ServiceContext, slot: FilledSlot): TaskObject {
     ]),
     ...(from === undefined ? {} : { rollout: { isSideBySide: false, readyMs: null, from } }),
     ...(avoidedNodes.length === 0 ? {} : { avoidedNodes }),
+    ...(givenUp === undefined ? {} : { otherStarts: startsOf(givenUp) }),
     ...(displacedFrom == null ? {} : { displacedFrom }),
   };
 }

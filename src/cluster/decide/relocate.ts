@@ -1,30 +1,33 @@
 import type { Change } from '../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../model/objects.ts';
-import { isJobRun } from '../../model/services/service-kinds.ts';
 import type { ObjectError, TaskImage, TaskObject } from '../../model/task-object.ts';
 import { get, type View } from '../state/view.ts';
 import { nodeBindingOf } from './node-bindings.ts';
 import { patch } from './draft.ts';
 import { removalHint, returnedNode } from './nodes.ts';
-import { isAtRest, isLeaving, isPinnedRun, mayHaveRun, type ProjectGraph } from './facts.ts';
+import { isAtRest, isLeaving, isPinnedRun, type ProjectGraph } from './facts.ts';
+import { isUnrepeatable, isWaitedFor, isWorking } from './run-once.ts';
 import { updateOrderOf } from './update-config.ts';
 import { activeServices, activeTasks, noneResting, type Resting } from './updates/resting.ts';
-import { isVacated } from '../../model/node-availability.ts';
+import { isAway, isVacated } from '../../model/node-availability.ts';
 
 /**
  * Whether the task has to move to another node because its own is down, drained or shutting down, or because it
  * keeps failing there (failing-nodes.ts), or to even out the nodes (rebalance.ts).
- * Tasks with data on their node stay, and stopped tasks have no reason to move.
+ * Tasks with data on their node stay, and so does work that must run once (run-once.ts). Stopped tasks have no reason to
+ * move.
  * orchestrate.ts creates the replacement, in the order of an update.
  */
 export function isToMove(view: View, service: ServiceObject, task: TaskObject): boolean {
   const node = nodeOf(view, task);
   // global.ts decides on which nodes a global service runs.
   if (service.places !== undefined) return false;
-  // It may have done its work, or still be doing it.
-  if (isJobRun(service) && mayHaveRun(task)) return false;
-  if (task.misplacedBecause !== undefined || isRebalanced(view, task)) return true;
-  if (node === undefined || !isVacated(node)) return false;
+  if (isUnrepeatable(service, task) || isWaitedFor(view, task)) return false;
+  if (task.misplacedBecause !== undefined) return true;
+  if (!isRebalanced(view, task) && !isVacated(node)) return false;
+  // Only the end of its machine is a reason to interrupt it.
+  if (!isAway(node) && isWorking(view, task)) return false;
+  if (node === undefined || isRebalanced(view, task)) return true;
   if (node.status !== 'down' && isPinnedRun(service)) return false;
   return !isAtRest(view, task) && nodeBindingOf(view, service, task) === null;
 }
@@ -77,7 +80,7 @@ export function noteWaiting(view: View, projectName: string, resting: Resting = 
 
 function waitingError(view: View, service: ServiceObject, task: TaskObject): ObjectError | null {
   const node = nodeOf(view, task);
-  if (node?.status !== 'down' || isAtRest(view, task)) return null;
+  if (node?.status !== 'down' || isAtRest(view, task) || isWaitedFor(view, task)) return null;
   const binding = nodeBindingOf(view, service, task);
   if (binding === null) return null;
   const returned = returnedNode(view, node);

@@ -16,6 +16,7 @@ import { boundedStatus } from './reported-status.ts';
 import { noteReturn } from './restore.ts';
 import { asVersionOf } from './versions.ts';
 import { reinstate } from './departures/reinstate.ts';
+import { repeatWork, resumeWork } from './departures/resume-work.ts';
 
 /**
  * Writes an agent's report into its tasks. Ignores tasks and volumes that don't exist or don't belong to it.
@@ -146,8 +147,10 @@ export function decideHello(
   if (stored?.overlay?.acceptsDirect === true && overlay?.acceptsDirect !== true)
     draft.apply([patch<'node'>(stored, { overlay: { publicKey: stored.overlay.publicKey } })]);
   draft.apply(noteReturn(draft.view, nodeId));
-  if (known?.status === 'down')
+  if (known?.status === 'down') {
     draft.apply(reinstate(draft.view, nodeId, { healthy: activity?.healthy ?? [], nowMs: view.timeMs }));
+    draft.apply(resumeWork(draft.view, nodeId, activity?.running ?? []));
+  }
   const alive = held?.bootId === facts.bootId ? held.tasks.filter((one) => isAlive(one.task)) : [];
   const running = new Set([...alive.map((one) => one.task.id), ...(activity?.running ?? [])]);
   const ended = tasksOfNode(draft.view, nodeId).filter((task) => {
@@ -157,14 +160,11 @@ export function decideHello(
   });
   const woken = startedByReboot(draft.view, ended);
   draft.apply(woken.map((one) => patch<'service'>(one, { desired: 'running', stopGraceMs: null })));
-  for (const task of ended)
-    draft.apply(
-      afterReboot(
-        draft.view,
-        task,
-        woken.some((one) => one.id === task.serviceId),
-      ),
-    );
+  for (const task of ended) {
+    const repeated = known?.status === 'down' ? repeatWork(draft.view, task) : [];
+    const isWoken = woken.some((one) => one.id === task.serviceId);
+    draft.apply(repeated.length > 0 ? repeated : afterReboot(draft.view, task, isWoken));
+  }
   return draft.changes();
 }
 

@@ -7,6 +7,7 @@ import { jobRunKey } from '../../model/services/service-kinds.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { unstored } from '../decide/draft.ts';
 import { isLeaving } from '../decide/facts.ts';
+import { isWaitedFor } from '../decide/run-once.ts';
 import { get, tasksOfService, type View } from '../state/view.ts';
 
 /** Until then, a node that is down may only be out of reach, and the next run would overlap with its own. */
@@ -102,7 +103,8 @@ export function presentRun(
   if (task?.status.state === 'exited' && startedMs !== null) return failed('it was interrupted');
   const node = get(view, 'node', task?.nodeId ?? '');
   const isDown = node?.status === 'down';
-  if (isDown && nowMs - (node.lastContactMs ?? node.updatedMs) > lostAfterMs)
+  const isStillWorking = task !== undefined && isWaitedFor(view, task);
+  if (isDown && !isStillWorking && nowMs - (node.lastContactMs ?? node.updatedMs) > lostAfterMs)
     return failed(`its node ${node.hostname} was lost`, true);
   const error = task?.status.error ?? null;
   const obstacle = isDown

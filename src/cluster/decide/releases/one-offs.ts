@@ -1,35 +1,24 @@
 import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
-import type { Service } from '../../../model/project.ts';
-import { hasTriggers, isJob } from '../../../model/services/service-kinds.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { type IdGenerator, patch, put } from '../draft.ts';
 import { isCurrent, isLeaving, type ProjectGraph, wantedSlots } from '../facts.ts';
+import { isDeclaredOneOff, isOneOff } from '../run-once.ts';
 import { blankTask } from '../slots.ts';
 import { endOf } from '../task-history.ts';
 import { knownVersions } from '../versions.ts';
 
 /* One-off services run to their end once for a deployment, as a migration does. */
 
-/** Whether the files say that a service is a one-off. In: the definitions of all services of its application. */
-function isDeclared(name: string, spec: Service, all: readonly Service[]): boolean {
-  const isAwaited = (other: Service): boolean =>
-    other.depends_on?.[name]?.condition === 'service_completed_successfully';
-  return !hasTriggers(spec) && (isJob(spec) || all.some(isAwaited));
-}
-
 /** Whether it is a one-off that is running now. Replacing it could interrupt a migration. */
-export function isMigrating({ services, tasks }: ProjectGraph, service: ServiceObject): boolean {
-  const specs = [...services.values()].map((one) => one.spec);
-  const isOneOff =
-    isDeclared(service.name, service.spec, specs) || service.previous?.hasCompleted === true;
+export function isMigrating({ view, tasks }: ProjectGraph, service: ServiceObject): boolean {
   const isRunning = (task: TaskObject): boolean =>
     isCurrent(task, service) &&
     task.desired === 'running' &&
     isAlive(task) &&
     task.status.restarts === 0;
-  return isOneOff && (tasks.get(service.name) ?? []).some(isRunning);
+  return isOneOff(view, service) && (tasks.get(service.name) ?? []).some(isRunning);
 }
 
 /** The one-offs among the versions of a revision. */
@@ -45,7 +34,7 @@ export function oneOffsOf(
     const hasCompleted = (service === undefined ? [] : knownVersions(service)).some(
       (one) => one.hasCompleted === true && (isDone || one.specHash === specHash),
     );
-    return hasCompleted || isDeclared(name, spec, specs) ? name : [];
+    return hasCompleted || isDeclaredOneOff(name, spec, specs) ? name : [];
   });
 }
 

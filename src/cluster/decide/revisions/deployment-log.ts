@@ -23,11 +23,13 @@ const errorCharsMax = 3_000;
 export function writeLog(view: View, revision: RevisionObject, error?: string): string[] {
   const { projectName } = revision;
   const startedMs = deployedMsOf(revision);
-  const steps = servicesOfProject(view, projectName)
+  const all = servicesOfProject(view, projectName)
     .flatMap((one) => (one.run === undefined ? tasksOfService(view, one.id) : []))
     .flatMap((task) => stepsOf(view, task))
     .filter((one) => one.timeMs >= startedMs)
     .sort((a, b) => a.timeMs - b.timeMs);
+  // A start is also known to the task that has taken its place.
+  const steps = [...new Map(all.map((one) => [`${one.timeMs} ${one.text}`, one])).values()];
   return [
     ...(steps.length > stepsMax ? ['(earlier lines are not kept)'] : []),
     ...steps
@@ -47,11 +49,15 @@ export function logOf(view: View, revision: RevisionObject): readonly string[] {
   return isRunning ? writeLog(view, revision) : (deployment?.log ?? []);
 }
 
-function stepsOf(view: View, { containerName, nodeId, status, rollout }: TaskObject): Step[] {
-  const place =
-    view.tables.node.size > 1 ? ` on ${get(view, 'node', nodeId ?? '')?.hostname ?? '?'}` : '';
+function stepsOf(
+  view: View,
+  { containerName, nodeId, status, rollout, otherStarts = [] }: TaskObject,
+): Step[] {
+  const placeOf = (id: string | null): string =>
+    view.tables.node.size > 1 ? ` on ${get(view, 'node', id ?? '')?.hostname ?? '?'}` : '';
   const times: readonly (readonly [number | null | undefined, string])[] = [
-    [status.startedMs, `${status.restarts === 0 ? 'started' : 'started again'}${place}`],
+    ...otherStarts.map((one) => [one.startedMs, `started${placeOf(one.nodeId)}`] as const),
+    [status.startedMs, `${status.restarts === 0 ? 'started' : 'started again'}${placeOf(nodeId)}`],
     [rollout?.readyMs, 'is ready'],
     [status.exitCode === null ? null : status.finishedMs, `exited (${status.exitCode})`],
   ];
