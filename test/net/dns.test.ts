@@ -8,7 +8,7 @@ import { reactTo } from '../../src/net/dns/answer.ts';
 import { createAnswerRotation } from '../../src/net/dns/answer-rotation.ts';
 import { buildHostsFile } from '../../src/net/dns/hosts-file.ts';
 import { decodeQuery, encodeResponse, encodeName, questionOf } from '../../src/net/dns/message.ts';
-import { buildNameTable, parseReverseName } from '../../src/net/dns/name-table.ts';
+import { buildNameTable, createNameTables, parseReverseName } from '../../src/net/dns/name-table.ts';
 import { createForwardSlots } from '../../src/net/dns/forward-slots.ts';
 import { buildResolvConf, parseResolvConf } from '../../src/net/dns/resolv-conf.ts';
 import { fc } from '../property.ts';
@@ -68,6 +68,16 @@ const table = buildNameTable(
               holder('front', '10.1.1.4', ['sick', 'sick-1', 'tasks.api'], { isInRotation: false }),
             ],
           },
+          {
+            id: 'e',
+            dnsServers: [],
+            attachments: [holder('front', '10.1.1.5', ['tasks.other', 'other-1'])],
+          },
+          {
+            id: 'f',
+            dnsServers: [],
+            attachments: [holder('front', '10.1.1.6', ['tasks.other', 'stranger-1'])],
+          },
           { id: 'i', dnsServers: [], attachments: [holder('inside', '10.1.3.2', ['quiet'])] },
         ],
         services: [
@@ -81,16 +91,16 @@ const table = buildNameTable(
             members: [],
             whenEmpty: 'hold',
           },
-          // Another application's service, whose tasks have the same name as the containers of web.
+          // Another application's service, whose tasks have the same name as another container.
           {
             networkId: 'front',
             ip: '10.1.1.201',
             ip6: null,
             names: ['cloud'],
-            tasksName: 'web',
+            tasksName: 'tasks.other',
             reverseName: 'cloud.front',
             members: [],
-            callers: [{ ip: '10.1.1.3', ip6: null }],
+            callers: [{ ip: '10.1.1.5', ip6: null }],
             whenEmpty: 'hold',
           },
         ],
@@ -142,7 +152,8 @@ describe('responses, decoded by an independent implementation', () => {
     ['10.1.1.2', 'WeB.FrOnT', ['10.1.1.2', '10.1.1.3']],
     ['10.1.1.2', 'sick', ['10.1.1.4']],
     ['10.1.1.2', 'cloud', ['10.1.1.201']],
-    ['10.1.1.3', 'cloud', ['10.1.1.3']],
+    ['10.1.1.6', 'cloud', ['10.1.1.201']],
+    ['10.1.1.5', 'cloud', ['10.1.1.5']],
   ] as const)('%s asks for %s', ([source, name, ips]) => {
     const answer = answerOf(source, query(name));
     expect(data(answer)).toEqual(ips);
@@ -397,5 +408,71 @@ describe('files of a container', () => {
       ]),
     );
     expect(text.endsWith('\n')).toBe(true);
+  });
+});
+
+describe("the names of a service's only container", () => {
+  const stateOf = (callers?: readonly string[]) =>
+    checkState(
+      JSON.parse(
+        JSON.stringify({
+          networks: [network('net', 1)],
+          endpoints: [['server-1'], ['tasks.db', 'abc123', 'db-1'], ['tasks.db', 'db-1-next']].map(
+            (names, at) => ({
+              id: `c${at}`,
+              dnsServers: [],
+              attachments: [holder('net', `10.1.1.${at + 2}`, names)],
+            }),
+          ),
+          services: [
+            {
+              networkId: 'net',
+              ip: '10.1.1.200',
+              ip6: null,
+              names: ['db'],
+              tasksName: 'tasks.db',
+              reverseName: 'db.net',
+              members: [],
+              callers: callers?.map((one) => ({ ip: one, ip6: null })),
+              whenEmpty: 'hold',
+            },
+          ],
+          publishedPorts: [],
+        }),
+      ),
+    );
+  const sole = stateOf(['10.1.1.3', '10.1.1.4']);
+  const ask = (names: typeof table, source: string, name: string, type = 'A'): unknown[] => {
+    const reaction = reactTo(query(name, type), {
+      table: names,
+      source,
+      transport: 'udp',
+      turn: () => 0,
+    });
+    return reaction.kind === 'answer' ? data(decode(reaction.bytes)) : [];
+  };
+
+  test.for(['db', 'db-1', 'db-1.net', 'abc123', 'tasks.db'])(
+    '%s gives others the address that it connects from',
+    (name) => {
+      expect(ask(buildNameTable(sole, []), '10.1.1.2', name)).toEqual(['10.1.1.200']);
+    },
+  );
+
+  test('give the container and its replacement the addresses that they can listen on', () => {
+    expect(ask(buildNameTable(sole, []), '10.1.1.3', 'db-1')).toEqual(['10.1.1.3']);
+    expect(ask(buildNameTable(sole, []), '10.1.1.4', 'tasks.db')).toEqual(['10.1.1.4', '10.1.1.3']);
+  });
+
+  test("follow the service's name in a reverse lookup of that address", () => {
+    const names = buildNameTable(stateOf(['10.1.1.3']), []);
+    expect(ask(names, '10.1.1.2', '200.1.1.10.in-addr.arpa', 'PTR')).toEqual(['db.net', 'db-1.net']);
+  });
+
+  test('give its own address once the service is scaled', () => {
+    const tables = createNameTables();
+    tables(sole, []);
+    const scaled = tables({ ...sole, services: stateOf().services }, []);
+    expect(ask(scaled, '10.1.1.2', 'db-1')).toEqual(['10.1.1.3']);
   });
 });

@@ -58,8 +58,12 @@ export function reactTo(
   const found =
     query.type === dnsType.ptr ? lookUpReverse(client, query.name) : lookUpName(client, query.name);
   switch (found.kind) {
-    case 'name':
-      return say(dnsCode.ok, [{ kind: 'name', name: found.name }], true);
+    case 'names':
+      return say(
+        dnsCode.ok,
+        found.names.map((name) => ({ kind: 'name', name })),
+        true,
+      );
     case 'absent':
       return say(dnsCode.noSuchName, [], true);
     case 'addresses': {

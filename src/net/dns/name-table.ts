@@ -38,7 +38,9 @@ export type NetworkNames = {
   /** Address → name. */
   readonly reverse: ReadonlyMap<string, string>;
   /** The same for services, which may have the address of their only container. */
-  readonly serviceReverse: ReadonlyMap<string, string>;
+  readonly serviceReverse: ReadonlyMap<string, Pick<CheckedService, 'reverseName' | 'callers'>>;
+  /** A container's IPv4 address → the service from whose address it connects. */
+  readonly sources: ReadonlyMap<bigint, Holder>;
 };
 
 type Holder = {
@@ -58,7 +60,7 @@ type Holder = {
  */
 export type Lookup =
   | { readonly kind: 'addresses'; readonly own: readonly Ip[]; readonly ips: readonly Ip[] }
-  | { readonly kind: 'name'; readonly name: string }
+  | { readonly kind: 'names'; readonly names: readonly string[] }
   | { readonly kind: 'absent' }
   | { readonly kind: 'elsewhere' };
 
@@ -115,11 +117,18 @@ type NetworkIndex = {
   readonly network: CheckedNetwork;
   readonly holders: Map<string, Holder[]>;
   readonly reverse: Map<string, string>;
-  readonly serviceReverse: Map<string, string>;
+  readonly serviceReverse: Map<string, CheckedService>;
+  readonly sources: Map<bigint, Holder>;
 };
 
 function emptyIndex(network: CheckedNetwork): NetworkIndex {
-  return { network, holders: new Map(), reverse: new Map(), serviceReverse: new Map() };
+  return {
+    network,
+    holders: new Map(),
+    reverse: new Map(),
+    serviceReverse: new Map(),
+    sources: new Map(),
+  };
 }
 
 function networkIdOf(one: Named): string {
@@ -150,12 +159,15 @@ function changeNames(
     if (holders.length === 0) index.holders.delete(name);
     else index.holders.set(name, holders);
   }
-  const reverse = isService ? index.serviceReverse : index.reverse;
   for (const ip of [one.ip, one.ip6]) {
     if (ip === null) continue;
-    if (isThere) reverse.set(formatIp(ip), one.reverseName);
-    else reverse.delete(formatIp(ip));
+    if (!isThere) (isService ? index.serviceReverse : index.reverse).delete(formatIp(ip));
+    else if (isService) index.serviceReverse.set(formatIp(ip), one);
+    else index.reverse.set(formatIp(ip), one.reverseName);
   }
+  for (const { ip } of holder.callers ?? [])
+    if (isThere) index.sources.set(ip.value, holder);
+    else if (index.sources.get(ip.value)?.of === of) index.sources.delete(ip.value);
 }
 
 function insert(holders: Holder[], one: Holder): void {
@@ -204,7 +216,7 @@ function clientsOf(
  *
  * If a container looks up its own service, it gets the containers instead of the virtual address, with itself
  * first: some programs listen on the address of their own name (Kafka, ZooKeeper, Hadoop) and use it to find
- * their peers.
+ * their peers. To other services, each name of a container gives the address from which that container connects.
  * In: the name in any case, without the final dot. Out: addresses of both families in the order of the state,
  * except that the client's own come first.
  */
@@ -212,12 +224,12 @@ export function lookUpName(client: DnsClient, name: string): Lookup {
   const { links = {} } = client;
   const asked = name.toLowerCase();
   const key = (Object.hasOwn(links, asked) ? links[asked] : undefined) ?? asked;
-  for (const { network, holders } of client.networks) {
+  for (const { network, holders, sources } of client.networks) {
     const suffix = `.${network.name.toLowerCase()}`;
     const held =
       holders.get(key) ?? (key.endsWith(suffix) ? holders.get(key.slice(0, -suffix.length)) : undefined);
     if (held === undefined) continue;
-    const isOwn = (one: Holder): boolean => client.addresses.has(formatIp(one.ip));
+    const isOwn = (one: Pick<Holder, 'ip'>): boolean => client.addresses.has(formatIp(one.ip));
     const tasksOf = (one: Holder): readonly Holder[] => {
       const { tasksName = '', callers } = one;
       const named = holders.get(tasksName);
@@ -227,7 +239,12 @@ export function lookUpName(client: DnsClient, name: string): Lookup {
           : named?.filter(({ ip }) => callers.some((other) => other.ip.value === ip.value));
       return tasks?.some(isOwn) === true ? tasks : [one];
     };
-    const found = [...new Set(held.flatMap(tasksOf))];
+    const asSeen = (one: Holder): Holder => {
+      const service = sources.get(one.ip.value);
+      return service === undefined || service.callers?.some(isOwn) === true ? one : service;
+    };
+    const seen = held.flatMap(tasksOf).map(asSeen);
+    const found = [...new Map(seen.map((one) => [one.of, one])).values()];
     const others = found.filter((one) => !isOwn(one));
     const taking = others.filter((one) => one.isInRotation);
     const own = found.filter(isOwn);
@@ -245,15 +262,20 @@ function bothFamilies(one: Holder): Ip[] {
 }
 
 /**
- * Reverse lookup: the name for `4.3.2.1.in-addr.arpa` or a name under ip6.arpa. Addresses in our subnets are
+ * Reverse lookup: the names for `4.3.2.1.in-addr.arpa` or a name under ip6.arpa. Addresses in our subnets are
  * never looked up elsewhere.
  */
 export function lookUpReverse(client: DnsClient, name: string): Lookup {
   const ip = parseReverseName(name.toLowerCase());
   if (ip === null) return { kind: 'elsewhere' };
   for (const { network, reverse, serviceReverse } of client.networks) {
-    const found = reverse.get(formatIp(ip)) ?? serviceReverse.get(formatIp(ip));
-    if (found !== undefined) return { kind: 'name', name: found };
+    const found = reverse.get(formatIp(ip));
+    if (found !== undefined) return { kind: 'names', names: [found] };
+    const service = serviceReverse.get(formatIp(ip));
+    if (service !== undefined) {
+      const ofCallers = (service.callers ?? []).flatMap((one) => reverse.get(formatIp(one.ip)) ?? []);
+      return { kind: 'names', names: [...new Set([service.reverseName, ...ofCallers])] };
+    }
     if (cidrHasIp(network.subnet, ip) || (network.subnet6 !== null && cidrHasIp(network.subnet6, ip)))
       return { kind: 'absent' };
   }

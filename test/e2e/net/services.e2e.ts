@@ -135,6 +135,9 @@ describe("a service's virtual address", () => {
       expect(await peer(name).do({ op: 'tcp', host, port: 90 })).toBe(`client to ${vip}`);
       expect(await peer(name).do({ op: 'tcp', host: ip6, port: 90 })).toBe(`client to ${vip6}`);
     }
+    expect(await client.do({ op: 'names', server: '10.77.1.1', name: 'web-3', type: 'AAAA' })).toBe(
+      `["${vip6}"]`,
+    );
     const opened = await peer('web-3').do({ op: 'open', name: 'single', host, port: 91 });
     await apply([service([3, 4])]);
     expect(await peer('web-3').do({ op: 'tcp', host, port: 90 })).toBe('client to 10.77.1.3');
