@@ -155,8 +155,16 @@ export function heldObjects(followed: FollowedObjects, options: HeldOptions): He
       ? []
       : [{ ...one, task: { ...one.task, status: statusOf(one, container, options) } }];
   });
-  const { authority, networks, volumes } = followed;
-  return { authority, networks, volumes, tasks, bootId: options.bootId };
+  const { authority, networks, volumes, unnamedIds = [] } = followed;
+  const hasUnnamed = tasks.some(({ task }) => unnamedIds.includes(task.id));
+  return {
+    authority,
+    networks,
+    volumes,
+    tasks,
+    bootId: options.bootId,
+    ...(hasUnnamed ? { hasUnnamed } : {}),
+  };
 }
 
 function statusOf(

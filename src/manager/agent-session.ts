@@ -4,6 +4,7 @@ import type { Log } from '../base/log.ts';
 import { unknownTasks } from '../cluster/decide/adopt.ts';
 import { isStoreBehind } from '../cluster/decide/node-past.ts';
 import { decideHello, decideReport } from '../cluster/decide/report.ts';
+import { restoreAwaiting } from '../cluster/decide/restore.ts';
 import { withAdoptedRevisions } from '../cluster/decide/revisions/adopted-revision.ts';
 import { decideStopFailures } from '../cluster/decide/updates/stop-failures.ts';
 import type { View } from '../cluster/state/view.ts';
@@ -242,6 +243,8 @@ export class AgentSession {
     // The agent of a single machine shares the store's disk, so the two only differ if the store was replaced.
     if (end.peer === null && this.#held !== null && unknownTasks(view, this.#held).length > 0)
       return true;
+    // The store had gone back before it was recovered, and the node has kept its newer containers since.
+    if (this.#held?.hasUnnamed === true && restoreAwaiting(view, this.nodeId) !== null) return true;
     const place = {
       ...clusterOf(store),
       term: store.leadership().term,

@@ -168,6 +168,8 @@ export type HeldObjects = NodeObjects & {
   readonly authority: Authority;
   /** The boot ID that the status of its tasks is from. */
   readonly bootId: string;
+  /** Some of its tasks were already unknown to the manager of that assignment. Missing up to version 0.4. */
+  readonly hasUnnamed?: boolean;
 };
 
 /**

@@ -47,6 +47,7 @@ const held: Shape<HeldObjects> = struct<HeldObjects>({
   ...nodeObjectsFields,
   authority: authorityShape,
   bootId: text,
+  hasUnnamed: optional(flag),
 });
 
 const report: Shape<AgentReport> = struct<AgentReport>({

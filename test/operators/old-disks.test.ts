@@ -155,8 +155,8 @@ test('a store that is behind adopts, and says so in the history and in status un
   expect(versions().sort((a, b) => a - b)).toEqual([1, 1, 2, 2]);
 });
 
-test('a worker keeps its newer containers if the store of the only manager goes back', async () => {
-  const { cluster, machines, world, deploy } = await deployed('worker');
+test('a worker keeps its newer containers if the store of the only manager goes back, and a recovery adopts them', async () => {
+  const { cluster, machines, world, deploy, restore, versions } = await deployed('worker');
   const [manager, worker] = machines as [Machine, Machine];
   const view = cluster.store.log.view();
   const putBack = snapshotDisk(manager);
@@ -173,4 +173,9 @@ test('a worker keeps its newer containers if the store of the only manager goes 
     cluster.restart(worker);
   }
   expect(newer).toHaveLength(1);
+  restore(cluster.store.log.view());
+  await world.pass(30_000);
+  expect(versions().sort((a, b) => a - b)).toEqual([1, 1, 2, 2]);
+  expect(worker.runningContainers).toContainEqual(newer[0]);
+  expect(allOf(cluster.store.log.view(), 'task').map((one) => one.containerId)).toContain(newer[0].id);
 });
