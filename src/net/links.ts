@@ -4,6 +4,7 @@ import {
   cidrOf,
   cidrOverlaps,
   formatCidr,
+  formatIp,
   ipFromBytes,
   ipToBytes,
   parseCidr,
@@ -16,6 +17,7 @@ import {
   delRoute,
   getAddresses,
   getLinks,
+  getNeighbours,
   getRoutes,
   groupLink,
   ipv4Setting,
@@ -26,6 +28,7 @@ import {
   readAddress,
   readLink,
   readLinkName,
+  readNeighbour,
   readRoute,
   setLinkFamilies,
   upLink,
@@ -384,13 +387,35 @@ function overlappingLinks(
       return subnets.flatMap((subnet) => {
         const own = parseCidr(subnet);
         return own !== null && cidrOverlaps(own, other)
-          ? { index, subnet, other: formatCidr(other) }
+          ? { index, subnet, own, other: formatCidr(other) }
           : [];
       });
     });
   const links = found.length === 0 ? [] : socket.dump(getLinks()).map(readLink);
-  return found.flatMap(({ index, ...overlap }) => {
+  const used = found.length === 0 ? [] : usedAddresses(socket);
+  return found.flatMap(({ index, own, ...overlap }) => {
+    const taken = used.find((one) => one.index === index && cidrHasIp(own, one.ip));
     const link = links.find((one) => one.index === index && !one.name.startsWith(names.linkPrefix));
-    return link === undefined ? [] : { ...overlap, link: link.name, hasCarrier: link.hasCarrier };
+    return link === undefined
+      ? []
+      : {
+          ...overlap,
+          link: link.name,
+          hasCarrier: link.hasCarrier,
+          usedAddress: taken === undefined ? null : formatIp(taken.ip),
+        };
+  });
+}
+
+/** The addresses that the links are known to have: the host's own, gateways and neighbours. */
+function usedAddresses(socket: NetlinkSocket): { readonly index: number | null; readonly ip: Ip }[] {
+  const routes = ([4, 6] as const).flatMap((family) => dumpRoutes(socket, family, 0));
+  return [
+    ...socket.dump(getAddresses()).map(readAddress),
+    ...routes.flatMap(({ index, gateway }) => (gateway === null ? [] : { index, ip: gateway })),
+    ...socket.dump(getNeighbours()).flatMap((reply) => readNeighbour(reply) ?? []),
+  ].flatMap(({ index, ip: bytes }) => {
+    const ip = ipFromBytes(bytes);
+    return ip === null ? [] : { index, ip };
   });
 }

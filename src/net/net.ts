@@ -10,6 +10,8 @@ import type { PathFacts } from './overlay/node-paths.ts';
 /** `other`: the subnet of the link. */
 export type LinkOverlap = Readonly<Record<'subnet' | 'link' | 'other', string>> & {
   readonly hasCarrier: boolean;
+  /** An address in `subnet` that the link itself, a gateway or a known neighbour has. */
+  readonly usedAddress: string | null;
 };
 
 export type TrafficQuestion = {

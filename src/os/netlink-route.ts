@@ -30,6 +30,7 @@ const type = {
   delRoute: 25,
   getRoute: 26,
   newNeighbour: 28,
+  getNeighbour: 30,
   newRule: 32,
 } as const;
 const link = {
@@ -410,6 +411,22 @@ export function newNeighbour(options: {
     flags: request | ack | create | replace,
     payload: Buffer.concat([header, attribute(1, options.ip), attribute(2, options.mac)]),
   };
+}
+
+export function getNeighbours(): NetlinkMessage {
+  return { type: type.getNeighbour, flags: request, payload: Buffer.alloc(12) };
+}
+
+/** null for an address that nobody has answered for, and therefore has no hardware address. */
+export function readNeighbour(
+  reply: NetlinkReply,
+): { readonly index: number; readonly ip: Uint8Array } | null {
+  const attributes = decodeAttributes(reply.payload.subarray(12));
+  const ip = attributes.get(1);
+  const isWithoutArp = (reply.payload.readUInt16LE(8) & 0x40) !== 0;
+  return ip === undefined || !attributes.has(2) || isWithoutArp
+    ? null
+    : { index: reply.payload.readInt32LE(4), ip };
 }
 
 /** Packets from `source` use the routing table `table`. */

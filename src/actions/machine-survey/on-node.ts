@@ -58,21 +58,27 @@ export async function presentHarm(context: Context): Promise<Conflict[]> {
 
 function onLinks({ net }: Context, { subnets }: Claims): Conflict[] {
   if (subnets.length === 0) return [];
-  return net
-    .overlappingLinks(subnets.map((one) => one.subnet))
-    .map(({ subnet, link, other, hasCarrier }) => ({
+  return net.overlappingLinks(subnets.map((one) => one.subnet)).map((overlap) => {
+    const { subnet, link, other, hasCarrier, usedAddress } = overlap;
+    // The host may never have talked to Docker's containers, so they need not be known neighbours.
+    const isOfDocker = /^(br-[\da-f]{12}$|docker)/.test(link);
+    const effect = !hasCarrier
+      ? 'takes its traffic once that link is in use'
+      : isOfDocker
+        ? 'takes its traffic'
+        : `takes the traffic of ${usedAddress ?? 'any machine that has such an address there'}`;
+    return {
       kind: 'subnet',
       key: subnet,
-      isHarmful: hasCarrier,
+      isHarmful: hasCarrier && (isOfDocker || usedAddress !== null),
       message:
         `network ${subnets.find((one) => one.subnet === subnet)?.network} (${subnet}) overlaps with ${other} ` +
-        `on the link ${link}, and takes its traffic${hasCarrier ? '' : ' once that link is in use'}`,
+        `on the link ${link}, and ${effect}`,
       fix:
         'give the network another subnet (ipam in the compose file)' +
-        (/^(br-[\da-f]{12}$|docker)/.test(link)
-          ? ", or move Docker's application here: flotilla import-docker"
-          : ''),
-    }));
+        (isOfDocker ? ", or move Docker's application here: flotilla import-docker" : ''),
+    };
+  });
 }
 
 /** A Docker that is stopped, or closed to this user, has nothing to tell. */

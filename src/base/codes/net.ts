@@ -2,7 +2,7 @@
 export const netCodes = {
   NET_PORT_PRIVILEGED: "A daemon without root can't open a port below 1024.",
   NET_SUBNET_ON_LINK:
-    'A subnet overlaps with that of another link of the host; a warning if that link is not in use.',
+    'A subnet overlaps with that of another link of the host; a warning if no address in use is affected.',
   NET_PORT_IN_USE: 'Another program on this host is using a port to be published.',
   NET_HOST_IP_MISSING: 'The host IP of a published port is not an address of this host.',
   NET_NO_DESCRIPTOR: "The daemon's limit on open files is too low for the published ports.",

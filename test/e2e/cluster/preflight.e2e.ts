@@ -113,7 +113,7 @@ test('services start on the nodes that have their files', async () => {
 });
 
 test('a subnet of another link is refused, unless that is idle or the application runs', async () => {
-  worker.shell('ip link add other up type veth peer name end; ip address add 172.28.0.1/16 dev other');
+  worker.shell('ip link add other up type veth peer name end; ip address add 172.28.5.200/16 dev other');
   const networks = { default: { ipam: { config: [{ subnet: '172.28.5.0/24' }] } } };
   const file = { name: 'fixed', services: { web: sleeper }, networks };
   const stderr = expect.stringContaining('on the link other');
@@ -126,6 +126,35 @@ test('a subnet of another link is refused, unless that is idle or the applicatio
     expect(await compose('up -d --force-recreate', file)).toMatchObject({ code, stderr });
   }
 });
+
+test('a part of the subnet of a link is only refused if an address in it is in use', async () => {
+  const link = (name: string): string =>
+    `ip link add ${name} up type veth peer name far; ip link set far up; ip address add 10.9.0.2/16 dev ${name}`;
+  const networks = { default: { ipam: { config: [{ subnet: '10.9.200.0/24' }] } } };
+  const file = { name: 'part', services: { web: sleeper }, networks };
+  for (const [name, use, said] of [
+    ['lan', 'ip route add 10.8.0.0/16 via 10.9.200.1', 'traffic of 10.9.200.1'],
+    [
+      'lan',
+      'ip neigh add 10.9.200.7 lladdr 02:00:00:00:00:07 nud stale dev lan',
+      'traffic of 10.9.200.7',
+    ],
+    ['docker0', 'true', 'import-docker'],
+  ]) {
+    worker.shell(`${link(name)}; ${use}`);
+    expect(await compose('up -d', file)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(said),
+    });
+    worker.shell(`ip link delete ${name}`);
+  }
+  worker.shell(`${link('lan')}; ip neigh add 10.9.200.8 nud failed dev lan`);
+  expect(await compose('up -d', file)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('on the link lan'),
+  });
+  expect((await manager.run(['status'])).stdout).not.toContain('10.9.200');
+}, 60_000);
 
 test("Docker's twin of a service is refused, unless Docker hangs or the service runs", async () => {
   // This test file has a /run of its own.
