@@ -52,6 +52,7 @@ const dockerImport = named(
     ),
     nodeLabels: mapOf(text),
     isDryRun: optional(flag),
+    replacesNewer: optional(flag),
   }),
 );
 
@@ -62,7 +63,8 @@ export const importFromDocker = operation({
   runsOn: 'leader',
   summary:
     "Move applications with their data from the Docker on the caller's node, which must have their images. If the " +
-    'client disconnects before they start, they return to Docker. `isDryRun`: only check',
+    'client disconnects before they start, they return to Docker. `isDryRun`: only check. ' +
+    "`replacesNewer`: also if Flotilla's data is newer",
   body: message(dockerImport),
   response: events(changeEvent),
 });
@@ -82,9 +84,10 @@ export const endDockerImport = operation({
   permission: 'admin',
   runsOn: 'leader',
   summary:
-    "`undo`: return the applications to Docker, with their newer data. `finish`: remove Docker's containers",
+    "`undo`: return the applications to Docker, with their newer data. `finish`: remove Docker's containers. " +
+    '`replacesNewer`: undo even if Docker has written to its volumes since the import',
   parameters: { id: text },
-  body: message(object({ how: oneOf('undo', 'finish') })),
+  body: message(object({ how: oneOf('undo', 'finish'), replacesNewer: optional(flag) })),
   response: events(changeEvent),
 });
 
@@ -100,7 +103,8 @@ const importStep = named(
       verb: oneOf('check', 'stop', 'confirm', 'start', 'remove'),
       docker: dockerSide,
     }),
-    measure: object({ kind: oneOf('measure'), ...copy }),
+    /** `ownName`: that of Flotilla's volume, if it is not Docker's. */
+    measure: object({ kind: oneOf('measure'), ...copy, ownName: optional(text) }),
     /** `backFrom`: the copy goes from this volume to Docker. */
     copy: object({ kind: oneOf('copy'), ...copy, backFrom: optional(text) }),
     fetch: object({ kind: oneOf('fetch'), ...copy, name: text, suffix: text }),
@@ -113,6 +117,11 @@ export type ImportStepResult = ValueOf<typeof importStepResult>;
 export const importStepResult = object({
   sizeBytes: optional(number),
   roomBytes: optional(number),
+  /** The last write to the volume in Docker, and to Flotilla's. Missing if it is empty. */
+  writtenMs: optional(number),
+  ownWrittenMs: optional(number),
+  /** Of `check`: when Docker created the oldest of the containers and services. */
+  createdMs: optional(number),
   inode: optional(text),
   /** Where Docker's former files are. */
   kept: optional(text),

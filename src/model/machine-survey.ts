@@ -1,5 +1,6 @@
 import { cleanPath } from '../base/clean-path.ts';
-import { flag, listOf, object, oneOf, optional, text, type ValueOf } from '../base/shape.ts';
+import { flag, listOf, number, object, oneOf, optional, text, type ValueOf } from '../base/shape.ts';
+import { hasMoved, type ImportMemory } from './backups/docker-import.ts';
 import { isOfEveryNode } from './data/node-paths.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from './objects.ts';
 
@@ -25,7 +26,17 @@ export const conflictShape = object({
   isHarmful: flag,
   message: text,
   fix: text,
+  /** The application of Docker that `fix` offers to import, and the fix if it has moved already. */
+  inDocker: optional(object({ name: text, createdMs: number, fixIfMoved: text })),
 });
+
+/** It never offers to import an application a second time, which would bring back outdated data. */
+export function fixOf({ fix, inDocker }: Conflict, memory: ImportMemory): string {
+  if (inDocker === undefined) return fix;
+  // Another application of Docker may use the same path.
+  const services = memory.services.filter((one) => one.projectName === inDocker.name);
+  return hasMoved(inDocker, { ...memory, services }) ? inDocker.fixIfMoved : fix;
+}
 
 export function writeKey({ projectName, service, source }: WriteClaim): string {
   return `${projectName}/${service}:${source}`;

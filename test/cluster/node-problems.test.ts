@@ -119,6 +119,18 @@ describe('nodes', () => {
     expect(problemsOfProject(all, { name: 'shop', urls: [] })).toMatchObject([{ kind: 'two-engines' }]);
   });
 
+  test.for([
+    ['shop', 0, 'import it'],
+    ['shop', Number.MAX_SAFE_INTEGER, 'stop it'],
+    ['other', Number.MAX_SAFE_INTEGER, 'import it'],
+  ])("Docker's %s, created at %d, gets the advice: %s", ([name, createdMs, fix]) => {
+    const inDocker = { name, createdMs, fixIfMoved: 'stop it' };
+    const conflicts = [
+      { kind: 'writer', key: 'k', projectName: 'shop', message: '', fix: 'import it', inDocker },
+    ];
+    expect(problemsOf(deployed(), reported({ conflicts }))).toMatchObject([{ fix }]);
+  });
+
   test('a silent node is a problem, unless it has only just connected', () => {
     const world = deployed();
     const facts = reported({ silentNodes: [`${node.hostname} (192.0.2.1)`] });

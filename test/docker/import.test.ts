@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { differingKeys } from '../../src/docker/import/compare.ts';
 import { describe } from '../../src/docker/import/describe.ts';
 import { applicationsOf, companionsOf, obstaclesOf } from '../../src/docker/import/inventory.ts';
 import { requestOf } from '../../src/docker/import/request.ts';
@@ -47,6 +48,48 @@ test('a written file has what the user has chosen, and no defaults', () => {
     services: { proxy: { container_name: 'proxy', hostname: 'front' } },
     networks: { shop_default: { external: true } },
   });
+});
+
+test.for<[string[], object]>([
+  [[], {}],
+  [[], { environment: { PRICE: '$5', UNSET: null }, hostname: recorded.containers[0].Config.Hostname }],
+  [['hostname'], { hostname: 'other' }],
+  [['environment.PRICE'], { environment: {} }],
+  [['environment.EMPTY'], { environment: { PRICE: '$5', EMPTY: '' } }],
+  [['image', 'command'], { image: 'busybox:1', command: null }],
+  [
+    ['restart', 'mem_limit'],
+    { restart: 'on-failure', deploy: { resources: { limits: { memory: '64' } } } },
+  ],
+  [['healthcheck.test'], { healthcheck: { disable: true } }],
+  [
+    ['networks.default.aliases', 'ports'],
+    { networks: { default: { aliases: ['sql'] } }, ports: [{ target: 1 }] },
+  ],
+  [['volumes./data'], { volumes: [] }],
+  [
+    ['volumes./data'],
+    { volumes: [{ type: 'volume', source: 'data', target: '/data/', read_only: true }] },
+  ],
+])('a changed file differs from its container in %j', ([keys, change]) => {
+  const { shop, details } = read();
+  const { project } = shop.deployment;
+  const service = { ...project.services.db, ...change };
+  expect(differingKeys(shop.containers[0], { project, service, all: shop.containers }, details)).toEqual(
+    keys,
+  );
+});
+
+test('a written file never differs from its containers', () => {
+  const { shop, proxy, details } = read();
+  for (const {
+    containers: all,
+    deployment: { project },
+  } of [shop, proxy])
+    for (const one of all)
+      expect(
+        differingKeys(one, { project, service: project.services[one.serviceName], all }, details),
+      ).toEqual([]);
 });
 
 test('the owner of a network moves first, with its volumes, images and generated host names', () => {

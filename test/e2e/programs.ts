@@ -19,3 +19,9 @@ export async function condaPrefix(...packages: string[]): Promise<string> {
 export async function needDebian(...pairs: string[]): Promise<void> {
   await promisify(execFile)(join(scripts, 'need.sh'), pairs);
 }
+
+/** Unpacks a package of a Debian release once, and returns the directory that has its `usr`. */
+export async function debianPrefix(suite: string, name: string): Promise<string> {
+  const { stdout } = await promisify(execFile)(join(scripts, 'need-debian.sh'), [suite, name]);
+  return stdout.trim();
+}

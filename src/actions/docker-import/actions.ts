@@ -19,7 +19,10 @@ export const dockerImportActions: readonly Action[] = [
     queries.records(importRecords).map((one) => one.value),
   ),
   managerAction(endDockerImport, (context, { id, body }, caller) =>
-    conduct(context, caller, async (command) => (await import('./undo.ts'))[body.how](command, id)),
+    conduct(context, caller, async (command) => {
+      const { finish, undo } = await import('./undo.ts');
+      await (body.how === 'undo' ? undo(command, id, body.replacesNewer === true) : finish(command, id));
+    }),
   ),
   action(takeImportStep, async (context, { body }) =>
     (await import('./copies.ts')).serveStep(context, body),

@@ -14,7 +14,8 @@ import { endCommand, ownerText } from '../../model/standalone.ts';
 import type { Caller } from '../caller.ts';
 import { ofProject } from '../projects/deploy.ts';
 import { tryRestore } from '../projects/deployment/dry-run.ts';
-import { ask, type Importing, partOf, stepOn, warn } from './steps.ts';
+import { type Measured, requireNothingNewerHere } from './newer-data.ts';
+import { ask, type Importing, ownVolumeFinder, partOf, stepOn, warn } from './steps.ts';
 
 /** A deployment has these errors only until Docker has stopped, and the import has created what is external. */
 const passing =
@@ -48,7 +49,13 @@ export async function checkImport(
         `to use Docker's, first run: ${kind === 'secret' ? 'flotilla secret rm' : 'flotilla config rm'} ${name}`,
       );
   }
-  await ask(importing, { kind: 'docker', verb: 'check', docker: record.docker });
+  const { createdMs = 0 } = await ask(importing, {
+    kind: 'docker',
+    verb: 'check',
+    docker: record.docker,
+  });
+  const measured = await measure(importing);
+  if (wanted.replacesNewer !== true) requireNothingNewerHere(importing, measured, createdMs);
   const getsLabels = Object.keys(wanted.nodeLabels).length > 0;
   for (const { project, deployment, images } of wanted.applications)
     try {
@@ -61,13 +68,13 @@ export async function checkImport(
       if (error.reasons.some(isLasting)) throw refusalOf(error.reasons.filter(isLasting));
       if (error.reasons.length === 0 && isLasting(error)) throw error;
     }
-  await requireRoom(importing);
+  requireRoom(importing, measured);
 }
 
 /** An application that was only tried on this node is replaced. */
 export function requireFree(importing: Importing): void {
   const { context, record } = importing;
-  for (const { name, project, running } of record.applications) {
+  for (const { name, project } of record.applications) {
     rivalsOf(context, { operation: 'restore', project });
     const earlier = context.queries
       .records(importRecords)
@@ -79,11 +86,6 @@ export function requireFree(importing: Importing): void {
       throw importFailure(
         `an application ${project} runs on other nodes`,
         `to replace it with Docker's application, first run: flotilla compose -p ${project} down`,
-      );
-    if (running.length === 0 && tasks.some((one) => one.status.state === 'running'))
-      throw importFailure(
-        `${project} runs in Flotilla and is stopped in Docker, so Docker's data may be outdated`,
-        `to replace Flotilla's data anyway, first run: flotilla compose -p ${project} stop`,
       );
     if (tasks.length > 0)
       warn(
@@ -114,13 +116,25 @@ export function requireOwnVolumes({ context: { queries }, record }: Importing): 
   }
 }
 
-async function requireRoom(importing: Importing): Promise<void> {
+async function measure(importing: Importing): Promise<Measured[]> {
+  const find = await ownVolumeFinder(importing);
+  const measured: Measured[] = [];
+  for (const { project, volumes } of importing.record.applications)
+    for (const volume of volumes) {
+      const ownName = volume.owner && find(project, volume);
+      const step = {
+        kind: 'measure',
+        ...stepOn(importing, volume),
+        ...(ownName && { ownName }),
+      } as const;
+      measured.push({ ...(await ask(importing, step)), project, volume });
+    }
+  return measured;
+}
+
+function requireRoom(importing: Importing, measured: readonly Measured[]): void {
   let totalBytes = 0;
-  for (const volume of importing.record.applications.flatMap((one) => one.volumes)) {
-    const { sizeBytes = 0, roomBytes = 0 } = await ask(importing, {
-      kind: 'measure',
-      ...stepOn(importing, volume),
-    });
+  for (const { volume, sizeBytes = 0, roomBytes = 0 } of measured) {
     const id = partText(partOf(volume));
     importing.report({
       kind: 'progress',

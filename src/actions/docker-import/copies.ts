@@ -8,6 +8,7 @@ import { asideOf } from '../../model/backups/records.ts';
 import { keptName } from '../../model/data/data-hold.ts';
 import { exchange } from '../../os/exchange.ts';
 import { ensureDir, freeBytes, listDir, removeTree, renamePath, syncDir } from '../../os/files.ts';
+import { lastWriteMs } from '../../os/last-write.ts';
 import type { Pipe } from '../../os/programs/program-pipe.ts';
 import { syncTree } from '../../os/programs/rsync.ts';
 import { approach, complete, filesOf, type StillCopy } from '../../os/standby/still-copy.ts';
@@ -49,7 +50,13 @@ async function perform(
   switch (step.kind) {
     case 'measure': {
       const { freeBytes: free } = await transfers.survey([], context.facts.hostname);
-      return { sizeBytes: await sizeOf(inDocker), roomBytes: free - lastReserveOf(free) };
+      const own = await context.engine.volumes.get(step.ownName ?? step.volume.name);
+      return {
+        sizeBytes: await sizeOf(inDocker),
+        roomBytes: free - lastReserveOf(free),
+        writtenMs: await lastWriteMs(inDocker),
+        ownWrittenMs: own === null ? undefined : await lastWriteMs(own.mountpoint),
+      };
     }
     case 'copy':
       if (step.backFrom === undefined)

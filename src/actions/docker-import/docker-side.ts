@@ -11,6 +11,7 @@ import {
   textsIn,
 } from '../../base/record.ts';
 import {
+  barrierNetwork,
   type DockerSide,
   type DockerVolume,
   holderLabel,
@@ -36,6 +37,7 @@ type Docker = DockerSide & {
 const changeMsMax = 15 * 60_000;
 const healthyMsMax = 60_000;
 const lookEveryMs = 100;
+const emptyImage = 'moved-to-flotilla';
 /** A global service can't be scaled. */
 const nowhere = 'node.id==moved-to-flotilla';
 
@@ -64,8 +66,9 @@ export async function changeDocker(
     return false;
   };
   const root = textIn((await call('GET', '/info')) ?? {}, 'DockerRootDir');
-  await { check, stop, confirm, start, remove }[verb]({ ...side, call, until }, root);
-  if (verb !== 'check' && verb !== 'confirm') await syncTree(root, signal);
+  if (verb === 'check') return check({ ...side, call, until }, root);
+  await { stop, confirm, start, remove }[verb]({ ...side, call, until });
+  if (verb !== 'confirm') await syncTree(root, signal);
   return {};
 }
 
@@ -80,23 +83,28 @@ export async function filesInDocker(
   throw importFailure(`the files of Docker's volume ${volume.name} are not on this machine`, manualWay);
 }
 
-async function check({ call, containers, services }: Docker, root: string): Promise<void> {
+async function check({ call, containers, services }: Docker, root: string): Promise<ImportStepResult> {
   if (rootless() !== null)
     throw importFailure('without root, Flotilla shifts the owners of files', manualWay);
+  const timesMs: number[] = [];
   for (const [name, target] of [
     ...containers.map(({ id, name }) => [name, `/containers/${id}/json`] as const),
     ...services.map(({ id, name }) => [name, `/services/${id}`] as const),
-  ])
-    if ((await call('GET', target)) === null)
+  ]) {
+    const found = await call('GET', target);
+    if (found === null)
       throw importFailure(
         `Docker's ${name} has been removed or replaced since the import began`,
         manualWay,
       );
+    timesMs.push(Date.parse(textIn(found, 'Created') || textIn(found, 'CreatedAt')) || 0);
+  }
   if (!(await pathExists(join(root, 'containers', containers[0]?.id ?? ''))))
     throw importFailure(
       `this Docker does not keep its containers in ${root} of this machine`,
       manualWay,
     );
+  return timesMs.length === 0 ? {} : { createdMs: Math.min(...timesMs) };
 }
 
 /** NOTE: `restart: always` would revive a stopped container at the next boot. */
@@ -138,8 +146,16 @@ async function stop(docker: Docker): Promise<void> {
   }
 }
 
-/** A unit that runs `docker compose up` may answer the stop with a start, also of a new container. */
-async function confirm({ call, containers }: Docker): Promise<void> {
+/**
+ * Keeps the stopped containers from starting, and checks that none runs: a unit that runs `docker compose up` may have
+ * answered the stop with a start, also of a new container.
+ */
+async function confirm(docker: Docker): Promise<void> {
+  const { call, containers } = docker;
+  for (const { id } of containers)
+    // NOTE: Docker drops the connection for a container without networks, such as one that shares another's.
+    if ((await networksOf(docker, id)).length > 0)
+      await call('POST', `/networks/${barrierNetwork}/connect`, { Container: id }).catch(ignoreRefusal);
   for (const { name } of containers) {
     const found = await call('GET', `/containers/${encodeURIComponent(name)}/json`);
     if (found?.['Name'] === `/${name}` && recordIn(found, 'State')?.['Running'] === true)
@@ -158,6 +174,9 @@ async function start(docker: Docker): Promise<void> {
     const state = recordIn((await call('GET', `/containers/${id}/json`)) ?? {}, 'State') ?? {};
     return state['Running'] !== true || recordIn(state, 'Health')?.['Status'] !== 'starting';
   };
+  for (const { id } of docker.containers)
+    if ((await networksOf(docker, id)).includes(barrierNetwork))
+      await call('POST', `/networks/${barrierNetwork}/disconnect`, { Container: id, Force: true });
   for (const service of services) await updateService(docker, service, { isStopped: false });
   for (const wave of wavesOf(docker)) {
     for (const { id, restart: Name, retries: MaximumRetryCount, isRunning } of wave) {
@@ -175,17 +194,39 @@ async function start(docker: Docker): Promise<void> {
 }
 
 /** Volumes and images stay. So does a network that something else has begun to use. */
-async function remove({ call, containers, services, networkIds }: Docker): Promise<void> {
+async function remove(docker: Docker): Promise<void> {
+  const { call, containers, services, networkIds } = docker;
   for (const { id, name } of containers)
     if (recordIn((await call('GET', `/containers/${id}/json`)) ?? {}, 'State')?.['Running'] === true)
       throw importFailure(`${name} runs in Docker again`, `docker stop ${name}`);
   for (const id of [...containers.map((one) => one.id), ...services.map(holderOf)])
     await call('DELETE', `/containers/${id}`);
   for (const { id } of services) await call('DELETE', `/services/${id}`);
-  for (const id of networkIds)
-    await call('DELETE', `/networks/${id}`).catch((error: unknown) => {
-      if (!isAppError(error, 'DOCKER_CALL_FAILED')) throw error;
-    });
+  for (const id of networkIds) await call('DELETE', `/networks/${id}`).catch(ignoreRefusal);
+  await keepNames(docker).catch(ignoreRefusal);
+}
+
+/** Gives each name to a container without files, so that an old script can't create or start the application again. */
+async function keepNames({ call, containers }: Docker): Promise<void> {
+  if (containers.length === 0) return;
+  if ((await call('GET', `/images/${emptyImage}/json`)) === null)
+    await call('POST', `/images/create?fromSrc=-&repo=${emptyImage}`);
+  for (const { id, name } of containers)
+    await call('POST', `/containers/create?name=${encodeURIComponent(name)}`, {
+      Image: emptyImage,
+      Entrypoint: ['moved-to-flotilla'],
+      Labels: { [holderLabel]: id },
+      HostConfig: { NetworkMode: 'none' },
+    }).catch(ignoreRefusal);
+}
+
+async function networksOf({ call }: Docker, id: string): Promise<string[]> {
+  const settings = recordIn((await call('GET', `/containers/${id}/json`)) ?? {}, 'NetworkSettings');
+  return Object.keys(recordIn(settings ?? {}, 'Networks') ?? {});
+}
+
+function ignoreRefusal(error: unknown): void {
+  if (!isAppError(error, 'DOCKER_CALL_FAILED') && !isAppError(error, 'DOCKER_NOT_FOUND')) throw error;
 }
 
 async function updateService(

@@ -46,7 +46,7 @@ export function advance(
   });
 }
 
-export function forget({ context, record }: Importing): Promise<void> {
+function forget({ context, record }: Importing): Promise<void> {
   return context.records.edit((table) => table.remove(importRecords, record.id));
 }
 

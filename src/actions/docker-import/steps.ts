@@ -4,8 +4,16 @@ import {
   importStepResult,
   takeImportStep,
 } from '../../api/docker-import.ts';
+import { listVolumes } from '../../api/volumes.ts';
 import { humanSize } from '../../base/units.ts';
-import { type DockerVolume, type ImportRecord, namesOf } from '../../model/backups/docker-import.ts';
+import { targetLabel, volumesOfSlots } from '../../engine/volume/local-volumes.ts';
+import {
+  type DockerVolume,
+  importFailure,
+  type ImportRecord,
+  namesOf,
+  taskOf,
+} from '../../model/backups/docker-import.ts';
 import { type Part, partText } from '../../model/backups/manifest.ts';
 import type { Goal } from '../../model/progress.ts';
 import type { ControlResponse } from '../../manager/control.ts';
@@ -69,6 +77,28 @@ export async function copyLive(
       });
       if (text !== 'Copying') importing.report({ ...event, status: 'done', text: 'Copied' });
     }
+}
+
+/** Returns a function that names Flotilla's volume in the place of one of Docker's. */
+export async function ownVolumeFinder({
+  context,
+  record,
+  signal,
+}: Importing): Promise<(project: string, volume: DockerVolume) => string | undefined> {
+  const node = context.node(record.nodeId);
+  const present = await node.call(listVolumes, {}, signal);
+  return (project, { name, owner }) => {
+    if (owner === undefined) return present.find((one) => one.name === name)?.name;
+    const task = taskOf(context.queries.tasks(project), owner, node.id);
+    if (task !== undefined && task.nodeId !== node.id)
+      throw importFailure(
+        `${task.containerName} has moved to another node with its data`,
+        `flotilla volume move ${project}_${task.serviceName} ${node.hostname}`,
+      );
+    return volumesOfSlots(present, [`${task?.serviceId}/${task?.slot}`]).find(
+      ({ labels }) => labels[targetLabel] === owner.target,
+    )?.name;
+  };
 }
 
 /** Its `origin` is its name in Docker. */

@@ -1,29 +1,40 @@
-import { listVolumes } from '../../api/volumes.ts';
-import { targetLabel, volumesOfSlots } from '../../engine/volume/local-volumes.ts';
 import { lockData } from '../../manager/data-lock.ts';
 import {
+  barrierNetwork,
   type DockerVolume,
+  finishedImports,
   importFailure,
   importRecords,
   namesOf,
-  taskOf,
 } from '../../model/backups/docker-import.ts';
 import { partText } from '../../model/backups/manifest.ts';
 import { groupsToHold } from '../app-backups/end-restore.ts';
 import { awaitRelease, awaitRuns } from '../app-backups/preconditions.ts';
 import { type Command, never } from '../volume-data/command.ts';
 import { requireOwnVolumes } from './check.ts';
-import { advance, claim, forget, settle, settleAfterFailure } from './settle.ts';
-import { ask, copyLive, type Importing, partOf, reach, stepOn, tellDocker, warn } from './steps.ts';
+import { requireNothingNewerInDocker } from './newer-data.ts';
+import { advance, claim, settle, settleAfterFailure } from './settle.ts';
+import {
+  ask,
+  copyLive,
+  type Importing,
+  ownVolumeFinder,
+  partOf,
+  reach,
+  stepOn,
+  tellDocker,
+  warn,
+} from './steps.ts';
 
 type CopyBack = { readonly volume: DockerVolume; readonly backFrom: string };
 
 /** `--undo`. After a failure before Docker has all data, the applications run in Flotilla again. */
-export async function undo(command: Command, id: string): Promise<void> {
+export async function undo(command: Command, id: string, replacesNewer: boolean): Promise<void> {
   using _claim = await claim(command, id);
   const importing = importingOf(command, id);
   try {
-    if (['starting', 'moved', 'undoing'].includes(importing.record.phase)) await takeBack(importing);
+    if (['starting', 'moved', 'undoing'].includes(importing.record.phase))
+      await takeBack(importing, replacesNewer);
     await settle(command, id);
   } catch (error) {
     await settleAfterFailure(command, id);
@@ -42,12 +53,15 @@ export async function finish(command: Command, id: string): Promise<void> {
       `the import of ${names} was interrupted`,
       'in a moment, see where it runs: flotilla import-docker',
     );
+  const engine = ['starting', 'moved', 'undoing'].includes(phase) ? 'Flotilla' : 'Docker';
   if (phase !== 'moved') {
-    const engine = phase === 'starting' || phase === 'undoing' ? 'Flotilla' : 'Docker';
     warn(
       command,
       `the import is given up, and nothing is removed. ${engine} has the newest data: start ${names} there, ` +
-        'and check the restart policies',
+        'and check the restart policies' +
+        (engine === 'Docker'
+          ? `; if a container can't start: docker network disconnect -f ${barrierNetwork} NAME`
+          : ''),
     );
   } else if (
     command.context.queries.get('node', nodeId) === null ||
@@ -65,7 +79,11 @@ export async function finish(command: Command, id: string): Promise<void> {
       details,
     });
   }
-  await forget(importing);
+  await command.context.records.edit((table) => {
+    table.remove(importRecords, id);
+    if (engine === 'Flotilla')
+      for (const { name, project } of applications) table.put(finishedImports, project, { name });
+  });
 }
 
 function importingOf(command: Command, id: string): Importing {
@@ -74,7 +92,7 @@ function importingOf(command: Command, id: string): Importing {
   return { ...command, record };
 }
 
-async function takeBack(importing: Importing): Promise<void> {
+async function takeBack(importing: Importing, replacesNewer: boolean): Promise<void> {
   const { context, record, signal, report } = importing;
   const { queries, control } = context;
   using locks = new DisposableStack();
@@ -87,6 +105,15 @@ async function takeBack(importing: Importing): Promise<void> {
   requireOwnVolumes(importing);
   await ask(importing, { kind: 'docker', verb: 'check', docker: record.docker });
   const copies = await copiesBack(importing);
+  const checkNewer = async (): Promise<void> => {
+    // In the other phases, an interrupted undo may have returned files already.
+    if (record.phase === 'moved' && !replacesNewer)
+      await requireNothingNewerInDocker(
+        importing,
+        copies.map((one) => one.volume),
+      );
+  };
+  await checkNewer();
   await copyLive(importing, copies);
   const places = copies.map(
     ({ backFrom: name }) => ({ nodeId: record.nodeId, place: { kind: 'volume', name } }) as const,
@@ -104,6 +131,7 @@ async function takeBack(importing: Importing): Promise<void> {
   warnOfStopped(importing);
   // Somebody may have started Docker's containers by hand.
   await tellDocker(importing, 'stop');
+  await checkNewer();
   signal.throwIfAborted();
   await advance(importing, record.phase, { phase: 'undoing', applications });
   for (const { project: projectName } of applications.toReversed())
@@ -128,6 +156,9 @@ async function takeBack(importing: Importing): Promise<void> {
   await ask({ ...importing, signal: never }, { kind: 'docker', verb: 'stop', docker: record.docker });
   signal.throwIfAborted();
   await advance(importing, 'undoing', { phase: 'returning' });
+  await context.records.edit((table) => {
+    for (const { project } of applications) table.remove(finishedImports, project);
+  });
   const left = copies.map((one) => one.backFrom).join(' ');
   if (left !== '')
     warn(
@@ -153,22 +184,8 @@ function warnOfStopped(importing: Importing): void {
 
 /** Finds the volume that has the data of each of Docker's now. */
 async function copiesBack(importing: Importing): Promise<CopyBack[]> {
-  const { context, record, signal } = importing;
-  const node = context.node(record.nodeId);
-  const present = await node.call(listVolumes, {}, signal);
-  const find = (project: string, { name, owner }: DockerVolume): string | undefined => {
-    if (owner === undefined) return present.find((one) => one.name === name)?.name;
-    const task = taskOf(context.queries.tasks(project), owner, node.id);
-    if (task !== undefined && task.nodeId !== node.id)
-      throw importFailure(
-        `${task.containerName} has moved to another node with its data`,
-        `flotilla volume move ${project}_${task.serviceName} ${node.hostname}`,
-      );
-    return volumesOfSlots(present, [`${task?.serviceId}/${task?.slot}`]).find(
-      ({ labels }) => labels[targetLabel] === owner.target,
-    )?.name;
-  };
-  return record.applications.flatMap(({ project, volumes }) =>
+  const find = await ownVolumeFinder(importing);
+  return importing.record.applications.flatMap(({ project, volumes }) =>
     volumes.flatMap((volume) => {
       const backFrom = find(project, volume);
       if (backFrom !== undefined) return { volume, backFrom };

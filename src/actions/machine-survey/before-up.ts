@@ -2,8 +2,15 @@ import { surveyNode } from '../../api/needs.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { refusalOf } from '../../base/refusal.ts';
 import type { Warning } from '../../manager/control.ts';
+import { finishedImports, importRecords } from '../../model/backups/docker-import.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
-import { type Claims, type Conflict, subnetClaims, writeKey } from '../../model/machine-survey.ts';
+import {
+  type Claims,
+  type Conflict,
+  fixOf,
+  subnetClaims,
+  writeKey,
+} from '../../model/machine-survey.ts';
 import type { Context } from '../context.ts';
 import type { CheckOptions } from '../projects/check-on-nodes.ts';
 import { isAtRest } from '../projects/needs.ts';
@@ -88,13 +95,25 @@ function claimsOf(
 
 function diagnosticsOf(context: Context, survey: Survey): Diagnostic[] {
   const isCluster = context.queries.all('node').length > 1;
+  const memory = {
+    finished: context.queries.records(finishedImports).map((one) => one.value),
+    unfinished: context.queries.records(importRecords).map((one) => one.value),
+    services: context.queries.services(survey.deployment.project.name),
+  };
   return [...survey.answers].flatMap(([nodeId, conflicts]) =>
     conflicts.flatMap((conflict) => {
       const severity = severityOf(context, { ...conflict, nodeId }, survey);
       const message = (isCluster ? `node ${context.node(nodeId).hostname}: ` : '') + conflict.message;
       return severity === null
         ? []
-        : { severity, code: codes[conflict.kind], message, hint: conflict.fix, line: 0, column: 0 };
+        : {
+            severity,
+            code: codes[conflict.kind],
+            message,
+            hint: fixOf(conflict, memory),
+            line: 0,
+            column: 0,
+          };
     }),
   );
 }

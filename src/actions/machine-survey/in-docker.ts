@@ -77,21 +77,43 @@ function dataLeft(
   const ofVolumes = volumes.map((name) => {
     const owner = applications.find((one) => one.volumes.includes(name));
     const message = `volume ${name} starts empty, and Docker has a volume of that name`;
-    const fix = owner === undefined ? 'to bring its data, see docs/migrating.md' : importFix(owner);
-    return { ...base, key: name, message, fix };
+    const fixes =
+      owner === undefined ? { fix: 'to bring its data, see docs/migrating.md' } : fixesFor(owner);
+    return { ...base, key: name, message, ...fixes };
   });
   const twins = applications
     .filter((one) => projects.includes(one.name) && !one.volumes.some((name) => volumes.includes(name)))
     .filter((one) => one.volumes.length > 0 || one.containers.some(({ isRunning }) => isRunning))
     .map((one) => {
       const message = `Docker also has an application ${one.name}; this is a second one, with volumes of its own`;
-      return { ...base, key: one.name, message, fix: importFix(one) };
+      return { ...base, key: one.name, message, ...fixesFor(one) };
     });
   return [...ofVolumes, ...twins];
 }
 
-function importFix({ name }: DockerApplication): string {
-  return `to move Docker's application here with its data: flotilla import-docker ${name}`;
+/** `otherwise`: what else helps, if the application has not moved. */
+function fixesFor(
+  application: DockerApplication,
+  otherwise: string = '',
+): Pick<Conflict, 'fix' | 'inDocker'> {
+  const { name, containers } = application;
+  return {
+    fix: `to move Docker's application here with its data: flotilla import-docker ${name}${otherwise}`,
+    inDocker: {
+      name,
+      createdMs: Math.min(...containers.map((one) => one.createdMs)),
+      fixIfMoved:
+        `${name} has moved to Flotilla, and Docker's copy is outdated. Stop that for good: ` +
+        `${stopCommand(application, containers)}; then disable the script or unit that starts it`,
+    },
+  };
+}
+
+function stopCommand({ kind, name }: DockerApplication, containers: readonly DockerContainer[]): string {
+  if (kind === 'stack')
+    return `docker service scale ${[...new Set(containers.map((one) => `${name}_${one.service}=0`))].join(' ')}`;
+  const names = containers.map((one) => one.name).join(' ');
+  return `docker update --restart=no ${names} && docker stop ${names}`;
 }
 
 /** With `unless-stopped`, a stopped container stays stopped. */
@@ -126,10 +148,9 @@ function writerConflict(
   isHarmful: boolean,
 ): Conflict {
   const { name, isRunning } = container;
-  const stop =
-    application.kind === 'stack'
-      ? `docker service scale ${application.name}_${container.service}=0`
-      : `docker update --restart=no ${name} && docker stop ${name}`;
+  const otherwise =
+    `; or, if nothing in Docker needs that container, stop it for good: ${stopCommand(application, [container])}; ` +
+    'if the service only reads, mount the path with :ro';
   return {
     kind: 'writer',
     key: writeKey(claim),
@@ -139,11 +160,6 @@ function writerConflict(
       `service ${claim.service} and Docker's container ${name} can both write to ${claim.source}` +
       (isRunning ? '' : ' after the next boot (restart: always)') +
       (isHarmful ? ': the same service twice on one directory damages its data' : ''),
-    fix:
-      importFix(application) +
-      (isHarmful
-        ? `; or, if nothing in Docker needs that container, stop it for good: ${stop}; ` +
-          'if the service only reads, mount the path with :ro'
-        : ''),
+    ...fixesFor(application, isHarmful ? otherwise : ''),
   };
 }

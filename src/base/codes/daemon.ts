@@ -17,6 +17,7 @@ export const daemonCodes = {
   DAEMON_EXEC_NOT_FOUND: 'There is no prepared command with this ID.',
   DAEMON_EXEC_IN_USE: 'A prepared command can only be started once.',
   DAEMON_IMPORT_FAILED: "An application can't be moved from Docker, or back to it.",
+  DAEMON_IMPORT_NEWER_DATA: 'An import from Docker, or its undo, would replace newer data by older.',
   DAEMON_IMPORT_NOTE: 'An import from Docker replaces something, or leaves something behind.',
   DAEMON_IMAGE_NOT_FOUND: 'There is no image with this name or ID.',
   DAEMON_VOLUME_NOT_FOUND: 'There is no volume with this name.',

@@ -84,7 +84,7 @@ export function* unfinishedImports({ view }: Facts): Iterable<Finding> {
         ...finding,
         severity: 'warning',
         title: 'Import unfinished',
-        cause: `Docker still has the stopped containers of ${name}`,
+        cause: `Docker still has the former containers of ${name}`,
         fix: nextSteps(value),
       };
     else if (value.failure !== undefined)

@@ -1,4 +1,5 @@
 import { isEqual, type JsonRecord } from '../../base/record.ts';
+import { barrierNetwork } from '../../model/backups/docker-import.ts';
 import type { Mount, Network, Project, Service, ServiceNetwork, Volume } from '../../model/project.ts';
 import { readCreate } from '../containers/create.ts';
 import { withValues } from '../containers/loose.ts';
@@ -17,9 +18,8 @@ import {
   replicasOf,
 } from './inventory.ts';
 
-/** `images`: inspected, by ID. `changes`: by container, the paths outside of its mounts that differ from its image. */
+/** `changes`: by container, the paths outside of its mounts that differ from its image. */
 export type Details = Inventory & {
-  readonly images: ReadonlyMap<string, Settings>;
   readonly changes: ReadonlyMap<string, readonly string[]>;
 };
 
@@ -255,7 +255,12 @@ function requestOf({ inspected, imageId, labels }: Container, { images, info }: 
         PortBindings: inspected.object('NetworkSettings').value('Ports'),
       }),
     },
-    NetworkingConfig: { EndpointsConfig: inspected.object('NetworkSettings').value('Networks') },
+    NetworkingConfig: {
+      EndpointsConfig: without(
+        inspected.object('NetworkSettings').object('Networks').given,
+        (name) => name === barrierNetwork,
+      ),
+    },
   });
 }
 

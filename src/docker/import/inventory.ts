@@ -1,5 +1,5 @@
 import { isWithin } from '../../base/absolute-path.ts';
-import { holderLabel } from '../../model/backups/docker-import.ts';
+import { barrierNetwork, holderLabel } from '../../model/backups/docker-import.ts';
 import { isOfEveryNode } from '../../model/data/node-paths.ts';
 import type { DependencyCondition } from '../../model/project.ts';
 import { oneOffLabel, projectLabel, serviceLabel } from '../../model/services/compose-labels.ts';
@@ -8,7 +8,11 @@ import type { Settings } from '../settings.ts';
 import { placeOf } from '../swarm/read-service.ts';
 
 /** What a real Docker has, as its API shows it. The containers are inspected, and the oldest is first. */
-export type Inventory = { readonly info: Settings } & Readonly<
+export type Inventory = {
+  readonly info: Settings;
+  /** Those of the containers, by ID. */
+  readonly images: ReadonlyMap<string, Settings>;
+} & Readonly<
   Record<
     'containers' | 'volumes' | 'networks' | 'services' | 'secrets' | 'configs' | 'nodes',
     readonly Settings[]
@@ -47,7 +51,7 @@ export type Application = {
 };
 
 const taskLabel = 'com.docker.swarm.service.id';
-const builtInNetworks = new Set(['bridge', 'host', 'none', 'ingress']);
+const builtInNetworks = new Set(['bridge', 'host', 'none', 'ingress', barrierNetwork]);
 
 export function applicationsOf(inventory: Inventory): Application[] {
   const all = inventory.containers.map(containerOf).filter(({ labels }) => !(holderLabel in labels));
@@ -223,6 +227,25 @@ export function obstaclesOf(application: Application, { info, volumes }: Invento
     ),
     ...containers.filter(isJob).map(({ serviceName }) => `its job ${serviceName} is running`),
   ];
+}
+
+/** Says which containers run from images that Docker no longer has, and what helps. */
+export function lostImagesOf(
+  { name, kind, containers }: Application,
+  { images }: Inventory,
+): { readonly reason: string; readonly remedy: string } | null {
+  const lost = containers.filter((one) => !images.has(one.imageId));
+  if (lost.length === 0) return null;
+  const services = [...new Set(lost.map((one) => one.serviceName))];
+  const remedies = {
+    compose: `in the project's directory, run: docker compose -p ${name} up -d --force-recreate --no-deps ${services.join(' ')}`,
+    stack: `run: ${services.map((one) => `docker service update --force ${name}_${one}`).join('; ')}`,
+    container: `create it again with docker run, and keep its volumes with --volumes-from ${name}`,
+  };
+  return {
+    reason: `Docker no longer has the image of ${lost.map((one) => one.name).join(', ')}`,
+    remedy: remedies[kind],
+  };
 }
 
 export function modeOf(service: Settings | undefined): 'replicated' | 'global' | 'job' {

@@ -71,6 +71,31 @@ export const importRecord = object({
 /** An import from Docker, until it is finished or undone. */
 export const importRecords = collection('docker-imports', importRecord);
 
+/** By project: the applications whose import was finished. Whatever Docker has of them is older than Flotilla's. */
+export const finishedImports = collection('docker-imports-finished', object({ name: text }));
+
+/** What Flotilla has stored about imports, and the services of a project. */
+export type ImportMemory = {
+  readonly finished: readonly { readonly name: string }[];
+  readonly unfinished: readonly ImportRecord[];
+  readonly services: readonly { readonly projectName: string; readonly createdMs: number }[];
+};
+
+/**
+ * Whether Docker's application is the one from before a move. `createdMs`: that of its oldest container. Version 0.4.0
+ * and a move by hand leave no record, but Docker's containers are then younger than Flotilla's services.
+ */
+export function hasMoved(
+  { name, createdMs }: { readonly name: string; readonly createdMs: number },
+  { finished, unfinished, services }: ImportMemory,
+): boolean {
+  const moved = unfinished.flatMap((one) => (one.phase === 'moved' ? one.applications : []));
+  return (
+    [...finished, ...moved].some((one) => one.name === name) ||
+    services.some((one) => one.createdMs < createdMs)
+  );
+}
+
 export function hasProject({ applications }: ImportRecord, project: string): boolean {
   return applications.some((one) => one.project === project);
 }
@@ -104,5 +129,11 @@ export function importFailure(message: string, hint?: string): AppError {
   return new AppError({ code: 'DAEMON_IMPORT_FAILED', message, hint });
 }
 
-/** On a container in Docker that never runs. Without it, Swarm would delete the anonymous volumes of a stopped task. */
+/**
+ * On a container in Docker that never runs. It keeps the name of a container that has moved, or the anonymous volumes
+ * of a stopped task, which Swarm would delete.
+ */
 export const holderLabel = 'io.flotilla.keeps-volumes-of';
+
+/** No such network exists, so a container that is connected to it can't start. */
+export const barrierNetwork = 'moved-to-flotilla';

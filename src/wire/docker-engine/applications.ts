@@ -1,5 +1,14 @@
 import { compareText } from '../../base/compare-text.ts';
-import { isRecord, type JsonRecord, listIn, textIn, textMapIn, textsIn } from '../../base/record.ts';
+import {
+  isRecord,
+  type JsonRecord,
+  listIn,
+  numberIn,
+  textIn,
+  textMapIn,
+  textsIn,
+} from '../../base/record.ts';
+import { holderLabel } from '../../model/backups/docker-import.ts';
 import type { DockerCall, DockerEngine } from './client.ts';
 
 export type DockerApplication = {
@@ -14,6 +23,8 @@ export type DockerContainer = {
   readonly id: string;
   readonly name: string;
   readonly image: string;
+  /** Rounded down to seconds. */
+  readonly createdMs: number;
   /** As in the compose file; empty for a single container. */
   readonly service: string;
   /** Also if it is paused or restarting. */
@@ -32,7 +43,11 @@ export async function listApplications(
   options?: DockerCall,
 ): Promise<DockerApplication[]> {
   const listed = await docker.call('GET', '/containers/json?all=1', options);
-  const all = (Array.isArray(listed) ? listed : []).filter(isRecord).map(containerOf).sort(byName);
+  const all = (Array.isArray(listed) ? listed : [])
+    .filter(isRecord)
+    .map(containerOf)
+    .filter(({ labels }) => !(holderLabel in labels))
+    .sort(byName);
   const groups = Map.groupBy(all, (one) => JSON.stringify(ownerOf(one)));
   return [...groups.values()]
     .flatMap((containers) => {
@@ -69,6 +84,7 @@ function containerOf(listed: JsonRecord): DockerContainer {
       textsIn(listed, 'Names')
         .find((one) => one.lastIndexOf('/') === 0)
         ?.slice(1) ?? '',
+    createdMs: numberIn(listed, 'Created') * 1000,
     image: textIn(listed, 'Image'),
     service:
       (stack === undefined

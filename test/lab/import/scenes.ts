@@ -89,7 +89,7 @@ async function project(site: Site): Promise<void> {
   assert.doesNotMatch(again.stderr, /Recreate|import-docker shop/);
   const hint = /docker (volume rm .*)/.exec(await importDocker(site, '--finish shop'))?.[1] ?? '';
   await docker.ok(hint.trim().split(' '));
-  assert.equal(await docker.ok(['ps', '-aq']), '');
+  assert.doesNotMatch(await importDocker(site, ''), /shop/);
   assert.equal(await inside(machine, 'shop-web', notes), 'a b c a b c a b c');
   await served(site);
 }

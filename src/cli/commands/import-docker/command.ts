@@ -1,5 +1,11 @@
 import { endDockerImport, importFromDocker, listDockerImports } from '../../../api/docker-import.ts';
-import { applicationsOf, obstaclesOf, volumesOf } from '../../../docker/import/inventory.ts';
+import { isAppError } from '../../../base/app-error.ts';
+import {
+  applicationsOf,
+  lostImagesOf,
+  obstaclesOf,
+  volumesOf,
+} from '../../../docker/import/inventory.ts';
 import {
   importFailure,
   type ImportRecord,
@@ -40,7 +46,8 @@ export const importDockerCommand: Definition = defineCommand('import-docker', ru
     .argument('[name...]')
     .option('--plan', 'Show what would move, and what would be left behind')
     .option('--undo', 'Return to Docker, with the newer data')
-    .option('--finish', "Remove Docker's stopped containers; after this, --undo does not work"),
+    .option('--finish', "Remove Docker's stopped containers; after this, --undo does not work")
+    .option('--replace-newer', 'Import, or undo, even if that replaces newer data by older'),
 );
 
 async function run({ args: names, options }: Parsed, context: CliContext): Promise<void> {
@@ -48,14 +55,19 @@ async function run({ args: names, options }: Parsed, context: CliContext): Promi
   if (other !== undefined) throw usage(`--${how} and --${other} can't be combined`, 'use one of them');
   if (how !== undefined && names.length === 0)
     throw usage(`--${how} needs a name`, 'to list them: flotilla import-docker');
+  const permission = options['replaceNewer'] === true ? { replacesNewer: true } : {};
+  if (permission.replacesNewer === true && (how === 'finish' || names.length === 0))
+    throw usage('--replace-newer only applies to an import and to --undo', 'leave it out');
   const client = await context.daemon();
   const records = await client.call(listDockerImports, {});
   if (names.length === 0) return printList(context, records);
   if (how === 'undo' || how === 'finish') {
     for (const record of recordsNamed(records, names, how)) {
       const call: Call = (signal) =>
-        client.events(endDockerImport, { id: record.id, body: { how } }, signal);
-      await (how === 'undo' ? followMove(context, record, call) : follow(context, call));
+        client.events(endDockerImport, { id: record.id, body: { how, ...permission } }, signal);
+      await (how === 'undo'
+        ? followMove(context, { ...record, ...permission }, call)
+        : follow(context, call));
     }
     return;
   }
@@ -63,15 +75,18 @@ async function run({ args: names, options }: Parsed, context: CliContext): Promi
   if (earlier !== undefined)
     throw importFailure(`${namesOf(earlier)} has been imported already`, nextSteps(earlier));
   const { planImport } = await import('./plan.ts');
-  const wanted = await followDeploy(planImport(context, names), {
+  const planned = await followDeploy(planImport(context, names), {
     context,
     modes: printModes(context, {}),
   });
+  const wanted = { ...planned, ...permission };
   await follow(context, (signal) =>
     client.events(importFromDocker, { body: { ...wanted, isDryRun: true } }, signal),
   );
   if (how === 'plan')
-    return context.out.write(`Nothing has moved. To go on: flotilla import-docker ${names.join(' ')}\n`);
+    return context.out.write(
+      `Nothing has moved. To go on: flotilla import-docker ${permission.replacesNewer === true ? '--replace-newer ' : ''}${names.join(' ')}\n`,
+    );
   await followMove(context, wanted, async function* (signal) {
     yield* client.events(importFromDocker, { body: yield* copyImages(client, wanted, signal) }, signal);
   });
@@ -104,7 +119,9 @@ async function printList(context: CliContext, records: readonly ImportRecord[]):
   const rows = applicationsOf(inventory).map((one) => {
     const { name, kind, containers } = one;
     const [phase, [obstacle]] = [recordOf(records, name)?.phase, obstaclesOf(one, inventory)];
-    const outlook = obstacle === undefined ? 'possible' : `by hand: ${obstacle}`;
+    const lost = lostImagesOf(one, inventory);
+    const readiness = lost === null ? 'possible' : `not yet: ${lost.reason}; ${lost.remedy}`;
+    const outlook = obstacle === undefined ? readiness : `by hand: ${obstacle}`;
     const state = phase === undefined ? outlook : phaseTexts[phase];
     const running = containers.filter(({ isRunning }) => isRunning);
     return [name, kind, `${running.length}/${containers.length}`, String(volumesOf(one).length), state];
@@ -122,21 +139,23 @@ async function follow(context: CliContext, call: Call): Promise<void> {
 /** Whatever happens, it ends by saying which engine has the applications. */
 async function followMove(
   context: CliContext,
-  moving: Pick<ImportRecord, 'applications'>,
+  moving: Pick<ImportRecord, 'applications'> & { readonly replacesNewer?: boolean | undefined },
   call: Call,
 ): Promise<void> {
   const names = namesOf(moving);
   const unknown = `The move of ${names} has not ended, and Flotilla keeps trying: see flotilla status`;
+  let isNewest = moving.replacesNewer !== true;
   const outcome = async (): Promise<string> => {
     for (let looks = 0; ; looks += 1) {
       const record = recordOf(
         await (await context.daemon()).call(listDockerImports, {}),
         moving.applications[0]?.name,
       );
-      if (record === undefined) return `Docker has ${names}, with the newest data.`;
+      const data = isNewest ? ', with the newest data' : '';
+      if (record === undefined) return `Docker has ${names}${data}.`;
       if (record.phase === 'moved')
         return (
-          `Flotilla has ${names}, with the newest data. Don't start Docker's containers by hand.\n` +
+          `Flotilla has ${names}${data}. Don't start Docker's containers by hand.\n` +
           `Next, ${nextSteps(record)}`
         );
       if (record.failure !== undefined) return unknown;
@@ -145,7 +164,10 @@ async function followMove(
       await realClock.sleep(lookEveryMs);
     }
   };
-  await follow(context, call).finally(async () =>
-    context.out.write(`${await outcome().catch(() => unknown)}\n`),
-  );
+  await follow(context, call)
+    .catch((error: unknown) => {
+      if (isAppError(error, 'DAEMON_IMPORT_NEWER_DATA')) isNewest = false;
+      throw error;
+    })
+    .finally(async () => context.out.write(`${await outcome().catch(() => unknown)}\n`));
 }

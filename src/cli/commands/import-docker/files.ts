@@ -8,6 +8,7 @@ import type { Reporting } from '../../../deploy/events.ts';
 import { type LoadedProject, loadProject, type ProjectSource } from '../../../deploy/load-project.ts';
 import { prepare } from '../../../deploy/prepare.ts';
 import { withSource } from '../../../deploy/revisions/keep-source.ts';
+import { differingKeys } from '../../../docker/import/compare.ts';
 import { describe, type Details } from '../../../docker/import/describe.ts';
 import {
   type Application,
@@ -29,6 +30,7 @@ import { printYaml } from '../../../spec/print/yaml.ts';
 import { normalizeName } from '../../../spec/project-name.ts';
 import { sourceOf } from '../../compose/project-source.ts';
 import type { CliContext } from '../../context.ts';
+import { plainLine } from '../../print/plain-text.ts';
 
 const fileBytesMax = 16 * 1024 ** 2;
 
@@ -105,7 +107,9 @@ async function* ownFiles(
         envFile: paths('environment_file'),
       };
       const loaded = yield* load({ ...sourceOf({ ...context, cwd }, flags), ...place }, application);
-      [reason] = containers.flatMap((one) => differenceOf(one, loaded, containers) ?? []);
+      [reason] = containers.flatMap(
+        (one) => differenceOf(one, loaded, { ...details, all: containers }) ?? [],
+      );
       reason ??= otherStorage(loaded, details);
       if (reason === undefined) return loaded;
     } catch (error) {
@@ -135,17 +139,21 @@ function placeOf(file: string, { containers }: Details): Pick<ProjectSource, 'fi
 function differenceOf(
   container: Container,
   loaded: LoadedProject,
-  all: readonly Container[],
+  { all, images }: Pick<Details, 'images'> & { readonly all: readonly Container[] },
 ): string | undefined {
   const { name, serviceName, labels, mounts, networks, restart } = container;
-  const service = loaded.files.project.services[serviceName];
-  if (
-    service === undefined ||
-    ![service, withContainerIds(service, all)]
-      .map(serviceHash)
-      .includes(labels['com.docker.compose.config-hash'] ?? '')
-  )
-    return `${name} was created from other files or variables than the present ones`;
+  const { project } = loaded.files;
+  const service = project.services[serviceName];
+  if (service === undefined) return `its files lack the service ${serviceName}`;
+  // Each version of Compose has a hash of its own, so only an equal one says something.
+  const isSameHash = [service, withContainerIds(service, all)]
+    .map(serviceHash)
+    .includes(labels['com.docker.compose.config-hash'] ?? '');
+  const keys = isSameHash ? [] : differingKeys(container, { project, service, all }, { images });
+  if (keys.length > 0)
+    return plainLine(
+      `${name} was created from other files or variables than the present ones: it differs in ${keys.join(', ')}`,
+    );
   // The hash has neither the names of volumes and networks, nor what was changed later.
   const [lacking] = [
     ...networks.filter((one) => !declared(loaded, 'networks').includes(one)),

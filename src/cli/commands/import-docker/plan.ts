@@ -7,6 +7,7 @@ import {
   companionsOf,
   type Container,
   type Inventory,
+  lostImagesOf,
   obstaclesOf,
 } from '../../../docker/import/inventory.ts';
 import { type Loaded, requestOf } from '../../../docker/import/request.ts';
@@ -90,6 +91,8 @@ function choose(names: readonly string[], inventory: Inventory): Application[] {
     const obstacles = obstaclesOf(found, inventory);
     if (obstacles.length > 0)
       throw importFailure(`${name} can't be moved safely: ${obstacles.join('; ')}`, manualWay);
+    const lost = lostImagesOf(found, inventory);
+    if (lost !== null) throw importFailure(`${name} can't be moved yet: ${lost.reason}`, lost.remedy);
   }
   const companions = [...companionsOf(chosen, all)];
   if (companions.length === 0) return chosen;

@@ -51,7 +51,7 @@ export async function readInventory(docker: DockerEngine): Promise<Inventory> {
     }
   return {
     info,
-    containers,
+    ...(await withImages(docker, containers)),
     volumes: new Settings(await docker.call('GET', '/volumes')).objects('Volumes'),
     networks: await list(docker, '/networks'),
     services: await ofSwarm('/services'),
@@ -61,15 +61,52 @@ export async function readInventory(docker: DockerEngine): Promise<Inventory> {
   };
 }
 
+/**
+ * Docker's containerd store gives an image a new ID at each build, and forgets the former one although containers run
+ * from it. Such a container gets the ID of an image with the same manifest.
+ */
+async function withImages(
+  docker: DockerEngine,
+  inspected: readonly Settings[],
+): Promise<Pick<Inventory, 'containers' | 'images'>> {
+  const images = new Map<string, Settings>();
+  const isThere = async (id: string): Promise<boolean> => {
+    try {
+      if (!images.has(id)) images.set(id, new Settings(await docker.call('GET', `/images/${id}/json`)));
+    } catch (error) {
+      if (!isAppError(error, 'DOCKER_NOT_FOUND')) throw error;
+    }
+    return images.has(id);
+  };
+  const containers: Settings[] = [];
+  let listed: readonly Settings[] | undefined;
+  for (const one of inspected) {
+    const digest = one.object('ImageManifestDescriptor').text('digest');
+    let id: string | undefined;
+    if (!(await isThere(one.text('Image') ?? '')) && digest !== undefined) {
+      listed ??= await list(docker, '/images/json?manifests=1', slowMsMax);
+      id = listed
+        .find((image) =>
+          image
+            .objects('Manifests')
+            .some((each) => each.text('ID') === digest && each.flag('Available') === true),
+        )
+        ?.text('Id');
+    }
+    containers.push(
+      id !== undefined && (await isThere(id)) ? new Settings({ ...one.given, Image: id }) : one,
+    );
+  }
+  return { containers, images };
+}
+
 export async function readDetails(
   docker: DockerEngine,
   inventory: Inventory,
   containers: readonly Container[],
 ): Promise<Details> {
-  const [images, changes] = [new Map<string, Settings>(), new Map<string, string[]>()];
-  for (const { id, imageId, mounts } of containers) {
-    if (!images.has(imageId))
-      images.set(imageId, new Settings(await docker.call('GET', `/images/${imageId}/json`)));
+  const changes = new Map<string, string[]>();
+  for (const { id, mounts } of containers) {
     const paths = (await list(docker, `/containers/${id}/changes`, slowMsMax)).map(
       (one) => one.text('Path') ?? '',
     );
@@ -80,5 +117,5 @@ export async function readDetails(
       !mounts.some(({ target }) => isWithin(target, path));
     changes.set(id, paths.filter(isOwn).sort());
   }
-  return { ...inventory, images, changes };
+  return { ...inventory, changes };
 }
