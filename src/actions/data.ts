@@ -8,6 +8,7 @@ import {
 } from '../api/data.ts';
 import type { ConfigObject, SecretObject } from '../model/objects.ts';
 import { type Action, managerAction } from './action.ts';
+import { ownershipOfNew } from './access/owners.ts';
 
 /** Secrets and configs. */
 export const dataActions: readonly Action[] = [
@@ -17,8 +18,13 @@ export const dataActions: readonly Action[] = [
     // NOTE: the content of a secret only leaves the store to nodes with a container that uses it.
     return { ...summaryOf(found), ...(kind === 'config' ? { dataBase64: found.dataBase64 } : {}) };
   }),
-  managerAction(createData, async ({ resources }, { kind, body }) => ({
-    id: await resources.createData({ kind, ...body, labels: body.labels ?? {} }),
+  managerAction(createData, async (context, { kind, body }, caller) => ({
+    id: await context.resources.createData({
+      kind,
+      ...body,
+      labels: body.labels ?? {},
+      ...ownershipOfNew(context, body.name, caller),
+    }),
   })),
   managerAction(labelData, async ({ resources }, { kind, name, body }) => {
     await resources.labelData({ kind, name, ...body });

@@ -11,6 +11,8 @@ import { asManager, type Context } from './context.ts';
 import type { Dispatch } from './dispatch.ts';
 import { historyDuty } from './history/actions.ts';
 import { standbyNodes } from './standby/actions.ts';
+import { isUnsettled } from '../model/access/ownership.ts';
+import { ownerRecorder } from './access/owners.ts';
 
 /** The leader's work that needs actions. */
 export function dutiesOf(
@@ -48,6 +50,12 @@ export function dutiesOf(
       isNeeded: (objects) =>
         objects.some((one) => one.kind === 'volume' && keptUntilMs(one) !== undefined),
       load: async () => [(await import('./volume-data/put-back.ts')).expiredVolumes(context)],
+    },
+    owners: {
+      isNeeded: (objects, { tables: { volume, network, secret, config } }) =>
+        objects.some((one) => one.kind !== 'task' && one.kind !== 'node') &&
+        [volume, network, secret, config].some((table) => [...table.values()].some(isUnsettled)),
+      load: async () => [ownerRecorder(context)],
     },
     standbys: {
       isNeeded: (objects) =>

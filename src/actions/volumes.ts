@@ -25,6 +25,7 @@ import type { Context, ManagerContext } from './context.ts';
 import { pruneEvent } from './events/prune-event.ts';
 import { notFound } from './not-found.ts';
 import { inspectStandby, standbyStatusOf } from './standby/statuses.ts';
+import { ownershipOfNew } from './access/owners.ts';
 
 export const volumeActions: readonly Action[] = [
   action(listVolumes, async (context) =>
@@ -47,7 +48,7 @@ export const volumeActions: readonly Action[] = [
         : ((await context.engine.volumes.get(name)) ?? { ...record, mountpoint: '' });
     return { ...inspectedVolume(volume), Standby: inspectStandby(standby, context.clock.nowMs()) };
   }),
-  managerAction(createVolume, async (context, { body }, { warn }) => {
+  managerAction(createVolume, async (context, { body }, { warn, user }) => {
     const {
       engine: { volumes },
       resources,
@@ -82,6 +83,7 @@ export const volumeActions: readonly Action[] = [
       labels: made.labels,
       owner,
       nodeId,
+      ...ownershipOfNew(context, name, { user }),
     });
     return { name };
   }),

@@ -158,7 +158,10 @@ export type Queries = {
   /** Errors: CLUSTER_PROJECT_NOT_FOUND, CLUSTER_REVISION_NOT_FOUND. */
   readonly deploymentDetails: (projectName: string, number: number) => DeploymentDetails;
   /** The newest first. */
-  readonly revisions: (projectName: string) => readonly RevisionSummary[];
+  readonly revisions: (
+    projectName: string,
+    reader?: { readonly isViewer: boolean },
+  ) => readonly RevisionSummary[];
   /** Errors: those of `revisionProject`. */
   readonly revisionProject: (projectName: string, number: number) => ReturnType<typeof revisionProject>;
   /** null for `number`: the one that runs. */
@@ -274,7 +277,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     serviceRollback: (name) => serviceRollback(store.view(), name),
     servicePut: (wanted) => servicePut(store.view(), wanted),
     deploymentDetails: (projectName, number) => deploymentDetails(store.view(), projectName, number),
-    revisions: (projectName) => summarizeRevisions(store.view(), projectName),
+    revisions: (projectName, reader) => summarizeRevisions(store.view(), projectName, reader),
     revisionProject: (projectName, number) => revisionProject(store.view(), projectName, number),
     storedRevision: (projectName, number) => storedRevision(store.view(), projectName, number),
     explain: (of) => explainService(store.view(), of),

@@ -24,9 +24,10 @@ import {
   type WantedVolume,
 } from '../cluster/decide/resources.ts';
 import { get, type View } from '../cluster/state/view.ts';
-import type { NetworkObject } from '../model/objects.ts';
+import type { NetworkObject, ResourceObject } from '../model/objects.ts';
 import type { Change } from '../model/transaction.ts';
 import type { Planner } from './planner.ts';
+import type { Ownership } from '../model/access/ownership.ts';
 
 /**
  * Networks, volumes, secrets and configs that belong to no application. Each call returns once the change is
@@ -51,6 +52,10 @@ export type Resources = {
   readonly createData: (wanted: WantedData) => Promise<string>;
   readonly labelData: (wanted: DataLabels) => Promise<void>;
   readonly removeData: (kind: DataKind, reference: string) => Promise<void>;
+  /** Skips an object that has changed since it was read. */
+  readonly recordOwners: (
+    all: readonly { readonly object: ResourceObject; readonly ownership: Ownership }[],
+  ) => Promise<void>;
 };
 
 const plainVolume = { driver: 'local', options: {}, labels: {} } as const;
@@ -109,6 +114,15 @@ export function createResources(planner: Planner, view: () => View): Resources {
     },
     removeData: async (kind, reference) => {
       await write((now) => decideDataRemove(now, kind, reference));
+    },
+    recordOwners: async (all) => {
+      await write((now) =>
+        all.flatMap(({ object: { namedFor: _, ...object }, ownership }) =>
+          get(now, object.kind, object.id)?.version === object.version
+            ? put({ ...object, ...ownership })
+            : [],
+        ),
+      );
     },
   };
 }

@@ -89,8 +89,11 @@ const address: Shape<ServiceAddress> = struct<ServiceAddress>({
   ip6: nullable(text),
 });
 
+const ownership = { ownerName: optional(nullable(text)), namedFor: optional(text) };
+
 const network: Shape<NetworkObject> = struct<NetworkObject>({
   ...baseOf('network'),
+  ...ownership,
   name: text,
   projectName: nullable(text),
   key: text,
@@ -122,6 +125,7 @@ const network: Shape<NetworkObject> = struct<NetworkObject>({
 
 const volume: Shape<VolumeObject> = struct<VolumeObject>({
   ...baseOf('volume'),
+  ...ownership,
   name: text,
   projectName: nullable(text),
   key: text,
@@ -136,6 +140,7 @@ const volume: Shape<VolumeObject> = struct<VolumeObject>({
 });
 
 const dataFields = {
+  ...ownership,
   name: text,
   projectName: nullable(text),
   key: text,

@@ -15,6 +15,7 @@ import type { ObjectError, TaskObject } from './task-object.ts';
 import type { KeptSource } from './revisions/revision-source.ts';
 import type { Release } from './revisions/release.ts';
 import type { KeptHostname } from './data/hostnames.ts';
+import type { Ownership } from './access/ownership.ts';
 
 export type ClusterObject = ObjectBase<'cluster'> & {
   readonly name: string;
@@ -118,7 +119,7 @@ export type ProjectObject = ObjectBase<'project'> & {
   readonly release?: Release;
 };
 
-export type NetworkObject = ObjectBase<'network'> & {
+export type NetworkObject = ResourceBase<'network'> & {
   readonly name: string;
   /** null: it does not belong to a project. */
   readonly projectName: string | null;
@@ -165,7 +166,7 @@ export type NetworkObject = ObjectBase<'network'> & {
 /** `subnet` is IPv4. The IPv6 addresses of its containers are derived from their IPv4 addresses. */
 export type NetworkBlock = { readonly nodeId: string; readonly subnet: string };
 
-export type VolumeObject = ObjectBase<'volume'> & {
+export type VolumeObject = ResourceBase<'volume'> & {
   readonly name: string;
   readonly projectName: string | null;
   readonly key: string;
@@ -183,7 +184,7 @@ export type VolumeObject = ObjectBase<'volume'> & {
 };
 
 /** The content of a secret or config. It never changes: new content becomes a new object. */
-export type DataObject<Kind extends 'secret' | 'config'> = ObjectBase<Kind> & {
+export type DataObject<Kind extends 'secret' | 'config'> = ResourceBase<Kind> & {
   readonly name: string;
   readonly projectName: string | null;
   readonly key: string;
@@ -194,6 +195,10 @@ export type DataObject<Kind extends 'secret' | 'config'> = ObjectBase<Kind> & {
 };
 export type SecretObject = DataObject<'secret'>;
 export type ConfigObject = DataObject<'config'>;
+
+export type ResourceObject = NetworkObject | VolumeObject | SecretObject | ConfigObject;
+type ResourceBase<Kind extends 'network' | 'volume' | 'secret' | 'config'> = ObjectBase<Kind> &
+  Ownership;
 
 /** The store objects that a service's spec referred to when it was deployed. */
 export type ServiceRefs = {

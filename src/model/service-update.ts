@@ -1,3 +1,5 @@
+import type { FieldChange } from './services/field-change.ts';
+
 /**
  * - updating: containers are being replaced; completed: all have been replaced and monitored
  * - paused: a new container failed, and the others stay as they are until the next `up`
@@ -32,8 +34,8 @@ export type ServiceUpdate = {
   /** Why it was paused instead of rolled back: a new version has opened the data. */
   readonly heldBecause?: string;
   readonly canary?: CanaryTrial;
-  /** Why the containers are replaced. */
-  readonly reasons?: readonly string[];
+  /** Why the containers are replaced: the first differences, and their number. Absent before version 0.5. */
+  readonly cause?: { readonly changes: readonly FieldChange[]; readonly count: number } | 'command';
   /** Why it was paused or rolled back. */
   readonly message: string | null;
   /** The output of the containers whose failure paused the update or rolled it back, by container name. */

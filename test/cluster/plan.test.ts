@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runAtOnce } from '../../src/base/pacer.ts';
+import { changeText } from '../../src/model/services/field-change.ts';
 import { changedFields } from '../../src/cluster/decide/changed-fields.ts';
 import { planOf } from '../../src/cluster/decide/plan.ts';
 import { simulate } from '../../src/cluster/decide/simulate.ts';
@@ -194,6 +195,6 @@ describe('the differences between two definitions', () => {
       [],
     ],
   ])('%s', ([, from, to, expected]) => {
-    expect(changedFields(service(from), service(to))).toEqual(expected);
+    expect(changedFields(service(from), service(to)).map((one) => changeText(one))).toEqual(expected);
   });
 });

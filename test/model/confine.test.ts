@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { verdicts } from '../../src/model/confine/keys.ts';
-import { ownerOfImage, ownerOfObject } from '../../src/model/confine/names.ts';
+import { ownerOfImage, projectReserving } from '../../src/model/confine/names.ts';
 import { hasVerdict, needsOf } from '../../src/model/confine/needs.ts';
 import { isPermitted, parsePermit, type Permit, permitText } from '../../src/model/confine/permits.ts';
 import { supportRows } from '../../src/model/support/check.ts';
@@ -218,7 +218,7 @@ test('a permit is stored in a form that means the same, and covers itself', () =
 test('a name belongs to the longest project that it begins with', () => {
   const projects = ['shop', 'shop_eu', 'shop-api', 'library'];
   expect(
-    ['shop_db', 'shop_eu_db', 'shop-db', 'shop'].map((one) => ownerOfObject(one, projects)),
+    ['shop_db', 'shop_eu_db', 'shop-db', 'shop'].map((one) => projectReserving(one, projects)),
   ).toEqual(['shop', 'shop_eu', null, null]);
   const images = [
     'shop-web:1',

@@ -25,20 +25,6 @@ export function hideArguments(words: readonly string[]): string[] {
     : [/^[^\s=]*/.exec(program)?.[0] ?? '', hidden];
 }
 
-const fieldsWithValues = [
-  /(?:environment|logging\.options|provider)\..*?/,
-  /command|entrypoint|healthcheck\.test/,
-  /(?:pre|post)_\w+/,
-].map((one) => one.source);
-const quotedChange = new RegExp(`(?<=^|[:;] )(${fieldsWithValues.join('|')}): .*`, 's');
-
-/**
- * `history` and `why` quote values, as `field: old → new`. Nothing marks the end of a value, so the sentence is cut.
- */
-export function hideChanges(sentence: string): string {
-  return sentence.replace(quotedChange, '$1: changed');
-}
-
 type Config = {
   readonly Env?: readonly string[] | undefined;
   readonly Entrypoint?: readonly string[] | null | undefined;
@@ -98,9 +84,13 @@ function within(hiders: Readonly<Record<string, Hider>>): (value: unknown) => un
     if (!isRecord(value)) return value;
     const kept = Object.entries(value).filter(([key]) => !key.startsWith('x-'));
     const hide = (key: string, one: unknown): unknown =>
-      Object.hasOwn(hiders, key) ? hiders[key]?.(one) : one;
+      Object.hasOwn(hiders, key) ? hiders[key]?.(one) : withoutExtensions(one);
     return Object.fromEntries(kept.map(([key, one]) => [key, hide(key, one)]));
   };
+}
+
+function withoutExtensions(value: unknown): unknown {
+  return Array.isArray(value) ? value.map(withoutExtensions) : within({ labels: (all) => all })(value);
 }
 
 function each(hide: (value: unknown) => unknown): Hider {
@@ -126,10 +116,15 @@ const service = within({
   entrypoint: words,
   healthcheck: within({ test: words }),
   logging: within({ options: values }),
-  build: within({ args: values, dockerfile_inline: () => hidden, context: hideLogin }),
+  build: within({
+    args: values,
+    dockerfile_inline: () => hidden,
+    context: hideLogin,
+    additional_contexts: each(hideLogin),
+  }),
   provider: within({ options: () => ({}) }),
   develop: () => undefined,
-  deploy: within({}),
+  labels: (all) => all,
   pre_start: hooks,
   post_start: hooks,
   pre_stop: hooks,

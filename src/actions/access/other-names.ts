@@ -1,7 +1,6 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { isErrorFact } from '../../base/error-fact.ts';
 import { isRecord } from '../../base/record.ts';
-import { hideChanges } from './hidden-values.ts';
 import type { Scope } from './scope.ts';
 
 // Messages name who is in the way, such as the service that has a port. A user only learns that there is someone.
@@ -14,6 +13,7 @@ const sentenceKeys = new Set([
   'details',
   'obstacle',
   'lines',
+  'brief',
   'changes',
   'warnings',
   'Error',
@@ -29,10 +29,8 @@ const opaqueKeys = new Set([
   'Config',
 ]);
 
-/** For a viewer, it also hides the values in descriptions of changes. */
 export function withoutOthers(value: unknown, scope: Scope, isSentence: boolean = false): unknown {
-  if (typeof value === 'string' && isSentence)
-    return sentenceWithoutOthers(scope.isViewer ? hideChanges(value) : value, scope);
+  if (typeof value === 'string' && isSentence) return sentenceWithoutOthers(value, scope);
   if (Array.isArray(value)) {
     const items = value.map((one) => withoutOthers(one, scope, isSentence));
     return items.every((one, index) => one === value[index]) ? value : items;

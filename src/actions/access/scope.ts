@@ -8,8 +8,8 @@ import type { Context } from '../context.ts';
 import { ambiguousContainer, notFound } from '../not-found.ts';
 import type { AuditedCall } from './audited-call.ts';
 import type { ResourceOwner } from '../../model/services/resource-owner.ts';
-
-type Owned = { readonly name: string; readonly projectName: string | null };
+import type { ResourceObject } from '../../model/objects.ts';
+import { Owners } from './owners.ts';
 
 /** What belongs to a viewer or a deployer, for the rule of one call. */
 export class Scope {
@@ -32,6 +32,11 @@ export class Scope {
     this.#entry = call.entry;
   }
 
+  /** NOTE: a new one each time, because a stream outlasts changes of the store. */
+  get owners(): Owners {
+    return new Owners(this.context, this.user.projects ?? []);
+  }
+
   /** What belongs to no project is seen by those who have all, and only changed by admins. */
   has(projectName: string | null | undefined): boolean {
     if (projectName == null || isStandalone(projectName))
@@ -50,30 +55,20 @@ export class Scope {
     });
   }
 
-  /** For volumes, networks, secrets and configs. One without a project belongs to P if its name begins with `P_`. */
-  ownerOf({ name, projectName }: Owned): string | null {
-    if (projectName !== null) return projectName;
-    const known = [
-      ...this.context.queries.all('project').map((one) => one.name),
-      ...(this.user.projects ?? []),
-    ];
-    return (
-      known
-        .filter((one) => name.startsWith(scopedName(one, '')))
-        .sort((a, b) => b.length - a.length)[0] ?? null
-    );
+  owns(object: ResourceObject | null): boolean {
+    return this.has(object && this.owners.of(object));
   }
 
-  owns(object: Owned): boolean {
-    return this.has(this.ownerOf(object));
+  ownVolumes<Volume extends Parameters<Owners['ofVolume']>[0]>(all: readonly Volume[]): Volume[] {
+    const { owners } = this;
+    return all.filter((one) => this.has(owners.ofVolume(one)));
   }
 
   /** For a new object. Errors: DAEMON_NOT_PERMITTED. */
   requireName(kind: string, name: string | undefined, owner?: ResourceOwner): void {
     // The permits that are checked are those of the project that the name begins with.
-    const byName = { name: name ?? '', projectName: null };
-    const isOwners = owner === undefined || owner.projectName === this.ownerOf(byName);
-    if (name !== undefined && this.owns(byName) && isOwners) return;
+    const reserving = this.owners.reserving(name ?? '');
+    if (this.has(reserving) && (owner === undefined || owner.projectName === reserving)) return;
     throw new AppError({
       code: 'DAEMON_NOT_PERMITTED',
       message: `the name of a ${kind} that ${this.user.name} creates has to begin with one of their projects`,

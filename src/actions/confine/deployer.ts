@@ -1,7 +1,7 @@
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import type { WantedImage } from '../../api/images.ts';
 import { timeout } from '../../base/clock.ts';
-import { ownerOfObject, repositoryOf } from '../../model/confine/names.ts';
+import { repositoryOf } from '../../model/confine/names.ts';
 import { needsOf } from '../../model/confine/needs.ts';
 import { isPermitted, type Permit } from '../../model/confine/permits.ts';
 import { need, type Wanted } from '../../model/confine/values.ts';
@@ -12,11 +12,12 @@ import type { User } from '../../model/access/user.ts';
 import { findContainer, isHere, taskNamed } from '../containers/summaries.ts';
 import type { Context } from '../context.ts';
 import { notFound } from '../not-found.ts';
-import { knownProjects, permitsOf, projectOfService, projectsOf } from './holdings.ts';
+import { permitsOf, projectOfService, projectsOf } from './holdings.ts';
 import { type Asking, askingWith, ImageReach } from './images.ts';
 import { Reach } from './reach.ts';
 import { notPermitted, refuseMissing } from './refusal.ts';
 import { networkOf } from '../networks/networks.ts';
+import { Owners } from '../access/owners.ts';
 
 const registryMsMax = 30_000;
 
@@ -49,9 +50,9 @@ export class Deployer {
     this.enter(container, need('network', networkOf(this.#context.queries, network)?.name ?? network));
   }
 
-  /** A network, volume, secret or config without an application is of the project that its name begins with. */
+  /** A new network, volume, secret or config needs the permits of the project that reserves its name. */
   create(name: string, objects: Partial<Project>): void {
-    const owner = ownerOfObject(name, [...this.#projects, ...knownProjects(this.#context)]);
+    const owner = new Owners(this.#context, this.#projects).reserving(name);
     const projectName =
       owner !== null && hasProject(this.#user, owner, this.#context.queries)
         ? owner

@@ -2,14 +2,15 @@ import { listOf, object, text } from '../../base/shape.ts';
 import { guestOf } from '../../model/services/compose-labels.ts';
 import { homeProjectOf, permitHolderOf } from '../../model/confine/names.ts';
 import { parsePermit, type Permit } from '../../model/confine/permits.ts';
-import type { ServiceObject } from '../../model/objects.ts';
-import { previewRecords } from '../../model/git-previews.ts';
+import type { ResourceObject, ServiceObject } from '../../model/objects.ts';
+import { parentOfPreview, previewRecords } from '../../model/git-previews.ts';
 import { type Collection, collection } from '../../model/record.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { User } from '../../model/access/user.ts';
 import type { Context } from '../context.ts';
 import { usersOf } from '../../manager/users.ts';
 import { sourceRecords } from '../git/records.ts';
+import { recordedOwner } from '../../model/access/ownership.ts';
 
 export type Holdings = Pick<Context, 'queries' | 'manager'>;
 
@@ -21,17 +22,28 @@ export const permitRecords: Collection<{ readonly permits: readonly string[] }> 
 
 /** A worker knows none. Kinds of a newer version permit nothing. */
 export function permitsOf({ queries }: Holdings, projectName: string): Permit[] {
-  const holders = new Set([homeProjectOf(projectName), permitHolderOf(projectName)]);
-  return [...holders]
+  const isPreview = parentOfPreview(queries, projectName) !== null;
+  const holders = [homeProjectOf(projectName), ...(isPreview ? [permitHolderOf(projectName)] : [])];
+  return holders
     .flatMap((holder) => queries.record(permitRecords, holder)?.value.permits ?? [])
     .map(parsePermit)
     .flatMap((permit) => (permit.ok ? [permit.value] : []));
 }
 
-/** The projects that can own names: those that are deployed, and those that were given to somebody. */
+export function allResources({ queries }: Pick<Holdings, 'queries'>): ResourceObject[] {
+  return [
+    ...queries.all('volume'),
+    ...queries.all('network'),
+    ...queries.all('secret'),
+    ...queries.all('config'),
+  ];
+}
+
+/** The projects that reserve names: those that are deployed, were given to somebody, or have left something behind. */
 export function knownProjects({ queries, manager }: Holdings): string[] {
   return [
     ...queries.all('project').map((one) => one.name),
+    ...new Set(allResources({ queries }).flatMap((one) => recordedOwner(one) ?? [])),
     ...[permitRecords, sourceRecords, previewRecords].flatMap((of: Collection<unknown>) =>
       queries.records(of).map((one) => one.key),
     ),

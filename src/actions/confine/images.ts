@@ -101,10 +101,12 @@ export class ImageReach {
 
   async #toUseName(reference: string, here: ImageInfo | null, asking: Asking): Promise<Permit | null> {
     const permit = this.#unpermitted('image', reference);
-    const owner = ownerOfImage(reference, this.#projects);
     if (permit === null || this.#usesOf(reference).some((one) => one.isOwn)) return null;
     const others = (this.#uses.get(repositoryOf(reference)) ?? []).filter((one) => !one.isOwn);
     const builder = here?.config.labels[projectLabel] ?? '';
+    // The application that has built the image keeps its name after `down`.
+    const builders = builder !== '' && here?.repoDigests.length === 0 ? [builder] : [];
+    const owner = ownerOfImage(reference, [...this.#projects, ...builders]);
     const isOfOther =
       (owner !== null && !this.#isOwn(owner)) ||
       (!this.#isOwn(builder) && this.#projects.includes(builder)) ||

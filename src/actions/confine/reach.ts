@@ -1,4 +1,4 @@
-import { homeProjectOf, ownerOfName, ownerOfObject } from '../../model/confine/names.ts';
+import { homeProjectOf, ownerOfName } from '../../model/confine/names.ts';
 import { type Need, needsOf } from '../../model/confine/needs.ts';
 import { isPermitted, type Permit, type PermitKind } from '../../model/confine/permits.ts';
 import {
@@ -13,6 +13,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { type Holdings, knownProjects, permitsOf, projectOfService } from './holdings.ts';
 import { isHeldBack, routeOwnerOf } from '../../model/ingress/moved-routes.ts';
 import { hostsOf, routesOf } from '../../model/ingress/routes.ts';
+import { Owners } from '../access/owners.ts';
 
 /** A permit that a request lacks, and the path of the value that needs it. */
 export type Missing = Permit & { readonly path: string };
@@ -20,12 +21,15 @@ export type Missing = Permit & { readonly path: string };
 /** A process in the container gains nothing from these. */
 const outward: readonly PermitKind[] = ['port', 'domain', 'label', 'subnet', 'log', 'image'];
 
+const plainTemplates = /\{\{\s*\.(?:Task\.Slot|Node\.ID)\s*\}\}/g;
+
 /** What one project may reach: what is its own in the store, and what its permits name. */
 export class Reach {
   readonly #queries: Holdings['queries'];
   readonly #projectName: string;
   readonly #permits: readonly Permit[];
   readonly #projects: readonly string[];
+  readonly #owners: Owners;
   /** The definitions that one question has passed: services can refer to each other. */
   #seen: Set<ServiceVersion['spec']> | null = null;
   #domains: readonly string[] | null = null;
@@ -35,6 +39,7 @@ export class Reach {
     this.#projectName = projectName;
     this.#permits = permitsOf(holdings, projectName);
     this.#projects = [projectName, ...knownProjects(holdings)];
+    this.#owners = new Owners(holdings, [projectName]);
   }
 
   /** Images are left to images.ts. */
@@ -122,7 +127,7 @@ export class Reach {
     switch (kind) {
       case 'volume': {
         // Other templates can produce any name.
-        if (value.replace(/\{\{\s*\.(?:Task\.Slot|Node\.ID)\s*\}\}/g, '').includes('{{')) return null;
+        if (value.replace(plainTemplates, '').includes('{{')) return null;
         // NOTE: a volume keeps its options, whatever the deployment says.
         return (
           this.#ownObjects(this.#queries.all('volume'), value)?.flatMap((one) =>
@@ -138,7 +143,7 @@ export class Reach {
         );
       case 'secret':
       case 'config': {
-        const owner = ownerOfObject(value, this.#projects);
+        const owner = this.#ownerOfData(kind, value);
         return this.#isOwn(owner) || owner === homeProjectOf(this.#projectName) ? [] : null;
       }
       case 'container':
@@ -156,10 +161,20 @@ export class Reach {
     all: readonly One[],
     name: string,
   ): One[] | null {
-    const found = all.filter((one) => one.name === name);
-    const byName = ownerOfObject(name, this.#projects);
-    const owners = found.length === 0 ? [byName] : found.map((one) => one.projectName ?? byName);
+    const found = all.filter((one) => canBeNamed(one.name, name));
+    const owners = found.map((one) => this.#owners.of(one));
+    if (!found.some((one) => one.name === name)) owners.push(this.#owners.reserving(name));
     return owners.every((one) => this.#isOwn(one)) ? found : null;
+  }
+
+  /** `external` finds the one that no application has deployed. Otherwise, the project makes its own. */
+  #ownerOfData(kind: 'secret' | 'config', name: string): string | null {
+    const named = this.#queries.data(kind).filter((one) => one.name === name);
+    const external = named.find((one) => one.projectName === null);
+    if (external !== undefined) return this.#owners.of(external);
+    return named.some((one) => this.#isOwn(one.projectName))
+      ? this.#projectName
+      : this.#owners.reserving(name);
   }
 
   /** Every container that a node could take the reference for has to be the project's. */
@@ -206,6 +221,16 @@ export class Reach {
   #unpermitted(needed: readonly Permit[]): Permit[] {
     return needed.filter((one) => !isPermitted(this.#permits, one));
   }
+}
+
+/** Whether the template could produce the name. A text without placeholders only produces itself. */
+function canBeNamed(name: string, template: string): boolean {
+  if (!template.includes('{{')) return name === template;
+  const [first = '', ...rest] = template.split(plainTemplates);
+  const last = rest.at(-1) ?? '';
+  const middle = name.slice(first.length, name.length - last.length);
+  const isFilled = rest.length > 1 || /^(\d+|[a-z\d]{25})$/.test(middle);
+  return name === template || (name.startsWith(first) && name.endsWith(last) && isFilled);
 }
 
 function overlaps(a: string, b: string): boolean {

@@ -24,6 +24,7 @@ import { notFound } from '../not-found.ts';
 import { networkOverlaps } from './network-overlaps.ts';
 import { findAnywhere } from '../containers/summaries.ts';
 import { exitReported } from '../containers/watch-container.ts';
+import { ownershipOfNew } from '../access/owners.ts';
 
 type ShownNetwork = Omit<
   NetworkObject,
@@ -112,8 +113,10 @@ export const networkActions: readonly Action[] = [
     );
     return {};
   }),
-  managerAction(createNetwork, async ({ resources }, { body }) => ({
-    id: (await resources.createNetwork(body)).id,
+  managerAction(createNetwork, async (context, { body }, caller) => ({
+    id: (
+      await context.resources.createNetwork({ ...body, ...ownershipOfNew(context, body.name, caller) })
+    ).id,
   })),
   managerAction(createDefaultNetwork, async ({ resources }) => {
     await resources.ensureDefaultNetwork();

@@ -13,18 +13,19 @@ import { failedProbe, readOutput } from '../logs/read-output.ts';
 type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock' | 'manager'> &
   Partial<Pick<ManagerContext, 'schedules' | 'withheld'>>;
 
+type Question = {
+  readonly projectName: string;
+  readonly names: readonly string[];
+  readonly signal: AbortSignal;
+  readonly isViewer?: boolean;
+};
+
 const noLeaderText =
   'this node has no leader, so containers may have stopped or started since these states were stored';
 
 /** `flotilla why`: what the manager knows about services, and the last output of their failed containers. */
-export async function explain(
-  parts: ExplainParts,
-  {
-    projectName,
-    names,
-    signal,
-  }: { readonly projectName: string; readonly names: readonly string[]; readonly signal: AbortSignal },
-): Promise<ServiceExplanation[]> {
+export async function explain(parts: ExplainParts, question: Question): Promise<ServiceExplanation[]> {
+  const { projectName, names, signal, isViewer = false } = question;
   const { queries, clock } = parts;
   // A job explains its runs.
   const known = queries
@@ -35,7 +36,7 @@ export async function explain(
   const shown = [...chosen].flatMap((name) => tasksToShow(tasksOf.get(name) ?? [], clock.nowMs()));
   const byNode = [...Map.groupBy(shown, (one) => one.nodeId).values()];
   const outputs = new Map(
-    (await Promise.all(byNode.map((tasks) => outputsOnNode(parts, tasks, signal)))).flat(),
+    (await Promise.all(byNode.map((tasks) => outputsOnNode(parts, tasks, question)))).flat(),
   );
   const byService = Map.groupBy(shown, (one) => one.serviceName);
   const timed = new Map<string, readonly string[] | undefined>();
@@ -49,7 +50,14 @@ export async function explain(
   const caveat = parts.manager?.store.leadership().leaderId === null ? [noLeaderText] : [];
   return [...chosen].map((serviceName) => {
     const facts = (isBrief: boolean): string[] => [
-      ...queries.explain({ projectName, serviceName, nowMs: clock.nowMs(), withheldIds, isBrief }),
+      ...queries.explain({
+        projectName,
+        serviceName,
+        nowMs: clock.nowMs(),
+        withheldIds,
+        isBrief,
+        isViewer,
+      }),
       ...caveat,
       ...(timed.get(serviceName) ?? []),
       ...(routes?.get(serviceName) ?? []),
@@ -82,13 +90,13 @@ function hasFailed({ state, health, exitCode }: TaskStatus): boolean {
 async function outputsOnNode(
   parts: ExplainParts,
   tasks: readonly TaskObject[],
-  signal: AbortSignal,
+  question: Question,
 ): Promise<[TaskObject, string[]][]> {
   const outputs: [TaskObject, string[]][] = [];
   let isReachable = true;
   for (const task of tasks) {
     const { hostname } = parts.node(task.nodeId);
-    const evidence: TaskEvidence | null = isReachable ? await readEvidence(parts, task, signal) : null;
+    const evidence: TaskEvidence | null = isReachable ? await readEvidence(parts, task, question) : null;
     isReachable = evidence !== null;
     const missing = `the last output of ${task.containerName} is on node ${hostname}, which does not respond`;
     outputs.push([task, evidence === null ? [missing] : evidenceLines(task.containerName, evidence)]);
@@ -100,7 +108,7 @@ async function outputsOnNode(
 async function readEvidence(
   parts: ExplainParts,
   task: TaskObject,
-  signal: AbortSignal,
+  { signal, isViewer }: Question,
 ): Promise<TaskEvidence | null> {
   let isReachable = true;
   const log: string[] = [];
@@ -117,7 +125,9 @@ async function readEvidence(
   try {
     for await (const { text } of lines) log.push(shownLine(text));
     if (!isReachable) return null;
-    return evidenceOf(log, task.status.health === 'none' ? '' : await failedProbe(parts, task, signal));
+    // A health check that fails often prints its arguments.
+    const hasProbe = task.status.health !== 'none' && isViewer !== true;
+    return evidenceOf(log, hasProbe ? await failedProbe(parts, task, signal) : '');
   } catch (error) {
     if (!isAppError(error)) throw error;
     if (error.code === 'DAEMON_CONTAINER_NOT_FOUND') return evidenceOf(log, '');

@@ -34,13 +34,20 @@ export const projectActions: readonly Action[] = [
       .all('project')
       .map(({ name, workingDir, configFiles }) => ({ name, workingDir, configFiles })),
   ),
-  managerAction(listRevisions, async (context, { project }) => [...context.queries.revisions(project)]),
+  managerAction(listRevisions, async (context, { project }, { user }) => [
+    ...context.queries.revisions(project, { isViewer: user?.role === 'viewer' }),
+  ]),
   managerAction(inspectDeployment, async ({ queries }, { project, revision }) => {
     const details = queries.deploymentDetails(project, revision);
     return { ...details, log: logOfPush(queries, project, revision) ?? details.log };
   }),
-  managerAction(explainServices, (context, { project, service }, { signal }) =>
-    explain(context, { projectName: project, names: service ?? [], signal }),
+  managerAction(explainServices, (context, { project, service }, { signal, user }) =>
+    explain(context, {
+      projectName: project,
+      names: service ?? [],
+      signal,
+      isViewer: user?.role === 'viewer',
+    }),
   ),
   managerAction(stopProject, (context, { project, body }, caller) =>
     warningOfPushes(

@@ -26,6 +26,7 @@ import {
 } from '../volume-data/command.ts';
 import { takeStep as takeVolumeStep } from '../volume-data/steps.ts';
 import { takeStep } from './copy.ts';
+import { Owners } from '../access/owners.ts';
 
 type Promotion = ReturnType<Standbys['plan']>;
 type Promoting = Command & {
@@ -214,7 +215,7 @@ export async function keepAsVolumes(command: Command, id: string, copy: StandbyC
   const { context } = command;
   const node = context.node(copy.nodeId);
   const own = { id: randomHexId(context.random) };
-  for (const { name: of } of copy.volumes) {
+  for (const { name: of, ...original } of copy.volumes) {
     const name = copyNameOf(command, own, { name: of, verb: 'standby' });
     const labels = { [copyLabels.of]: of };
     const step = {
@@ -232,6 +233,7 @@ export async function keepAsVolumes(command: Command, id: string, copy: StandbyC
       options: {},
       labels,
       nodeId: node.id,
+      ownerName: new Owners(context).ofOriginal({ ...original, name: of }),
     });
     context.log.warn('volume.standby-kept', { volume: of, as: name, node: node.hostname });
   }

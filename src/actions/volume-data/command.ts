@@ -7,6 +7,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { ManagerContext } from '../context.ts';
 import type { Node } from '../node.ts';
 import { takeStep } from './steps.ts';
+import { Owners } from '../access/owners.ts';
 
 /** A move, a backup or a restore, which the leader conducts. */
 export type Command = {
@@ -124,7 +125,7 @@ export async function install(
     { signal: never },
   );
   if (isReplaced !== true) return;
-  await recordAside(command, { name: asideName, of: name, nodeId: node.id });
+  await recordAside(command, { name: asideName, of: name, nodeId: node.id }, labels);
   reportCopy(command, node, asideName);
 }
 
@@ -132,7 +133,9 @@ export async function install(
 export function recordAside(
   { context, holds }: Command,
   { of, ...volume }: { readonly name: string; readonly of: string; readonly nodeId: string },
+  labelsOfOriginal?: Readonly<Record<string, string>>,
 ): Promise<void> {
+  const ownerName = new Owners(context).ofOriginal({ name: of, labels: labelsOfOriginal });
   const writers = context.queries
     .all('volume')
     .flatMap(({ id, name }) => (name === of ? holds.hostnameTags(id) : []));
@@ -140,7 +143,7 @@ export function recordAside(
     [copyLabels.of]: of,
     ...(writers.length > 0 && { [copyLabels.writers]: writers.join() }),
   };
-  return context.resources.createVolume({ ...volume, labels });
+  return context.resources.createVolume({ ...volume, labels, ownerName });
 }
 
 export function reportCopy(

@@ -11,6 +11,7 @@ import { backupFailure } from './container-command.ts';
 import { restoreVolumeFrom, type Target, type VolumeSource } from './restore.ts';
 import { joinSteps, takeStep } from './steps.ts';
 import { hostnamesInTags } from '../../model/data/hostnames.ts';
+import { Owners } from '../access/owners.ts';
 
 /** `volume put-back`: a restore whose source is a kept volume. That one is only removed once its files are in place. */
 export async function putBack(command: Command, kept: string): Promise<void> {
@@ -86,7 +87,7 @@ async function targetFor(
     );
   const owned =
     projectName === undefined
-      ? {}
+      ? { ownerName: new Owners(context).ofVolume({ name: kept }) }
       : { owner: { projectName, key }, labels: volumeLabelsOf(projectName, key) };
   return { name, ifNew: { nodeId, ...owned }, isPerNode: copyLabels.perNode in labels };
 }

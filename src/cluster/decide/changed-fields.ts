@@ -5,6 +5,7 @@ import { bytesSize } from '../../base/units.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
 import type { Mount, Port, Service } from '../../model/project.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
+import { changeText, type FieldChange, type Reader } from '../../model/services/field-change.ts';
 import { isLoginKey } from '../lower/logins.ts';
 import { isDeployedMount, isPartKey, pathOfPart, withPathsOf } from '../lower/project-files.ts';
 import { stableText } from './stable-text.ts';
@@ -28,13 +29,21 @@ const commands: ReadonlySet<string> = new Set(['command', 'entrypoint', 'healthc
 /** The name of a variable, a label or an option, in the path of a field. */
 const ownName = /(?<=^(?:environment|(?:deploy\.)?labels|\w+\.options)\.).*/;
 
+/** The fields whose values viewers see. Any other field may hold a password, also one that is added later. */
+const publicFields = [
+  /^(image|ports|volumes|x-ingress|schedule|restart|user|working_dir|hostname|container_name)$/,
+  /^(cpus|mem_limit|mem_reservation|memswap_limit|shm_size|stop_grace_period|stop_signal)$/,
+  /^healthcheck\.(interval|timeout|retries|start_period|start_interval|disable)$/,
+  /^deploy\.(mode|placement\.constraints|resources\.\w+\.(cpus|memory|pids))$/,
+  /^(deploy\.)?labels\./,
+];
+
 const textMax = 80;
 
 /**
- * The differences between two definitions of a service, one line per field: `image: web:1 → web:2`. Omits
- * values that may be secret.
+ * The differences between two definitions of a service, one per field. Omits values that may be secret.
  */
-export function changedFields(before: Service, after: Service): string[] {
+export function changedFields(before: Service, after: Service): FieldChange[] {
   const { ports: oldPorts = [], volumes: oldMounts = [], ...oldRest } = before;
   const { ports = [], volumes: mounts = [], ...rest } = after;
   const [oldRoutes, routes] = [routesOf(before).map(routeText), routesOf(after).map(routeText)];
@@ -50,8 +59,17 @@ export function changedFields(before: Service, after: Service): string[] {
   ];
 }
 
+/** `versionDifferences`, one line each. */
+export function versionChanges(
+  former: ServiceVersion,
+  after: ServiceVersion,
+  reader?: Reader,
+): string[] {
+  return versionDifferences(former, after).map((one) => changeText(one, reader));
+}
+
 /** Like `changedFields`, but also compares the objects that the definition refers to. */
-export function versionChanges(former: ServiceVersion, after: ServiceVersion): string[] {
+export function versionDifferences(former: ServiceVersion, after: ServiceVersion): FieldChange[] {
   const before: ServiceVersion = { ...former, ...withPathsOf(former, after) };
   const moved = (kind: keyof ServiceVersion['refs']): string[] =>
     Object.keys(after.refs[kind]).filter(
@@ -59,38 +77,40 @@ export function versionChanges(former: ServiceVersion, after: ServiceVersion): s
     );
   const images = [before, after].map(({ image }) => image?.id.replace(/^sha256:/, '').slice(0, 12));
   const isMoved = before.spec.image === after.spec.image && images[0] !== images[1];
+  const renewed = new Set([
+    ...moved('secrets').flatMap((key) => (isLoginKey(key) ? [] : `secret ${key}`)),
+    ...moved('configs').map((key) => (isPartKey(key) ? `files in ${pathOfPart(key)}` : `config ${key}`)),
+  ]);
   return [
     ...changedFields(before.spec, after.spec),
     ...(isMoved
-      ? [`image ${after.spec.image}: ${images.map((id) => id ?? 'unknown').join(' → ')}`]
+      ? [
+          {
+            subject: `image ${after.spec.image}`,
+            summary: images.map((id) => id ?? 'unknown').join(' → '),
+          },
+        ]
       : []),
     ...deliveryChanges(before, after),
-    ...moved('networks').map((key) => `network ${key}: recreated`),
-    ...moved('volumes').map((key) => `volume ${key}: a different one`),
-    ...moved('secrets')
-      .filter((key) => !isLoginKey(key))
-      .map((key) => `secret ${key}: new content`),
-    ...new Set(
-      moved('configs').map((key) =>
-        isPartKey(key) ? `files in ${pathOfPart(key)}: new content` : `config ${key}: new content`,
-      ),
-    ),
+    ...moved('networks').map((key) => ({ subject: `network ${key}`, summary: 'recreated' })),
+    ...moved('volumes').map((key) => ({ subject: `volume ${key}`, summary: 'a different one' })),
+    ...[...renewed].map((subject) => ({ subject, summary: 'new content' })),
   ];
 }
 
 /** Files are mounted from their directory on a single node, and copied in a cluster, unless they are too large. */
-function deliveryChanges(before: ServiceVersion, after: ServiceVersion): string[] {
+function deliveryChanges(before: ServiceVersion, after: ServiceVersion): FieldChange[] {
   const mounted = new Set(before.spec.volumes?.map(stableText));
   return (after.spec.volumes ?? []).flatMap((mount) => {
     const isDeployed = isDeployedMount(after.refs, mount);
     const wasMounted = mounted.has(stableText(mount));
     if (!wasMounted || isDeployed === isDeployedMount(before.refs, mount)) return [];
     const how = isDeployed ? 'copied to the nodes instead of mounted' : 'mounted instead of copied';
-    return [`files in ${mount.source ?? ''}: ${how}`];
+    return [{ subject: `files in ${mount.source ?? ''}`, summary: how }];
   });
 }
 
-function differences(path: string, before: unknown, after: unknown): string[] {
+function differences(path: string, before: unknown, after: unknown): FieldChange[] {
   const isForeign = path.startsWith('x-') && !/^x-(reload$|autoscale|canary)/.test(path);
   if (unrelated.has(path) || isForeign || isSame(before ?? null, after ?? null)) return [];
   if (isFields(before) && isFields(after)) {
@@ -103,13 +123,19 @@ function differences(path: string, before: unknown, after: unknown): string[] {
   // A plan may end up in a log that many people read. Any part of a URL can be a secret, as that of a webhook is.
   const name = ownName.exec(path)?.[0] ?? '';
   const [former, next] = [hideSecrets(before), hideSecrets(after)];
-  if (isSecretName(name) || /_url$/i.test(name) || isSame(former, next)) return [`${path}: changed`];
+  if (isSecretName(name) || /_url$/i.test(name) || isSame(former, next))
+    return [{ subject: path, summary: 'changed' }];
   if (!commands.has(path) && (Array.isArray(before) || Array.isArray(after)))
     return [listChange(path, itemsOf(former), itemsOf(next))];
   const isSize = !path.startsWith('x-') && /(memory|mem_\w+|memswap_limit|shm_size)$/.test(path);
   const text = (value: unknown): string =>
     isSize && Number(value) > 0 ? bytesSize(Number(value)) : textOf(value);
-  return [`${path}: ${text(former)} → ${text(next)}`];
+  return [valueChange(path, text(former), text(next))];
+}
+
+function valueChange(path: string, before: string, after: string): FieldChange {
+  const isPublic = publicFields.some((one) => one.test(path));
+  return { subject: path, summary: 'changed', values: `${before} → ${after}`, isPublic };
 }
 
 function isSame(before: unknown, after: unknown): boolean {
@@ -128,12 +154,12 @@ function itemsOf(list: unknown): string[] {
   return Array.isArray(list) ? list.map((one) => (typeof one === 'string' ? one : stableText(one))) : [];
 }
 
-function listChange(path: string, before: readonly string[], after: readonly string[]): string {
+function listChange(path: string, before: readonly string[], after: readonly string[]): FieldChange {
   const [former, next] = [new Set(before), new Set(after)];
   const gone = before.filter((one) => !next.has(one)).join(', ');
   const added = after.filter((one) => !former.has(one)).join(', ');
-  if (gone === '' && added === '') return `${path}: other options or order`;
-  return `${path}: ${shorten(gone || 'none', textMax)} → ${shorten(added || 'none', textMax)}`;
+  if (gone === '' && added === '') return { subject: path, summary: 'other options or order' };
+  return valueChange(path, shorten(gone || 'none', textMax), shorten(added || 'none', textMax));
 }
 
 function portText({ host_ip: hostIp, published, target, protocol }: Port): string {

@@ -10,13 +10,14 @@ import { allOf, type View } from '../state/view.ts';
 import { type IdGenerator, put, remove, unstored } from './draft.ts';
 import { stableText } from './stable-text.ts';
 import { servicesUsing, userNames } from './users.ts';
+import type { Ownership } from '../../model/access/ownership.ts';
 
 /** Secrets and configs that are created by hand. Compose files refer to them with `external: true`. */
 
 export type DataKind = 'secret' | 'config';
 type Data = SecretObject | ConfigObject;
 
-export type WantedData = {
+export type WantedData = Ownership & {
   readonly kind: DataKind;
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -89,6 +90,7 @@ export function decideDataCreate(view: View, wanted: WantedData, idGenerator: Id
     ...unstored,
     name,
     projectName: null,
+    ...(wanted.ownerName !== undefined && { ownerName: wanted.ownerName }),
     key: name,
     labels,
     dataBase64,

@@ -8,8 +8,9 @@ import { isJobRun, networkKindOf } from '../../model/services/service-kinds.ts';
 import { planJobs } from '../schedules/job-deployment.ts';
 import { isAlive } from '../state/node-use.ts';
 import type { View } from '../state/view.ts';
+import type { Reader } from '../../model/services/field-change.ts';
 import { versionChanges } from './changed-fields.ts';
-import { withoutSecrets } from './revisions/hidden-secrets.ts';
+import { secretValuesOf } from './revisions/hidden-secrets.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { dataPlaces } from './locations/explain.ts';
 import type { SimulatedCommit } from './simulate.ts';
@@ -36,13 +37,10 @@ export function planOf(
   // The runs of jobs come and go, whatever is deployed.
   const runs = new Set([...before.services.values()].filter(isJobRun).map((one) => one.name));
   const names = [...new Set([...after.order, ...before.order])].filter((name) => !runs.has(name));
-  const hidden = <Item extends { readonly reasons: readonly string[] }>(item: Item): Item => ({
-    ...item,
-    reasons: withoutSecrets(end, projectName, item.reasons),
-  });
-  const services = names.map((name) => hidden(planService({ before, after, name })));
+  const reader = { secrets: secretValuesOf(end, projectName) };
+  const services = names.map((name) => planService({ before, after, name, reader }));
   const places = new Map(names.map((name, index) => [name, index]));
-  const jobs = planJobs(base, end, projectName).map(hidden);
+  const jobs = planJobs(base, end, projectName);
   const isListed = (name: string): boolean => jobs.every((one) => one.name !== name);
   return {
     objects: commits.flatMap(({ events }) =>
@@ -108,10 +106,11 @@ type Context = {
   readonly before: ProjectGraph;
   readonly after: ProjectGraph;
   readonly name: string;
+  readonly reader: Reader;
 };
 
 function planService(context: Context): PlannedService {
-  const { before, after, name } = context;
+  const { before, after, name, reader } = context;
   const old = before.services.get(name);
   const service = after.services.get(name);
   const oldTasks = staying(before.tasks.get(name));
@@ -122,7 +121,7 @@ function planService(context: Context): PlannedService {
   const adjustments =
     old === undefined || service === undefined || old.specHash !== service.specHash
       ? []
-      : versionChanges(presentVersion(old), presentVersion(service));
+      : versionChanges(presentVersion(old), presentVersion(service), reader);
   const newRoutes =
     old === undefined ? routesOf(service?.spec).map((one) => `x-ingress: ${routeText(one)}`) : [];
   // Its old container keeps running, but that is not what the deployment asks for.
@@ -149,7 +148,7 @@ function planService(context: Context): PlannedService {
     reasons:
       old === undefined || service === undefined || replaced?.from === undefined
         ? [...adjustments, ...newRoutes]
-        : reasonsOf({ old, service, from: replaced.from, to: replaced.to }),
+        : reasonsOf({ old, service, from: replaced.from, to: replaced.to, reader }),
     order,
     ...(old === undefined || service === undefined || !isServing
       ? {}
@@ -192,7 +191,9 @@ function reasonsOf({
   service,
   from,
   to,
+  reader,
 }: {
+  readonly reader: Reader;
   readonly old: ServiceObject;
   readonly service: ServiceObject;
   readonly from: TaskObject;
@@ -200,7 +201,7 @@ function reasonsOf({
 }): string[] {
   const version = versionOf(old, from);
   if (version === null) return ['its definition is no longer known'];
-  const reasons = versionChanges(version, presentVersion(service));
+  const reasons = versionChanges(version, presentVersion(service), reader);
   if (reasons.length > 0) return reasons;
   if (from.status.state === 'rejected') return ['its container could not be created'];
   if (from.joins.length > 0 && from.joins.join() !== to?.joins.join())

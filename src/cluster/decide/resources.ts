@@ -19,6 +19,7 @@ import { checkMtu, checkPools } from './stack-checks.ts';
 import { networkObject, problem } from './stack-objects.ts';
 import { servicesUsing, userNames } from './users.ts';
 import type { ResourceOwner } from '../../model/services/resource-owner.ts';
+import type { Ownership } from '../../model/access/ownership.ts';
 
 /**
  * Networks and volumes that people create by hand. Unless they are given an owner, they belong to no
@@ -34,14 +35,15 @@ export type WantedNetwork = {
   readonly name: string;
   readonly network: Network;
   readonly owner?: ResourceOwner | undefined;
-};
+} & Ownership;
 
 /** Returns the network with its subnet, or all errors. */
 export function decideNetworkCreate(
   view: View,
-  { name, network, owner }: WantedNetwork,
+  wanted: WantedNetwork,
   idGenerator: IdGenerator,
 ): Created<NetworkObject> {
+  const { name, network } = wanted;
   const others = allOf(view, 'network').filter((one) => one.desired === 'present');
   const project = { name: '', services: {}, networks: { [name]: network } };
   const problems = [
@@ -51,7 +53,7 @@ export function decideNetworkCreate(
     ...checkPools(network, { key: name, name, others }),
   ].filter((one) => one.severity === 'error');
   if (problems.length > 0) throw refusalOf(problems);
-  return makeNetwork(view, { name, network, owner }, idGenerator);
+  return makeNetwork(view, wanted, idGenerator);
 }
 
 export function decideDefaultNetwork(view: View, idGenerator: IdGenerator): readonly Change[] {
@@ -64,11 +66,11 @@ export function decideDefaultNetwork(view: View, idGenerator: IdGenerator): read
 
 function makeNetwork(
   view: View,
-  { name, network, owner }: WantedNetwork,
+  { name, network, owner, ownerName }: WantedNetwork,
   idGenerator: IdGenerator,
 ): Created<NetworkObject> {
   const id = idGenerator.id();
-  const wanted = networkObject({
+  const defined = networkObject({
     projectName: null,
     key: name,
     ...owner,
@@ -76,6 +78,7 @@ function makeNetwork(
     definition: network,
     id,
   });
+  const wanted = ownerName === undefined ? defined : { ...defined, ownerName };
   const [change] = allocateSubnet(view, wanted);
   const made = change?.kind === 'put' && change.object.kind === 'network' ? change.object : wanted;
   if (made.error !== null) {
@@ -149,7 +152,10 @@ export function decideNetworkRemove(view: View, network: NetworkObject): Change[
   ];
 }
 
-export type WantedVolume = Pick<VolumeObject, 'name' | 'driver' | 'options' | 'labels' | 'nodeId'> & {
+export type WantedVolume = Pick<
+  VolumeObject,
+  'name' | 'driver' | 'options' | 'labels' | 'nodeId' | 'ownerName'
+> & {
   readonly owner?: ResourceOwner | undefined;
 };
 

@@ -6,8 +6,9 @@ import type { RevisionObject } from '../../model/objects.ts';
 import type { Project, Service } from '../../model/project.ts';
 import { type DeploymentRecord, updateFailedText } from '../../model/revisions/deployment-record.ts';
 import { get, revisionsOfProject, type View } from '../state/view.ts';
+import type { Reader } from '../../model/services/field-change.ts';
 import { versionChanges } from './changed-fields.ts';
-import { withoutSecrets } from './revisions/hidden-secrets.ts';
+import { secretValuesOf } from './revisions/hidden-secrets.ts';
 import type { IdGenerator } from './draft.ts';
 import { isGlobal } from './neighbours.ts';
 import { deployedMsOf, hasFailed, isSameContent, presentRevision, versionsOf } from './revisions.ts';
@@ -201,7 +202,12 @@ export type RevisionSummary = Omit<DeploymentRecord, 'awaited' | 'startedMs' | '
 };
 
 /** The revisions, newest first. */
-export function summarizeRevisions(view: View, projectName: string): RevisionSummary[] {
+export function summarizeRevisions(
+  view: View,
+  projectName: string,
+  { isViewer }: Pick<Reader, 'isViewer'> = {},
+): RevisionSummary[] {
+  const reader = { isViewer, secrets: secretValuesOf(view, projectName) };
   const revisions = revisionsOfProject(view, projectName);
   const present = presentRevision(view, projectName);
   return revisions.map((revision, index) => ({
@@ -211,7 +217,7 @@ export function summarizeRevisions(view: View, projectName: string): RevisionSum
     ...shownRecord(view, revision),
     ...(revision.commit === undefined ? {} : { commit: revision.commit }),
     changes: [
-      ...changesBetween(view, revisions[index + 1], revision),
+      ...changesBetween(view, { before: revisions[index + 1], after: revision }, reader),
       ...(hasFailed(revision) ? [revision.rejection ?? [], updateFailedText].flat() : []),
     ],
   }));
@@ -238,11 +244,11 @@ function shownRecord(
 
 function changesBetween(
   view: View,
-  before: RevisionObject | undefined,
-  after: RevisionObject,
+  { before, after }: { readonly before: RevisionObject | undefined; readonly after: RevisionObject },
+  reader: Reader,
 ): string[] {
   if (before === undefined) return [];
-  const ofServices = serviceChanges(view, before, after);
+  const ofServices = serviceChanges(view, { before, after }, reader);
   if (ofServices.length > 0) return ofServices;
   return (['network', 'volume'] as const).flatMap((kind) =>
     Object.entries(after[`${kind}s`])
@@ -251,7 +257,11 @@ function changesBetween(
   );
 }
 
-function serviceChanges(view: View, before: RevisionObject, after: RevisionObject): string[] {
+function serviceChanges(
+  view: View,
+  { before, after }: Readonly<Record<'before' | 'after', RevisionObject>>,
+  reader: Reader,
+): string[] {
   const [old, next] = [versionsOf(view, before), versionsOf(view, after)];
   return [...new Set([...Object.keys(old), ...Object.keys(next)])].sort().flatMap((name) => {
     const [from, to] = [old[name], next[name]];
@@ -262,9 +272,7 @@ function serviceChanges(view: View, before: RevisionObject, after: RevisionObjec
       isGlobal(to) || autoscaleOf(to.spec) !== null ? 0 : (one.services[name]?.replicas ?? 0),
     );
     return [
-      ...withoutSecrets(view, after.projectName, versionChanges(from, to)).map(
-        (one) => `${name}: ${one}`,
-      ),
+      ...versionChanges(from, to, reader).map((one) => `${name}: ${one}`),
       ...(fromCount === toCount ? [] : [`${name}: scale: ${fromCount} → ${toCount}`]),
     ];
   });

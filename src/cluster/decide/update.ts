@@ -8,7 +8,7 @@ import {
   policyAfterRejection,
   reasonAgainstTrial,
 } from './updates/canary.ts';
-import { versionChanges } from './changed-fields.ts';
+import { versionDifferences } from './changed-fields.ts';
 import { isCurrent, isLeaving, isSettled, type ProjectGraph, wantedSlots } from './facts.ts';
 import { isAlive } from '../state/node-use.ts';
 import { hasHealthcheck } from './update-config.ts';
@@ -214,27 +214,20 @@ function begin(
     total: outdated.length,
     failures: [],
     message: null,
-    ...reasonsOf(service, tasks),
+    ...causeOf(service, tasks),
     ...beginTrial(service, tasks),
   };
 }
 
-const reasonsMax = 20;
+const changesMax = 20;
 
-function reasonsOf(
-  service: ServiceObject,
-  tasks: readonly TaskObject[],
-): Pick<ServiceUpdate, 'reasons'> {
+function causeOf(service: ServiceObject, tasks: readonly TaskObject[]): Pick<ServiceUpdate, 'cause'> {
   const old = tasks.find((task) => !isCurrent(task, service));
   const version = old === undefined ? null : versionOf(service, old);
   if (version === null) return {};
-  if (version.specHash === service.specHash) return { reasons: ['requested by a command'] };
-  const changes = versionChanges(version, presentVersion(service));
-  const more = changes.length > reasonsMax ? [`and ${changes.length - reasonsMax} more`] : [];
-  return {
-    reasons:
-      changes.length === 0 ? ['its definition has changed'] : [...changes.slice(0, reasonsMax), ...more],
-  };
+  if (version.specHash === service.specHash) return { cause: 'command' };
+  const changes = versionDifferences(version, presentVersion(service));
+  return { cause: { changes: changes.slice(0, changesMax), count: changes.length } };
 }
 
 /**

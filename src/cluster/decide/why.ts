@@ -25,6 +25,8 @@ type Question = {
   readonly withheldIds?: readonly string[];
   /** Only a few containers, those in trouble first, and nothing about the next update. */
   readonly isBrief?: boolean;
+  /** The sentences are written without the values that viewers don't see. */
+  readonly isViewer?: boolean;
 };
 
 const briefTasksMax = 3;
@@ -58,7 +60,7 @@ export function explainService(view: View, question: Question): string[] {
     ...dataWaits(view, service),
     ...misplacedLines(view, tasks),
     ...lendingLines(view, service),
-    ...updateLines(view, service, since),
+    ...updateLines(view, service, { since, isViewer: question.isViewer }),
     ...networkLines(view, service),
     ...(!isBrief && service.desired === 'running' && !hasTriggers(service.spec) && !isJobRun(service)
       ? [

@@ -7,6 +7,7 @@ import { hasTriggers, isJobRun } from '../../model/services/service-kinds.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { scheduleText } from '../../model/schedules/cron.ts';
+import { secretValuesOf } from '../decide/revisions/hidden-secrets.ts';
 import { versionChanges } from '../decide/changed-fields.ts';
 import { mayHaveRun } from '../decide/facts.ts';
 import { problem } from '../decide/stack-objects.ts';
@@ -42,6 +43,7 @@ export function planJobs(before: View, after: View, projectName: string): Planne
     (view) => new Map(jobsOfProject(view, projectName).map((one) => [one.name, one])),
   );
   const names = [...new Set([...(old?.keys() ?? []), ...(next?.keys() ?? [])])].sort();
+  const reader = { secrets: secretValuesOf(after, projectName) };
   return names.flatMap((name): PlannedJob | [] => {
     const [from, to] = [old?.get(name), next?.get(name)];
     if (to === undefined) return { name, action: 'remove', reasons: [] };
@@ -49,7 +51,7 @@ export function planJobs(before: View, after: View, projectName: string): Planne
     const when =
       schedule === undefined ? 'it only runs on demand' : `schedule: ${scheduleText(schedule)}`;
     if (from === undefined) return { name, action: 'create', reasons: [when] };
-    const reasons = versionChanges(presentVersion(from), presentVersion(to));
+    const reasons = versionChanges(presentVersion(from), presentVersion(to), reader);
     if (from.desired !== to.desired)
       return { name, action: to.desired === 'running' ? 'start' : 'stop', reasons };
     return reasons.length === 0 ? [] : { name, action: 'adjust', reasons };

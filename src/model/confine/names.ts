@@ -34,8 +34,8 @@ export function permitHolderOf(projectName: string): string {
   return parent === null ? homeProjectOf(projectName) : `${parent}${previewSuffix}`;
 }
 
-/** The project of a volume, network, secret or config that no application has created. */
-export function ownerOfObject(name: string, projects: readonly string[]): string | null {
+/** The project that may give this name to a new volume, network, secret or config. */
+export function projectReserving(name: string, projects: readonly string[]): string | null {
   return ownerOfName(
     name,
     projects.filter((one) => name.startsWith(`${one}_`)),

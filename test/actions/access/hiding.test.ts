@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
-import { hideChanges, hideInProject, hideInService } from '../../../src/actions/access/hidden-values.ts';
+import { hideInProject, hideInService } from '../../../src/actions/access/hidden-values.ts';
 import { withoutOthers } from '../../../src/actions/access/other-names.ts';
 import type { Scope } from '../../../src/actions/access/scope.ts';
 import { changedFields } from '../../../src/cluster/decide/changed-fields.ts';
 import { userNames } from '../../../src/cluster/decide/users.ts';
 import type { ServiceObject } from '../../../src/model/objects.ts';
+import { changeText } from '../../../src/model/services/field-change.ts';
 import type { Service } from '../../../src/model/project.ts';
 import { endCommand, ownerText } from '../../../src/model/standalone.ts';
 
@@ -38,9 +39,16 @@ test('a viewer sees the names in a project, but no values', () => {
 
 test('nor in what has changed', () => {
   const changes = changedFields(serviceWith('hunter2'), { ...serviceWith('hunter3'), image: 'web:2' });
-  for (const sentence of [...changes.map((one) => `web: ${one}`), `Updated: ${changes.join('; ')}`])
-    expect(hideChanges(sentence)).not.toContain('hunter');
-  expect(changes.map(hideChanges)).toContain('image: web:1 → web:2');
+  const lines = changes.map((one) => changeText(one, { isViewer: true }));
+  expect(lines.join()).not.toContain('hunter');
+  expect(lines).toContain('image: web:1 → web:2');
+});
+
+test('nor in a field that nobody has thought of', () => {
+  const [before, after] = ['hunter2', 'hunter3'].map((value) => ({ novelty: value }) as Service);
+  const [change] = changedFields(before, after);
+  expect(changeText(change, { isViewer: true })).toBe('novelty: changed');
+  expect(changeText(change)).toBe('novelty: hunter2 → hunter3');
 });
 
 const owners = [

@@ -53,6 +53,7 @@ export function team(actions: Actions = allActions) {
     all,
     get: (kind: string, id: string) => all(kind).find((one) => one.id === id) ?? null,
     tasks: () => objects,
+    records: () => [],
     data: () => objects,
     versionOf: (service: object) => service,
     taskOfContainer: (id: string) => objects.find((one) => one.containerId === id) ?? null,

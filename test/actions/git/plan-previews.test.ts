@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   ownerOfImage,
-  ownerOfObject,
+  projectReserving,
   parentInName,
   permitHolderOf,
   previewProjectOf,
@@ -75,7 +75,7 @@ test('a preview owns its names, and has none of the permits of production', () =
   const projects = ['shop', cart, other];
   expect(ownerOfImage(`${cart}/web`, projects)).toBe(cart);
   expect(ownerOfImage('shop-web', projects)).toBe('shop');
-  expect(ownerOfObject(`${cart}_data`, projects)).toBe(cart);
+  expect(projectReserving(`${cart}_data`, projects)).toBe(cart);
   expect([cart, 'shop', 'shop_git-test'].map(permitHolderOf)).toEqual([
     'shop_git-preview',
     'shop',

@@ -10,7 +10,6 @@ import { hideArguments } from '../hidden-values.ts';
 import { adminOnly, anyUser, ofProject, type Rule, rule } from '../rule.ts';
 import type { Scope } from '../scope.ts';
 import { ownImages } from './images.ts';
-import { volumeOwner } from './resources.ts';
 
 /** The machines are no secret, but what runs on them is. */
 export const nodeRules: readonly Rule[] = [
@@ -28,12 +27,7 @@ export const nodeRules: readonly Rule[] = [
 
 function ownNode(node: NodeSummary, scope: Scope): NodeSummary {
   if (scope.has(null)) return node;
-  const data = node.data
-    ?.filter(({ kind, name }) => kind === 'volume' && scope.has(volumeOwner(scope, name)))
-    .map((one) => ({
-      ...one,
-      services: one.services.filter((name) => scope.owns({ name, projectName: null })),
-    }));
+  const data = node.data && scope.ownVolumes(node.data.filter((one) => one.kind === 'volume'));
   return { ...node, data, remaining: undefined };
 }
 
@@ -68,10 +62,7 @@ async function ownUsage({ images, containers, volumes }: DiskUsage, scope: Scope
       containers.items.filter((one) => scope.hasContainer(one.id)),
       (one) => [one.sizeBytes, engine.containers.get(one.id)?.state === 'running'],
     ),
-    volumes: share(
-      volumes.items.filter((one) => scope.has(volumeOwner(scope, one.name))),
-      (one) => [one.sizeBytes, one.containerCount > 0],
-    ),
+    volumes: share(scope.ownVolumes(volumes.items), (one) => [one.sizeBytes, one.containerCount > 0]),
     buildCache: share<never>([], () => [0, false]),
   };
 }
@@ -93,13 +84,18 @@ function share<Item>(
 }
 
 function ownEvent(event: EventMessage, scope: Scope): EventMessage | null {
-  const { type, action, id, projectName, attributes } = event;
-  // The container of a network's event may belong to no project, whatever the network is called.
-  const isNamed =
-    ['volume', 'secret', 'config', 'network'].includes(type) && !('container' in attributes);
-  const owner = isNamed ? scope.ownerOf({ name: attributes['name'] ?? id, projectName }) : projectName;
-  if (type !== 'node' && !scope.has(owner)) return null;
+  const { type, action } = event;
+  if (type !== 'node' && !scope.has(ownerOfEvent(event, scope))) return null;
   const [, verb, command] = /^(exec_\w+): (.*)/s.exec(action) ?? [];
   if (command === undefined || !scope.isViewer) return event;
   return { ...event, action: `${verb}: ${hideArguments([command]).join(' ')}` };
+}
+
+function ownerOfEvent({ type, id, projectName, attributes }: EventMessage, scope: Scope): string | null {
+  // The container of a network's event may belong to no project, whoever has the network.
+  if (projectName !== null || 'container' in attributes) return projectName;
+  if (type === 'volume') return scope.owners.ofVolume({ name: id });
+  const isResource = type === 'network' || type === 'secret' || type === 'config';
+  const object = isResource ? scope.context.queries.get(type, id) : null;
+  return object && scope.owners.of(object);
 }

@@ -28,7 +28,8 @@ export const resourceRules: readonly Rule[] = [
 
   rule(networks.listNetworks, { show: (all, scope) => all.filter((one) => hasNetwork(scope, one.id)) }),
   rule(networks.listNetworkOverlaps, {
-    show: (all, scope) => all.filter((one) => scope.owns({ ...one, name: one.networkName })),
+    show: (all, scope) =>
+      all.filter((one) => scope.owns(networkOf(scope.context.queries, one.networkName) ?? null)),
   }),
   rule(networks.inspectNetwork, {
     check: ({ name }, scope) => (isPredefined(name) ? {} : { name: networkId(scope, name, hasNetwork) }),
@@ -50,11 +51,17 @@ export const resourceRules: readonly Rule[] = [
 
   rule(volumes.listVolumes, {
     show: (all, scope) =>
-      all
-        .filter((one) => scope.owns(one))
+      scope
+        .ownVolumes(all)
         .map((one) => (scope.isViewer ? { ...one, options: hideValues(one.options) } : one)),
   }),
-  rule(backups.listClusterVolumes, { show: (all, scope) => all.filter((one) => scope.owns(one)) }),
+  rule(backups.listClusterVolumes, {
+    show: (all, scope) => {
+      const own = new Set(scope.ownVolumes(all));
+      // Only its `projectName` tells whose an anonymous volume is.
+      return all.filter((one) => own.has(one) || scope.has(one.projectName));
+    },
+  }),
   ofProject(backups.backUpProject),
   ofProject(backups.listProjectBackups),
   rule(backups.restoreProject, {
@@ -62,7 +69,7 @@ export const resourceRules: readonly Rule[] = [
       [project, body.from ?? project].forEach((one) => scope.require(one)),
   }),
   rule(listStandbyCopies, {
-    show: (all, scope) => all.filter((one) => scope.owns({ ...one, name: one.volume })),
+    show: (all, scope) => all.filter((one) => scope.has(scope.owners.ofVolume({ name: one.volume }))),
   }),
   rule(volumes.inspectVolume, {
     check: checkVolume,
@@ -72,14 +79,22 @@ export const resourceRules: readonly Rule[] = [
   rule(downloadFromVolume, { check: checkVolume }),
   rule(volumes.removeVolume, { check: checkVolume }),
   rule(volumes.createVolume, {
-    check: ({ body: { name, owner } }, scope) => {
+    check: async ({ body: { name, owner } }, scope) => {
       scope.requireName('volume', name, owner);
       // An existing one is returned.
-      scope.require(volumeOwner(scope, name ?? '') ?? '');
+      const existing = await volumeOwner(scope, name ?? '');
+      if (existing === undefined || scope.has(existing)) return;
+      const message = `the volume ${name} exists, and belongs to none of the projects of ${scope.user.name}`;
+      throw new AppError({ code: 'DAEMON_NOT_PERMITTED', message, hint: 'choose another name' });
     },
   }),
 
-  rule(data.listData, { show: (all, scope) => all.filter((one) => scope.owns(one)) }),
+  rule(data.listData, {
+    show: (all, scope) =>
+      all.filter(({ id }) =>
+        scope.owns(scope.context.queries.get('secret', id) ?? scope.context.queries.get('config', id)),
+      ),
+  }),
   rule(data.inspectData, {
     check: checkData,
     // A config may be written from variables.
@@ -111,7 +126,7 @@ function networkId(scope: Scope, reference: string, isOwn: typeof hasNetwork): s
   const found = networkOf(scope.context.queries, reference);
   if (found !== undefined && isOwn(scope, found.id)) return found.id;
   const error = notFound('network', reference);
-  throw found === undefined ? error : scope.hidden(error, scope.ownerOf(found));
+  throw found === undefined ? error : scope.hidden(error, scope.owners.of(found));
 }
 
 function checkConnection<Body extends { readonly container: string }>(
@@ -124,19 +139,21 @@ function checkConnection<Body extends { readonly container: string }>(
   };
 }
 
-export function volumeOwner(scope: Scope, name: string): string | null {
-  const named = scope.context.queries.all('volume').filter((one) => one.name === name);
-  return scope.ownerOf(
-    named.find((one) => one.desired === 'present') ?? named[0] ?? { name, projectName: null },
-  );
+/** undefined: there is no such volume. */
+async function volumeOwner(
+  { context, owners }: Scope,
+  name: string,
+): Promise<string | null | undefined> {
+  const here = await context.engine.volumes.get(name);
+  const isStored = context.queries.all('volume').some((one) => one.name === name);
+  return here === null && !isStored ? undefined : owners.ofVolume(here ?? { name });
 }
 
 async function checkVolume({ name }: { readonly name: string }, scope: Scope): Promise<void> {
-  const owner = volumeOwner(scope, name);
+  const owner = await volumeOwner(scope, name);
   if (scope.has(owner)) return;
   const error = notFound('volume', name);
-  const exists = owner !== null || (await scope.context.engine.volumes.get(name)) !== null;
-  throw exists ? scope.hidden(error, owner) : error;
+  throw owner === undefined ? error : scope.hidden(error, owner);
 }
 
 function checkData(
@@ -154,5 +171,5 @@ function checkData(
     hint: kind === 'secret' ? 'flotilla secret ls' : 'flotilla config ls',
   });
   const [other] = meant;
-  throw own !== undefined || other === undefined ? error : scope.hidden(error, scope.ownerOf(other));
+  throw own !== undefined || other === undefined ? error : scope.hidden(error, scope.owners.of(other));
 }

@@ -27,6 +27,7 @@ import { serviceLabel } from './node-data.ts';
 import { locationsOf, recordOf } from './record.ts';
 import { restoreObstacle } from './restoring.ts';
 import { rollbackCommand } from '../updates/update-text.ts';
+import { recordedOwner } from '../../../model/access/ownership.ts';
 
 /**
  * The move of a group to a node; without one, to the least busy node that can run its services.
@@ -200,12 +201,15 @@ export function leftCopies(
       ...moved,
       ...(slot === undefined ? {} : { [copyLabels.slot]: slot }),
     };
-    return put(keptVolume({ id: ids.id(), name: copyName, labels, nodeId: group.nodeId }));
+    const original = volumesOf(view, group).find((one) => one.name === name);
+    const service = get(view, 'service', slot?.split('/')[0] ?? '');
+    const ownerName = original === undefined ? (service?.projectName ?? null) : recordedOwner(original);
+    return put(keptVolume({ id: ids.id(), name: copyName, labels, nodeId: group.nodeId, ownerName }));
   });
 }
 
 export function keptVolume(
-  given: Pick<VolumeObject, 'id' | 'name' | 'labels' | 'nodeId'>,
+  given: Required<Pick<VolumeObject, 'id' | 'name' | 'labels' | 'nodeId' | 'ownerName'>>,
 ): VolumeObject {
   const shape = { driver: 'local', options: {}, labels: given.labels };
   const specHash = sha256Hex(stableText(shape));

@@ -10,6 +10,7 @@ import { slotOf } from './groups.ts';
 import { keptVolume } from './move.ts';
 import { type Location, locationsOf } from './record.ts';
 import { applicationScheduleOf, backupScheduleOf, isVolumeLeftOut } from './rescue.ts';
+import { recordedOwner } from '../../../model/access/ownership.ts';
 
 /** A backup schedule or a standby copy shows that a volume matters, so its removal can be undone. */
 export function isToSetAside(view: View, volume: VolumeObject): boolean {
@@ -45,7 +46,9 @@ export function volumesSetAside(
       ...(nodes.length > 1 && { [copyLabels.perNode]: '' }),
     };
     return nodes.flatMap((node) =>
-      isBeforeVersion4(node) ? [] : keptRecord(view, { name, labels, nodeId: node.id }, ids),
+      isBeforeVersion4(node)
+        ? []
+        : keptRecord(view, { name, labels, nodeId: node.id, ownerName: recordedOwner(volume) }, ids),
     );
   });
 }
@@ -90,7 +93,7 @@ export function withAnonymousSetAside(
         [copyLabels.owner]: `${projectName}/${owner.serviceName}/${owner.slot}`,
         [copyLabels.target]: target,
       };
-      kept.push(keptRecord(view, { name, labels, nodeId }, ids));
+      kept.push(keptRecord(view, { name, labels, nodeId, ownerName: projectName }, ids));
     }
     return patch<'service'>(change.object, { removeVolumes: false });
   };
@@ -99,10 +102,10 @@ export function withAnonymousSetAside(
 
 function keptRecord(
   view: View,
-  { name, labels, nodeId }: Pick<VolumeObject, 'name' | 'labels' | 'nodeId'>,
+  { name, labels, ...rest }: Omit<Parameters<typeof keptVolume>[0], 'id'>,
   ids: IdGenerator,
 ): VolumeObject {
   const id = ids.id();
   const kept = keptName(name, { verb: 'removed', nowMs: view.timeMs, id });
-  return keptVolume({ id, name: kept, labels: { [copyLabels.of]: name, ...labels }, nodeId });
+  return keptVolume({ id, name: kept, labels: { [copyLabels.of]: name, ...labels }, ...rest });
 }

@@ -6,27 +6,14 @@ import { sourceOfRevision } from './kept-source.ts';
 /** A source is parsed once, however many services ask. */
 const known = new WeakMap<RevisionObject, readonly string[]>();
 
-/**
- * In: lines of `versionChanges`. A line that quotes a secret variable of any revision of the application becomes
- * `field: changed`.
- */
-export function withoutSecrets(view: View, projectName: string, lines: readonly string[]): string[] {
-  if (lines.length === 0) return [];
-  const secrets = [
-    ...new Set(revisionsOfProject(view, projectName).flatMap((one) => secretsOf(view, one))),
-  ];
-  return lines.map((line) => {
-    const [, field, values = ''] = /^(.*?): (.* → .*)$/s.exec(line) ?? [];
-    // A shortened value may have only the beginning of a secret.
-    const length = values.includes('…') ? secretCharsMin : Infinity;
-    return secrets.some((one) => values.includes(one.slice(0, length))) ? `${field}: changed` : line;
-  });
+/** The values of the secret variables of all revisions of the application. */
+export function secretValuesOf(view: View, projectName: string): string[] {
+  return [...new Set(revisionsOfProject(view, projectName).flatMap((one) => secretsOf(view, one)))];
 }
 
 /** Replaces the secret variables of all revisions of the application in the output of a container. */
 export function maskSecrets(view: View, projectName: string, text: string): string {
-  return revisionsOfProject(view, projectName)
-    .flatMap((one) => secretsOf(view, one))
+  return secretValuesOf(view, projectName)
     .flatMap((one) => one.split('\n').map((line) => line.trim()))
     .filter((one) => one.length >= secretCharsMin)
     .sort((a, b) => b.length - a.length)

@@ -7,6 +7,7 @@ import { withoutLogins } from '../../lower/logins.ts';
 import { canUpdateInPlace } from '../live-update.ts';
 import { stableText } from '../stable-text.ts';
 import { knownVersions, onPresentObjects } from '../versions.ts';
+import { isPartKey } from '../../lower/project-files.ts';
 
 type Wanted = Pick<ServiceVersion, 'spec' | 'refs'> & {
   readonly name: string;
@@ -24,7 +25,7 @@ export function versionFor(
 ): ServiceVersion {
   const { name, spec, refs, existing, tasks } = wanted;
   const former = versions?.[name];
-  if (former !== undefined) return onPresentObjects(former, refs);
+  if (former !== undefined) return withCopiedFiles(onPresentObjects(former, refs), refs);
   const image = images?.[name] ?? null;
   const same = (existing === undefined ? [] : knownVersions(existing)).find(
     (one, index) =>
@@ -36,6 +37,16 @@ export function versionFor(
     return { spec, refs, image: image ?? same.image ?? null, specHash: same.specHash };
   const content = [serviceHashes[name] ?? spec, withoutLogins(refs), image?.id ?? null];
   return { spec, refs, image, specHash: sha256Hex(stableText(content)) };
+}
+
+/** A deployer's rollback brings copies of files that the version had mounted where they are. */
+function withCopiedFiles(version: ServiceVersion, { configs }: ServiceVersion['refs']): ServiceVersion {
+  const added = Object.entries(configs).filter(
+    ([key]) => isPartKey(key) && !(key in version.refs.configs),
+  );
+  if (added.length === 0) return version;
+  const refs = { ...version.refs, configs: { ...version.refs.configs, ...Object.fromEntries(added) } };
+  return { ...version, refs, specHash: sha256Hex(stableText([version.specHash, added])) };
 }
 
 /** In services deployed by older versions, the image is not recorded: use that of their containers. */

@@ -5,12 +5,13 @@ import type { ObjectError, TaskImage } from '../../../model/task-object.ts';
 import { get, revisionsOfProject, type View } from '../../state/view.ts';
 import { trialLines } from './canary.ts';
 import { versionChanges } from '../changed-fields.ts';
-import { withoutSecrets } from '../revisions/hidden-secrets.ts';
+import { secretValuesOf } from '../revisions/hidden-secrets.ts';
 import type { ProjectGraph } from '../facts.ts';
 import { newWriters, rollbackKeysText, writtenData } from './opened-data.ts';
 import { updatePolicyOf } from '../../../model/services/update-policy.ts';
 import { canResume, presentUpdate } from '../update.ts';
 import { presentVersion } from '../versions.ts';
+import { changeText, type Reader } from '../../../model/services/field-change.ts';
 import { storedNameOf } from '../../../model/services/names.ts';
 import { isOfCompose } from '../../../model/services/service-kinds.ts';
 import { rollBack } from '../../../model/problems/fix-actions.ts';
@@ -45,16 +46,16 @@ export function failureOutlook(
 export function updateLines(
   view: View,
   service: ServiceObject,
-  since: (ms: number | null) => string,
+  { since, isViewer }: { readonly since: (ms: number | null) => string } & Pick<Reader, 'isViewer'>,
 ): string[] {
   const update = presentUpdate(service);
   if (update === null) return [];
   const { state, message, total, startedMs, endedMs } = update;
-  const { previous } = service;
-  const reasons =
-    update.reasons ?? (previous === null ? [] : versionChanges(previous, presentVersion(service)));
-  const what =
-    reasons.length === 0 ? '' : `: ${withoutSecrets(view, service.projectName, reasons).join('; ')}`;
+  const reasons = reasonsOf(service, update, {
+    isViewer,
+    secrets: secretValuesOf(view, service.projectName),
+  });
+  const what = reasons.length === 0 ? '' : `: ${reasons.join('; ')}`;
   const ago = `${since(endedMs ?? startedMs)} ago`;
   if (state === 'updating')
     return [
@@ -72,6 +73,23 @@ export function updateLines(
     ...(what === '' || state === 'rollback_paused' ? [] : [`the reason for the update was${what}`]),
     adviceOf(view, service, update),
   ];
+}
+
+function reasonsOf(
+  service: ServiceObject,
+  { cause, from, to }: ServiceUpdate,
+  reader: Reader,
+): string[] {
+  if (cause === 'command' || (cause === undefined && from.specHash === to.specHash))
+    return ['requested by a command'];
+  if (cause === undefined)
+    return service.previous === null
+      ? []
+      : versionChanges(service.previous, presentVersion(service), reader);
+  const { changes, count } = cause;
+  if (count === 0) return ['its definition has changed'];
+  const more = count > changes.length ? [`and ${count - changes.length} more`] : [];
+  return [...changes.map((one) => changeText(one, reader)), ...more];
 }
 
 export function updateError(view: View, service: ServiceObject, update: ServiceUpdate): ObjectError {
