@@ -46,9 +46,11 @@ export async function* prepare(
   let asked: Promise<boolean> | undefined;
   const isCluster = (): Promise<boolean> => (asked ??= hasOtherNodes(client));
   const isRemote = client.remoteHost !== undefined;
-  // Loading it takes milliseconds. A single node only packs for a deployer, who can't mount the host's files.
+  // Loading it takes milliseconds. A single node only packs within a deployer's limits, which exclude the host's files.
+  const isConfined = isOfDeployer(loaded);
   const packing =
-    isRemote || (hasReadOnlyBinds(project) && ((await isCluster()) || (await isDeployer(client))))
+    isRemote ||
+    (hasReadOnlyBinds(project) && (isConfined || (await isCluster()) || (await isDeployer(client))))
       ? await import('./project-files.ts')
       : null;
   const selected = selectedServices(project, { services, withDependencies: !noDeps });
@@ -62,7 +64,14 @@ export async function* prepare(
           kept: [],
           changed: [],
         }
-      : yield* again.redeployed(loaded, { selected, isPacked: packing !== null, build, pull, client });
+      : yield* again.redeployed(loaded, {
+          selected,
+          isPacked: packing !== null,
+          isConfined,
+          build,
+          pull,
+          client,
+        });
   const whole: Deployment = {
     ...loaded.deployment,
     project: withBuiltNames(project),
@@ -70,7 +79,7 @@ export async function* prepare(
     ...(revision === undefined || loaded.source.isLeaderOlder === true
       ? {}
       : { redeploy: { keptImages: kept } }),
-    ...(isOfDeployer(loaded) ? { isConfined: true } : {}),
+    ...(isConfined ? { isConfined } : {}),
     options: options.deployment,
   };
   const all = Object.values(project.services);

@@ -39,7 +39,7 @@ export async function confineDeployment<Given extends Deployment & Pick<Prepared
       { ...withoutUnchanged(parts, project, chosen), services: Object.fromEntries(fresh) },
       new Set(paths),
     ),
-    ...Object.entries(versions).flatMap(([name, version]) => reach.needsOfVersion(name, version)),
+    ...Object.entries(versions).flatMap(([name, version]) => reach.needsOfVersion(name, version, paths)),
   ];
   refuseMissing(project.name, [
     ...reach.missing(needs),

@@ -70,8 +70,12 @@ export class Reach {
       .flatMap((one) => this.excessOfService(one));
   }
 
-  /** What a stored definition needs, by the objects that it refers to. */
-  needsOfVersion(name: string, { spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>): Need[] {
+  /** What a stored definition needs, by the objects that it refers to. `copied`: paths that it gets copies of. */
+  needsOfVersion(
+    name: string,
+    { spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>,
+    copied: readonly string[] = [],
+  ): Need[] {
     const objects = (kind: 'network' | 'volume' | 'secret' | 'config') =>
       Object.fromEntries(
         Object.entries(refs[`${kind}s`]).flatMap(([key, id]) => {
@@ -93,7 +97,7 @@ export class Reach {
       configs: objects('config'),
     };
     const paths = Object.keys(refs.configs).flatMap((key) => /^(\/.*)#0$/s.exec(key)?.[1] ?? []);
-    return needsOf(project, new Set(paths));
+    return needsOf(project, new Set([...paths, ...copied]));
   }
 
   #excessOf({ name }: ServiceObject, version: ServiceVersion): readonly Permit[] {

@@ -21,10 +21,13 @@ import { oneOffsOf } from './releases/one-offs.ts';
 import { logOf } from './revisions/deployment-log.ts';
 import { resultOf } from './revisions/deployment-result.ts';
 import { rollbackWarnings } from './revisions/rollback-warnings.ts';
+import { copiedFilesOf } from './revisions/kept-source.ts';
 
 export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
   readonly projectName: string;
   readonly number: number | null;
+  /** The caller may not mount the project's files where they are, so the services get the revision's copies. */
+  readonly usesCopies?: boolean;
 };
 
 /**
@@ -35,7 +38,7 @@ export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
  */
 export function decideRollback(
   view: View,
-  { projectName, number, missingFiles = [], request }: Rollback,
+  { projectName, number, missingFiles = [], request, usesCopies }: Rollback,
   idGenerator: IdGenerator,
 ): StackDecision & { readonly revision: RevisionObject } {
   const restored = number === null ? restoredRevision(view, projectName) : null;
@@ -43,6 +46,7 @@ export function decideRollback(
   const revision = chosenRevision(view, projectName, number);
   const deployment = {
     ...deploymentOf(view, projectName, revision),
+    ...(usesCopies === true && copiedFilesOf(view, revision)),
     missingFiles,
     request,
     restores: revision.number,
@@ -70,10 +74,14 @@ export function decideRollback(
 /** What `decideRollback` would deploy; null if nothing changes. Errors: the same. */
 export function rollbackDeployment(
   view: View,
-  { projectName, number }: Rollback,
+  { projectName, number, usesCopies }: Rollback,
 ): PreparedDeployment | null {
   if (number === null && restoredRevision(view, projectName) !== null) return null;
-  return deploymentOf(view, projectName, chosenRevision(view, projectName, number));
+  const revision = chosenRevision(view, projectName, number);
+  return {
+    ...deploymentOf(view, projectName, revision),
+    ...(usesCopies === true && copiedFilesOf(view, revision)),
+  };
 }
 
 export function deploymentOf(

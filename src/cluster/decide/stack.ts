@@ -136,7 +136,7 @@ export function decideStack(
     'config',
     new Set(fresh.flatMap(([, spec]) => configKeysOf(spec))),
   );
-  const files = resolveFiles(context, new Set(fresh.flatMap(([, spec]) => boundPathsOf(spec))));
+  const files = resolveFiles(context, new Set(chosen.flatMap(([, spec]) => boundPathsOf(spec))));
   const logins = resolveLogins(
     context,
     fresh.flatMap(([, spec]) => imagesOf(spec)),

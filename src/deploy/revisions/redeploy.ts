@@ -25,6 +25,8 @@ type Options = Pick<DeploymentOptions, 'pull'> & {
   readonly selected: readonly (readonly [string, Service])[];
   /** Whether files from the disk travel with the project. */
   readonly isPacked: boolean;
+  /** A deployer's limits apply, whoever deploys it. */
+  readonly isConfined: boolean;
   readonly build: boolean | null | undefined;
   readonly client: Client<unknown>;
 };
@@ -36,7 +38,7 @@ type Files = NonNullable<Deployment['files']>;
  * Errors: ProjectError for files and builds that need a directory which is not here.
  */
 export async function* redeployed(loaded: LoadedProject, options: Options): Reporting<Redeployed> {
-  const { files: known, unknown } = await knownFiles(loaded, options.client);
+  const { files: known, unknown } = await knownFiles(loaded, options);
   const hasDirectory = loaded.source.revision?.hasDirectory !== false;
   const { changed, kept, diagnostics } = imagesOf(loaded, options);
   const all = [...diagnostics, ...(hasDirectory ? [] : missingMounts(loaded, options, unknown))];
@@ -53,7 +55,7 @@ export async function* redeployed(loaded: LoadedProject, options: Options): Repo
 /** `unknown`: the mounted paths that neither the revision nor the editor has. */
 async function knownFiles(
   { source: { revision, texts }, deployment }: LoadedProject,
-  client: Client<unknown>,
+  { client, isConfined }: Options,
 ): Promise<{ readonly files: Files; readonly unknown: readonly string[] }> {
   const files: Record<string, Files[string]> = {};
   const unknown: string[] = [];
@@ -66,7 +68,7 @@ async function knownFiles(
       files[path] = { digest, parts: [base64FromBytes(archive)] };
     } else if (mounted !== undefined) files[path] = mounted;
     // A deployer can't mount the files where they are.
-    else if (copy !== undefined && (await isDeployer(client)))
+    else if (copy !== undefined && (isConfined || (await isDeployer(client))))
       files[path] = { digest: copy.digest, parts: [copy.archive] };
     else if (revision?.inPlace.includes(path) !== true) unknown.push(path);
   }

@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { decideDown } from '../../../src/cluster/decide/commands.ts';
-import { summarizeRevisions } from '../../../src/cluster/decide/rollback.ts';
+import { decideRollback, summarizeRevisions } from '../../../src/cluster/decide/rollback.ts';
 import { writeProject } from '../../../src/deploy/revisions/write-project.ts';
 import { compose, directory, rig, stored } from './rig.ts';
 import { recordOf } from '../../../src/cluster/state/records.ts';
@@ -198,6 +198,36 @@ test("a deployer's revision gets nothing from the shell of an admin", async () =
     message: expect.stringContaining('TOKEN of your shell'),
   });
   expect(shop.services()['web'].spec.environment).toEqual({ A: '1', B: 'none' });
+});
+
+describe("within a deployer's limits, one machine copies the files that an admin has mounted in place", () => {
+  async function mounted() {
+    const shop = rig({ isCluster: false });
+    const web = { environment: { V: '${V:-0}' }, volumes: ['./site.conf:/site.conf:ro'] };
+    const cwd = directory({ 'compose.yaml': compose(web), 'site.conf': 'listen 80' });
+    for (const V of ['1', '2']) await shop.up({ cwd, env: { V } });
+    const copied = () => Object.keys(shop.services()['web'].refs.configs);
+    expect(copied()).toEqual([]);
+    return { shop, cwd, copied };
+  }
+
+  test('for a rollback', async () => {
+    const { shop, cwd, copied } = await mounted();
+    const rollback = { projectName: 'shop', number: null, usesCopies: true };
+    shop.world.decide((view) => decideRollback(view, rollback, shop.world.idGenerator).changes);
+    expect(shop.services()['web'].spec.environment).toEqual({ V: '1' });
+    expect(copied()).toEqual([`${cwd}/site.conf#0`]);
+  });
+
+  test.for(['the directory', 'the revision'])(
+    "for an admin's `up` from %s with a deployer's variable",
+    async (from) => {
+      const { shop, cwd, copied } = await mounted();
+      shop.state.variables = { V: { value: '3', isOfDeployer: true } };
+      await (from === 'the directory' ? shop.up({ cwd }) : shop.again());
+      expect(copied()).toEqual([`${cwd}/site.conf#0`]);
+    },
+  );
 });
 
 test('a revision of an earlier release still lacks its files after it was deployed again', async () => {

@@ -8,6 +8,7 @@ import { follow } from '../follow-change.ts';
 import { missingFilesOf } from '../missing-files.ts';
 import { startedServices } from '../preflight.ts';
 import { confined } from './accept.ts';
+import { isLimited } from '../../model/access/user.ts';
 
 type RollbackRequest = {
   readonly revision?: number | undefined;
@@ -23,7 +24,7 @@ export async function* rollback(
   { revision, wait: isWaiting = false, timeoutMs = null, dryRun: isDryRun = false }: RollbackRequest,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const control = isDryRun ? context.dryRun(new Map(), caller.signal).control : context.control;
-  const wanted = { projectName, number: revision ?? null };
+  const wanted = { projectName, number: revision ?? null, usesCopies: isLimited(caller.user) };
   const deployment = context.queries.rollbackDeployment(wanted);
   if (deployment !== null) await confined(context, deployment, caller);
   requireDeployable(context, projectName);

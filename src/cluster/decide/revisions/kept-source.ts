@@ -69,6 +69,15 @@ export function sourceOfRevision(view: View, revision: RevisionObject): Revision
   return withContents(JSON.parse(read(keys[0])) as RevisionSource, read);
 }
 
+/** The copies of the files that a revision has mounted where they are, as the files of a deployment. */
+export function copiedFilesOf(view: View, revision: RevisionObject): Pick<Deployment, 'files'> {
+  const copies = Object.entries(sourceOfRevision(view, revision)?.copies ?? {});
+  const files = copies.map(
+    ([path, { digest, archive }]) => [path, { digest, parts: [archive] }] as const,
+  );
+  return files.length === 0 ? {} : { files: Object.fromEntries(files) };
+}
+
 /** Removes the records that none of these sources needs. */
 export function forgetSources(
   view: View,
