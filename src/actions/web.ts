@@ -26,8 +26,8 @@ export const webActions: readonly Action[] = [
     return daemon.createUiLink(token, warn);
   }),
 
-  managerAction(publishUi, async (context, { body }, caller) =>
-    (await import('./ingress/publish-ui.ts')).publish(context, body, caller),
+  managerAction(publishUi, async (context, input, caller) =>
+    (await import('./ingress/publish-ui.ts')).publish(context, input, caller),
   ),
   managerAction(inspectUiPublication, async (context) => ({
     publication: await (await import('./ingress/publish-ui.ts')).publicationOf(context),

@@ -15,6 +15,7 @@ import {
 import { certificateStatus } from './certificates.ts';
 import { routeHistoryShape } from '../model/problems/route-history.ts';
 import { events, message, operation } from './operation.ts';
+import { type Settings, updateParameters, updateSummary } from '../model/kept-settings.ts';
 
 export type RouteSummary = ValueOf<typeof routeSummary>;
 const routeSummary = named(
@@ -53,6 +54,8 @@ export const listRoutes = operation({
   response: message(object({ routes: listOf(routeSummary), problems: listOf(proxyProblem) })),
 });
 
+export const maintenanceSettings: Settings = { allow: 'allow' };
+
 export const startMaintenance = operation({
   method: 'PUT',
   path: '/v1/projects/{project}/maintenance',
@@ -60,10 +63,10 @@ export const startMaintenance = operation({
   runsOn: 'leader',
   summary:
     'Show the maintenance page on all routes of an application, except to the addresses and subnets in `allow`. ' +
-    'Answers when the proxies have switched, with those that have not',
-  parameters: { project: text },
+    `Answers when the proxies have switched, with those that have not. ${updateSummary}`,
+  parameters: { project: text, ...updateParameters },
   body: message(object({ allow: optional(listOf(text)) })),
-  response: message(object({ problems: listOf(proxyProblem) })),
+  response: message(object({ problems: listOf(proxyProblem), allow: optional(listOf(text)) })),
 });
 
 export const endMaintenance = operation({

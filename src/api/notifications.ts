@@ -14,6 +14,7 @@ import {
 import { receiverTypes } from '../model/problems/notifications.ts';
 import { severityShape } from '../model/problems/problem.ts';
 import { message, operation } from './operation.ts';
+import { type Settings, updateParameters, updateSummary } from '../model/kept-settings.ts';
 
 export type ListedReceiver = ValueOf<typeof listedReceiver>;
 const listedReceiver = named(
@@ -54,16 +55,26 @@ const receiverRequest = object({
   certificate: optional(text),
 });
 
+export const receiverSettings: Settings = {
+  type: 'type',
+  app: 'projects',
+  severity: 'severity',
+  releases: 'withReleases',
+  to: 'to',
+  from: 'from',
+  certificate: 'certificate',
+};
+
 export const putReceiver = operation({
   method: 'PUT',
   path: '/v1/receivers/{name}',
   permission: 'admin',
   runsOn: 'leader',
   summary:
-    'Add a receiver of notifications, or replace one. Without `type`, that follows from the URL. `from` and `to` are ' +
+    'Add a receiver of notifications, or change one. Without `type`, that follows from the URL. `from` and `to` are ' +
     'for e-mail, and so is `certificate`: that of the mail server or of its authority, as PEM. ' +
-    '`secret` signs the requests of a webhook',
-  parameters: { name: text },
+    `\`secret\` signs the requests of a webhook. ${updateSummary}`,
+  parameters: { name: text, ...updateParameters },
   body: message(receiverRequest),
   response: message(object({ type: text, secret: optional(text) })),
 });

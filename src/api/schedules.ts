@@ -14,6 +14,7 @@ import {
 } from '../base/shape.ts';
 import { backupPlan, runShape } from '../model/schedules/schedules.ts';
 import { message, operation } from './operation.ts';
+import { updateParameters, updateSummary } from '../model/kept-settings.ts';
 
 const timetable = { nextMs: nullable(number), runs: listOf(runShape) };
 
@@ -57,7 +58,8 @@ const listedBackupSchedule = named(
   'BackupSchedule',
   'A scheduled backup with its last runs, newest first. ' +
     '`target`: the directory or the repository, without passwords. ' +
-    '`pausedMs`: when its store was restored; it starts no runs until it is resumed.',
+    '`pausedMs`: when its store was restored; it starts no runs until it is resumed. ' +
+    '`plan`: its settings, with an empty `repository`. `projectName`: the application that has the data.',
   object({
     name: text,
     source: text,
@@ -65,6 +67,8 @@ const listedBackupSchedule = named(
     schedule: text,
     keep: integer,
     pausedMs: optional(number),
+    plan: optional(backupPlan),
+    projectName: optional(text),
     ...timetable,
   }),
 );
@@ -85,10 +89,11 @@ export const putBackupSchedule = operation({
   runsOn: 'leader',
   summary:
     'Schedule backups of an application, a volume or the store, or ' +
-    'replace a schedule. The directory or the repository is checked ' +
-    'first. `isToCreate`: creates the repository if there is none',
-  parameters: { name: text },
-  body: message(object({ plan: backupPlan, isToCreate: optional(flag) })),
+    'change a schedule. The directory or the repository is checked ' +
+    'first. `isToCreate`: creates the repository if there is none. ' +
+    `\`repositoryOf\`: uses the repository of that schedule. ${updateSummary}`,
+  parameters: { name: text, ...updateParameters },
+  body: message(object({ plan: backupPlan, isToCreate: optional(flag), repositoryOf: optional(text) })),
   response: message(none),
 });
 

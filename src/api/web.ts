@@ -13,6 +13,7 @@ import {
 } from '../base/shape.ts';
 import { connection, events, message, operation } from './operation.ts';
 import { certificateStatus } from './certificates.ts';
+import { type Settings, updateParameters, updateSummary } from '../model/kept-settings.ts';
 
 export const createUiLink = operation({
   method: 'POST',
@@ -32,12 +33,15 @@ const uiPublication = named(
   object({ url: text, host: text, allow: listOf(text), certificate: nullable(certificateStatus) }),
 );
 
+export const publicationSettings: Settings = { tls: 'tls', allow: 'allow' };
+
 export const publishUi = operation({
   method: 'PUT',
   path: '/v1/ui/publication',
   permission: 'admin',
   runsOn: 'leader',
-  summary: 'Serve the web UI, the API and webhooks under a host name, through the proxies of all nodes',
+  summary: `Serve the web UI, the API and webhooks under a host name, through the proxies of all nodes. ${updateSummary}`,
+  parameters: updateParameters,
   body: message(
     object({ name: text, tls: optional(oneOf('auto', 'internal')), allow: optional(listOf(text)) }),
   ),

@@ -13,8 +13,8 @@ export const ingressActions: readonly Action[] = [
   managerAction(listRoutes, async (context, { project }, caller) =>
     (await import('./routes.ts')).describeRoutes(context, project ?? null, caller),
   ),
-  managerAction(startMaintenance, async (context, { project, body }, { signal }) =>
-    (await import('./maintenance.ts')).switchOn(context, { project, allow: body.allow ?? [] }, signal),
+  managerAction(startMaintenance, async (context, input, caller) =>
+    (await import('./maintenance.ts')).switchOn(context, input, caller),
   ),
   managerAction(endMaintenance, async (context, { project }, { signal }) =>
     (await import('./maintenance.ts')).switchOff(context, project, signal),

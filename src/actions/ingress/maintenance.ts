@@ -1,4 +1,4 @@
-import type { ProxyProblem } from '../../api/ingress.ts';
+import { maintenanceSettings, type ProxyProblem } from '../../api/ingress.ts';
 import { AppError } from '../../base/app-error.ts';
 import { maintenances } from '../../model/ingress/maintenance.ts';
 import { routeItemsMax, subnetOf } from '../../model/ingress/routes.ts';
@@ -6,6 +6,8 @@ import { isOfEarlierRelease } from '../../model/node-version.ts';
 import type { ManagerContext } from '../context.ts';
 import { digestOf } from './own-proxy.ts';
 import { askProxies, problemsOf } from './proxies.ts';
+import { type Update, withKeptSettings } from '../../model/kept-settings.ts';
+import type { Caller } from '../caller.ts';
 
 type Switched = { readonly problems: ProxyProblem[] };
 
@@ -15,9 +17,24 @@ const attemptsMax = 5;
 /** Errors: DAEMON_BAD_REQUEST, DAEMON_NODE_OUTDATED, INGRESS_NO_ROUTE. */
 export async function switchOn(
   context: ManagerContext,
-  { project, allow }: { readonly project: string; readonly allow: readonly string[] },
-  signal: AbortSignal,
-): Promise<Switched> {
+  {
+    project,
+    body,
+    ...update
+  }: Update & {
+    readonly project: string;
+    readonly body: { readonly allow?: readonly string[] | undefined };
+  },
+  { signal, warn }: Caller,
+): Promise<Switched & { readonly allow: readonly string[] }> {
+  const present = context.queries.record(maintenances, project)?.value;
+  const { allow = [] } = withKeptSettings({
+    ...update,
+    settings: maintenanceSettings,
+    present,
+    given: body,
+    warn,
+  });
   const subnets = checkedSubnets(allow);
   requireRoutes(context, project);
   const outdated = context.queries.all('node').filter(isOfEarlierRelease);
@@ -28,7 +45,7 @@ export async function switchOn(
       hint: `upgrade ${outdated.map((one) => one.hostname).join(', ')}: see "Upgrading" in docs/cluster.md`,
     });
   await context.records.edit((table) => table.put(maintenances, project, { allow: subnets }));
-  return whenSwitched(context, project, signal);
+  return { ...(await whenSwitched(context, project, signal)), allow };
 }
 
 /** Also works after the application was removed. Errors: INGRESS_NO_ROUTE. */

@@ -1,4 +1,4 @@
-import type { publishUi, UiPublication } from '../../api/web.ts';
+import { publicationSettings, type publishUi, type UiPublication } from '../../api/web.ts';
 import { AppError } from '../../base/app-error.ts';
 import { parseIp } from '../../base/cidr.ts';
 import { isErrorCode } from '../../base/error-codes.ts';
@@ -14,16 +14,27 @@ import type { ManagerContext } from '../context.ts';
 import { askProxies, problemsOf } from './proxies.ts';
 import { publishedUrl } from './published-url.ts';
 import { announceRoutes } from './routes.ts';
+import { type Update, withKeptSettings } from '../../model/kept-settings.ts';
 
 type Wanted = ValueOf<typeof publishUi.body.shape>;
 
 /** Returns once the proxies serve it. Errors: DAEMON_BAD_REQUEST, INGRESS_*. */
 export async function publish(
   context: ManagerContext,
-  wanted: Wanted,
+  { body, ...update }: Update & { readonly body: Wanted },
   caller: Caller,
 ): Promise<{ readonly publication: UiPublication; readonly warnings: string[] }> {
-  const published = checked(wanted);
+  const former = context.queries.record(publishedUis, onlyKey)?.value;
+  const present = former && { allow: former.allow, ...(former.tls !== 'auto' && { tls: former.tls }) };
+  const published = checked(
+    withKeptSettings({
+      ...update,
+      settings: publicationSettings,
+      present,
+      given: body,
+      warn: caller.warn,
+    }),
+  );
   await refuseWithoutProxy(context, caller.signal);
   await context.records.write(() => {
     refuseTakenHost(context, published.host);

@@ -6,8 +6,8 @@ const load = (): Promise<typeof import('./receivers.ts')> => import('./receivers
 /** The receivers of notifications. Their code is loaded by the first call. */
 export const notificationActions: readonly Action[] = [
   managerAction(listReceivers, async (context) => (await load()).list(context)),
-  managerAction(putReceiver, async (context, { name, body }, { warn }) =>
-    (await load()).put(context, { name, body }, warn),
+  managerAction(putReceiver, async (context, input, { warn }) =>
+    (await load()).put(context, input, warn),
   ),
   managerAction(removeReceiver, async (context, { name }) => (await load()).remove(context, name)),
   managerAction(testReceiver, async (context, { name }, { signal }) =>

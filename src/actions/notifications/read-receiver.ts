@@ -63,6 +63,23 @@ export function readReceiver(name: string, request: ReceiverRequest): Receiver {
   return receiver;
 }
 
+/** The settings that somebody has chosen for a receiver, as far as they fit the URL and the type of a request. */
+export function fittingSettings(former: Receiver, request: ReceiverRequest): Partial<ReceiverRequest> {
+  const { projects, severity, withReleases, mail } = former;
+  const formerUrl = new URL(former.url);
+  const url = readUrl(request.url);
+  const isTypeChosen = former.type !== typeOf(formerUrl) && typeOf(url) === typeOf(formerUrl);
+  const type = request.type ?? (isTypeChosen ? former.type : typeOf(url));
+  return {
+    ...(isTypeChosen && { type: former.type }),
+    ...(type !== 'heartbeat' && { projects, withReleases, ...(severity !== 'warning' && { severity }) }),
+    ...(type === 'email' && {
+      ...mail,
+      from: mail?.from === loginOf(formerUrl)?.user ? undefined : mail?.from,
+    }),
+  };
+}
+
 function readUrl(text: string): URL {
   if (!/^(?:http|smtp)s?:/i.test(text))
     throw refusal('the URL is not valid', 'it has to begin with https://, http://, smtp:// or smtps://');

@@ -1,4 +1,4 @@
-import type { ListedReceiver, ReceiverRequest } from '../../api/notifications.ts';
+import { type ListedReceiver, type ReceiverRequest, receiverSettings } from '../../api/notifications.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { isFinal } from '../../base/failure.ts';
 import { outboxesOf } from '../../manager/problems/notifier.ts';
@@ -21,7 +21,8 @@ import type { ManagerContext } from '../context.ts';
 import { sourceRecords } from '../git/records.ts';
 import { newWebhookSecret } from '../git/webhooks.ts';
 import { deliver } from './deliver.ts';
-import { readReceiver } from './read-receiver.ts';
+import { fittingSettings, readReceiver } from './read-receiver.ts';
+import { type Update, withKeptSettings } from '../../model/kept-settings.ts';
 
 const receiversMax = 50;
 
@@ -45,13 +46,22 @@ export function list({ queries, store }: ManagerContext): ListedReceiver[] {
   });
 }
 
-/** A receiver that is replaced keeps its secret and its waiting messages. Errors: DAEMON_NOTIFY_REFUSED, BASE_LIMIT. */
+/** A receiver that is changed keeps its secret and its waiting messages. Errors: DAEMON_NOTIFY_REFUSED, BASE_LIMIT. */
 export async function put(
   { records, queries }: ManagerContext,
-  { name, body }: { readonly name: string; readonly body: ReceiverRequest },
+  { name, body, ...update }: Update & { readonly name: string; readonly body: ReceiverRequest },
   warn: (warning: string) => void,
 ): Promise<{ readonly type: string; readonly secret?: string }> {
-  const receiver = readReceiver(name, body);
+  const warnings: string[] = [];
+  const former = queries.record(receiverRecords, name)?.value;
+  const request = withKeptSettings({
+    ...update,
+    settings: receiverSettings,
+    present: former && fittingSettings(former, body),
+    given: body,
+    warn: (one) => warnings.push(one),
+  });
+  const receiver = readReceiver(name, request);
   const { type } = receiver;
   const newSecret = newWebhookSecret();
   const added = await records.edit((table) => {
@@ -68,7 +78,7 @@ export async function put(
     table.put(receiverRecords, name, { ...receiver, ...signing });
     return { type, ...signing };
   });
-  const warnings = warningsAbout(queries, receiver);
+  warnings.push(...warningsAbout(queries, receiver));
   if (warnings.length > 0) warn(warnings.join('; '));
   return added;
 }

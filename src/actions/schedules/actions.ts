@@ -20,17 +20,25 @@ export const scheduleActions: readonly Action[] = [
     await admitStart(context, caller, { projectName: project, services: [job] });
     return (await context.schedules.jobs()).run({ projectName: project, name: job });
   }),
-  managerAction(listBackupSchedules, async ({ schedules }) =>
-    (await schedules.backups()).list().map((await import('./backup-plans.ts')).listed),
-  ),
-  managerAction(putBackupSchedule, async (context, { name, body }, { signal, warn }) => {
-    const { abandonedBy, checkPlan, withRepository } = await import('./backup-plans.ts');
+  managerAction(listBackupSchedules, async (context) => {
+    const { listed } = await import('./backup-plans.ts');
+    return (await context.schedules.backups()).list().map((one) => listed(context, one));
+  }),
+  managerAction(putBackupSchedule, async (context, { name, body, ...update }, { signal, warn }) => {
+    const { abandonedBy, changedPlan, checkPlan } = await import('./backup-plans.ts');
     const backups = await context.schedules.backups();
-    const plan = withRepository({ name, plan: body.plan }, backups.list());
+    const warnings: string[] = [];
+    const plan = changedPlan(
+      { ...body, ...update, name, warn: (one) => warnings.push(one) },
+      backups.list(),
+    );
     await checkPlan(context, { ...body, name, plan }, signal);
     const warning = abandonedBy({ name, plan }, backups.list());
+    if (warning !== null) warnings.unshift(warning);
+    if (backups.list().some((one) => one.name === name && one.pausedMs !== undefined))
+      warnings.push(`${name} stays paused until you run: flotilla backup resume ${name}`);
     await backups.put(name, plan);
-    if (warning !== null) warn(warning);
+    if (warnings.length > 0) warn(warnings.join('; '));
     return null;
   }),
   managerAction(removeBackupSchedule, async ({ schedules }, { name }) => {

@@ -11,20 +11,59 @@ import { openFor as openApplication } from '../app-backups/backup.ts';
 import { openForStore } from '../app-backups/store.ts';
 import { checkInput, openFor } from '../volume-data/backup.ts';
 import { unattended } from '../volume-data/command.ts';
+import { allSettings, type Update, withKeptSettings } from '../../model/kept-settings.ts';
+import { backupSettings, subjectOf } from '../../model/schedules/backup-settings.ts';
+import { Owners } from '../access/owners.ts';
 
 type Named = { readonly name: string; readonly plan: BackupPlan };
 
-/** A plan without a repository gets that of a schedule for the same data, at best of the schedule that it replaces. */
-export function withRepository({ name, plan }: Named, existing: readonly Named[]): BackupPlan {
+type Change = Named &
+  Update & { readonly repositoryOf?: string | undefined; readonly warn: (warning: string) => void };
+
+/** The plan that a request leads to. Errors: DAEMON_BAD_REQUEST, CLUSTER_BACKUP_NOT_FOUND. */
+export function changedPlan(change: Change, existing: readonly Named[]): BackupPlan {
+  const former = existing.find((one) => one.name === change.name)?.plan;
+  const given = withRepository(change, existing);
+  const present = former && { ...former, source: fittingSettings(former.source, given.source) };
+  return withKeptSettings({ ...change, settings: backupSettings, present, given });
+}
+
+/** The settings of a source only hold for the same data. A dump stops nothing, and a still copy needs no container. */
+function fittingSettings(former: BackupPlan['source'], given: BackupPlan['source']): object {
+  if (former.kind !== given.kind || subjectOf(former) !== subjectOf(given)) return {};
+  if (given.kind !== 'volume') return former;
+  if (given.command !== undefined) return { ...former, isToStop: undefined, maxPauseMs: undefined };
+  return given.isToStop === true ? { ...former, command: undefined, container: undefined } : former;
+}
+
+/** A plan without a repository gets that of a schedule for the same data, at best of the schedule that it changes. */
+function withRepository(change: Change, existing: readonly Named[]): BackupPlan {
+  const { name, plan, repositoryOf, update = false, reset = [] } = change;
   const { source } = plan;
-  if (source.kind === 'store' || placeOf(source) !== '') return plan;
-  const [repository] = [...existing.filter((one) => one.name === name), ...existing].flatMap(
-    ({ plan: { source: other } }) =>
-      other.kind !== 'store' && subjectOf(other) === subjectOf(source) && placeOf(other) !== ''
-        ? [other.repository]
-        : [],
-  );
-  return repository === undefined ? plan : { ...plan, source: { ...source, repository } };
+  if (source.kind === 'store') return plan;
+  const sourcesOf = (some: readonly Named[]): InRepository[] =>
+    some.flatMap(({ plan: { source: one } }) =>
+      one.kind === 'store' || placeOf(one) === '' ? [] : one,
+    );
+  const using = (repository: InRepository['repository']): BackupPlan => ({
+    ...plan,
+    source: { ...source, repository },
+  });
+  if (repositoryOf !== undefined) {
+    const [lender] = sourcesOf(existing.filter((one) => one.name === repositoryOf));
+    if (lender !== undefined) return using(lender.repository);
+    const message = `no backup schedule named ${repositoryOf} has a repository`;
+    throw new AppError({ code: 'CLUSTER_BACKUP_NOT_FOUND', message, hint: 'flotilla backup ls' });
+  }
+  const own = sourcesOf(existing.filter((one) => one.name === name));
+  if (placeOf(source) === '') {
+    const same = [...own, ...sourcesOf(existing)].find((one) => subjectOf(one) === subjectOf(source));
+    return same === undefined ? plan : using(same.repository);
+  }
+  // The same repository keeps its password and the variables of its storage.
+  const former = own.find((one) => placeOf(one) === placeOf(source));
+  const isKept = update && !reset.includes(allSettings) && former !== undefined;
+  return isKept ? using({ ...former.repository, ...source.repository }) : plan;
 }
 
 /** A warning if the plan replaces the last schedule of other data, as a second `nightly` does. */
@@ -38,10 +77,6 @@ export function abandonedBy({ name, plan }: Named, existing: readonly Named[]): 
     `CLUSTER_BACKUP_ABANDONED: this has replaced ${name}, the only schedule of the ${subject}; ` +
     'to continue those backups, schedule them under another name'
   );
-}
-
-function subjectOf(source: BackupPlan['source']): string {
-  return 'name' in source ? `${source.kind} ${source.name}` : 'store';
 }
 
 function placeOf({ repository }: InRepository): string {
@@ -125,13 +160,10 @@ function sourceText(source: InRepository): string {
   return `${subjectOf(source)}${'command' in source ? ' (dump)' : ''}`;
 }
 
-export function listed({
-  name,
-  plan,
-  nextMs,
-  pausedMs,
-  runs,
-}: ReturnType<Backups['list']>[number]): ListedBackupSchedule {
+export function listed(
+  context: ManagerContext,
+  { name, plan, nextMs, pausedMs, runs }: ReturnType<Backups['list']>[number],
+): ListedBackupSchedule {
   const { source, keep } = plan;
   const places =
     source.kind === 'store'
@@ -147,8 +179,15 @@ export function listed({
     keep,
     nextMs,
     runs,
+    plan: source.kind === 'store' ? plan : { ...plan, source: { ...source, repository: {} } },
+    projectName: projectOf(context, source),
     ...(pausedMs === undefined ? {} : { pausedMs }),
   };
+}
+
+function projectOf(context: ManagerContext, source: BackupPlan['source']): string | undefined {
+  if (source.kind === 'volume') return new Owners(context).ofVolume(source) ?? undefined;
+  return source.kind === 'application' ? source.name : undefined;
 }
 
 function refusal(message: string, hint: string): AppError {

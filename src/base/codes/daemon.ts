@@ -71,6 +71,8 @@ export const daemonCodes = {
     'A network of the cluster overlaps with a subnet that the joining machine can reach.',
   DAEMON_ADDRESS_UNCLEAR: 'The address that other nodes should use is unknown or ambiguous.',
   DAEMON_NOT_READY: 'A node has joined a cluster, but the leader has not recorded it as ready in time.',
+  DAEMON_SETTINGS_RESET:
+    'A request has replaced an object, and has reset the settings that it does not name.',
   DAEMON_NOTIFY_REFUSED: 'The settings of a receiver of notifications are not valid.',
   DAEMON_NOTIFY_NOT_FOUND: 'There is no receiver of notifications with this name.',
   DAEMON_BAD_PERIOD: 'The period ends before it begins, or is outside of the last two weeks.',

@@ -1,17 +1,26 @@
-import { listReceivers, putReceiver, removeReceiver, testReceiver } from '../../api/notifications.ts';
+import {
+  listReceivers,
+  putReceiver,
+  receiverSettings,
+  removeReceiver,
+  testReceiver,
+} from '../../api/notifications.ts';
 import { counted } from '../../base/units.ts';
 import { receiverTypes } from '../../model/problems/notifications.ts';
-import { formatFlag, text, textList, wordOf } from '../compose/options.ts';
+import { formatFlag, text, wordOf } from '../compose/options.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { defineGroup } from '../define-group.ts';
 import { collectText } from '../filters.ts';
 import { readTextInput } from '../open-input.ts';
 import { listText } from '../print/rows.ts';
+import { callUpdating, listIfGiven, resetFlag, resetsOf } from '../reset-flag.ts';
 
 const add = defineCommand('notify add', runAdd, (command) =>
-  command
-    .description('Add a receiver of notifications, or replace one')
+  resetFlag(command, receiverSettings)
+    .description(
+      'Add a receiver of notifications, or change one. A change keeps the settings that it does not name',
+    )
     .argument('<name>')
     .argument('<url>', 'An http(s) or smtp(s) URL; - reads it from standard input')
     .option('--type <type>', `${receiverTypes.join(', ')} (default: by the URL)`)
@@ -55,9 +64,9 @@ async function runAdd(
   const body = {
     type: wordOf('--type', options['type'], receiverTypes),
     severity: wordOf('--severity', options['severity'], ['warning', 'critical']),
-    projects: textList(options['app']),
-    withReleases: options['releases'] === true,
-    to: textList(options['to']),
+    projects: listIfGiven(options['app']),
+    withReleases: options['releases'] === true || undefined,
+    to: listIfGiven(options['to']),
     from: text(options['from']) ?? undefined,
     certificate:
       file === null
@@ -66,7 +75,10 @@ async function runAdd(
     url:
       url === '-' ? (await readTextInput('-', context, { what: 'a URL', maxBytes: 4096 })).trim() : url,
   };
-  const { type, secret } = await (await context.daemon()).call(putReceiver, { name, body });
+  const client = await context.daemon();
+  const { type, secret } = await callUpdating(context, resetsOf(options, receiverSettings), (update) =>
+    client.call(putReceiver, { name, body, ...update }),
+  );
   await context.out.write(`Added ${name} (${type}). Try it: flotilla notify test ${name}\n`);
   if (secret !== undefined)
     await context.out.write(`Its requests are signed with this secret: ${secret}\n`);

@@ -8,7 +8,7 @@ import {
   recordsOf,
   removeRecord,
 } from '../../cluster/state/records.ts';
-import type { View } from '../../cluster/state/view.ts';
+import { allOf, type View } from '../../cluster/state/view.ts';
 import {
   lossRecords,
   type SuspectedLoss,
@@ -26,6 +26,8 @@ import {
 import { nextTime } from './next-time.ts';
 import type { Controller, Due } from '../runner.ts';
 import type { ScheduleParts } from './parts.ts';
+import { maskSecrets } from '../../cluster/decide/revisions/hidden-secrets.ts';
+import { servicesUsing } from '../../cluster/decide/users.ts';
 
 /** Makes one backup, and removes old ones. Out: what it has made. */
 type PerformBackup = (name: string, plan: BackupPlan, signal: AbortSignal) => Promise<string>;
@@ -90,6 +92,7 @@ export function createBackups(parts: ScheduleParts): Backups {
           plan,
           markMs: isSameTime ? known.markMs : clock.nowMs(),
           runs: known?.runs ?? [],
+          ...(known?.pausedMs !== undefined && { pausedMs: known.pausedMs }),
           ...(isSameTime && known.retry !== undefined && { retry: known.retry }),
         };
         // Storage that can't be read back looks damaged, until its schedule is told to skip that.
@@ -195,11 +198,17 @@ type DueRun = Due & { readonly name: string; readonly plan: BackupPlan; readonly
 function performer(parts: ScheduleParts, perform: PerformBackup): Controller<DueRun> {
   const { clock, log } = parts;
   const end = async (
-    { name, run }: DueRun,
-    result: Pick<Run, 'state' | 'message'>,
+    { name, plan, run }: DueRun,
+    { state, message }: { readonly state: Run['state']; readonly message: string },
     isTemporary: boolean,
   ): Promise<void> => {
-    const ended = { ...run, ...result, endedMs: clock.nowMs() };
+    const shown = withoutSecrets(parts.store.view(), plan, message);
+    const ended = {
+      ...run,
+      state,
+      message: state === 'failed' ? shown.slice(0, messageLengthMax) : shown,
+      endedMs: clock.nowMs(),
+    };
     await update(parts, name, (now) => withEndedRun(now, ended, { isTemporary }));
   };
   return {
@@ -228,10 +237,22 @@ function performer(parts: ScheduleParts, perform: PerformBackup): Controller<Due
     },
     noteFailure: (due, { error, isFinal }) => {
       const message = messageOf(error);
-      log.warn('manager.backup-failed', { schedule: due.name, error: message });
-      return end(due, { state: 'failed', message: message.slice(0, messageLengthMax) }, !isFinal);
+      const shown = withoutSecrets(parts.store.view(), due.plan, message);
+      log.warn('manager.backup-failed', { schedule: due.name, error: shown });
+      return end(due, { state: 'failed', message }, !isFinal);
     },
   };
+}
+
+/** The result of a run quotes what its check or its dump has printed. */
+function withoutSecrets(view: View, { source }: BackupPlan, message: string): string {
+  if (!('name' in source)) return message;
+  const volumeIds = allOf(view, 'volume').flatMap(({ id, name }) => (name === source.name ? id : []));
+  const users = volumeIds
+    .flatMap((id) => servicesUsing(view, 'volumes', id))
+    .map((one) => one.projectName);
+  const projects = source.kind === 'application' ? [source.name] : [...new Set(users)];
+  return projects.reduce((shown, projectName) => maskSecrets(view, projectName, shown), message);
 }
 
 function openRuns(view: View): DueRun[] {

@@ -12,6 +12,8 @@ import { Badge } from '../parts/marks.tsx';
 import { Command } from '../parts/notes.tsx';
 import { Empty, Loaded, Page, Section } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
+import { updating } from '../../api/updating.ts';
+import { allSettings } from '../../model/kept-settings.ts';
 
 const types: Readonly<Record<ReceiverType, readonly [title: string, example: string]>> = {
   webhook: ['Webhook with signed JSON', 'https://example.com/hook'],
@@ -26,9 +28,11 @@ export function NotificationsPage(): ReactNode {
   const [issued, setIssued] = useState<{ readonly name: string; readonly secret: string } | null>(null);
   const add = (form: FormData): Started => {
     const name = fieldOf(form, 'name');
-    const added = client
-      .call(api.putReceiver, { name, body: requestOf(form) })
-      .then(({ secret }) => setIssued(secret === undefined ? null : { name, secret }));
+    const body = requestOf(form);
+    const reset = form.has('reset') ? [allSettings] : [];
+    const added = updating((update) => client.call(api.putReceiver, { name, body, ...update }), {
+      reset,
+    }).then(({ secret }) => setIssued(secret === undefined ? null : { name, secret }));
     return startChange(`Add ${name}`, added);
   };
   return (
@@ -136,15 +140,25 @@ function subjectsText({ type, severity, withReleases, projects }: api.ListedRece
 function ReceiverFields(): ReactNode {
   const [type, setType] = useState<ReceiverType | undefined>();
   const [url, setUrl] = useState('');
+  const [name, setName] = useState('');
+  const isTaken =
+    useQuery(api.listReceivers, {}, { kinds: ['record'] }).data?.some((one) => one.name === name) ===
+    true;
   return (
     <>
       <Field
         label="Name"
         name="name"
         placeholder="ops"
-        about="A receiver with this name is replaced."
+        about={
+          isTaken
+            ? `This changes ${name}, which keeps the settings that you leave empty.`
+            : 'To change a receiver, use its name.'
+        }
+        onChange={(event) => setName(event.target.value)}
         required
       />
+      {isTaken && <Choice name="reset">Reset the settings that I leave empty</Choice>}
       <label>
         Type
         <select name="type" onChange={(event) => setType(typeOf(event.target.value))}>
@@ -166,7 +180,7 @@ function ReceiverFields(): ReactNode {
       {(type === 'email' || /^\s*smtp/i.test(url)) && (
         <div className="pair">
           <Field label="From" name="from" placeholder="flotilla@example.com" />
-          <Field label="To" name="to" placeholder="ops@example.com" required />
+          <Field label="To" name="to" placeholder="ops@example.com" required={!isTaken} />
         </div>
       )}
       {type !== 'heartbeat' && (
@@ -192,6 +206,7 @@ function requestOf(form: FormData): api.ReceiverRequest {
     ...(projects.length > 0 && { projects }),
     ...(form.has('critical') && { severity: 'critical' }),
     ...(form.has('releases') && { withReleases: true }),
-    ...(to.length > 0 && { to, from }),
+    ...(to.length > 0 && { to }),
+    ...(from !== undefined && { from }),
   };
 }

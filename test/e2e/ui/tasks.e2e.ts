@@ -219,10 +219,23 @@ test('a refused schedule keeps its input, and the application is restored from a
   await look('backups');
   await press(page, 'New schedule');
   await fill({ Name: 'nightly' });
-  await field('Replace the schedule nightly, which backs up the application shop')
-    .and(page.locator(':invalid'))
-    .waitFor();
+  await see(page, 'nightly already backs up the application shop');
+  await field('Name').and(page.locator(':invalid')).waitFor();
   await press(page, 'Cancel');
+  for (const [cron, isRehearsed] of [
+    ['0 3 * * *', true],
+    ['0 4 * * *', false],
+  ] as const) {
+    await press(page, 'Edit schedule nightly');
+    expect(await field('When').inputValue()).toBe(cron);
+    await fill({ When: '0 4 * * *', 'Time zone': 'Europe/Paris' });
+    await field('Rehearse').setChecked(isRehearsed);
+    await look('schedule-edit');
+    await submit('Save');
+    await row('0 4 * * * (Europe/Paris)')
+      .getByText(isRehearsed ? 'yes' : 'no', { exact: true })
+      .waitFor();
+  }
   await inWeb('echo second >/data/docs/note');
   await page.goto('/applications/shop/backups');
   await page.getByRole('table', { name: 'Backups', exact: true }).getByText('nightly').waitFor();

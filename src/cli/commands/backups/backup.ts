@@ -3,19 +3,13 @@ import {
   acceptBackupLoss,
   listBackupSchedules,
   type ListedBackupSchedule,
-  putBackupSchedule,
   removeBackupSchedule,
   resumeBackupSchedule,
   runBackupSchedule,
 } from '../../../api/schedules.ts';
-import { absolutePath } from '../../../base/absolute-path.ts';
 import { AppError } from '../../../base/app-error.ts';
-import {
-  type BackupPlan,
-  keepAll,
-  type RehearsalPlan,
-  type Run,
-} from '../../../model/schedules/schedules.ts';
+import { rehearsalText } from '../../../model/schedules/backup-settings.ts';
+import { keepAll, type Run } from '../../../model/schedules/schedules.ts';
 import { awaitRun } from '../../await-run.ts';
 import { formatFlag, usage } from '../../compose/options.ts';
 import { type CliContext, ExitWith } from '../../context.ts';
@@ -25,39 +19,8 @@ import { plainText } from '../../print/plain-text.ts';
 import { listText } from '../../print/rows.ts';
 import { runsText, timetableCells, timetableColumns } from '../../print/run-rows.ts';
 import { confirm } from '../../prompt.ts';
-import { backupFlags } from './flags.ts';
-import { followData, given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
-
-const schedule = defineCommand('backup schedule', runSchedule, (command) =>
-  backupFlags(
-    resticFlags(
-      command
-        .description('Schedule backups of an application, a volume or the store, or replace a schedule')
-        .argument('<name>')
-        .requiredOption(
-          '--cron <expression>',
-          'Minute, hour, day of the month, month and day of the week',
-        )
-        .option('--timezone <name>', 'Time zone of --cron (default: UTC)')
-        .option('--keep <count>', 'Number of backups to keep, or "all"', '7')
-        .option('--skip-read-back', "Don't read a share of the repository back after a backup")
-        .option('--skip-missed', 'Make no backup for times at which no manager was running')
-        .option('-p, --application <name>', 'Back up this application with restic')
-        .option(
-          '--rehearse',
-          'With --application: restore each backup into an isolated copy, and remove that',
-        )
-        .option('--check <service:command>', 'Rehearse, and run this shell command in the copy')
-        .option('--all-images', 'With --application: also save the images that come from registries')
-        .option('--store <dir>', 'Back up the store as files in this directory of the leader')
-        .option('--store-snapshot', 'Back up the store with restic')
-        .option('--volume <name>', 'Back up this volume with restic'),
-    ).option(
-      '--dump <command>',
-      'With --volume: save the output of this shell command instead of the files',
-    ),
-  ),
-);
+import { scheduleCommand } from './schedule.ts';
+import { followData } from './volume-data.ts';
 
 const ls = defineCommand('backup ls', runLs, (command) =>
   command.description('List scheduled backups with their next and last runs').option(...formatFlag),
@@ -105,71 +68,10 @@ export const backupCommand: Definition = defineGroup({
     resume: async () => resume,
     rm: async () => rm,
     run: async () => run,
-    schedule: async () => schedule,
+    schedule: async () => scheduleCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });
-
-async function runSchedule({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
-  const keep = String(options['keep'] === 'all' ? keepAll : options['keep']);
-  if (!/^\d{1,9}$/.test(keep) || Number(keep) === 0)
-    throw usage(`--keep takes a number of backups or "all", not "${keep}"`);
-  const plan: BackupPlan = {
-    cron: String(options['cron']),
-    ...given(options, { timezone: 'timezone' }),
-    keep: Number(keep),
-    skipsMissed: options['skipMissed'] === true,
-    ...(options['skipReadBack'] === true && { skipsReadBack: true }),
-    source: await sourceOf(options, context),
-  };
-  await (
-    await context.daemon()
-  ).call(putBackupSchedule, { name, body: { plan, isToCreate: options['init'] === true } });
-  await context.out.write(`${name}\n`);
-}
-
-async function sourceOf(options: Parsed['options'], context: CliContext): Promise<BackupPlan['source']> {
-  const among = (...flags: readonly string[]): string[] =>
-    flags.filter(
-      (one) => options[one.replace(/-(.)/g, (_, first: string) => first.toUpperCase())] !== undefined,
-    );
-  const [subject, other] = among('application', 'volume', 'store-snapshot', 'store');
-  if (subject === undefined || other !== undefined)
-    throw usage('give one of --application NAME, --volume NAME, --store-snapshot and --store DIR');
-  const { name } = given(options, { name: subject });
-  const [misplaced] = [
-    ...(subject === 'volume' ? [] : among('dump', 'container')),
-    ...(subject === 'application' ? [] : among('rehearse', 'check', 'all-images')),
-    ...(subject.startsWith('store') ? among('stop', 'max-pause') : []),
-    ...(subject === 'store' ? among('repo', 'password-file', 'init', 'skip-read-back') : []),
-  ];
-  if (misplaced === 'dump' && subject === 'application')
-    throw usage(
-      '--dump does not apply to --application; give the volume `x-backup: {dump: …, load: …}` in the compose file',
-    );
-  if (misplaced !== undefined) throw usage(`--${misplaced} does not apply to --${subject}`);
-  if (subject === 'store') return { kind: 'store', dir: absolutePath(name ?? '', context.cwd) };
-  const repository = await variablesOf(options, context);
-  if (name === undefined) return { kind: 'store-snapshot', repository };
-  const common = { name, repository, ...pauseOf(options) };
-  return subject === 'application'
-    ? {
-        kind: 'application',
-        ...common,
-        ...rehearsalOf(options),
-        ...(options['allImages'] === true && { hasAllImages: true }),
-      }
-    : { kind: 'volume', ...common, ...given(options, { command: 'dump', container: 'container' }) };
-}
-
-function rehearsalOf(options: Parsed['options']): { readonly rehearsal?: RehearsalPlan } {
-  const { check } = given(options, { check: 'check' });
-  if (check === undefined) return options['rehearse'] === true ? { rehearsal: {} } : {};
-  const [, service, command] = /^([\w.-]+):\s*(\S.*)$/s.exec(check) ?? [];
-  if (service === undefined || command === undefined)
-    throw usage("--check takes a service and a shell command, such as 'db: test -s /data/db'");
-  return { rehearsal: { check: { service, command } } };
-}
 
 async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
   const schedules = await (await context.daemon()).call(listBackupSchedules, {});
@@ -180,6 +82,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
     Schedule: 'SCHEDULE',
     Keep: 'KEEP',
     ...timetableColumns,
+    Rehearses: 'REHEARSES',
   };
   const rows = schedules.map((one) => ({
     Name: one.name,
@@ -189,6 +92,7 @@ async function runLs({ options }: Parsed, context: CliContext): Promise<void> {
     Keep: one.keep === keepAll ? 'all' : String(one.keep),
     ...timetableCells(one, context.nowMs()),
     ...(one.pausedMs === undefined ? {} : { Next: 'paused' }),
+    Rehearses: rehearsalText(one.plan),
   }));
   await context.out.write(listText(options, { columns, rows }));
 }

@@ -1,17 +1,18 @@
-import { endMaintenance, startMaintenance } from '../../../api/ingress.ts';
+import { endMaintenance, maintenanceSettings, startMaintenance } from '../../../api/ingress.ts';
 import { AppError } from '../../../base/app-error.ts';
 import { proxyProblemText } from '../../../model/ingress/routes.ts';
-import { textList, usage } from '../../compose/options.ts';
+import { usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { collectText } from '../../filters.ts';
 import { plainLine } from '../../print/plain-text.ts';
+import { callUpdating, listIfGiven, resetFlag, resetsOf } from '../../reset-flag.ts';
 
 export const ingressMaintenanceCommand: Definition = defineCommand(
   'ingress maintenance',
   run,
   (command) =>
-    command
+    resetFlag(command, maintenanceSettings)
       .description('Switch the maintenance page of an application on or off')
       .argument('<on|off>')
       .argument('<application>')
@@ -22,14 +23,18 @@ async function run(
   { args: [state, project = ''], options }: Parsed,
   context: CliContext,
 ): Promise<void> {
-  const allow = textList(options['allow']);
+  const given = listIfGiven(options['allow']);
+  const reset = resetsOf(options, maintenanceSettings);
   if (state !== 'on' && state !== 'off')
     throw usage(`write on or off before the application, not "${state}"`);
-  if (state === 'off' && allow.length > 0) throw usage('--allow only applies to `maintenance on`');
+  if (state === 'off' && (given !== undefined || reset.length > 0))
+    throw usage(`--${given === undefined ? 'reset' : 'allow'} only applies to \`maintenance on\``);
   const client = await context.daemon();
-  const { problems } = await (state === 'on'
-    ? client.call(startMaintenance, { project, body: { allow } })
-    : client.call(endMaintenance, { project }));
+  const { problems, allow = given ?? [] } = await (state === 'on'
+    ? callUpdating(context, reset, (update) =>
+        client.call(startMaintenance, { project, body: { allow: given }, ...update }),
+      )
+    : client.call(endMaintenance, { project }).then((ended) => ({ ...ended, allow: [] })));
   if (problems.length > 0)
     throw new AppError({
       code: 'INGRESS_PROXY_FAILED',

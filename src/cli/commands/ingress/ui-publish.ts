@@ -1,9 +1,16 @@
-import { inspectUiPublication, publishUi, type UiPublication, unpublishUi } from '../../../api/web.ts';
-import { text, textList, usage } from '../../compose/options.ts';
+import {
+  inspectUiPublication,
+  publicationSettings,
+  publishUi,
+  type UiPublication,
+  unpublishUi,
+} from '../../../api/web.ts';
+import { text, usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 import { type Subcommands, verb } from '../../define-group.ts';
 import { collectText } from '../../filters.ts';
+import { callUpdating, listIfGiven, resetFlag, resetsOf } from '../../reset-flag.ts';
 
 export const publishCommands: Subcommands = {
   ...verb(
@@ -11,9 +18,9 @@ export const publishCommands: Subcommands = {
     'Serve the web UI, the API and webhooks under a host name, with HTTPS',
     runPublish,
     (command) =>
-      command
+      resetFlag(command, publicationSettings)
         .argument('<host>')
-        .option('--tls <source>', 'Where the certificate comes from: auto or internal', 'auto')
+        .option('--tls <source>', 'Where the certificate comes from: auto or internal (default: auto)')
         .option('--allow <subnet>', 'Only let this address or subnet in; can be repeated', collectText),
   ),
   ...verb('ui status', 'Show where the web UI is published', runStatus, (command) =>
@@ -28,10 +35,16 @@ export const publishCommands: Subcommands = {
 };
 
 async function runPublish({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
-  const tls = text(options['tls']);
-  if (tls !== 'auto' && tls !== 'internal') throw usage(`--tls takes auto or internal, not "${tls}"`);
-  const body = { name, tls, allow: textList(options['allow']) } as const;
-  const { publication, warnings } = await (await context.daemon()).call(publishUi, { body });
+  const tls = text(options['tls']) ?? undefined;
+  if (tls !== undefined && tls !== 'auto' && tls !== 'internal')
+    throw usage(`--tls takes auto or internal, not "${tls}"`);
+  const body = { name, tls, allow: listIfGiven(options['allow']) } as const;
+  const client = await context.daemon();
+  const { publication, warnings } = await callUpdating(
+    context,
+    resetsOf(options, publicationSettings),
+    (update) => client.call(publishUi, { body, ...update }),
+  );
   for (const one of warnings) await context.err.write(`warning: ${one}\n`);
   await context.out.write(textOf(publication));
   await context.err.write('To let someone sign in: flotilla user invite NAME --role admin\n');

@@ -6,7 +6,7 @@ import {
   removeImagePolicy,
   setImagePolicy,
 } from '../../../api/image-policies.ts';
-import type { ImagePolicy } from '../../../model/supply-chain/image-policy.ts';
+import { type ImagePolicy, parsePattern } from '../../../model/supply-chain/image-policy.ts';
 import { refreshMsOf } from '../../../model/services/pull-policy.ts';
 import { severities } from '../../../model/supply-chain/vulnerability.ts';
 import { text, usage } from '../../compose/options.ts';
@@ -17,6 +17,8 @@ import { dateText } from '../../print/scan-report.ts';
 import { signerText } from '../../print/signer-text.ts';
 import { formatTable } from '../../print/table.ts';
 import { declareSigners, signersOf } from '../../signer-flags.ts';
+import { type Settings, withKeptSettings } from '../../../model/kept-settings.ts';
+import { resetFlag, resetsOf } from '../../reset-flag.ts';
 
 export const imagePolicyCommand: Definition = defineGroup({
   name: 'image policy',
@@ -33,8 +35,11 @@ export const imagePolicyCommand: Definition = defineGroup({
 
 const thresholds = ['none', ...severities] as const;
 
+const scanSettings: Settings = { 'only-fixed': 'isOnlyFixed' };
+const exceptionSettings: Settings = { reason: 'reason' };
+
 const setCommand = defineCommand('image policy set', set, (command) =>
-  declareSigners(command)
+  resetFlag(declareSigners(command), scanSettings)
     .description(
       "Demand signatures or a scan for the images of some repositories. The pattern is one repository, PREFIX*, or '*'",
     )
@@ -74,10 +79,10 @@ const declareException = (command: Command): Command =>
     .option('--repository <pattern>', 'Only in these repositories', '*');
 
 const allowCommand = defineCommand('image policy allow', allow, (command) =>
-  declareException(command)
+  resetFlag(declareException(command), exceptionSettings)
     .description('Let images with a vulnerability be deployed for some time')
     .option('--expires <when>', 'Required: a duration such as 30d or 12h, or a date such as 2027-03-01')
-    .option('--reason <text>', 'Why it is acceptable', ''),
+    .option('--reason <text>', 'Why it is acceptable'),
 );
 
 const disallowCommand = defineCommand(
@@ -96,18 +101,38 @@ async function set({ args: [pattern = ''], options }: Parsed, context: CliContex
   const isUnsigned = options['unsigned'] === true;
   const failOn = thresholds.find((one) => one === options['failOn']);
   const isOnlyFixed = options['onlyFixed'] === true;
+  const reset = resetsOf(options, scanSettings);
   if (isUnsigned && signers.length > 0)
     throw usage('--unsigned contradicts --key and --certificate-identity');
   if (isOnlyFixed && failOn === undefined) throw usage('--only-fixed needs --fail-on');
+  if (options['reset'] !== undefined && failOn === undefined) throw usage('--reset needs --fail-on');
   const hasSigners = isUnsigned || signers.length > 0;
   if (!hasSigners && failOn === undefined)
     throw usage('a policy needs --key, --certificate-identity, --unsigned or --fail-on');
+  const client = await context.daemon();
+  const scanOf = async (given: Scan): Promise<Scan> => {
+    const { policies } = await client.call(listImagePolicies, {});
+    const present = policies.find((one) => isPattern(pattern, one))?.scan;
+    return {
+      isOnlyFixed,
+      ...withKeptSettings({ settings: scanSettings, present, given, update: true, reset }),
+    };
+  };
   const body = {
     pattern,
     ...(hasSigners ? { signers } : {}),
-    ...(failOn === undefined ? {} : { scan: { failOn, isOnlyFixed } }),
+    ...(failOn === undefined
+      ? {}
+      : { scan: await scanOf({ failOn, ...(isOnlyFixed && { isOnlyFixed }) }) }),
   };
-  await context.out.write(policyTable([await (await context.daemon()).call(setImagePolicy, { body })]));
+  await context.out.write(policyTable([await client.call(setImagePolicy, { body })]));
+}
+
+type Scan = NonNullable<ImagePolicy['scan']>;
+
+function isPattern(given: string, stored: { readonly pattern: string }): boolean {
+  const parsed = parsePattern(given);
+  return parsed.ok && parsed.value === stored.pattern;
 }
 
 async function list({ options }: Parsed, context: CliContext): Promise<void> {
@@ -127,13 +152,25 @@ async function list({ options }: Parsed, context: CliContext): Promise<void> {
 }
 
 async function allow({ args: [id = ''], options }: Parsed, context: CliContext): Promise<void> {
-  const body = {
+  const given = {
     id,
     pattern: String(options['repository']),
     untilMs: expiryOf(text(options['expires']) ?? '', context.nowMs()),
-    reason: String(options['reason']),
+    reason: text(options['reason']) ?? undefined,
   };
-  const { pattern, untilMs } = await (await context.daemon()).call(allowVulnerability, { body });
+  const client = await context.daemon();
+  const { exceptions } = await client.call(listImagePolicies, {});
+  const present = exceptions.find(
+    (one) => one.id.toLowerCase() === id.toLowerCase() && isPattern(given.pattern, one),
+  );
+  const { reason = '' } = withKeptSettings({
+    settings: exceptionSettings,
+    present,
+    given,
+    update: true,
+    reset: resetsOf(options, exceptionSettings),
+  });
+  const { pattern, untilMs } = await client.call(allowVulnerability, { body: { ...given, reason } });
   await context.out.write(`${id} is allowed in ${pattern} until ${dateText(untilMs)}\n`);
 }
 

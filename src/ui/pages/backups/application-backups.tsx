@@ -2,7 +2,6 @@ import { Archive, ArchiveRestore } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { backUpProject, listProjectBackups, restoreProject } from '../../../api/app-backups.ts';
 import { listedSize } from '../../../base/units.ts';
-import { scopedName } from '../../../model/services/names.ts';
 import { type Started, startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { useRead } from '../../data/query.ts';
@@ -11,7 +10,7 @@ import { DialogButton, fieldOf } from '../../parts/dialog.tsx';
 import { Ago } from '../../parts/marks.tsx';
 import { Empty, Loaded } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
-import { NewSchedule } from './new-schedule.tsx';
+import { NewSchedule } from './schedule-form.tsx';
 import { Protection } from './protection.tsx';
 import { nullWithoutSchedule, RepositoryFields, repositoryOf } from './repository-fields.tsx';
 import { Schedules, useSchedules } from './schedules.tsx';
@@ -82,10 +81,9 @@ function WithSchedules({ project }: Props): ReactNode {
   return (
     <Loaded result={useSchedules()}>
       {(all) => {
+        // Up to 0.4.0, a leader doesn't name the application.
         const own = all.filter(
-          ({ source }) =>
-            source === `application ${project}` ||
-            source.startsWith(`volume ${scopedName(project, '')}`),
+          (one) => one.projectName === project || one.source === `application ${project}`,
         );
         return (
           <>

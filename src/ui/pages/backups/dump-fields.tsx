@@ -17,13 +17,20 @@ const commands = {
 };
 
 /** A shell command that runs in a container with the volume. */
-export function DumpFields({ verb }: { readonly verb: keyof typeof commands }): ReactNode {
+export function DumpFields({
+  verb,
+  present,
+}: {
+  readonly verb: keyof typeof commands;
+  readonly present?: { readonly command?: string | undefined; readonly container?: string | undefined };
+}): ReactNode {
   return (
     <div className="pair">
-      <Field name="command" {...commands[verb]} />
+      <Field name="command" defaultValue={present?.command} {...commands[verb]} />
       <Field
         label="Container"
         name="container"
+        defaultValue={present?.container}
         about="Where the command runs, if several containers have the volume."
       />
     </div>

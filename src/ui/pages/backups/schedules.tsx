@@ -1,7 +1,8 @@
 import { Archive } from 'lucide-react';
 import type { ReactNode } from 'react';
 import * as api from '../../../api/schedules.ts';
-import { isOpen, runText } from '../../../model/schedules/schedules.ts';
+import { rehearsalText } from '../../../model/schedules/backup-settings.ts';
+import { isOpen, keepAll, runText } from '../../../model/schedules/schedules.ts';
 import { startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { type Result, useQuery } from '../../data/query.ts';
@@ -9,7 +10,7 @@ import { RemoveButton } from '../../parts/dialog.tsx';
 import { Empty, Loaded, Page } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { LastRun } from '../jobs.tsx';
-import { NewSchedule } from './new-schedule.tsx';
+import { EditSchedule, NewSchedule } from './schedule-form.tsx';
 
 type Schedule = api.ListedBackupSchedule;
 
@@ -60,7 +61,7 @@ export function Schedules({ schedules }: { readonly schedules: readonly Schedule
           kind: 'wide',
           cell: (one) => (
             <>
-              {one.target} <small>keeps {one.keep}</small>
+              {one.target} <small>keeps {one.keep === keepAll ? 'all' : one.keep}</small>
             </>
           ),
         },
@@ -73,6 +74,7 @@ export function Schedules({ schedules }: { readonly schedules: readonly Schedule
             </>
           ),
         },
+        { title: 'Rehearses', kind: 'wide', cell: (one) => rehearsalText(one.plan) },
         {
           title: 'Last run',
           cell: ({ runs: [last] }) =>
@@ -89,7 +91,7 @@ export function Schedules({ schedules }: { readonly schedules: readonly Schedule
 }
 
 function ScheduleActions({
-  schedule: { name, pausedMs, runs },
+  schedule: { name, plan, pausedMs, runs },
 }: {
   readonly schedule: Schedule;
 }): ReactNode {
@@ -107,6 +109,7 @@ function ScheduleActions({
       >
         {verb}
       </button>
+      {plan && <EditSchedule name={name} plan={plan} />}
       <RemoveButton
         what={`schedule ${name}`}
         onConfirm={() => startChange(`Remove ${name}`, client.call(api.removeBackupSchedule, { name }))}

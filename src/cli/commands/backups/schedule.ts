@@ -1,0 +1,136 @@
+import { listBackupSchedules, putBackupSchedule } from '../../../api/schedules.ts';
+import { absolutePath } from '../../../base/absolute-path.ts';
+import { allSettings } from '../../../model/kept-settings.ts';
+import { backupSettings, keepUsual } from '../../../model/schedules/backup-settings.ts';
+import { type BackupPlan, keepAll, type RehearsalPlan } from '../../../model/schedules/schedules.ts';
+import { text, usage } from '../../compose/options.ts';
+import type { CliContext } from '../../context.ts';
+import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
+import { callUpdating, optionKeyOf, resetFlag, resetsOf } from '../../reset-flag.ts';
+import { backupFlags } from './flags.ts';
+import { given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
+
+type Source = BackupPlan['source'];
+
+const subjectFlags = ['application', 'volume', 'store-snapshot', 'store'];
+
+export const scheduleCommand: Definition = defineCommand('backup schedule', runSchedule, (command) =>
+  backupFlags(
+    resticFlags(
+      resetFlag(command, { keep: 'keep', ...backupSettings })
+        .description(
+          'Schedule backups of an application, a volume or the store, or change a schedule.\nA change keeps the settings that it does not name',
+        )
+        .argument('<name>')
+        .option('--cron <expression>', 'Minute, hour, day of the month, month and day of the week')
+        .option('--timezone <name>', 'Time zone of --cron (default: UTC)')
+        .option('--keep <count>', 'Number of backups to keep, or "all" (default: 7)')
+        .option('--skip-read-back', "Don't read a share of the repository back after a backup")
+        .option('--skip-missed', 'Make no backup for times at which no manager was running')
+        .option('-p, --application <name>', 'Back up this application with restic')
+        .option(
+          '--rehearse',
+          'With --application: restore each backup into an isolated copy, and remove that',
+        )
+        .option('--check <service:command>', 'Rehearse, and run this shell command in the copy')
+        .option('--all-images', 'With --application: also save the images that come from registries')
+        .option('--store <dir>', 'Back up the store as files in this directory of the leader')
+        .option('--store-snapshot', 'Back up the store with restic')
+        .option('--volume <name>', 'Back up this volume with restic'),
+    ).option(
+      '--dump <command>',
+      'With --volume: save the output of this shell command instead of the files',
+    ),
+  ),
+);
+
+async function runSchedule({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
+  const keep = keepOf(options);
+  const hasSubject = flagsAmong(options, subjectFlags).length > 0;
+  // A mistake in the flags is reported without a daemon.
+  const named = hasSubject ? await sourceOf(options, context) : null;
+  const client = await context.daemon();
+  const present = (await client.call(listBackupSchedules, {})).find((one) => one.name === name);
+  const source =
+    named ?? (await sourceOf({ ...options, ...subjectOptions(present?.plan?.source) }, context));
+  const cron = text(options['cron']) ?? present?.plan?.cron;
+  if (cron === undefined) throw usage("give the time of the backups, such as --cron '0 3 * * *'");
+  const reset = resetsOf(options, backupSettings);
+  if (keep !== undefined && reset.includes('keep')) throw usage('--keep contradicts --reset keep');
+  const isKeepReset = reset.includes('keep') || reset.includes(allSettings);
+  const plan: BackupPlan = {
+    cron,
+    ...given(options, { timezone: 'timezone' }),
+    keep: keep ?? (isKeepReset ? undefined : present?.keep) ?? keepUsual,
+    ...(options['skipMissed'] === true && { skipsMissed: true }),
+    ...(options['skipReadBack'] === true && { skipsReadBack: true }),
+    source,
+  };
+  const body = { plan, isToCreate: options['init'] === true };
+  const others = reset.filter((one) => one !== 'keep');
+  if (present === undefined && others.length === 0) await client.call(putBackupSchedule, { name, body });
+  else
+    await callUpdating(context, others, (update) =>
+      client.call(putBackupSchedule, { name, body, ...update }),
+    );
+  await context.out.write(`${name}\n`);
+}
+
+function keepOf(options: Parsed['options']): number | undefined {
+  const keep = text(options['keep']);
+  if (keep === null) return undefined;
+  if (keep === 'all') return keepAll;
+  if (/^\d{1,9}$/.test(keep) && Number(keep) > 0) return Number(keep);
+  throw usage(`--keep takes a number of backups or "all", not "${keep}"`);
+}
+
+/** The flag that names what a schedule backs up. */
+function subjectOptions(source: Source | undefined): Parsed['options'] {
+  if (source === undefined) return {};
+  if (source.kind === 'store') return { store: source.dir };
+  return source.kind === 'store-snapshot' ? { storeSnapshot: true } : { [source.kind]: source.name };
+}
+
+function flagsAmong(options: Parsed['options'], flags: readonly string[]): string[] {
+  return flags.filter((one) => options[optionKeyOf(one)] !== undefined);
+}
+
+async function sourceOf(options: Parsed['options'], context: CliContext): Promise<Source> {
+  const among = (...flags: readonly string[]): string[] => flagsAmong(options, flags);
+  const [subject, other] = among(...subjectFlags);
+  if (subject === undefined || other !== undefined)
+    throw usage('give one of --application NAME, --volume NAME, --store-snapshot and --store DIR');
+  const { name } = given(options, { name: subject });
+  const [misplaced] = [
+    ...(subject === 'volume' ? [] : among('dump', 'container')),
+    ...(subject === 'application' ? [] : among('rehearse', 'check', 'all-images')),
+    ...(subject.startsWith('store') ? among('stop', 'max-pause') : []),
+    ...(subject === 'store' ? among('repo', 'password-file', 'init', 'skip-read-back') : []),
+  ];
+  if (misplaced === 'dump' && subject === 'application')
+    throw usage(
+      '--dump does not apply to --application; give the volume `x-backup: {dump: …, load: …}` in the compose file',
+    );
+  if (misplaced !== undefined) throw usage(`--${misplaced} does not apply to --${subject}`);
+  if (subject === 'store') return { kind: 'store', dir: absolutePath(name ?? '', context.cwd) };
+  const repository = await variablesOf(options, context);
+  if (name === undefined) return { kind: 'store-snapshot', repository };
+  const common = { name, repository, ...pauseOf(options) };
+  return subject === 'application'
+    ? {
+        kind: 'application',
+        ...common,
+        ...rehearsalOf(options),
+        ...(options['allImages'] === true && { hasAllImages: true }),
+      }
+    : { kind: 'volume', ...common, ...given(options, { command: 'dump', container: 'container' }) };
+}
+
+function rehearsalOf(options: Parsed['options']): { readonly rehearsal?: RehearsalPlan } {
+  const { check } = given(options, { check: 'check' });
+  if (check === undefined) return options['rehearse'] === true ? { rehearsal: {} } : {};
+  const [, service, command] = /^([\w.-]+):\s*(\S.*)$/s.exec(check) ?? [];
+  if (service === undefined || command === undefined)
+    throw usage("--check takes a service and a shell command, such as 'db: test -s /data/db'");
+  return { rehearsal: { check: { service, command } } };
+}

@@ -1,0 +1,256 @@
+import { CalendarPlus, Pencil } from 'lucide-react';
+import { type ReactNode, useState } from 'react';
+import { listClusterVolumes } from '../../../api/app-backups.ts';
+import {
+  listBackupSchedules,
+  type ListedBackupSchedule,
+  putBackupSchedule,
+} from '../../../api/schedules.ts';
+import { keepUsual } from '../../../model/schedules/backup-settings.ts';
+import { type BackupPlan, keepAll } from '../../../model/schedules/schedules.ts';
+import { type Started, startChange } from '../../data/changes.ts';
+import { client } from '../../data/client.ts';
+import { useApplications } from '../../data/cluster.ts';
+import { useQuery } from '../../data/query.ts';
+import { DialogButton, fieldOf } from '../../parts/dialog.tsx';
+import { Choice, Field } from '../../parts/fields.tsx';
+import { isAnonymous } from '../volumes/volumes.tsx';
+import { DumpFields, dumpOf } from './dump-fields.tsx';
+import { RehearsalFields, rehearsalOf } from './rehearsal-fields.tsx';
+import { RepositoryFields, repositoryOf } from './repository-fields.tsx';
+
+/** With `project`, only that application and its volumes are offered. */
+type Props = { readonly project?: string | undefined };
+
+type Source = BackupPlan['source'];
+
+export function NewSchedule({ project }: Props): ReactNode {
+  const create = (form: FormData): Started => {
+    const name = fieldOf(form, 'name');
+    const [kind = '', subject = ''] = fieldOf(form, 'source').split(' ');
+    const body = bodyOf(form, sourceOf(form, kind, subject));
+    return startChange(`Schedule ${name}`, client.call(putBackupSchedule, { name, body }));
+  };
+  return (
+    <DialogButton
+      className="primary"
+      label={
+        <>
+          <CalendarPlus /> New schedule
+        </>
+      }
+      title="New backup schedule"
+      verb="Save"
+      onConfirm={create}
+    >
+      <NameField project={project} />
+      <SourceFields project={project} />
+      <TimeFields />
+      <RepositoryChoice />
+    </DialogButton>
+  );
+}
+
+/** The settings that the form doesn't show are kept. */
+export function EditSchedule({
+  name,
+  plan,
+}: {
+  readonly name: string;
+  readonly plan: BackupPlan;
+}): ReactNode {
+  const { source: present } = plan;
+  const save = (form: FormData): Started => {
+    const source: Source =
+      present.kind === 'store'
+        ? { kind: 'store', dir: fieldOf(form, 'dir') }
+        : sourceOf(form, present.kind, 'name' in present ? present.name : '');
+    const call = client.call(putBackupSchedule, {
+      name,
+      update: true,
+      reset: emptied(source),
+      body: bodyOf(form, source),
+    });
+    return startChange(`Change ${name}`, call);
+  };
+  return (
+    <DialogButton
+      className="quiet"
+      label={<Pencil />}
+      name={`Edit schedule ${name}`}
+      title={`Edit schedule ${name}`}
+      verb="Save"
+      onConfirm={save}
+    >
+      <TimeFields plan={plan} />
+      {present.kind === 'application' && <RehearsalFields present={present.rehearsal} />}
+      {present.kind === 'volume' && <DumpFields verb="print" present={present} />}
+      {present.kind === 'store' ? (
+        <Field label="Directory" name="dir" defaultValue={present.dir} required />
+      ) : (
+        <RepositoryChoice own={name} />
+      )}
+    </DialogButton>
+  );
+}
+
+function useAllSchedules(): readonly ListedBackupSchedule[] | undefined {
+  return useQuery(listBackupSchedules, {}, { kinds: ['record'] }).data;
+}
+
+/** All applications share these names, so a second `nightly` would end the backups of the first. */
+function NameField({ project }: Props): ReactNode {
+  const [name, setName] = useState('');
+  const taken = useAllSchedules()?.find((one) => one.name === name);
+  return (
+    <Field
+      label="Name"
+      name="name"
+      placeholder={`${project ?? 'shop'}-nightly`}
+      about={
+        taken && `${name} already backs up the ${taken.source}. To change it, press Edit in its row.`
+      }
+      onChange={(event) => setName(event.target.value)}
+      // No text matches this pattern.
+      pattern={taken && '(?!)'}
+      title={taken && 'Choose a name that no schedule has'}
+      required
+    />
+  );
+}
+
+function SourceFields({ project }: Props): ReactNode {
+  const [chosen, choose] = useState<string | null>(null);
+  const all = useApplications().data?.map((one) => one.name);
+  const volumes = (useQuery(listClusterVolumes, {}, { kinds: ['volume'] }).data ?? [])
+    .filter((one) => !isAnonymous(one) && (project === undefined || one.projectName === project))
+    .map((one) => one.name);
+  // The first choice must not change after it was shown.
+  if (all === undefined) return null;
+  const applications = project === undefined ? all : [project];
+  const kind = chosen?.split(' ')[0] ?? (applications.length > 0 ? 'application' : 'store');
+  const group = (label: string, of: string, names: readonly string[]): ReactNode =>
+    names.length > 0 && (
+      <optgroup label={label}>
+        {[...new Set(names)].map((name) => (
+          <option key={name} value={`${of} ${name}`}>
+            {name}
+          </option>
+        ))}
+      </optgroup>
+    );
+  return (
+    <>
+      <label>
+        What to back up
+        <select name="source" onChange={(event) => choose(event.target.value)}>
+          {group('A whole application', 'application', applications)}
+          {project === undefined && <option value="store">The state of the cluster</option>}
+          {group('One volume', 'volume', volumes)}
+        </select>
+      </label>
+      {kind === 'application' && <RehearsalFields />}
+      {kind === 'volume' && <DumpFields verb="print" />}
+    </>
+  );
+}
+
+function TimeFields({ plan }: { readonly plan?: BackupPlan }): ReactNode {
+  const timezone =
+    plan === undefined ? new Intl.DateTimeFormat().resolvedOptions().timeZone : (plan.timezone ?? 'UTC');
+  const [keepsAll, setKeepsAll] = useState(plan?.keep === keepAll);
+  return (
+    <>
+      <div className="pair">
+        <Field
+          label="When"
+          name="cron"
+          defaultValue={plan?.cron ?? '0 3 * * *'}
+          about="As for cron."
+          required
+        />
+        <Field
+          label="Time zone"
+          name="timezone"
+          defaultValue={timezone}
+          about="Such as Europe/Paris."
+          required
+        />
+      </div>
+      {!keepsAll && (
+        <Field
+          label="Backups to keep"
+          name="keep"
+          type="number"
+          min={1}
+          defaultValue={plan === undefined || plan.keep === keepAll ? keepUsual : plan.keep}
+          about="The next run removes older ones."
+          required
+        />
+      )}
+      <Choice checked={keepsAll} onChange={(event) => setKeepsAll(event.target.checked)}>
+        Never remove a backup
+      </Choice>
+    </>
+  );
+}
+
+/** Offers each repository that a schedule has, so that nobody types its password again. `own` comes first. */
+function RepositoryChoice({ own }: { readonly own?: string }): ReactNode {
+  const [chosen, choose] = useState<string | null>(null);
+  const all = useAllSchedules();
+  if (all === undefined) return null;
+  const offered = all
+    .filter(({ plan }) => plan !== undefined && plan.source.kind !== 'store')
+    .toSorted((a, b) => Number(b.name === own) - Number(a.name === own))
+    .filter((one, index, sorted) => sorted.findIndex(({ target }) => target === one.target) === index);
+  const lender = chosen ?? offered[0]?.name ?? '';
+  return (
+    <>
+      {offered.length > 0 && (
+        <label>
+          Where to
+          <select name="lender" value={lender} onChange={(event) => choose(event.target.value)}>
+            {offered.map(({ name, target }) => (
+              <option key={name} value={name}>
+                {target}
+              </option>
+            ))}
+            <option value="">Somewhere else</option>
+          </select>
+        </label>
+      )}
+      {lender === '' && <RepositoryFields canCreate />}
+    </>
+  );
+}
+
+function bodyOf(form: FormData, source: Source) {
+  const lender = fieldOf(form, 'lender');
+  const plan: BackupPlan = {
+    cron: fieldOf(form, 'cron'),
+    timezone: fieldOf(form, 'timezone').trim(),
+    keep: form.has('keep') ? Number(fieldOf(form, 'keep')) : keepAll,
+    source,
+  };
+  return { plan, isToCreate: form.has('create'), ...(lender !== '' && { repositoryOf: lender }) };
+}
+
+function sourceOf(form: FormData, kind: string, name: string): Source {
+  const repository = repositoryOf(form);
+  if (kind === 'volume') return { kind, name, repository, ...dumpOf(form) };
+  if (kind === 'application') return { kind, name, repository, ...rehearsalOf(form) };
+  return { kind: 'store-snapshot', repository };
+}
+
+/** The settings that the form shows, and has no value for. */
+function emptied(source: Source): string[] {
+  if (source.kind === 'volume')
+    return [
+      ...(source.command === undefined ? ['dump'] : []),
+      ...(source.container === undefined ? ['container'] : []),
+    ];
+  if (source.kind !== 'application') return [];
+  if (source.rehearsal === undefined) return ['rehearse'];
+  return source.rehearsal.check === undefined ? ['check'] : [];
+}
