@@ -48,7 +48,7 @@ export async function callAs(
   const call = async () => {
     value = await dispatch(operation, async () => ({ parameters, body }), caller);
     if (value?.[Symbol.asyncIterator] === undefined) return void seen.push(value);
-    for await (const one of value)
+    for await (const one of value as AsyncIterable<unknown>)
       seen.push(one instanceof Uint8Array ? Buffer.from(one).toString() : one);
   };
   void hostPaths

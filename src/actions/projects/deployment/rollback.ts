@@ -8,7 +8,7 @@ import { follow } from '../follow-change.ts';
 import { missingFilesOf } from '../missing-files.ts';
 import { startedServices } from '../preflight.ts';
 import { confined } from './accept.ts';
-import { isLimited } from '../../model/access/user.ts';
+import { isLimited } from '../../../model/access/user.ts';
 
 type RollbackRequest = {
   readonly revision?: number | undefined;
