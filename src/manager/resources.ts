@@ -117,7 +117,7 @@ export function createResources(planner: Planner, view: () => View): Resources {
     },
     recordOwners: async (all) => {
       await write((now) =>
-        all.flatMap(({ object: { namedFor: _, ...object }, ownership }) =>
+        all.flatMap(({ object: { namedFor: _former, ...object }, ownership }) =>
           get(now, object.kind, object.id)?.version === object.version
             ? put({ ...object, ...ownership })
             : [],
