@@ -154,6 +154,10 @@ lab-import: build  ## Import from the real Docker, with a power cut and Ctrl-C a
 lab-faults: build  ## Cause faults on three simulated machines, and judge status and alarms by what a visitor sees: [MINUTES=30] [FAULTS=n] [SEED=1] [ONLY=name,…] [RELEASE=commit] (root)
 	$(recorded) scripts/lab.sh faults --minutes="$(MINUTES)" --faults="$(FAULTS)" --seed="$(SEED)" --only="$(ONLY)" --release="$(RELEASE)"
 
+.PHONY: lab-mounts
+lab-mounts: build  ## Deploy random mounts in four ways, and compare what containers see with one machine: [SEEDS=1] [SEED=1] [ONLY=shell,laptop,push,editor] [RELEASE=commit] (root)
+	$(recorded) scripts/lab.sh mounts/main --seeds="$(if $(filter file,$(origin SEEDS)),1,$(SEEDS))" --seed="$(SEED)" --only="$(ONLY)" --release="$(RELEASE)"
+
 .PHONY: lab-restarts
 lab-restarts: build  ## Restart five daemons in turn, under load and with busy cores: [ROUNDS=10] [BURNERS=one for each core] (root)
 	$(recorded) scripts/lab.sh restarts $(or $(ROUNDS),10) $(BURNERS)
