@@ -13,10 +13,11 @@ const sharedDirectories: ReadonlySet<string> = new Set([
 const systemTrees: readonly string[] = [
   ...below('', 'bin boot lib lib64 sbin'),
   ...below('/etc', 'fstab group gshadow hostname hosts machine-id passwd resolv.conf shadow sudoers'),
-  ...below('/etc', 'apt cron.d crontab docker flotilla netplan network pam.d ssh sudoers.d systemd'),
+  ...below('/etc', 'apt cron.d crontab docker netplan network pam.d ssh sudoers.d systemd'),
   ...below('/usr', 'bin lib/modules lib/systemd lib64 local/bin local/sbin sbin'),
   ...below('/var/lib', 'apt containerd docker/containers dpkg rpm systemd'),
   ...below('/var/log', 'auth.log journal kern.log messages secure syslog wtmp'),
+  '/etc/flotilla',
   '/var/spool/cron',
 ];
 
