@@ -2,6 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import { soleWriterMs } from '../model/data/data-record.ts';
+import { leaderlessRuleOf, stopsWhenCutOff } from '../model/leaderless-rule.ts';
 import { leaseMs } from '../model/standby/policy.ts';
 
 type FenceParts = {
@@ -18,13 +19,8 @@ type FenceParts = {
 const checkMs = 500;
 
 /** Whether only a leader may start it after a boot. Its data may have been moved, promoted or restored meanwhile. */
-export function needsLeader({
-  desired,
-  isSoleWriter,
-  awaitsLeader,
-  hasBackup,
-}: AssignedTask['task']): boolean {
-  return desired !== 'running' || isSoleWriter === true || awaitsLeader === true || hasBackup === true;
+export function needsLeader(task: AssignedTask['task']): boolean {
+  return task.desired !== 'running' || leaderlessRuleOf(task).start !== 'alone';
 }
 
 /**
@@ -60,30 +56,27 @@ export class Fence {
   /** A node without such a task needs no timer. */
   watch(tasks: readonly AssignedTask[]): void {
     this.#leased = tasks.flatMap(({ task }) =>
-      task.isSoleWriter === true && task.awaitsLeader === true ? [task.containerId] : [],
+      leaderlessRuleOf(task).whenCutOff === 'stops-by-lease' ? [task.containerId] : [],
     );
     this.#parts.renewLeases(this.#leased, leaseMs);
-    if (!tasks.some(({ task }) => task.isSoleWriter === true || task.resumesAlone === true))
-      this.close();
+    if (tasks.every(({ task }) => leaderlessRuleOf(task).whenCutOff === 'continues')) this.close();
     else if (this.#cancel === null) this.#checkLater();
   }
 
   /** The task as this node has to run it. */
   apply(assigned: AssignedTask): AssignedTask {
     const { task } = assigned;
-    if (task.isSoleWriter !== true) {
-      const waits = task.awaitsLeader === true && !this.#hasHeard && !this.#parts.isUp(task.containerId);
-      if (waits && task.desired === 'running')
-        return { ...assigned, task: { ...task, desired: 'prepared' } };
-      const resumes = this.#isIsolated && task.resumesAlone === true && task.desired === 'prepared';
-      return resumes
-        ? { ...assigned, isInRotation: true, task: { ...task, desired: 'running' } }
-        : assigned;
-    }
+    const { whenCutOff, start } = leaderlessRuleOf(task);
+    if (whenCutOff === 'continues' && start !== 'never') return assigned;
     // The daemon may have stopped it before it was restarted.
-    if (!this.#isIsolated && (this.#hasHeard || this.#parts.isUp(task.containerId))) return assigned;
-    const desired = task.desired === 'running' ? 'prepared' : task.desired;
-    return { ...assigned, task: { ...task, desired, stopGraceMs: soleWriterMs.grace } };
+    const awaitsLeader = start === 'never' && !this.#hasHeard && !this.#parts.isUp(task.containerId);
+    const held = { ...task, desired: task.desired === 'running' ? 'prepared' : task.desired } as const;
+    if (stopsWhenCutOff(task) && (this.#isIsolated || awaitsLeader))
+      return { ...assigned, task: { ...held, stopGraceMs: soleWriterMs.grace } };
+    if (awaitsLeader && task.desired === 'running') return { ...assigned, task: held };
+    if (this.#isIsolated && whenCutOff === 'resumes' && task.desired === 'prepared')
+      return { ...assigned, isInRotation: true, task: { ...task, desired: 'running' } };
+    return assigned;
   }
 
   close(): void {

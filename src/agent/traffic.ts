@@ -4,6 +4,7 @@ import type { Log } from '../base/log.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { ProxyTraffic } from '../ingress/traffic.ts';
 import type { AssignedTask, NodeObjects } from '../model/assignment.ts';
+import { stopsWhenCutOff } from '../model/leaderless-rule.ts';
 import { isUp } from '../model/container.ts';
 import { proxiedPorts } from '../model/ingress/routes.ts';
 import type { AgentEnd, TrafficMessage } from '../wire/session.ts';
@@ -157,9 +158,7 @@ export class Traffic {
   #mayWait({ task }: AssignedTask): boolean {
     if (this.#isClosed) throw new Error('the agent was closed before the requests had finished');
     const container = this.#parts.engine.containers.get(task.containerId);
-    return (
-      container !== null && isUp(container) && !(task.isSoleWriter === true && this.#parts.isIsolated())
-    );
+    return container !== null && isUp(container) && !(stopsWhenCutOff(task) && this.#parts.isIsolated());
   }
 
   /** This node's own proxy is asked directly, which also works without a leader. */
