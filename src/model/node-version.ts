@@ -12,3 +12,8 @@ export function isOfEarlierRelease(node: Pick<NodeObject, 'daemonVersion'> | nul
 export function isBeforeVersion4(node: Pick<NodeObject, 'daemonVersion'> | null | undefined): boolean {
   return /^0\.[123]\./.test(node?.daemonVersion ?? '');
 }
+
+/** Before version 0.5.0, a node replaces every path in a restore, even one of the system. */
+export function isBeforeVersion5(node: Pick<NodeObject, 'daemonVersion'> | null): boolean {
+  return /^0\.[1-4]\./.test(node?.daemonVersion ?? '');
+}

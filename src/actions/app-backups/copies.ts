@@ -56,7 +56,8 @@ export function requireFreeName(command: Command, copy: Manifest, from: string):
   if (hasVariables && !isLeftover)
     warn(
       command,
-      `${project} has stored variables, but becomes a copy that runs with the keys of ${from} (${forDataAlone})`,
+      `${project} has stored variables. It now becomes a copy, and runs with the passwords and keys of ${from} ` +
+        `(${forDataAlone})`,
     );
   // After a `down` with version 0.3.0, nothing tells whether the application was a copy.
   if (volumes.length > 0)

@@ -38,7 +38,10 @@ export function variablesToAdd(
   };
 }
 
-/** The paths of the system that a restore may replace. A deployed application has the say, not its older backup. */
+/**
+ * The paths of the system that a restore may replace. The deployed compose file decides that. The backup's file only
+ * counts if nothing is deployed.
+ */
 export function claimedFor({ context }: Command, { deployment: { project } }: Manifest): string[] {
   const deployed = context.queries.services(project.name).map((one) => one.spec);
   return claimedPaths(deployed.length > 0 ? deployed : Object.values(project.services));

@@ -1,9 +1,12 @@
 import type { restoreProject } from '../../api/app-backups.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { restoreOf } from '../../manager/data-lock.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { copyRecords } from '../../model/backups/records.ts';
+import { isSystemPath } from '../../model/data/system-paths.ts';
+import { isBeforeVersion5 } from '../../model/node-version.ts';
+import type { NodeObject } from '../../model/objects.ts';
 import { fileFacts, readPieces } from '../../os/files.ts';
 import type { Caller } from '../caller.ts';
 import { imagesOn } from '../images/node-images.ts';
@@ -129,13 +132,28 @@ export async function sourceOf(
         suffix: restoring.suffix,
         repository: archive.variables,
         snapshot,
-        ...(claimed.includes(place.name) && { isClaimed: true }),
+        ...claimOn(context.queries.get('node', nodeId), place.name, claimed),
       };
       return (
         (await ask(restoring, context.node(nodeId), { kind: 'fetch', ...step, content })).inode ?? ''
       );
     },
   };
+}
+
+/** What a node is told about replacing a place. Errors: DAEMON_NODE_OUTDATED if it would replace a path of the system. */
+function claimOn(
+  node: NodeObject | null,
+  name: string,
+  claimed: readonly string[],
+): { readonly isClaimed?: true } {
+  if (!isBeforeVersion5(node)) return claimed.includes(name) ? { isClaimed: true } : {};
+  if (claimed.includes(name) || !isSystemPath(name)) return {};
+  throw new AppError({
+    code: 'DAEMON_NODE_OUTDATED',
+    message: `node ${node?.hostname} has an earlier version, which would replace ${name} of the system`,
+    hint: 'upgrade that node, and restore again',
+  });
 }
 
 /** They get no names, which may belong to other images by now. Other nodes copy them from the leader. */

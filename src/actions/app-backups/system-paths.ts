@@ -23,8 +23,11 @@ export async function spareSystemPath(
   warn: (message: string) => void,
 ): Promise<void> {
   const path = await resolveLinks(place.name);
-  if (isClaimed === true || !(await pathExists(path)) || !isSystemPath(path, await homesOfUsers()))
-    return;
+  if (isClaimed === true || !(await pathExists(path))) return;
+  const homes = await homesOfUsers();
+  if (![place.name, path].some((one) => isSystemPath(one, homes))) return;
+  // A new machine has an empty /mnt, for example, and nothing is lost there. Programs use an empty /tmp all the same.
+  if (content === 'dir' && !path.endsWith('/tmp') && (await isEmptyEntry(path))) return;
   const standIn = standInOf(path, suffix);
   await (content === 'dir' ? ensureDir(standIn, 0o700) : writeFileDurable(standIn, ''));
   warn(
