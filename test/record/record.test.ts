@@ -40,9 +40,11 @@ test('in the conflict of a merge, the newer pass counts', () => {
   expect(parsePasses(text)).toEqual(new Map([['lab-a', pass(9)]]));
 });
 
-test('a skipped run does not renew a pass', () => {
+test('a skipped run only replaces a pass that is stale', () => {
   const skipped = pass(9, 0, { result: 'skipped' });
   expect(withPass(new Map([['a', pass(1)]]), 'a', skipped).get('a')).toEqual(pass(1));
+  const later = { ...skipped, height: 300 };
+  expect(withPass(new Map([['a', pass(1)]]), 'a', later).get('a')).toEqual(later);
   expect(withPass(new Map(), 'a', skipped).get('a')).toEqual(skipped);
 });
 

@@ -2,13 +2,14 @@ import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isStale } from './staleness.ts';
 
 export const root = join(import.meta.dirname, '..', '..');
 const recordPath = join(import.meta.dirname, 'passes.txt');
 
 /** The last pass of a test file (`test/…`), a lab (`lab-…`) or a benchmark (`bench/…`). */
 export type Pass = {
-  /** `skipped`: it has never passed, because no machine had what its tests need. */
+  /** `skipped`: the machine lacked what its tests need. */
   readonly result: 'passed' | 'skipped';
   readonly commit: string;
   /** The number of commits up to that one. Unlike the commit's name, it still tells the age after a rebase. */
@@ -46,9 +47,12 @@ export function readPasses(): Passes {
   return parsePasses(existsSync(recordPath) ? readFileSync(recordPath, 'utf8') : '');
 }
 
-/** A skipped run says nothing about an entry that has passed on another machine. */
+/** A skipped run leaves the pass of another machine in the record, until that pass is stale. */
 export function withPass(passes: Passes, name: string, pass: Pass): Passes {
-  const isWeaker = pass.result === 'skipped' && passes.get(name)?.result === 'passed';
+  const isWeaker =
+    pass.result === 'skipped' &&
+    passes.get(name)?.result === 'passed' &&
+    !isStale(name, passes, pass.height);
   return isWeaker ? passes : new Map(passes).set(name, pass);
 }
 

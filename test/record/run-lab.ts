@@ -5,7 +5,7 @@ import { recordRuns } from './record.ts';
 
 const [name, program, ...args] = process.argv.slice(2);
 // A part of a lab, or its run with another version, is no pass.
-let isWhole = !process.env['ONLY'] && !process.env['RELEASE'];
+let isWhole = ['ONLY', 'FAULTS', 'RELEASE'].every((variable) => !process.env[variable]);
 const lab = spawn(program, args, { stdio: 'inherit' });
 // The terminal sends Ctrl-C to the lab as well, which then removes its machines.
 process.on('SIGINT', () => (isWhole = false));

@@ -7,12 +7,12 @@ import { readPasses, root } from './record.ts';
 import { chooseStalest, costOf, kindOf } from './staleness.ts';
 import { e2eFiles, isFixed, labs, unitFiles } from './suites.ts';
 
-/** The smallest size of each lab and benchmark that has one. */
-const smallest: Record<string, string[]> = {
-  'lab-faults': ['MINUTES=5'],
-  'lab-restarts': ['ROUNDS=2'],
-  'lab-soak': ['MINUTES=12'],
-  'bench/year': ['DAYS=30'],
+/** The smallest size of each lab and benchmark that has one. The record may have the seconds of a larger run. */
+const smallest: Record<string, { variable: string; seconds: number }> = {
+  'lab-faults': { variable: 'MINUTES=5', seconds: 600 },
+  'lab-restarts': { variable: 'ROUNDS=2', seconds: 300 },
+  'lab-soak': { variable: 'MINUTES=12', seconds: 800 },
+  'bench/year': { variable: 'DAYS=30', seconds: 900 },
 };
 const labsWithDocker = ['lab-apps', 'lab-import'];
 
@@ -30,7 +30,12 @@ const candidates = (await allEntries())
 if (candidates.length === 0) refuse(`no test file, lab or benchmark begins with ${ONLY}`);
 const lacking = hasPeers ? [] : candidates.filter((name) => labsWithDocker.includes(name));
 const runnable = candidates.filter((name) => !lacking.includes(name));
-const passes = readPasses();
+const passes = new Map(
+  [...readPasses()].map(([name, pass]) => [
+    name,
+    { ...pass, seconds: smallest[name]?.seconds ?? pass.seconds },
+  ]),
+);
 const chosen = chooseStalest(runnable, passes, { seconds, isFixed });
 if (chosen.length === 0) refuse(`nothing fits into ${seconds / 60} minutes: raise MINUTES`);
 
@@ -63,7 +68,7 @@ async function allEntries(): Promise<string[]> {
 
 function commandOf(names: readonly string[]): string[] {
   const [name] = names;
-  const make = ['make', '--no-print-directory', '-o', 'build', ...(smallest[name] ?? [])];
+  const make = ['make', '--no-print-directory', '-o', 'build', smallest[name]?.variable ?? []].flat();
   return {
     unit: ['vitest', 'run', '--reporter=default', '--reporter=./test/record/reporter.ts', ...names],
     e2e: ['scripts/e2e.sh', ...names],
