@@ -67,9 +67,10 @@ export class Fence {
   apply(assigned: AssignedTask): AssignedTask {
     const { task } = assigned;
     const { whenCutOff, start } = leaderlessRuleOf(task);
-    if (whenCutOff === 'continues' && start !== 'never') return assigned;
+    if (whenCutOff === 'continues' && start !== 'after-leader') return assigned;
     // The daemon may have stopped it before it was restarted.
-    const awaitsLeader = start === 'never' && !this.#hasHeard && !this.#parts.isUp(task.containerId);
+    const awaitsLeader =
+      start === 'after-leader' && !this.#hasHeard && !this.#parts.isUp(task.containerId);
     const held = { ...task, desired: task.desired === 'running' ? 'prepared' : task.desired } as const;
     if (stopsWhenCutOff(task) && (this.#isIsolated || awaitsLeader))
       return { ...assigned, task: { ...held, stopGraceMs: soleWriterMs.grace } };

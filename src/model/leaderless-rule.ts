@@ -14,9 +14,9 @@ export type LeaderlessRule = {
    * Whether the node may start it before it has heard the leader:
    * - alone: yes
    * - not-after-boot: not after a boot, because its data may have been restored on another node
-   * - never: not even after a restart of the daemon, because another container may be writing its data
+   * - after-leader: not even after a restart of the daemon, because another container may be writing its data
    */
-  readonly start: 'alone' | 'not-after-boot' | 'never';
+  readonly start: 'alone' | 'not-after-boot' | 'after-leader';
 };
 
 type Flags = Pick<TaskObject, 'isSoleWriter' | 'awaitsLeader' | 'hasBackup' | 'resumesAlone'>;
@@ -28,9 +28,9 @@ export function leaderlessRuleOf({
   resumesAlone,
 }: Flags): LeaderlessRule {
   if (isSoleWriter === true)
-    return { whenCutOff: awaitsLeader === true ? 'stops-by-lease' : 'stops', start: 'never' };
+    return { whenCutOff: awaitsLeader === true ? 'stops-by-lease' : 'stops', start: 'after-leader' };
   const whenCutOff = resumesAlone === true ? 'resumes' : 'continues';
-  if (awaitsLeader === true) return { whenCutOff, start: 'never' };
+  if (awaitsLeader === true) return { whenCutOff, start: 'after-leader' };
   return { whenCutOff, start: hasBackup === true ? 'not-after-boot' : 'alone' };
 }
 

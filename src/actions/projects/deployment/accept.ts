@@ -8,7 +8,7 @@ import type { Caller } from '../../caller.ts';
 import type { ManagerContext } from '../../context.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
 
-export type Deployer = Caller & Pick<CheckOptions, 'logins'>;
+export type DeployingCaller = Caller & Pick<CheckOptions, 'logins'>;
 export type GivenDeployment = Deployment & Pick<PreparedDeployment, 'logins' | 'kept' | 'put'>;
 
 export type UpOptions = {
@@ -21,7 +21,7 @@ export type UpOptions = {
 /** A deployment that its caller may make. */
 export type DeploymentRequest = UpOptions & {
   readonly context: ManagerContext;
-  readonly caller: Deployer;
+  readonly caller: DeployingCaller;
   readonly deployment: GivenDeployment;
   readonly isDryRun: boolean;
 };
@@ -60,7 +60,7 @@ export async function guardRestoredCopies({
 export async function confined<Given extends Deployment & Pick<PreparedDeployment, 'kept'>>(
   context: ManagerContext,
   deployment: Given,
-  caller: Deployer & { readonly isPlan?: boolean },
+  caller: DeployingCaller & { readonly isPlan?: boolean },
 ): Promise<Given> {
   // A rollback has the mark of its revision. An amended revision may have rights that an admin has added.
   const { kept } = deployment;

@@ -51,7 +51,7 @@ export async function* admit(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, 
   return { ...plan, deployment, gate, checked: isAsPlanned ? plan.checked : undefined };
 }
 
-/** Stores the deployment. `lastCheck` follows the last wait before that. */
+/** Stores the deployment. `lastCheck` runs right before the write, with no wait in between. */
 export async function store(admitted: Admitted, lastCheck?: () => void): Promise<Applied> {
   const { context, caller, deployment, checked } = admitted;
   // A permit may have been withdrawn by now.

@@ -10,7 +10,7 @@ import { follow } from '../follow-change.ts';
 import {
   accept,
   confined,
-  type Deployer,
+  type DeployingCaller,
   type GivenDeployment,
   type DeploymentRequest,
   guardRestoredCopies,
@@ -23,7 +23,7 @@ import { allChecks, type Check, checksWithoutData, pinned, planDeployment } from
 /** `up --dry-run`: the events that `up` would report. */
 export async function* dryRunUp(
   context: ManagerContext,
-  caller: Deployer,
+  caller: DeployingCaller,
   given: GivenDeployment,
   { goal, timeoutMs }: UpOptions,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
@@ -42,7 +42,7 @@ export async function* dryRunUp(
 /** Throws what the deployment of a restore would throw. */
 export async function tryRestore(
   context: ManagerContext,
-  caller: Deployer,
+  caller: DeployingCaller,
   given: GivenDeployment,
 ): Promise<void> {
   const request = await accept({
@@ -58,7 +58,7 @@ export async function tryRestore(
 /** `up --plan`: what would change, and why. */
 export async function describePlan(
   context: ManagerContext,
-  caller: Deployer,
+  caller: DeployingCaller,
   given: Deployment,
 ): Promise<Plan> {
   const deployment = await confined(context, withoutRelease(given), { ...caller, isPlan: true }).catch(

@@ -3,7 +3,7 @@ import type { ChangeEvent } from '../../../model/progress.ts';
 import type { ManagerContext } from '../../context.ts';
 import {
   accept,
-  type Deployer,
+  type DeployingCaller,
   type GivenDeployment,
   type DeploymentRequest,
   guardRestoredCopies,
@@ -28,7 +28,7 @@ type Events = AsyncGenerator<ChangeEvent, void, undefined>;
  */
 export async function* up(
   context: ManagerContext,
-  caller: Deployer,
+  caller: DeployingCaller,
   given: GivenDeployment,
   options: UpOptions,
 ): Events {
@@ -50,7 +50,7 @@ export async function* up(
 /** Creates the containers of a backup. The restore has the lock, and brings the data. */
 export async function* upForRestore(
   context: ManagerContext,
-  caller: Deployer,
+  caller: DeployingCaller,
   given: GivenDeployment,
 ): Events {
   const request = await begin(context, caller, given, { goal: 'created' });
@@ -74,7 +74,7 @@ async function* upOneOff(request: DeploymentRequest): Events {
 
 async function begin(
   context: ManagerContext,
-  caller: Deployer,
+  caller: DeployingCaller,
   given: GivenDeployment,
   options: UpOptions,
 ): Promise<DeploymentRequest> {
