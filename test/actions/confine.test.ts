@@ -195,6 +195,16 @@ test('only names of the project can be given to images, unless others or an admi
   expect(await images.toUse('sha256:cc', asking)).toBe(null);
 });
 
+test('an image that an application has built stays its own after `down`, whatever its name', async () => {
+  const { queries } = cluster();
+  const labels = { 'com.docker.compose.project': 'shop_eu' };
+  const built = { id: 'sha256:ee', tags: ['shop_eu-web:latest'], repoDigests: [], config: { labels } };
+  const parts = { queries, engine: { images: { get: async () => built } }, manager: null } as never;
+  const missingFor = (project: string) => new ImageReach(parts, [project]).toUse('shop_eu-web', asking);
+  expect(await missingFor('shop')).toEqual({ kind: 'image', value: 'shop_eu-web' });
+  expect(await missingFor('shop_eu')).toBe(null);
+});
+
 test('what an admin has given to a service is not reached through the project', async () => {
   const { missing, deploy, parts, queries } = cluster();
   const volumes = { root: { driver_opts: { type: 'none', o: 'bind', device: '/' } } };

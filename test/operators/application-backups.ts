@@ -17,7 +17,7 @@ export async function backUpApplication(operator: Operator): Promise<void> {
   await untilBack(operator, readyMs);
   const isScheduled = random.float() < 0.6;
   const options = `--init${random.float() < 0.3 ? ' --stop' : ''}`;
-  const schedule = `backup schedule all --cron '0 3 1 6 *' --keep 1 --application app ${options}`;
+  const schedule = `backup schedule all --cron '0 3 1 6 *' --reset all --keep 1 --application app ${options}`;
   if (isScheduled && (await flotilla(operator, schedule)) !== 'ok') return;
   if (isScheduled) await flotilla(operator, 'backup run all');
   const isChecked = app.servers.every((one) => isSound(operator, one));

@@ -24,7 +24,7 @@ export async function backUpVolume(operator: Operator): Promise<void> {
   const { name, service } = target;
   const isScheduled = random.float() < 0.6;
   const options = `--init${pick(random, ['', '', '', ' --stop', ' --stop', ' --dump dump', ' --dump dump', ' --dump dump-and-fail'])}`;
-  const schedule = `backup schedule ${service.name} --cron '0 3 1 6 *' --keep 1 --volume ${name} ${options}`;
+  const schedule = `backup schedule ${service.name} --cron '0 3 1 6 *' --reset all --keep 1 --volume ${name} ${options}`;
   if (isScheduled && (await flotilla(operator, schedule)) !== 'ok') return;
   // An earlier run gives the schedule something to remove.
   if (isScheduled) await flotilla(operator, `backup run ${service.name}`);

@@ -36,7 +36,7 @@ function wikiOf(operator: Operator) {
       return run(`compose -f wiki.yaml -p ${name} up -d --remove-orphans`, expected);
     },
     schedule: (flags = '') =>
-      run(`backup schedule n --cron '0 3 1 6 *' --application wiki --init ${flags}`),
+      run(`backup schedule n --cron '0 3 1 6 *' --application wiki --init --reset all ${flags}`),
     write: async (volume: string, name: string) =>
       void (await machineWith(operator, volume).entriesOf(volume)).add({
         name: `page ${name}`,

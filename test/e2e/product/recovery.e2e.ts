@@ -27,7 +27,7 @@ const up = (name: string, file: string) =>
     timeoutMs,
   });
 const schedule = (name: string, flags: string) =>
-  ok(first, `backup schedule ${name} --cron '0 0 29 2 *' --init ${flags}`);
+  ok(first, `backup schedule ${name} --cron '0 0 29 2 *' --init --reset all ${flags}`);
 
 /** The server ends with this file, like all its processes. */
 async function startS3(dir: string): Promise<string> {
