@@ -1,5 +1,5 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
-import type { Project } from '../../model/project.ts';
+import type { Project, Service } from '../../model/project.ts';
 import { checkSupport, supportDiagnostics } from '../../model/support/check.ts';
 
 /**
@@ -18,21 +18,35 @@ export function refuse(project: Project, serviceNames: readonly string[]): Diagn
 function withoutImage(project: Project, serviceNames: Iterable<string>): readonly Diagnostic[] {
   return [...serviceNames].flatMap((name): Diagnostic[] => {
     const service = project.services[name];
-    const isProvided = service?.provider !== undefined;
-    if (!isProvided && (service?.build === undefined || (service.image ?? '') !== '')) return [];
-    const reason = isProvided
-      ? 'only the command can run its provider'
-      : 'its image has not been built yet';
+    const lack = service && lackOf(service);
+    if (lack == null) return [];
     return [
       {
         severity: 'error',
         code: 'CLUSTER_KEY_REFUSED',
-        message: `service ${name}: ${reason}`,
-        hint: isProvided ? 'flotilla compose up' : 'flotilla compose build',
+        message: `service ${name}: ${lack.reason}`,
+        hint: lack.hint,
         line: 0,
         column: 0,
-        path: `services.${name}.${isProvided ? 'provider' : 'build'}`,
+        path: `services.${name}.${lack.key}`,
       },
     ];
   });
+}
+
+function lackOf({
+  image = '',
+  build,
+  provider,
+}: Service): Record<'key' | 'reason' | 'hint', string> | null {
+  if (provider !== undefined)
+    return {
+      key: 'provider',
+      reason: 'only the command can run its provider',
+      hint: 'flotilla compose up',
+    };
+  if (image !== '') return null;
+  return build === undefined
+    ? { key: 'image', reason: 'it has no image', hint: 'name an image in its definition' }
+    : { key: 'build', reason: 'its image has not been built yet', hint: 'flotilla compose build' };
 }
