@@ -30,7 +30,9 @@ const anyPasses = fc
 
 test('the record reads back as it was written', () => {
   fc.assert(
-    fc.property(anyPasses, (passes) => void expect(parsePasses(formatPasses(passes))).toEqual(passes)),
+    fc.property(anyPasses, (passes) => {
+      expect(parsePasses(formatPasses(passes))).toEqual(passes);
+    }),
   );
 });
 

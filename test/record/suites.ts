@@ -15,9 +15,12 @@ export const e2eFiles = (): string[] => globSync('test/e2e/**/*.e2e.ts', { cwd: 
 export const labs = (): string[] =>
   readFileSync(join(root, 'Makefile'), 'utf8').match(/^lab-[a-z]+(?=:)/gm) ?? [];
 
-/** The checks of the project's rules and promises are in `make test`, however long they take. */
+/** The checks of the project's rules, promises and roles are in `make test`, however long they take. */
 export function isSlowUnit(file: string, passes: Passes): boolean {
-  return !/^test\/(tidy|releases)\//.test(file) && (passes.get(file)?.seconds ?? 0) > quickSecondsMax;
+  return (
+    !/^test\/(tidy|releases|operators\/access)\//.test(file) &&
+    (passes.get(file)?.seconds ?? 0) > quickSecondsMax
+  );
 }
 
 /** Whether CI always runs this entry. */
