@@ -225,11 +225,15 @@ function opened(
   });
 }
 
+/** For a lost connection to a daemon. A plain `up` would run a completed migration again. */
+export const lostChangeHint: string =
+  'a change that was accepted continues; to follow it, run the command again (add --no-rerun to compose up)';
+
 function lostDaemon(): AppError {
   return new AppError({
     code: 'WIRE_LOST',
     message: 'the daemon exited before its response was complete',
-    hint: 'a change that was committed continues when it is back; run the command again to follow it',
+    hint: lostChangeHint,
   });
 }
 

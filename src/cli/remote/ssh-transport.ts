@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { AppError } from '../../base/app-error.ts';
 import { runOverSsh, type SshTarget } from '../../os/programs/ssh-stream.ts';
-import { type HttpTransport, transportOver } from '../../wire/http-client.ts';
+import { type HttpTransport, transportOver, lostChangeHint } from '../../wire/http-client.ts';
 import { shareStream } from '../../wire/shared-stream.ts';
 import { plainText } from '../print/plain-text.ts';
 
@@ -26,7 +26,7 @@ async function open(target: SshTarget, env: Env): Promise<HttpTransport> {
     new AppError({
       code: 'CLI_REMOTE',
       message: `the connection to ${target.host} was lost`,
-      hint: 'a change that was accepted continues; run the command again to follow it',
+      hint: lostChangeHint,
       cause,
     });
   const lost = (): AppError =>
@@ -35,7 +35,7 @@ async function open(target: SshTarget, env: Env): Promise<HttpTransport> {
       : new AppError({
           code: 'WIRE_LOST',
           message: `the daemon on ${target.host} exited before its response was complete`,
-          hint: 'a change that was committed continues when it is back; run the command again to follow it',
+          hint: lostChangeHint,
         });
   const dialOrFail = (): Duplex => {
     try {

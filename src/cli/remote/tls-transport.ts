@@ -3,7 +3,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { passagePath } from '../../api/web.ts';
 import { AppError } from '../../base/app-error.ts';
 import { readSavedIfThere } from '../../os/files.ts';
-import { codeOf, type HttpTransport } from '../../wire/http-client.ts';
+import { codeOf, type HttpTransport, lostChangeHint } from '../../wire/http-client.ts';
 import { transportThroughProxy } from '../../wire/proxy-passage.ts';
 import { httpsUrlOf } from './address.ts';
 import type { Remote } from './contexts.ts';
@@ -50,7 +50,7 @@ export async function tlsTransport({
     new AppError({
       code: 'CLI_REMOTE',
       message: `the connection to ${url.origin} was lost`,
-      hint: 'a change that was accepted continues; run the command again to follow it',
+      hint: lostChangeHint,
     });
   return {
     host,
