@@ -73,11 +73,12 @@ function actionOf({ kind, value }: Permit): string {
   }
 }
 
-function adviceFor({ kind }: Permit, project: string): string | null {
+function adviceFor({ kind, value }: Permit, project: string): string | null {
   if (kind === 'path' || kind === 'path-ro')
     return 'use a volume, or mount files of the project read-only';
   if (kind === 'tag') return `use a name such as ${project}-web that no other project runs`;
-  return ['volume', 'network', 'secret', 'config'].includes(kind)
-    ? `use a name that begins with ${project}_`
-    : null;
+  if (!['volume', 'network', 'secret', 'config'].includes(kind)) return null;
+  return value.startsWith(`${project}_`)
+    ? `use another name, because this one is not ${project}'s`
+    : `use a name that begins with ${project}_`;
 }
