@@ -220,6 +220,8 @@ export const backupStepResult = object({
   inode: optional(text),
   /** The name under which the former files are kept. */
   kept: optional(text),
+  /** The place belongs to the system, so the files have gone beside it. */
+  isSpared: optional(flag),
   sizes: optional(mapOf(number)),
   readBack: optional(readBack),
 });

@@ -175,13 +175,14 @@ export async function swapAll(
       } as const;
       command.report({ ...event, status: 'working', text: isUndo ? 'Putting back' : 'Replacing' });
       // NOTE: not cancelled with the command, whose undoing could then overtake it.
-      await ask({ ...command, signal: never }, context.node(nodeId), {
+      const { isSpared } = await ask({ ...command, signal: never }, context.node(nodeId), {
         kind: 'swap',
         ...swap,
         suffix,
         isUndo,
       });
-      command.report({ ...event, status: 'done', text: isUndo ? 'Put back' : 'Replaced' });
+      const text = isUndo ? 'Put back' : 'Replaced';
+      command.report({ ...event, status: 'done', text: isSpared === true ? 'Unchanged' : text });
     }
     if (!isUndo) for (const hold of taken) await hold.fill();
   } finally {

@@ -7,7 +7,7 @@ import { asideOf, type Place } from '../../model/backups/records.ts';
 import { fileInVolume } from '../../model/backups/rehearsal.ts';
 import { copyLabels } from '../../model/data/data-hold.ts';
 import { dumpTag } from '../../model/data/snapshots.ts';
-import { exchange, identityOf } from '../../os/exchange.ts';
+import { exchange, identityOf, resolveLinks } from '../../os/exchange.ts';
 import {
   ensureDir,
   fileFacts,
@@ -166,7 +166,7 @@ export async function swapPart(
     await Promise.all([path, aside].map((one) => syncDir(dirname(one))));
   };
   await (place.kind === 'volume' ? whileStopped(engine, { name: place.name, signal }, swap) : swap());
-  return {};
+  return place.kind === 'path' && path !== (await resolveLinks(place.name)) ? { isSpared: true } : {};
 }
 
 export async function loadPart(

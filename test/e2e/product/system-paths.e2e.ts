@@ -44,7 +44,7 @@ test('a restore puts the files of the system beside their path, unless the mount
   write('later');
   mkdirSync('/var/log/other-program');
   expect(await compose('restore')).toMatch(
-    /\/var\/tmp belongs to the system and stays.*\/var\/tmp\.restored-/,
+    /\/var\/tmp belongs to the system and stays.*\/var\/tmp\.restored-[^]*\/var\/log +Unchanged/,
   );
   expect(read(dirs)).toEqual(['later', 'later', 'saved']);
   expect(readdirSync('/var/log')).toEqual(['f', 'other-program']);
