@@ -40,7 +40,9 @@ export const publishUi = operation({
   path: '/v1/ui/publication',
   permission: 'admin',
   runsOn: 'leader',
-  summary: `Serve the web UI, the API and webhooks under a host name, through the proxies of all nodes. ${updateSummary}`,
+  summary:
+    'Serve the web UI, the API and webhooks under a host name, through the proxies of all nodes. ' +
+    updateSummary,
   parameters: updateParameters,
   body: message(
     object({ name: text, tls: optional(oneOf('auto', 'internal')), allow: optional(listOf(text)) }),

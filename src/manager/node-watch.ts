@@ -29,7 +29,8 @@ type NodeWatchOptions = {
 
 /**
  * Records which nodes are down while this manager is the leader, and when the work on them is given up. It checks
- * regularly, which also tells it when the leader itself has stalled. A laptop, with its only node in the same process, never has a timer.
+ * regularly, which also tells it when the leader itself has stalled. A laptop, with its only
+ * node in the same process, never has a timer.
  */
 export class NodeWatch {
   readonly #options: NodeWatchOptions;

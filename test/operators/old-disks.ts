@@ -23,7 +23,10 @@ export function snapshotDisk(machine: Machine): () => void {
   };
 }
 
-/** Boots a machine whose disk has gone back. What the store has forgotten must neither return, nor stay on the machine. */
+/**
+ * Boots a machine whose disk has gone back. What the store has forgotten must neither return, nor stay on the
+ * machine.
+ */
 export async function bootOldDisk(cluster: Cluster, machine: Machine): Promise<void> {
   const { world } = cluster;
   const view = cluster.store.log.view();

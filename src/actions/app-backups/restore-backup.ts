@@ -141,7 +141,10 @@ export async function sourceOf(
   };
 }
 
-/** What a node is told about replacing a place. Errors: DAEMON_NODE_OUTDATED if it would replace a path of the system. */
+/**
+ * What a node is told about replacing a place. Errors: DAEMON_NODE_OUTDATED if it would replace a path of the
+ * system.
+ */
 function claimOn(
   node: NodeObject | null,
   name: string,

@@ -44,7 +44,8 @@ export function requireNothingNewerHere(
     for (const { volume, writtenMs = 0, ownWrittenMs = 0 } of written)
       if (ownWrittenMs > writtenMs)
         throw refusal(
-          `${partText(partOf(volume))} is newer in Flotilla than in Docker: it was written on ${timeText(ownWrittenMs)}`,
+          `${partText(partOf(volume))} is newer in Flotilla than in Docker: ` +
+            `it was written on ${timeText(ownWrittenMs)}`,
         );
     if (running.length === 0 && queries.tasks(project).some((one) => one.status.state === 'running'))
       throw importFailure(

@@ -81,7 +81,10 @@ function takeName(service: ServiceContext['service'], task: TaskObject | undefin
     : [];
 }
 
-/** See departures/reinstate.ts. The node of a sole writer stops it by itself, and work has departures/resume-work.ts. */
+/**
+ * See departures/reinstate.ts. The node of a sole writer stops it by itself,
+ * and work that must run once comes back through departures/resume-work.ts.
+ */
 function withWayBack({ view }: ServiceContext, task: TaskObject): TaskObject {
   const isReinstatable =
     isOutOfReach(view, task) &&

@@ -53,7 +53,10 @@ const defaultedKeys = {
 /** The command `docker` adds these from its own configuration. */
 const proxyVariable = /^(https?|ftp|no|all)_proxy$/i;
 
-/** The keys of a service that say something else than its container. Values are left out, because they may be secret. */
+/**
+ * The keys of a service that say something else than its container. Values are left out, because they may be
+ * secret.
+ */
 export function differingKeys(
   container: Container,
   { project, service, all }: Pick<Compared, 'project' | 'service' | 'all'>,

@@ -238,7 +238,9 @@ export function lostImagesOf(
   if (lost.length === 0) return null;
   const services = [...new Set(lost.map((one) => one.serviceName))];
   const remedies = {
-    compose: `in the project's directory, run: docker compose -p ${name} up -d --force-recreate --no-deps ${services.join(' ')}`,
+    compose:
+      `in the project's directory, run: ` +
+      `docker compose -p ${name} up -d --force-recreate --no-deps ${services.join(' ')}`,
     stack: `run: ${services.map((one) => `docker service update --force ${name}_${one}`).join('; ')}`,
     container: `create it again with docker run, and keep its volumes with --volumes-from ${name}`,
   };

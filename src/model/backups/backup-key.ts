@@ -57,7 +57,9 @@ export function backupKeyProblems(project: Project): BackupKeyProblem[] {
     return [...(service[backupKey] === undefined ? [] : [[]]), ...misplaced].map((path) => ({
       path: ['services', name, ...path, backupKey],
       message: `service \`${name}\`: \`${backupKey}\` has no effect here`,
-      hint: `write it below a volume of the top-level \`volumes\`, or write \`${backupKey}: false\` or \`true\` in a bind mount`,
+      hint:
+        `write it below a volume of the top-level \`volumes\`, ` +
+        `or write \`${backupKey}: false\` or \`true\` in a bind mount`,
     }));
   });
   return [...ofVolumes, ...ofServices];

@@ -12,7 +12,8 @@ useRelease('4068f098', 2, (opened) => void (lab = opened));
 
 /** These need other machines or programs, change the system or replace the store, or run until Ctrl-C. */
 const leftOut = [
-  /:\/\/|@|--context|context |swarm (join |upgrade)|registry\.|image (verify|sign|sbom|policy set '\*')|scan|login|push|pull/,
+  /:\/\/|@|--context|context |swarm (join |upgrade)/,
+  /registry\.|image (verify|sign|sbom|policy set '\*')|scan|login|push|pull/,
   /doctor|daemon|rootless|import-docker|store (restore|recover)|\| *source/,
   /logs.* (-f|--follow)\b|stats|watch|port-forward|flotilla ui( *#|$)|compose up(?!.* -d)|(&&|\|)$/,
 ];

@@ -8,7 +8,10 @@ import { composeFile, type Mount, mountText, services } from './layout.ts';
 import { givenFile, lookScript, OneMachine, writeScript } from './one-machine.ts';
 import { giveOwnDisk, type Outcome, outcomeOf, type Site } from './site.ts';
 
-/** `faults`: a container has seen other files than on one machine. `excused`: a command has warned of that, or refused. */
+/**
+ * `faults`: a container has seen other files than on one machine. `excused`: a command has warned of that, or
+ * refused.
+ */
 export type Verdict = { readonly faults: string[]; readonly excused: string[] };
 
 /** Takes a layout through the life of an application. After each step, every container reads and writes its mounts. */

@@ -19,7 +19,8 @@ export const scheduleCommand: Definition = defineCommand('backup schedule', runS
     resticFlags(
       resetFlag(command, { keep: 'keep', ...backupSettings })
         .description(
-          'Schedule backups of an application, a volume or the store, or change a schedule.\nA change keeps the settings that it does not name',
+          'Schedule backups of an application, a volume or the store, or change a schedule.\n' +
+            'A change keeps the settings that it does not name',
         )
         .argument('<name>')
         .option('--cron <expression>', 'Minute, hour, day of the month, month and day of the week')

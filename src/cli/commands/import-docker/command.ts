@@ -85,7 +85,8 @@ async function run({ args: names, options }: Parsed, context: CliContext): Promi
   );
   if (how === 'plan')
     return context.out.write(
-      `Nothing has moved. To go on: flotilla import-docker ${permission.replacesNewer === true ? '--replace-newer ' : ''}${names.join(' ')}\n`,
+      `Nothing has moved. To go on: ` +
+        `flotilla import-docker ${permission.replacesNewer === true ? '--replace-newer ' : ''}${names.join(' ')}\n`,
     );
   await followMove(context, wanted, async function* (signal) {
     yield* client.events(importFromDocker, { body: yield* copyImages(client, wanted, signal) }, signal);

@@ -16,7 +16,8 @@ import { steadyMs } from './respread.ts';
 
 /**
  * A node that was down is back. Its healthy containers serve again, unless their replacements are ready.
- * NOTE: only this and resume-work.ts lead back from `removed`. The node has not seen the removal of a task that it lists as healthy.
+ * NOTE: only this and resume-work.ts lead back from `removed`. The node has not seen the
+ * removal of a task that it lists as healthy.
  */
 export function reinstate(
   view: View,

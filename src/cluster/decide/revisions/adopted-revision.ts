@@ -6,7 +6,10 @@ import { get, revisionsOfProject, servicesOfProject, type View } from '../../sta
 import { Draft, type IdGenerator, put, remove } from '../draft.ts';
 import { recordRevision } from '../revisions.ts';
 
-/** Adds a revision for each application whose definitions change by the hello of a node. In: what that hello changes. */
+/**
+ * Adds a revision for each application whose definitions change by the hello of a node. In: what that hello
+ * changes.
+ */
 export function withAdoptedRevisions(
   view: View,
   { changes, hostname }: { readonly changes: readonly Change[]; readonly hostname: string },
