@@ -11,6 +11,7 @@ import type { Engine } from '../engine/engine.ts';
 import { openEngine } from '../engine/open-engine.ts';
 import type { Manager } from '../manager/manager.ts';
 import type { Queries } from '../manager/queries.ts';
+import { whenRegistered } from '../manager/registered.ts';
 import { lockDataDir } from '../os/data-dir-lock.ts';
 import { ensureDir, writeFileDurable } from '../os/files.ts';
 import { type MachineFacts, readHostNames, readMachineFacts } from '../os/node-facts.ts';
@@ -194,6 +195,8 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   listener?.serve(nativeRoutes(dispatch, { via: 'peer', nodeId }));
   // NOTE: before anything acts on the state: an older one lacks policies, and the users of images and volumes.
   const [agent] = await Promise.all([starting, member.whenReplayed()]);
+  // NOTE: commands expect the store to have their node. In a cluster, it has been there since the node joined.
+  if (membership === null && store !== null) await whenRegistered(store, nodeId, clock);
   callServer.replaceRoutes(nativeRoutes(dispatch, { via: 'direct', nodeId }));
   const stopKeys = followKeys(options, { member, manager, queries });
   const stopCertificates = keepHostCertificates(parts, config.acme);
