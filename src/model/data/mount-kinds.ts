@@ -1,0 +1,129 @@
+import { isWithin } from '../../base/absolute-path.ts';
+import { cleanPath } from '../../base/clean-path.ts';
+import type { Mount, Project, Service } from '../project.ts';
+import { isSystemPath } from './system-paths.ts';
+
+/**
+ * What a mount is. Every feature takes that from here, so that a compose file means the same wherever it runs.
+ * docs/data.md has the table.
+ */
+export type MountKind =
+  /** In the project, and no service writes to it. A copy is as good as the original. */
+  | 'source'
+  /** In the project, and a service writes to it, above it or below it. */
+  | 'project-data'
+  /** A named or an anonymous volume. */
+  | 'volume'
+  /** Outside the project, and a service writes to it, above it or below it. */
+  | 'data-elsewhere'
+  /** Outside the project, and no service writes to it. */
+  | 'files-elsewhere'
+  /** The host's own: a directory of the system, a socket or a device. */
+  | 'host'
+  /** Every node has it: the time zone, the kernel's files, and what `x-shared` declares. */
+  | 'everywhere'
+  /** A tmpfs or an image. */
+  | 'temporary';
+
+/** `source` and `target` are clean paths. The `source` of a volume is its key, and is empty if it has no name. */
+export type ReadMount = {
+  readonly serviceName: string;
+  /** Its place in the service's `volumes`. */
+  readonly index: number;
+  readonly kind: MountKind;
+  readonly source: string;
+  readonly target: string;
+  readonly isWritable: boolean;
+};
+
+/** The kinds that don't depend on the project's directory or on other mounts; `path` stands for the others. */
+export type LoneKind = Extract<MountKind, 'volume' | 'host' | 'everywhere' | 'temporary'> | 'path';
+
+export type ProjectDirs = {
+  readonly workingDir: string;
+  /** The top of a pushed commit, if the compose file lies below it. */
+  readonly checkoutDir?: string | undefined;
+};
+
+export const timeZoneFiles: readonly string[] = ['/etc/localtime', '/etc/timezone'];
+const kernelTrees: readonly string[] = ['/proc', '/sys'];
+const plainDevices: readonly string[] = ['null', 'zero', 'random', 'urandom'].map(
+  (one) => `/dev/${one}`,
+);
+/** What is in these lasts until the next boot at most, so it is no data. */
+const volatileTrees: readonly string[] = ['/run', '/var/run', '/dev'];
+
+/**
+ * The mounts of all services, in the order of the file. `projectDir`: see `projectDirOf`; empty if there is none.
+ * Bound: O(mounts × the depth of their paths).
+ */
+export function readMounts({ services }: Pick<Project, 'services'>, projectDir: string): ReadMount[] {
+  const isInProject = (path: string): boolean => projectDir !== '' && isWithin(projectDir, path);
+  const mounts = Object.entries(services).flatMap(([serviceName, { volumes = [] }]) =>
+    volumes.map((mount, index) => {
+      const read = readAlone(mount);
+      // A project may itself lie in a directory of the system, such as /etc/docker/shop or /run/media/disk/shop.
+      const isOwn = read.kind === 'host' && read.source !== projectDir && isInProject(read.source);
+      return { serviceName, index, ...read, kind: isOwn ? 'path' : read.kind } as const;
+    }),
+  );
+  const written = new Set(
+    mounts.flatMap((one) => (one.kind === 'path' && one.isWritable ? one.source : [])),
+  );
+  const aboveWritten = new Set([...written].flatMap(withParents));
+  const isWritten = (path: string): boolean =>
+    aboveWritten.has(path) || withParents(path).some((one) => written.has(one));
+  return mounts.map(({ kind, ...mount }) => {
+    if (kind !== 'path') return { ...mount, kind };
+    if (isInProject(mount.source))
+      return { ...mount, kind: isWritten(mount.source) ? 'project-data' : 'source' };
+    return { ...mount, kind: isWritten(mount.source) ? 'data-elsewhere' : 'files-elsewhere' };
+  });
+}
+
+/** In: a deployment, a revision or an application. */
+export function projectDirOf({ workingDir, checkoutDir }: ProjectDirs): string {
+  return checkoutDir ?? workingDir;
+}
+
+/** The distinct sources of the mounts of these kinds, sorted. */
+export function sourcesOf(mounts: readonly ReadMount[], ...kinds: readonly MountKind[]): string[] {
+  return [...new Set(mounts.flatMap((one) => (kinds.includes(one.kind) ? one.source : [])))].sort();
+}
+
+/** For callers that only know one service. */
+export function readAlone(
+  mount: Mount,
+): Pick<ReadMount, 'source' | 'target' | 'isWritable'> & { readonly kind: LoneKind } {
+  const isPath = mount.type === 'bind';
+  const source = isPath ? cleanPath(mount.source ?? '') : (mount.source ?? '');
+  const common = { source, target: cleanPath(mount.target ?? ''), isWritable: mount.read_only !== true };
+  if (!isPath) return { ...common, kind: mount.type === 'volume' ? 'volume' : 'temporary' };
+  return { ...common, kind: mount['x-shared'] === true ? 'everywhere' : kindOfPath(source) };
+}
+
+function kindOfPath(path: string): LoneKind {
+  if ([...timeZoneFiles, ...kernelTrees, ...plainDevices].some((one) => isWithin(one, path)))
+    return 'everywhere';
+  return isVolatile(path) || isSystemPath(path) ? 'host' : 'path';
+}
+
+/** Whether a path has no data, because the kernel or the system makes its content. */
+export function isVolatile(path: string): boolean {
+  return [...volatileTrees, ...kernelTrees, ...timeZoneFiles].some((one) => isWithin(one, path));
+}
+
+/** Whether a service uses the machine that it runs on, by a mount or in another way. */
+export function refersToHost(service: Service): boolean {
+  return (
+    (service.volumes ?? []).some((one) => readAlone(one).kind === 'host') ||
+    service.use_api_socket === true ||
+    (service.devices ?? []).length > 0 ||
+    (service.extra_hosts ?? []).some((one) => one.endsWith('host-gateway'))
+  );
+}
+
+function withParents(path: string): string[] {
+  const parts = path.split('/');
+  return parts.slice(1).map((_, index) => parts.slice(0, index + 2).join('/'));
+}
