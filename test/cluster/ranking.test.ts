@@ -43,6 +43,7 @@ function rankingOf(nodes: readonly UsedNode[], own: readonly TaskObject[]): Rank
   return new Ranking({
     nodes,
     own,
+    replaced: new Set(own.filter((_, index) => index % 2 === 0)),
     serviceId: '',
     ports: [],
     portBook: new PortBook(emptyView()),

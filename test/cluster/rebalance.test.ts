@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { cancelRebalance, decideRebalance, moveStateOf } from '../../src/cluster/decide/rebalance.ts';
+import { protectionOf } from '../../src/cluster/decide/locations/protection.ts';
 import { patch } from '../../src/cluster/decide/draft.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
 import type { Service } from '../../src/model/project.ts';
@@ -141,4 +142,73 @@ test('without a health check, the new container starts before the old one stops'
   const next = allOf(one.view, 'task').find((task) => task.nodeId === 'node2');
   expect(one.log.join('\n')).toMatch(/shop-web-2-next started[^]*shop-web-2 (stopped|removed)/);
   expect(next?.containerName).toBe('shop-web-2');
+});
+
+function update(one: World, services: Record<string, Partial<Service>>, version: number): void {
+  const specs = Object.entries(services).map(([name, spec]) => [
+    name,
+    service(name === 'web' ? { ...spec, environment: { VERSION: `${version}` } } : spec),
+  ]);
+  one.up(deployment(Object.fromEntries(specs), { project: { volumes: { data: {} } } }));
+}
+
+function setAvailability(one: World, nodeId: string, availability: 'active' | 'drain'): void {
+  one.decide((view) => [
+    patch<'node'>(get(view, 'node', nodeId) ?? expect.unreachable(), { availability }),
+  ]);
+  one.settle(2000);
+}
+
+test('an update spreads its containers evenly from any placement, also if a node is lost, and then keeps them there', () => {
+  const story = fc.record({
+    count: fc.integer({ min: 2, max: 7 }),
+    nodeCount: fc.integer({ min: 3, max: 4 }),
+    drained: fc.array(fc.integer({ min: 1, max: 3 }), { maxLength: 2 }),
+    order: fc.constantFrom('start-first', 'stop-first'),
+    lostAfterTicks: fc.option(fc.nat(12), { freq: 2 }),
+  });
+  fc.assert(
+    fc.property(story, ({ count, nodeCount, drained, order, lostAfterTicks }) => {
+      const services = { web: replicas(count, { update_config: { order, monitor: '0s' } }), db: {} };
+      const one = grown(services, nodeCount);
+      for (const number of drained) {
+        setAvailability(one, `node${number}`, 'drain');
+        setAvailability(one, `node${number}`, 'active');
+      }
+      update(one, services, 2);
+      for (let ticks = 0; ticks < (lostAfterTicks ?? 0); ticks += 1) one.tick();
+      if (lostAfterTicks !== null) one.cut(`node${nodeCount}`);
+      one.settle(2000);
+      const counts = spread(one, 'web').slice(0, lostAfterTicks === null ? nodeCount : -1);
+      expect(counts.reduce((sum, some) => sum + some)).toBe(count);
+      expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
+      if (count !== counts.length) return;
+      const nodesOfSlots = () => counts.map((_, index) => one.task(`shop-web-${index + 1}`)?.nodeId);
+      const before = nodesOfSlots();
+      update(one, services, 3);
+      one.settle(2000);
+      expect(nodesOfSlots()).toEqual(before);
+    }),
+    { numRuns: 40 },
+  );
+});
+
+test('replicas that share a node are a risk until they are rebalanced, unless they have to share it', () => {
+  const volumes = [{ type: 'volume' as const, source: 'data', target: '/data' }];
+  const one = grown({ web: replicas(3), files: { ...replicas(2), volumes }, single: {} }, 3);
+  const crowded = () =>
+    protectionOf(one.view, 'shop').risks.filter((risk) => risk.cause.includes('replicas'));
+  expect(crowded()).toEqual([
+    {
+      node: 'n1',
+      cause: 'all 3 replicas of web are down until they have started elsewhere',
+      remedy: 'run `flotilla service rebalance shop_web`',
+      defeatsFailover: false,
+    },
+  ]);
+  for (const nodeId of ['node2', 'node3']) setAvailability(one, nodeId, 'drain');
+  expect(crowded()).toEqual([]);
+  setAvailability(one, 'node2', 'active');
+  rebalance(one, 'web');
+  expect(crowded()).toEqual([]);
 });

@@ -88,6 +88,7 @@ function candidates(nodes: readonly OutsideNode[], serviceId: string): Candidate
       usedPorts: new Map((one.usedHostPorts ?? []).map((port) => [port.toLowerCase(), 'another'])),
       tasks: one.activeTasks ?? 0,
       tasksOfService: one.activeTasksByService?.[serviceId] ?? 0,
+      outgoing: 0,
       failures: one.recentFailuresOfService ?? 0,
     };
   });

@@ -2,6 +2,7 @@ import type { Protection } from '../../../model/backups/protection.ts';
 import { lastBackupRecords } from '../../../model/backups/records.ts';
 import { dataText, type NodeData } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { recordOf } from '../../state/records.ts';
 import {
@@ -12,7 +13,9 @@ import {
   volumesOfProject,
 } from '../../state/view.ts';
 import { isLeaving } from '../facts.ts';
+import { nodeBindingOf } from '../node-bindings.ts';
 import { unmetConstraint } from '../schedule/filters.ts';
+import { otherNodeFor } from '../schedule/schedule.ts';
 import { standbysOf } from '../standby/groups.ts';
 import { currentData } from './node-data.ts';
 import { locationsOf } from './record.ts';
@@ -41,8 +44,8 @@ export function protectionOf(view: View, projectName: string): Protection {
       ({ volume, isDeclared }) =>
         isDeclared && volume.projectName === projectName && volume.nodeId === node.id,
     );
-    const alone = services.filter(({ id }) => {
-      const tasks = tasksOfService(view, id).filter((one) => !isLeaving(one) && !hasEnded(one));
+    const alone = services.filter((service) => {
+      const tasks = liveTasksOf(view, service);
       return tasks.length > 0 && tasks.every((one) => one.nodeId === node.id);
     });
     return risksOn(view, node, { alone, data: data.get(node) ?? [] }).map(
@@ -130,6 +133,7 @@ function risksOn(
           remedy: 'set failover: auto in x-standby',
         },
       ];
+    if (ties.length === 0) return crowdingOf(view, service);
     return ties.map((one) => ({
       cause: `${name} waits for ${dataText(one)}`,
       remedy: `${one.kind === 'volume' ? 'give it' : 'use a named volume with'} x-standby, or use a tmpfs for a cache`,
@@ -141,4 +145,22 @@ function risksOn(
   return hasQuorum
     ? risks
     : [...risks, { cause: 'no leader is left to replace its containers', remedy: 'run three managers' }];
+}
+
+/** In: a service whose containers are all on one node. That is a risk if the scheduler could part them. */
+function crowdingOf(view: View, service: ServiceObject): Risk[] {
+  const tasks = liveTasksOf(view, service).filter((one) => one.desired === 'running');
+  const replicas = new Set(tasks.map((one) => one.slot)).size;
+  const movable = tasks.findLast((one) => nodeBindingOf(view, service, one) === null);
+  if (replicas < 2 || movable === undefined || otherNodeFor(view, service, movable) === null) return [];
+  return [
+    {
+      cause: `all ${replicas} replicas of ${service.name} are down until they have started elsewhere`,
+      remedy: `run \`flotilla service rebalance ${service.projectName}_${service.name}\``,
+    },
+  ];
+}
+
+function liveTasksOf(view: View, { id }: ServiceObject): TaskObject[] {
+  return tasksOfService(view, id).filter((one) => !isLeaving(one) && !hasEnded(one));
 }

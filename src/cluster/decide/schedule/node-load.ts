@@ -9,6 +9,8 @@ type NodeLoadOptions = {
   readonly ports: PortBook;
   /** The service's tasks on the node that use its resources. */
   readonly own: readonly TaskObject[];
+  /** Tasks of the service that are being replaced. */
+  readonly replaced: ReadonlySet<TaskObject>;
   /** With the tasks that were placed on it in this pass. */
   readonly use: NodeUse;
   /** Recent failures of the service on the node. */
@@ -19,6 +21,8 @@ type NodeLoadOptions = {
 export class NodeLoad {
   readonly node: NodeObject;
   readonly failures: number;
+  readonly outgoing: number;
+  readonly #replaced: ReadonlySet<TaskObject>;
   readonly #ports: PortBook;
   #use: NodeUse;
   #used: { readonly ports: readonly TaskPort[]; readonly holders: Candidate['usedPorts'] } | null = null;
@@ -27,6 +31,8 @@ export class NodeLoad {
   constructor(options: NodeLoadOptions) {
     this.node = options.node;
     this.failures = options.failures;
+    this.#replaced = options.replaced;
+    this.outgoing = this.#outgoingAmong(options.own);
     this.#ports = options.ports;
     this.#use = options.use;
     this.#ownCount = options.own.length;
@@ -61,8 +67,13 @@ export class NodeLoad {
       usedPorts: this.#usedOf(serviceId, ports),
       tasks: free.tasks,
       tasksOfService: this.#ownCount - predecessors.length,
+      outgoing: this.outgoing - this.#outgoingAmong(predecessors),
       failures: this.failures,
     };
+  }
+
+  #outgoingAmong(tasks: readonly TaskObject[]): number {
+    return tasks.filter((task) => this.#replaced.has(task)).length;
   }
 
   /** The same for all tasks of the service, because placing them allocates no port. */

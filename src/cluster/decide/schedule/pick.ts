@@ -66,12 +66,16 @@ function failing({ failures }: Load): number {
   return failures >= failuresMany ? failures : 0;
 }
 
+type Replicas = { readonly tasksOfService: number; readonly outgoing: number };
+
+/** The tasks that stay decide. Outgoing ones break a tie, so an update leaves an even spread where it is. */
+function byReplicas(a: Replicas, b: Replicas): number {
+  return a.tasksOfService - a.outgoing - (b.tasksOfService - b.outgoing) || a.outgoing - b.outgoing;
+}
+
 export function byLoad(a: Load, b: Load): number {
   return (
-    failing(a) - failing(b) ||
-    a.tasksOfService - b.tasksOfService ||
-    a.tasks - b.tasks ||
-    (a.node.id < b.node.id ? -1 : 1)
+    failing(a) - failing(b) || byReplicas(a, b) || a.tasks - b.tasks || (a.node.id < b.node.id ? -1 : 1)
   );
 }
 
@@ -80,10 +84,12 @@ function emptiestBranch(candidates: readonly Candidate[], spreadOver: readonly s
   let left = [...candidates];
   for (const key of spreadOver) {
     const branches = Map.groupBy(left, (one) => spreadLabelOf(one.node, key));
-    const load = (branch: readonly Candidate[]): number =>
-      branch.reduce((sum, one) => sum + one.tasksOfService, 0);
+    const load = (branch: readonly Candidate[]): Replicas => ({
+      tasksOfService: branch.reduce((sum, one) => sum + one.tasksOfService, 0),
+      outgoing: branch.reduce((sum, one) => sum + one.outgoing, 0),
+    });
     left = [...branches.values()].reduce<Candidate[]>(
-      (best, branch) => (best.length === 0 || load(branch) < load(best) ? branch : best),
+      (best, branch) => (best.length === 0 || byReplicas(load(branch), load(best)) < 0 ? branch : best),
       [],
     );
   }

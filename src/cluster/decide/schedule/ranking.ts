@@ -1,7 +1,8 @@
 import { partitionPoint } from '../../../base/partition-point.ts';
-import type { NodeObject } from '../../../model/objects.ts';
+import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import type { TaskObject, TaskPort } from '../../../model/task-object.ts';
 import { noUse, type NodeUse, useOf } from '../../state/node-use.ts';
+import { isCurrent, isLeaving, sortTasks } from '../facts.ts';
 import { failuresOn } from '../failures.ts';
 import type { PortBook } from '../port-book.ts';
 import { refusalOf } from './filters.ts';
@@ -18,9 +19,26 @@ type RankingOptions = {
   /** All tasks of the service, and the ports that they publish. */
   readonly own: readonly TaskObject[];
   readonly ports: readonly TaskPort[];
+  /** See `replacedTasks`. */
+  readonly replaced: ReadonlySet<TaskObject>;
   readonly portBook: PortBook;
   readonly timeMs: number;
 };
+
+/** The tasks whose slot has another task that is meant to stay. In: all tasks of the service. */
+export function replacedTasks(service: ServiceObject, own: readonly TaskObject[]): Set<TaskObject> {
+  const bySlot = Map.groupBy(
+    own.filter((task) => !isLeaving(task)),
+    (task) => task.slot,
+  );
+  const replaced = [...bySlot.values()].flatMap((tasks) => {
+    if (tasks.length === 1) return [];
+    const current = sortTasks(tasks.filter((task) => isCurrent(task, service)));
+    const staying = current.find((task) => task.nodeId === null) ?? current.at(-1);
+    return tasks.filter((task) => task !== staying);
+  });
+  return new Set(replaced);
+}
 
 /** The nodes from the view of one service, the best first, so that placing a task doesn't look at all of them. */
 export class Ranking {
@@ -32,7 +50,7 @@ export class Ranking {
   readonly #bySlot: Map<number, TaskObject[]>;
 
   constructor(options: RankingOptions) {
-    const { nodes, own, portBook, timeMs } = options;
+    const { nodes, own, replaced, portBook, timeMs } = options;
     this.#options = options;
     const using = own.filter((task) => task.nodeId !== null && useOf(task) !== noUse);
     const byNode = Map.groupBy(using, (task) => task.nodeId);
@@ -44,7 +62,7 @@ export class Ranking {
       const failures = failuresOn(failed, node.id, timeMs);
       this.#loads.set(
         node.id,
-        new NodeLoad({ node, use, ports: portBook, own: byNode.get(node.id) ?? [], failures }),
+        new NodeLoad({ node, use, ports: portBook, own: byNode.get(node.id) ?? [], replaced, failures }),
       );
     }
     this.#ranked = [...this.#loads.values()].sort(byLoad);

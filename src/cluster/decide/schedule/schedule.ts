@@ -25,7 +25,7 @@ import { unmetConstraint } from './filters.ts';
 import { homeOf, tieTo } from './home.ts';
 import { plus, portText } from './node-load.ts';
 import { type Pick as NodePick, pickNode, pickPreferred } from './pick.ts';
-import { Ranking, type UsedNode } from './ranking.ts';
+import { Ranking, replacedTasks, type UsedNode } from './ranking.ts';
 import type { Demand, Tie } from './types.ts';
 import { VolumeBook } from './volume-book.ts';
 import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
@@ -226,6 +226,7 @@ class Pass {
       serviceId: service.id,
       own,
       ports,
+      replaced: replacedTasks(service, own),
       portBook: this.#ports,
       timeMs: view.timeMs,
     });

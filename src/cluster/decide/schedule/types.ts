@@ -40,6 +40,8 @@ export type Candidate = {
   /** The number of tasks that should run on it. */
   readonly tasks: number;
   readonly tasksOfService: number;
+  /** Those of the service's tasks that are being replaced. They use the node, but don't count for the spread. */
+  readonly outgoing: number;
   /** Recent failures of the service on it. */
   readonly failures: number;
 };
