@@ -17,6 +17,7 @@ import { RoutedPorts } from './routed-ports.ts';
 import { startWithSecrets } from './start-with-secrets.ts';
 import { nextStep, type Step, type TaskMemory } from './step.ts';
 import { stepError } from './step-error.ts';
+import { begunStopOf, shortenStop, stopContainer } from './stop-container.ts';
 import { exitCodeOf, taskStatusOf } from './task-status.ts';
 import { UntouchedData } from './untouched-data.ts';
 
@@ -48,12 +49,12 @@ export class TaskDriver {
    */
   #desiredChanges = 0;
   #idle: Promise<void> = Promise.resolve();
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   constructor(parts: DriverParts, assigned: AssignedTask) {
     this.#parts = parts;
     this.#assigned = assigned;
-    this.#hooks = new TaskHooks(parts, () => this.#assigned);
+    this.#hooks = new TaskHooks(parts, () => this.#assigned, this.#closing.signal);
     this.#ports = new RoutedPorts(parts, () => this.kick());
     this.#ended = new EndedRun(parts.clock, () => this.kick());
     this.#retry = new Retry(parts, () => this.kick());
@@ -100,25 +101,10 @@ export class TaskDriver {
     }
     // A new restart policy decides again about a container that waits for its restart.
     if (this.isRestartPending && hasOtherPolicy(assigned, former)) this.#dropRestart();
-    if (this.#doing === 'stopping') this.#shortenStop(before.stopGraceMs, task.stopGraceMs);
+    if (this.#doing === 'stopping') shortenStop(this.#parts, { before, task }, () => this.isStopping);
     // Cancels a long pull for a task that is no longer desired.
     if (task.desired === 'removed') this.#preparing?.abort();
     this.kick();
-  }
-
-  /** Kills the container earlier if the new request has a shorter grace period than the stop in progress. */
-  #shortenStop(before: number | null, now: number | null): void {
-    if (now === null || (before !== null && now >= before)) return;
-    const kill = (): void => {
-      try {
-        if (this.isStopping)
-          this.#parts.engine.containers.kill(this.#id(), 'SIGKILL').catch(() => undefined);
-      } catch {
-        // The process has already exited.
-      }
-    };
-    if (now <= 0) kill();
-    else this.#parts.clock.after(now, kill, true);
   }
 
   get isStopping(): boolean {
@@ -128,7 +114,7 @@ export class TaskDriver {
 
   /** The container changed by itself: check what to do next. */
   kick(): void {
-    if (this.#isClosed) return;
+    if (this.#closing.signal.aborted) return;
     if (this.#isBusy) {
       this.#isStale = true;
       return;
@@ -142,10 +128,11 @@ export class TaskDriver {
     return this.#idle;
   }
 
-  /** Begins nothing more; does not touch the container. An operation in progress ends, and may set timers. */
+  /** Begins nothing more; does not touch the container. Pulls, hooks and stops are left to the next agent. */
   close(): void {
-    this.#isClosed = true;
-    this.#hooks.close();
+    this.#closing.abort();
+    this.#hooks.interrupt();
+    this.#preparing?.abort();
     this.#ended.drop();
     this.#retry.reset();
     this.#dropRestart();
@@ -153,7 +140,7 @@ export class TaskDriver {
 
   async #run(): Promise<void> {
     try {
-      while (!this.#hooks.isClosed) {
+      while (!this.#closing.signal.aborted) {
         this.#isStale = false;
         const step = this.#step();
         if (step.kind === 'idle') {
@@ -196,6 +183,7 @@ export class TaskDriver {
       hasWrongName: (container?.name ?? task.containerName) !== task.containerName,
       mayDiffer: !this.#isAdjusted && spec !== null,
       isToEnd,
+      isStopBegun: begunStopOf(container, memory) !== null,
       isToDisconnect: this.#ended.isDue,
     });
   }
@@ -276,7 +264,7 @@ export class TaskDriver {
       }
       return true;
     } catch (error) {
-      if (!this.#hooks.isClosed)
+      if (!this.#closing.signal.aborted)
         this.#fail({ step: step.kind, error, isOverruled: desiredChanges !== this.#desiredChanges });
       return false;
     } finally {
@@ -305,14 +293,15 @@ export class TaskDriver {
   /** `signal`: null for the container's own. */
   async #stop(signal: string | null = null): Promise<void> {
     this.#begin('stopping');
-    const { engine, resources, traffic } = this.#parts;
-    const graceMs = this.#assigned.task.stopGraceMs ?? undefined;
-    await resources.withdraw(this.#assigned, async () => {
-      await traffic.whenDrained(this.#assigned);
-      await this.#hooks.aroundStop(() =>
-        engine.containers.stop(this.#id(), { graceMs, signal: signal ?? undefined }),
-      );
-    });
+    const closing = this.#closing.signal;
+    const stop = async (): Promise<void> => {
+      if (begunStopOf(this.#container(), this.#memory()) === null) {
+        await this.#parts.traffic.whenDrained(this.#assigned);
+        await this.#hooks.beforeStop();
+      }
+      await stopContainer(this.#parts, this.#assigned, { signal: signal ?? undefined, closing });
+    };
+    await this.#parts.resources.withdraw(this.#assigned, stop, closing);
   }
 
   #considerRestart(): void {

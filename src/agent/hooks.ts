@@ -67,16 +67,17 @@ export async function runPostStart(context: HookContext): Promise<void> {
 }
 
 /** Together, the hooks may take as long as the service's grace period. Out: why they have failed, or null. */
-export async function runPreStop(given: Omit<HookContext, 'signal'>): Promise<string | null> {
+export async function runPreStop(given: HookContext): Promise<string | null> {
   const { containers, clock, log, assigned } = given;
   const limitMs = durationMs(assigned.spec?.stop_grace_period) ?? 10_000;
   using late = timeout(clock, limitMs);
-  const context = { ...given, signal: late };
+  const context = { ...given, signal: AbortSignal.any([late, given.signal]) };
   try {
     for (const [index, hook] of (assigned.spec?.pre_stop ?? []).entries())
       conclude(context, `pre_stop[${index}]`, await execute(context, hook));
     return null;
   } catch (error) {
+    given.signal.throwIfAborted();
     if (!isAppError(error) && !late.aborted) throw error;
     const message =
       isAppError(error) && !late.aborted

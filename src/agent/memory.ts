@@ -429,6 +429,7 @@ const tasksShape = object({
       wasUnhealthy: optional(flag),
       preStartsDone: optional(integer),
       isPostStartDue: optional(flag),
+      stop: optional(struct<NonNullable<TaskMemory['stop']>>({ runStartedMs: number, killMs: number })),
       stopFailure: optional(
         struct<NonNullable<TaskMemory['stopFailure']>>({ timeMs: number, message: text }),
       ),

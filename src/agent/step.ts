@@ -21,6 +21,8 @@ export type TaskMemory = {
   readonly preStartsDone?: number;
   /** It is being started, and `post_start` has not finished. */
   readonly isPostStartDue?: boolean;
+  /** The run that has got its stop signal, and when it is to be killed, by the wall clock. */
+  readonly stop?: { readonly runStartedMs: number; readonly killMs: number } | undefined;
   readonly stopFailure?: TaskStatus['stopFailure'];
   readonly lastFailure?: TaskStatus['lastFailure'];
   /** The input of the restart policy. */
@@ -50,6 +52,8 @@ export type StepInput = {
   readonly mayDiffer: boolean;
   /** It is unhealthy, and its restart policy restarts such containers. */
   readonly isToEnd: boolean;
+  /** It has got its stop signal from a former agent, and is still running. */
+  readonly isStopBegun: boolean;
   /** It is only kept for its output: see ended-run.ts. */
   readonly isToDisconnect: boolean;
 };
@@ -88,6 +92,9 @@ function stepToDesired(input: StepInput): Step {
   const { container, desired } = input;
   // After a failure, wait for the next attempt, whatever the desired state is.
   if (input.isRejected && input.isRestartPending) return { kind: 'idle' };
+  // An unhealthy container is left to its restart policy afterwards.
+  if (input.isStopBegun && !input.isRejected)
+    return { kind: input.memory.wasUnhealthy === true ? 'end-unhealthy' : 'stop' };
   if (container !== null && input.hasWrongName && desired !== 'removed' && !input.isRejected)
     return { kind: 'rename' };
   switch (desired) {

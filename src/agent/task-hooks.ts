@@ -5,6 +5,7 @@ import type { AssignedTask } from '../model/assignment.ts';
 import type { HookContext } from './hooks.ts';
 import type { AgentMemory } from './memory.ts';
 import type { TaskMemory } from './step.ts';
+import { stopContainer } from './stop-container.ts';
 import type { TaskResources } from './task-resources.ts';
 import { isExempt } from './exemptions.ts';
 
@@ -21,16 +22,13 @@ export class TaskHooks {
   readonly #parts: Parts;
   readonly #assigned: () => AssignedTask;
   #starting: AbortController | null = null;
-  #isClosed = false;
+  /** Aborts when the agent stops. The next one continues a hook that is under way. */
+  readonly #closing: AbortSignal;
 
-  constructor(parts: Parts, assigned: () => AssignedTask) {
+  constructor(parts: Parts, assigned: () => AssignedTask, closing: AbortSignal) {
     this.#parts = parts;
     this.#assigned = assigned;
-  }
-
-  /** The agent has stopped during a hook, which the next one continues. */
-  get isClosed(): boolean {
-    return this.#isClosed;
+    this.#closing = closing;
   }
 
   /** A container whose `post_start` fails is stopped. Errors: AGENT_HOOK_FAILED. */
@@ -38,6 +36,7 @@ export class TaskHooks {
     const { task, spec } = this.#assigned();
     if (spec === null || (spec.pre_start ?? spec.post_start) === undefined || this.#isLeftToClient())
       return await start();
+    this.#closing.throwIfAborted();
     const { containers } = this.#parts.engine;
     this.#starting = new AbortController();
     const context = { ...this.#context(), signal: this.#starting.signal };
@@ -55,23 +54,23 @@ export class TaskHooks {
       await start();
       await runPostStart(context);
     } catch (error) {
-      if (this.#isClosed) throw error;
+      if (this.#closing.aborted) throw error;
       await this.removeSteps();
-      if (!context.signal.aborted) await containers.stop(task.containerId, {});
+      if (!context.signal.aborted)
+        await stopContainer(this.#parts, context.assigned, { closing: this.#closing });
       throw error;
     } finally {
-      if (!this.#isClosed) this.#remember({ isPostStartDue: false });
+      if (!this.#closing.aborted) this.#remember({ isPostStartDue: false });
       this.#starting = null;
     }
   }
 
-  async aroundStop(stop: () => Promise<unknown>): Promise<void> {
-    if (this.#assigned().spec?.pre_stop !== undefined && !this.#isLeftToClient()) {
-      const message = await (await import('./hooks.ts')).runPreStop(this.#context());
-      if (message !== null)
-        this.#remember({ stopFailure: { timeMs: this.#parts.clock.nowMs(), message } });
-    }
-    await stop();
+  async beforeStop(): Promise<void> {
+    if (this.#assigned().spec?.pre_stop === undefined || this.#isLeftToClient()) return;
+    const { runPreStop } = await import('./hooks.ts');
+    const message = await runPreStop({ ...this.#context(), signal: this.#closing });
+    if (message !== null)
+      this.#remember({ stopFailure: { timeMs: this.#parts.clock.nowMs(), message } });
   }
 
   async removeSteps(): Promise<void> {
@@ -82,11 +81,6 @@ export class TaskHooks {
   /** The container is no longer to be started. */
   interrupt(): void {
     this.#starting?.abort();
-  }
-
-  close(): void {
-    this.#isClosed = this.#starting !== null;
-    this.interrupt();
   }
 
   #isLeftToClient(): boolean {

@@ -259,9 +259,13 @@ export class TaskResources {
   /**
    * Removes a task from names and ports, on all nodes, before its container is stopped: a process that exits
    * while connections are still arriving loses them. If the network can't be changed, the container is stopped
-   * anyway.
+   * anyway. After `closing`, it stays withdrawn for the next agent.
    */
-  async withdraw(assigned: AssignedTask, stop: () => Promise<unknown>): Promise<void> {
+  async withdraw(
+    assigned: AssignedTask,
+    stop: () => Promise<unknown>,
+    closing: AbortSignal,
+  ): Promise<void> {
     const { task } = assigned;
     this.#withdrawn.add(task.id);
     this.#options.onChange();
@@ -287,7 +291,7 @@ export class TaskResources {
       await stop();
       await this.#macvlan.disconnect(assigned, this.#objects);
     } finally {
-      this.#withdrawn.delete(task.id);
+      if (!closing.aborted) this.#withdrawn.delete(task.id);
       this.networkChanged();
     }
   }

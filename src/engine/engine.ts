@@ -202,11 +202,11 @@ export type Containers = {
   readonly start: (id: string) => Promise<ContainerInfo>;
   /** Makes a start that follows shortly faster (src/os/cgroup-move.ts). */
   readonly expectStart: () => void;
-  /** Sends the stop signal and, after the grace period, SIGKILL. Resolves when the process has exited. */
-  readonly stop: (
-    id: string,
-    options: { readonly graceMs?: number | undefined; readonly signal?: string | undefined },
-  ) => Promise<ContainerInfo>;
+  /**
+   * Sends the stop signal and, after the grace period, SIGKILL. Resolves when the process has exited, or when the
+   * engine is closed: the process then keeps running.
+   */
+  readonly stop: (id: string, options: StopOptions) => Promise<ContainerInfo>;
   readonly kill: (id: string, signal: string) => Promise<void>;
   /** Suspends or resumes all processes of a running container. `stop` and `remove` resume them. */
   readonly setPaused: (id: string, isPaused: boolean) => Promise<ContainerInfo>;
@@ -282,6 +282,13 @@ export type Containers = {
    * the running processes: they then take effect at the next start.
    */
   readonly setResources: (id: string, resources: ContainerResources) => Promise<string | null>;
+};
+
+export type StopOptions = {
+  readonly graceMs?: number | undefined;
+  readonly signal?: string | undefined;
+  /** The process has got its stop signal already. */
+  readonly isSignalled?: boolean;
 };
 
 export type ExecOptions = {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { noObjects } from '../../src/agent/held.ts';
 import { AppError } from '../../src/base/app-error.ts';
-import { decideDown, decideStop } from '../../src/cluster/decide/commands.ts';
+import { decideDown, decideRestart, decideStop } from '../../src/cluster/decide/commands.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from '../cluster/assignment-of.ts';
 import { deployment, node, service } from '../cluster/world.ts';
@@ -210,4 +210,38 @@ test('a new agent adopts running containers, and removes namespaces without a co
   await one.settle();
   expect(one.engine.calls.slice(calls)).toEqual([]);
   expect(await one.net.listNamespaces()).toHaveLength(1);
+});
+
+describe('an agent that closes', () => {
+  /** Stops never end by themselves. Out: their options. */
+  function slowStops(): unknown[] {
+    const asked: unknown[] = [];
+    Object.assign(one.engine.containers, {
+      stop: (_: string, options: unknown) => new Promise(() => asked.push(options)),
+    });
+    return asked;
+  }
+  const scope = { projectName: 'shop', services: [], stopGraceMs: null };
+
+  test.for([
+    ['a stop', () => stop()],
+    ['an update', () => one.world.up(deployment({ web: service({ command: ['new'] }) }))],
+    ['a restart', () => one.world.decide((view) => decideRestart(view, scope))],
+  ] as const)(
+    'leaves %s to the next one, with its deadline and without a second signal',
+    async ([, begin]) => {
+      let nowMs = 1_000_000;
+      Object.assign(one.clock, { nowMs: () => nowMs });
+      one.world.up(deployment({ web: service({ stop_grace_period: '10m' }) }));
+      await one.settle();
+      const asked = slowStops();
+      begin();
+      await one.settle();
+      await expect.poll(() => asked).toMatchObject([{ graceMs: 600_000, isSignalled: false }]);
+      nowMs += 60_000;
+      await one.restart();
+      await expect.poll(() => asked[1]).toMatchObject({ graceMs: 540_000, isSignalled: true });
+      expect([states(), inRotation()]).toEqual([{ 'shop-web-1': 'running' }, 0]);
+    },
+  );
 });

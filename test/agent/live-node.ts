@@ -22,6 +22,7 @@ export type LiveNode = {
   readonly engine: FakeEngine;
   readonly net: FakeNet;
   readonly world: World;
+  readonly clock: Clock;
   /** The assignment that the agent applies now. */
   readonly objects: () => Agent['objects'];
   /** Sends an assignment, and waits until the agent has done what it can. */
@@ -100,6 +101,7 @@ export async function startLiveNode(): Promise<LiveNode> {
     engine,
     net,
     world,
+    clock,
     send,
     settle,
     restart: async () => {

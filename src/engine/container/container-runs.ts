@@ -1,6 +1,7 @@
 import { AppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import type { ContainerEvent, ContainerInfo } from '../../model/container.ts';
+import type { StopOptions } from '../engine.ts';
 import { isFrozen, setFrozen } from '../../os/cgroup.ts';
 import { isAlive, signalProcess } from '../../os/process-handle.ts';
 import { readTextSync, replaceFileSync } from '../../os/sync-files.ts';
@@ -326,22 +327,19 @@ export class ContainerRuns {
     return infoOf(container);
   }
 
-  async stop(
-    container: ManagedContainer,
-    options: { readonly graceMs?: number | undefined; readonly signal?: string | undefined },
-  ): Promise<ContainerInfo> {
+  async stop(container: ManagedContainer, options: StopOptions): Promise<ContainerInfo> {
     const run = container.state.run;
-    if (!isRunning(container) || run === null) return infoOf(container);
+    if (!isRunning(container) || run === null || this.#isClosed) return infoOf(container);
     const wanted = options.signal ?? container.spec.stopSignal;
     const number = wanted === null ? imageSignal(container) : knownSignal(wanted);
     const graceMs = options.graceMs ?? container.spec.stopGraceMs;
     if (container.isPaused) this.setPaused(container, false);
     this.#health.unwatch(container);
     if (graceMs > 0) {
-      this.#signalToStop(container.id, run, number);
+      if (options.isSignalled !== true) this.#signalToStop(container.id, run, number);
       await this.#waitForExit(container, graceMs);
     }
-    if (isRunning(container)) await this.#killNow(container);
+    if (isRunning(container) && !this.#isClosed) await this.#killNow(container);
     return infoOf(container);
   }
 
@@ -356,7 +354,7 @@ export class ContainerRuns {
     if (run === null) return;
     if (container.isPaused) this.setPaused(container, false);
     this.#signalToStop(container.id, run, kill);
-    if (await this.#waitForExit(container, killWaitMs)) return;
+    if ((await this.#waitForExit(container, killWaitMs)) || this.#isClosed) return;
     // Its monitor is gone or stuck, too: kill what is left, and record the exit without a code.
     await destroyRun(this.#context, container.id);
     this.#ended(container, {
@@ -380,6 +378,8 @@ export class ContainerRuns {
       await clock
         .sleep(Math.min(pollMs, Math.max(1, deadlineMs - clock.monotonicMs())), over.signal)
         .catch(() => undefined);
+      // The next engine records the exit.
+      if (this.#isClosed) break;
       this.#onExit(container.id);
       const run = container.state.run;
       if (!isRunning(container) || run === null) break;

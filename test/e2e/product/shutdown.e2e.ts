@@ -57,6 +57,33 @@ describe('stopping the daemon', () => {
     expect([await pidOf('db'), await pidOf('deaf')]).toEqual(pids);
   }, 30_000);
 
+  test('does not wait for a container that stops slowly, and the next daemon continues that stop', async () => {
+    const slow = world.project({
+      'compose.yaml': `
+name: slow
+services:
+  worker:
+    image: busybox
+    stop_grace_period: 10m
+    pre_stop: [{command: [sh, -c, "echo hook >>/tmp/seen"]}]
+    command: [sh, -c, "trap 'echo signal >>/tmp/seen' TERM; until test -e /tmp/done; do sleep 0.1; done; cat /tmp/seen"]
+`,
+    });
+    const compose = (...args: string[]): Promise<Ran> => world.ok(['compose', ...args], { cwd: slow });
+    const inWorker = (...args: string[]): Promise<Ran> => world.run(['exec', 'slow-worker-1', ...args]);
+    await compose('up', '-d');
+    const stopping = world.run(['compose', 'stop'], { cwd: slow });
+    await expect
+      .poll(async () => (await inWorker('cat', '/tmp/seen')).stdout, { timeout: 20_000 })
+      .toBe('hook\nsignal\n');
+    await endDaemon();
+    await stopping;
+    await inWorker('touch', '/tmp/done');
+    await compose('stop');
+    expect((await world.ok(['logs', 'slow-worker-1'])).stdout).toBe('hook\nsignal\n');
+    await compose('down');
+  }, 60_000);
+
   test('a command whose daemon is killed before it answers starts the next one', async () => {
     const pid = await world.daemonPid();
     process.kill(pid, 'SIGSTOP');
