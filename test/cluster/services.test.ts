@@ -146,6 +146,11 @@ describe('on a node', () => {
     const port = (facts: TaskFacts) => lowered(world, () => facts).publishedPorts[0]?.whenEmpty;
     expect([serviceOf(world, 'web', () => down).whenEmpty, port(down)]).toEqual(['refuse', 'refuse']);
     world.up(deployment({ web: service({ ports, image: 'other' }) }));
+    // Its turn has not come yet.
+    expect([serviceOf(world, 'web', () => down).whenEmpty, port(down)]).toEqual(['refuse', 'refuse']);
+    world.tick();
+    expect([serviceOf(world, 'web', () => down).whenEmpty, port(down)]).toEqual(['hold', 'hold']);
+    world.settle();
     expect([serviceOf(world, 'web', () => down).whenEmpty, port(down)]).toEqual(['hold', 'hold']);
     expect(port({ ...down, isWaiting: true })).toBe('refuse');
     // A container that its restart policy leaves stopped releases its port.

@@ -1,10 +1,11 @@
 import { afterEach, expect, test } from 'vitest';
+import { AppError } from '../../src/base/app-error.ts';
 import { takenPorts } from '../../src/cluster/problems/nodes.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import type { PublishedPort, VirtualService } from '../../src/model/node-network.ts';
 import type { TaskObject } from '../../src/model/task-object.ts';
 import type { Service } from '../../src/model/project.ts';
-import { deployment, service } from '../cluster/world.ts';
+import { dependsOn, deployment, service } from '../cluster/world.ts';
 import { nodeIds, startThreeNodes, type NodeId, type ThreeNodes } from './three-nodes.ts';
 
 let running: ThreeNodes | null = null;
@@ -208,4 +209,49 @@ test('containers of an encrypted network stay on one node if a node has no WireG
   await cluster.eventually(() => expect(tasks(cluster, 'open').length).toBe(3));
   expect(new Set(tasks(cluster, 'web').map((one) => one.nodeId)).size).toBe(1);
   expect(new Set(tasks(cluster, 'open').map((one) => one.nodeId)).size).toBe(3);
+});
+
+const single = (command: string, fields: Partial<Service> = {}): Service =>
+  service({
+    ports: [{ target: 80, published: '8080', protocol: 'tcp' }],
+    command: [command],
+    ...fields,
+  });
+
+function holdingNodes(cluster: ThreeNodes): NodeId[] {
+  return nodeIds.filter((id) => {
+    const seen = seenBy(cluster, id);
+    return seen.service?.whenEmpty === 'hold' || seen.port?.whenEmpty === 'hold';
+  });
+}
+
+test('no node holds connections for a replacement that has failed to start', async () => {
+  const cluster = await start();
+  const error = new AppError({ code: 'ENGINE_START_FAILED', message: 'no such program' });
+  for (const { engine } of Object.values(cluster.nodes))
+    Object.assign(engine.containers, { start: () => Promise.reject(error) });
+  for (const command of ['first', 'second']) {
+    const before = tasks(cluster, 'web').map((one) => one.id);
+    await cluster.manager.control.deploy(deployment({ web: single(command) }));
+    await cluster.eventually(() => {
+      const states = tasks(cluster, 'web').map((one) => [before.includes(one.id), one.status.state]);
+      expect([states, holdingNodes(cluster)]).toEqual([[[false, 'rejected']], []]);
+    });
+  }
+});
+
+test('no node holds connections for a replacement whose turn has not come', async () => {
+  const cluster = await start();
+  await cluster.manager.control.deploy(deployment({ web: single('first') }));
+  await cluster.eventually(() => expect(tasks(cluster, 'web')[0]?.status.state).toBe('running'));
+  const [{ nodeId, containerId } = expect.unreachable()] = tasks(cluster, 'web');
+  cluster.nodes[nodeId as NodeId].engine.exit(containerId, 1);
+  const waiting = single('second', {
+    depends_on: dependsOn({ migrate: 'service_completed_successfully' }),
+  });
+  await cluster.manager.control.deploy(deployment({ web: waiting, migrate: service() }));
+  await cluster.eventually(() => {
+    const states = tasks(cluster, 'web').map((one) => one.status.state);
+    expect([states.sort(), holdingNodes(cluster)]).toEqual([['exited', 'fetched'], []]);
+  });
 });

@@ -73,9 +73,12 @@ export function isAwaited(
   return all.some((one) => one.isComing && (one.isSuccessor || isLeaving));
 }
 
-/** Whether it replaces another container, or was restarted by a command. */
-export function isSuccessor({ restartCount, inheritedIps }: TaskObject): boolean {
-  return restartCount > 0 || Object.keys(inheritedIps).length > 0;
+/**
+ * Whether it has taken the place of another container, or was restarted by a command.
+ * Not before its turn, which may never come.
+ */
+export function isSuccessor({ desired, restartCount, inheritedIps }: TaskObject): boolean {
+  return desired !== 'fetched' && (restartCount > 0 || Object.keys(inheritedIps).length > 0);
 }
 
 function isComing({ desired, status }: AssignedTask['task'], known: TaskFacts | null): boolean {

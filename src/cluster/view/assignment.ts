@@ -96,7 +96,7 @@ export function isSameTask(a: AssignedTask, b: AssignedTask): boolean {
 }
 
 /**
- * An agent does not need its own status reports. Objects are frozen, so the same reference means the same
+ * An agent does not need its own status reports, except that connections don't wait for a task with an error. Objects are frozen, so the same reference means the same
  * value.
  */
 function isSameDesired(a: TaskObject, b: TaskObject): boolean {
@@ -104,6 +104,7 @@ function isSameDesired(a: TaskObject, b: TaskObject): boolean {
     a === b ||
     (a.id === b.id &&
       a.desired === b.desired &&
+      a.status.error?.code === b.status.error?.code &&
       a.restartCount === b.restartCount &&
       a.stopGraceMs === b.stopGraceMs &&
       a.stopSignal === b.stopSignal &&
