@@ -18,9 +18,12 @@ type PortParts = {
 export class RoutedPorts {
   readonly #parts: PortParts;
   readonly #onDue: () => void;
-  /** `open`: the ports of its routes when it last listened on all of them. `sinceMs`: since when one is awaited. */
-  #run: { readonly startedMs: number | null; sinceMs: number | null; open: readonly number[] } | null =
-    null;
+  /** `open`: the ports of its routes when it last listened on all of them. `closed`: since when others are awaited. */
+  #run: {
+    readonly startedMs: number | null;
+    readonly open: readonly number[];
+    closed?: ReadonlyMap<number, number>;
+  } | null = null;
   #isDue = false;
 
   /** `onDue`: it is time to call `closedPortOf` again. */
@@ -36,17 +39,19 @@ export class RoutedPorts {
     const container = ports.length === 0 ? null : engine.containers.get(containerId);
     if (container?.state !== 'running') return null;
     const { startedMs } = container;
-    if (this.#run?.startedMs !== startedMs) this.#run = { startedMs, sinceMs: null, open: [] };
-    const { open } = this.#run;
+    if (this.#run?.startedMs !== startedMs) this.#run = { startedMs, open: [] };
+    const { open, closed } = this.#run;
     const port = ports.find(
       (one) => !open.includes(one) && !engine.containers.isListening(containerId, one),
     );
     if (port === undefined) {
-      this.#run = { startedMs, sinceMs: null, open: ports };
+      this.#run = { startedMs, open: ports };
       if (open.length === 0) onListening();
       return null;
     }
-    const waitedMs = clock.monotonicMs() - (this.#run.sinceMs ??= clock.monotonicMs());
+    const nowMs = clock.monotonicMs();
+    this.#run.closed = new Map(ports.map((one) => [one, closed?.get(one) ?? nowMs]));
+    const waitedMs = nowMs - (closed?.get(port) ?? nowMs);
     this.#checkAfter(Math.min(pollMs.most, pollMs.least + waitedMs * pollMs.shareOfWait));
     return { port, isOverdue: waitedMs >= listenMsMax, ...(open.length > 0 && { isAdded: true }) };
   }

@@ -170,6 +170,8 @@ test('a port that a route gets later is awaited too, for as long as a first one'
   expect(ports.closedPortOf(changed)).toEqual({ port: 8080, isOverdue: false, isAdded: true });
   await clock.advance(60_000);
   expect(ports.closedPortOf(changed)).toEqual({ port: 8080, isOverdue: true, isAdded: true });
+  const again = routedTask({ 'x-ingress': [{ host: 'a.test', port: 8081, tls: 'off' }] });
+  expect(ports.closedPortOf(again)).toEqual({ port: 8081, isOverdue: false, isAdded: true });
   expect(ports.closedPortOf(routedTask())).toBeNull();
 });
 

@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { patch } from '../../src/cluster/decide/draft.ts';
+import { failureOf } from '../../src/cluster/decide/goals.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
+import { allRouted } from '../../src/cluster/view/ingress.ts';
 import { maintenances } from '../../src/model/ingress/maintenance.ts';
 import { deployment, service, World } from './world.ts';
 import {
@@ -24,6 +26,7 @@ describe('a route', () => {
     [{ health: 'starting' }, 4 * minute, []],
     [{ health: 'starting' }, 6 * minute, ['critical route-dead']],
     [{ closedPort: { port: 80, isOverdue: true } }, 0, ['critical route-dead']],
+    [{ closedPort: { port: 80, isOverdue: false, isAdded: true } }, 0, ['critical route-dead']],
     [{ closedPort: { port: 80, isOverdue: true, isAdded: true } }, 0, ['critical route-dead']],
     [{ closedPort: { port: 81, isOverdue: true, isAdded: true } }, 0, []],
   ])('whose container has %j for %d ms has the problems %j', ([status, ms, expected]) => {
@@ -79,6 +82,46 @@ describe('a route', () => {
     const world = withTask(deployed(route), { closedPort: { port: 80, isOverdue: false } });
     const after = (ms) => kinds(world, { ...failing(world, { errors: [] }), nowMs: world.nowMs + ms });
     expect([after(10_000), after(21_000)]).toEqual([[], ['critical route-dead']]);
+  });
+
+  test('that has served only waits 20 seconds for the next container', () => {
+    const world = deployed(route);
+    world.up(deployment({ web: service({ ...route, command: ['next'] }) }));
+    world.settle();
+    withTask(world, { closedPort: { port: 80, isOverdue: false } });
+    const after = (ms) => kinds(world, { nowMs: world.nowMs + ms });
+    expect([after(10_000), after(21_000)]).toEqual([[], ['critical route-dead']]);
+  });
+
+  test('whose port is corrected does not fail with the report about the wrong one', () => {
+    const wrong = { 'x-ingress': [{ host: 'shop.test', port: 81 }] };
+    const world = withTask(deployed(wrong), { closedPort: { port: 81, isOverdue: true } });
+    const failure = () => failureOf(world.view, world.task('shop-web-1'), 'healthy');
+    expect(failure()?.message).toContain('on port 81 after 60 s');
+    world.up(deployment({ web: service(route) }));
+    expect(world.task('shop-web-1').status.closedPort?.port).toBe(81);
+    expect(failure()).toBeNull();
+  });
+
+  test('whose port an atomic deployment gets wrong fails that deployment, although its container stays', () => {
+    const world = deployed(route);
+    world.nowMs += hour;
+    const wrong = service({ 'x-ingress': [{ host: 'shop.test', port: 81 }] });
+    world.up(deployment({ web: wrong }, { options: { isAtomic: true } }));
+    const state = () => allOf(world.view, 'project')[0]?.release?.state;
+    expect(state()).toBe('open');
+    withTask(world, { closedPort: { port: 81, isOverdue: true, isAdded: true } });
+    world.decide(() => [], ['shop']);
+    expect([state(), allRouted(world.view)[0]?.routes[0]?.port]).toEqual(['failed', 80]);
+  });
+
+  test('is not blamed for the failed requests of a version that has been replaced', () => {
+    const world = deployed(route);
+    expect(kinds(world, failing(world))).toEqual(['critical route-failing']);
+    world.up(deployment({ web: service({ ...route, command: ['corrected'] }) }));
+    world.settle();
+    const after = (ms) => kinds(world, { ...failing(world), nowMs: world.nowMs + ms });
+    expect([after(1_000), after(20_000)]).toEqual([[], ['critical route-failing']]);
   });
 
   test('is no problem during maintenance', () => {

@@ -392,7 +392,9 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
       message: `container ${task.containerName} is unhealthy`,
       hint: healthHint(task.containerName),
     };
-  const deafness = isRunningAsDesired(task) ? reasonOfClosedPort(task) : null;
+  const service = serviceOf(view, task);
+  const deafness =
+    service !== undefined && isRunningAsDesired(task) ? reasonOfClosedPort(task, service) : null;
   if (deafness === null) return null;
   return {
     code: 'CLUSTER_TASK_FAILED',

@@ -81,7 +81,8 @@ export function stepUpdate(
   const begun = slots.filter(hasBegun);
   const failed = new Set(failuresOf(update).map((one) => one.slot));
   const failures = slots.flatMap(({ slot, successor: task, former }) => {
-    const reason = task === undefined || failed.has(slot) ? null : reasonOfFailure(task, policy, nowMs);
+    const reason =
+      task === undefined || failed.has(slot) ? null : reasonOfFailure(task, service, { policy, nowMs });
     return task === undefined || reason === null ? [] : [{ task, former, reason }];
   });
   if (failures.length > 0)

@@ -4,9 +4,11 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { AssignedRoute } from '../../model/ingress/ingress.ts';
 import { renewCertificate, restartService } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
+import { type Slot, slotMs } from '../../model/problems/route-history.ts';
 import { certificateNeeds } from '../certificates/needs.ts';
 import { isLeaving } from '../decide/facts.ts';
 import { holdOn } from '../decide/locations/holds.ts';
+import { isHalted, presentUpdate } from '../decide/update.ts';
 import { get, tasksOfService, type View } from '../state/view.ts';
 import { routedServiceOf, routedServices } from '../view/ingress.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
@@ -16,7 +18,7 @@ import { isOfCompose } from '../../model/services/service-kinds.ts';
 
 /** Pulling an image and passing the first health check may take this long. */
 const startMsMax = 5 * 60_000;
-/** Visitors wait for a container that is starting, but not for long. */
+/** Visitors wait for a container that is starting, but not for long. The same holds if the route has served before. */
 const visitedStartMsMax = 20_000;
 
 export function* deadRoutes(facts: Facts): Iterable<Finding> {
@@ -30,7 +32,7 @@ export function* deadRoutes(facts: Facts): Iterable<Finding> {
     const areVisitorsWaiting = dead.some(
       ({ id, servers }) => facts.histories.has(id) && !servers.some((one) => one.state === 'running'),
     );
-    const graceMs = areVisitorsWaiting ? visitedStartMsMax : startMsMax;
+    const graceMs = areVisitorsWaiting || tasks.some(hasServedBefore) ? visitedStartMsMax : startMsMax;
     // A container that starts again gets no new time at the visitors' expense.
     const haveWaitedLong = dead.some(({ id }) =>
       facts.histories.get(id)?.some(({ waitingMs = 0 }) => waitingMs >= visitedStartMsMax),
@@ -77,7 +79,8 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
     const { routes, maintenance } = routedServiceOf(view, service);
     for (const route of routes) {
       const seen = histories.get(route.id);
-      const failure = seen === undefined ? null : requestFailureOf(mergedSlots(seen));
+      const slots = seen === undefined ? [] : mergedSlots(seen);
+      const failure = isOfFormerVersion(slots, service, nowMs) ? null : requestFailureOf(slots);
       if (failure === null || maintenance !== undefined || !isMeantToServe(view, service)) continue;
       const { symptom, failed, requests, ageMs } = failure;
       const { title, cause } = symptomTexts[symptom];
@@ -108,6 +111,16 @@ export function* failingRoutes({ view, histories, nowMs }: Facts): Iterable<Find
   }
 }
 
+/** Whether no request has failed since the last update was complete. In: slots, oldest first. */
+function isOfFormerVersion(slots: readonly Slot[], service: ServiceObject, nowMs: number): boolean {
+  const endedMs = presentUpdate(service)?.endedMs ?? Infinity;
+  if (endedMs > nowMs || isHalted(service)) return false;
+  const since = slots.slice(Math.max(0, slots.length - Math.floor((nowMs - endedMs) / slotMs)));
+  return since.every(
+    ({ errors, unanswered, unfinished }) => Math.max(errors, unanswered, unfinished) <= 0,
+  );
+}
+
 /** Nothing if all containers of the route fail alike. */
 function culpritsText(view: View, { servers }: AssignedRoute, taskIds: ReadonlySet<string>): string {
   const failing = servers.filter((one) => taskIds.has(one.taskId));
@@ -131,8 +144,15 @@ function isMeantToServe(view: View, service: ServiceObject): boolean {
   return service.desired === 'running' && tasksOfService(view, service.id).some(isWanted);
 }
 
+/** A container that was ready before its route got another port is not starting. */
 function isStarting({ isDone, status }: TaskObject): boolean {
-  return !isDone && (status.health === 'starting' || status.closedPort?.isOverdue !== true);
+  if (isDone || status.closedPort?.isAdded === true) return false;
+  return status.health === 'starting' || status.closedPort?.isOverdue !== true;
+}
+
+/** Whether it has replaced a container that served, or was restarted by a command. */
+function hasServedBefore({ rollout, restartCount }: TaskObject): boolean {
+  return rollout !== undefined || restartCount > 0;
 }
 
 export function* failedProxies({ proxyErrors }: Facts): Iterable<Finding> {

@@ -14,6 +14,7 @@ import { activeSlots } from '../updates/active-slots.ts';
 import { isOnTrial } from '../updates/canary.ts';
 import { evidenceText } from '../updates/update-text.ts';
 import { changedSince } from './begin-release.ts';
+import { routesCheckedAtMs } from './checked-routes.ts';
 import { failRelease } from './fail-release.ts';
 
 const obstaclesMax = 5;
@@ -55,7 +56,7 @@ export function stepRelease(
   // A container in a crash loop runs most of the time. It either recovers, or fails the release by its restarts.
   const isUnsteady = verdict.kind === 'reached' && hasCrashLoop(view, { graph, release, nowMs });
   if (verdict.kind === 'reached' && !isUnsteady) {
-    const provenMs = provenAtMs(view, scope);
+    const provenMs = Math.max(provenAtMs(view, scope), routesCheckedAtMs(graph, release, services));
     return provenMs > nowMs ? { changes: [], wakeAtMs: provenMs } : note({ state: 'succeeded' });
   }
   const deadlineMs = deadlineOf(graph, release, services);

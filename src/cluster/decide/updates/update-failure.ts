@@ -1,3 +1,4 @@
+import { routesOf } from '../../../model/ingress/routes.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type {
   KeptFailure,
@@ -26,7 +27,11 @@ export type Failure = {
 };
 
 /** Why a new container counts as failed; null if it doesn't, or is no longer monitored. */
-export function reasonOfFailure(task: TaskObject, policy: UpdatePolicy, nowMs: number): string | null {
+export function reasonOfFailure(
+  task: TaskObject,
+  service: ServiceObject,
+  { policy, nowMs }: Pick<Failing, 'policy' | 'nowMs'>,
+): string | null {
   const { status, rollout } = task;
   if (rollout === undefined) return null;
   if (rollout.readyMs !== null && rollout.readyMs + policy.monitorMs < nowMs) return null;
@@ -38,16 +43,17 @@ export function reasonOfFailure(task: TaskObject, policy: UpdatePolicy, nowMs: n
   // Its node holds this restart back, so that the data stays as it is.
   const isHeld = status.state === 'restarting' && status.isDataUntouched === true;
   if (status.restarts + Number(isHeld) >= policy.restartsMax) return `keeps exiting (${code})`;
-  const deafness = reasonOfClosedPort(task);
+  const deafness = reasonOfClosedPort(task, service);
   if (deafness !== null || rollout.isHealthIgnored === true) return deafness;
   return status.state === 'running' && status.health === 'unhealthy' ? 'is unhealthy' : null;
 }
 
 /** A container has failed if it still does not listen for a route, unless its health check gives it more time. */
-export function reasonOfClosedPort({
-  status: { closedPort, state, health },
-}: TaskObject): string | null {
-  return closedPort?.isOverdue === true && state === 'running' && health !== 'starting'
+export function reasonOfClosedPort(task: TaskObject, service: ServiceObject): string | null {
+  const { closedPort, state, health } = task.status;
+  if (closedPort?.isOverdue !== true || state !== 'running' || health === 'starting') return null;
+  // A route can get another port while its container stays. The last report is then about a former revision.
+  return routesOf(versionOf(service, task)?.spec).some((one) => one.port === closedPort.port)
     ? `does not accept connections from other hosts on port ${closedPort.port} after ${listenMsMax / 1000} s`
     : null;
 }
