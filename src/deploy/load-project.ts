@@ -49,6 +49,8 @@ export type ProjectSource = ReadContext &
   };
 
 export type LoadedProject = {
+  /** For a preview: the name that an image has in the files → its name in the preview. */
+  readonly renamedImages?: ReadonlyMap<string, string>;
   readonly source: ProjectSource;
   readonly deployment: Omit<Deployment, 'options'>;
   /** The variables for interpolation. */
@@ -105,12 +107,11 @@ export async function* loadProject(
     source.leftOut?.filter((one) => !named.includes(one)),
   );
   // Here, so that a preview stays isolated when it is deployed from its revision or from the editor.
-  const project = isPreview(inFiles.name, source.variables)
-    ? (await import('./commit/preview-project.ts')).previewProject(
-        inFiles,
-        source.variables?.[hostVariable]?.value ?? '',
-      )
-    : inFiles;
+  const preview = isPreview(inFiles.name, source.variables)
+    ? await import('./commit/preview-project.ts')
+    : null;
+  const project =
+    preview?.previewProject(inFiles, source.variables?.[hostVariable]?.value ?? '') ?? inFiles;
   // For the revision, before a build gives anyone the time to change it.
   if (found.usesDotenv) reader.readData(`${loaded.workingDir}/.env`);
   const readable = { ...loaded, readData: reader.readData };
@@ -157,6 +158,7 @@ export async function* loadProject(
       configData: contents.configData,
       disabledServices: Object.keys(loaded.disabledServices),
     },
+    ...(preview && { renamedImages: preview.imageNames(inFiles) }),
     environment: Object.fromEntries(loaded.environment),
     secretEnvironments: loaded.secretEnvironments,
     files: { project, locate: loaded.locate, reader },

@@ -10,7 +10,10 @@ export function baseImages({
   args,
   target,
   cacheFrom = [],
-}: ImageBuildRequest): readonly string[] {
+}: Pick<
+  ImageBuildRequest,
+  'dockerfile' | 'contexts' | 'args' | 'target' | 'cacheFrom'
+>): readonly string[] {
   if (dockerfile.text === undefined) return cacheFrom;
   const named = Object.entries(contexts).filter(([name]) => name !== '');
   const result = planBuild({

@@ -5,6 +5,7 @@ import type { Access } from '../access.ts';
 import type { DeployEvent, Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { usage } from './build-values.ts';
+import { contextServices, withBuiltBases, withContexts } from './built-bases.ts';
 import { daemonPlatform } from './host-platform.ts';
 import { runBuild } from './run-build.ts';
 import { type BuildFlags, buildInputOf } from './service-build.ts';
@@ -13,20 +14,17 @@ import { locatedError } from '../project-error.ts';
 export const noBuildFlags: BuildFlags = { args: [], ssh: [], noCache: false, pull: false, check: false };
 
 /**
- * Builds the images of services concurrently; an image that copies files from another one waits for it. If
+ * Builds the images of services concurrently; an image that uses another one waits for it. If
  * one fails, the others are finished. A caller that stops reading ends them all.
  */
 export async function* buildServices(
-  {
-    source: { cwd, env, buildsMax = Infinity, proxyVariables },
-    deployment: { project },
-    environment,
-    secretEnvironments,
-    files,
-  }: LoadedProject,
+  loaded: LoadedProject,
   { names, flags = noBuildFlags }: { readonly names: readonly string[]; readonly flags?: BuildFlags },
   access: Access,
 ): Reporting {
+  const { environment, secretEnvironments, files } = loaded;
+  const { cwd, env, buildsMax = Infinity, proxyVariables } = loaded.source;
+  const { project } = withBuiltBases(loaded, { names, args: flags.args }).deployment;
   const all = withContexts(project, names);
   for (const name of all) refuseCircle(project, [name]);
   const imageOf = (name: string): string => imageNameOf(project, name);
@@ -77,12 +75,6 @@ export async function* buildServices(
   if (!flags.check) yield { kind: 'built', images: all.map(imageOf) };
 }
 
-function contextServices(project: Project, name: string): readonly string[] {
-  return Object.values(project.services[name]?.build?.additional_contexts ?? {}).flatMap((value) =>
-    value.startsWith('service:') ? [value.slice('service:'.length)] : [],
-  );
-}
-
 /** Errors: CLI_USAGE if services depend on each other's images in a cycle. */
 function refuseCircle(project: Project, path: readonly string[]): void {
   for (const next of contextServices(project, path.at(-1) ?? '')) {
@@ -93,10 +85,4 @@ function refuseCircle(project: Project, path: readonly string[]): void {
       );
     refuseCircle(project, [...path, next]);
   }
-}
-
-function withContexts(project: Project, names: readonly string[]): readonly string[] {
-  const all = new Set(names);
-  for (const name of all) for (const other of contextServices(project, name)) all.add(other);
-  return [...all];
 }

@@ -108,7 +108,7 @@ export function buildInputOf(of: ServiceBuild): BuildInput {
   };
 }
 
-function argsOf({ args }: Build): Readonly<Record<string, string>> {
+export function argsOf({ args }: Build): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(args ?? {}).flatMap(([name, value]) => (value === null ? [] : [[name, value]])),
   );

@@ -6,6 +6,7 @@ import type { Project, Service } from '../../model/project.ts';
 import { imageNameOf } from '../../model/services/names.ts';
 import type { Access } from '../access.ts';
 import { buildServices, noBuildFlags } from '../build/build-services.ts';
+import { withBuiltBases } from '../build/built-bases.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { locatedError } from '../project-error.ts';
@@ -38,7 +39,9 @@ export class Candidates {
     buildNode,
   }: Pick<CommitJob, 'buildLimits' | 'buildNode'>): Reporting {
     const names = builtOf(this.#all).map(([name]) => name);
-    const renamed = { ...this.rename(this.#all), source: { ...this.#all.source, buildsMax: 1 } };
+    // NOTE: Dockerfiles have the final names, so this comes first.
+    const ordered = withBuiltBases(this.#all, { names, args: [] });
+    const renamed = { ...this.rename(ordered), source: { ...this.#all.source, buildsMax: 1 } };
     if (names.length === 0) return;
     if (buildNode !== undefined) yield { kind: 'note', text: `Building on ${buildNode.hostname}` };
     const access = { ...this.#access, buildNode: buildNode?.id };

@@ -46,7 +46,7 @@ function builtName({ name }: Project, serviceName: string): string {
 }
 
 /** The name that an image has in production → its name in the preview. */
-function imageNames(project: Project): ReadonlyMap<string, string> {
+export function imageNames(project: Project): ReadonlyMap<string, string> {
   const production = { ...project, name: parentInName(project.name) ?? project.name };
   return new Map(
     Object.entries(project.services).flatMap(([name, { build }]) =>
