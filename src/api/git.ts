@@ -22,6 +22,8 @@ import { events, message, operation } from './operation.ts';
 
 const variables = mapOf(nullable(text), textLike('the name of a variable', /^[A-Za-z_][\w.-]*$/));
 
+export const branchPattern: RegExp = /^[^\0- ~^:?*[\\]{0,255}$/;
+
 export type GitSettings = ValueOf<typeof gitSettings>;
 export const gitSettings = named(
   'GitSettings',
@@ -29,7 +31,7 @@ export const gitSettings = named(
     'update, missing keys and variables stay, and null or "" removes one. A limit for builds of 0 is the default.',
   object({
     url: optional(text),
-    branch: optional(textLike('the name of a branch', /^[^\0- ~^:?*[\\]{0,255}$/)),
+    branch: optional(textLike('the name of a branch', branchPattern)),
     files: optional(listOf(text)),
     skipsOverride: optional(flag),
     profiles: optional(listOf(text)),

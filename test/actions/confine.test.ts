@@ -3,6 +3,7 @@ import { confineDeployment } from '../../src/actions/confine/deployments.ts';
 import { permitRecords } from '../../src/actions/confine/holdings.ts';
 import { ImageReach } from '../../src/actions/confine/images.ts';
 import { Reach } from '../../src/actions/confine/reach.ts';
+import { notPermitted } from '../../src/actions/confine/refusal.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
@@ -239,4 +240,17 @@ test('a path without content is a path of the host', async () => {
   expect(await missing({ ...wanted, files: { '/etc': { digest: '', parts: [] } } })).toEqual([
     'path-ro=/etc',
   ]);
+});
+
+test("staging gets no hint to take the name of production's image, which would stop production's pushes", () => {
+  const { parts, deploy } = cluster();
+  deploy(deployment({ web: service({ image: 'shop-app', build: { context: '.' } }) }));
+  const images = new ImageReach(parts, ['shop-staging']);
+  const hintFor = (name: string) =>
+    notPermitted('shop-staging', images.toName(name) ?? expect.unreachable(), name).hint;
+  expect(hintFor('shop-app')).toBe(
+    'another application builds this image; give each its own: image: ${COMPOSE_PROJECT_NAME}-app',
+  );
+  expect(hintFor('other')).toContain('flotilla permit add shop-staging tag=other');
+  expect(images.toName('shop-staging-app')).toBeNull();
 });

@@ -30,3 +30,16 @@ test('an empty `--build-constraint` removes the constraints, and none keeps them
   expect((await sent({ buildConstraint: [''] })).buildConstraints).toEqual([]);
   expect((await sent({})).buildConstraints).toBeUndefined();
 });
+
+test('`--secret` drops the line break after a single line, and leaves several lines unchanged', async () => {
+  const files = { password: 'horse\r\n', key: 'BEGIN\nabc\nEND\n' };
+  const { secrets } = await sent({ secret: ['PASSWORD=password', 'KEY=key'] }, files);
+  expect(secrets).toEqual({ PASSWORD: 'horse', KEY: files.key });
+});
+
+test.for(['v*', 'main~1'])('`--branch %s` is refused with the way to deploy a tag', async (branch) => {
+  await expect(sent({ branch })).rejects.toMatchObject({
+    code: 'CLI_USAGE',
+    hint: expect.stringContaining('flotilla git sync shop --ref'),
+  });
+});

@@ -9,6 +9,7 @@ import { homeProjectOf, ownerOfImage, repositoryOf } from '../../model/confine/n
 import { isPermitted, type Permit } from '../../model/confine/permits.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { CredentialSource } from '../../os/registry-credentials.ts';
+import type { Lacking } from './reach.ts';
 import type { Context } from '../context.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
 import { knownProjects, permitsOf, projectOfService } from './holdings.ts';
@@ -57,8 +58,12 @@ export class ImageReach {
   }
 
   /** Giving the name to an image, or removing it. A free name won't do: somebody else could deploy it tomorrow. */
-  toName(reference: string): Permit | null {
+  toName(reference: string): Lacking | null {
     const permit = this.#unpermitted('tag', reference);
+    const other = this.#usesOf(reference).find(
+      (one) => !one.isOwn && one.service.spec.build !== undefined,
+    );
+    if (permit !== null && other !== undefined) return { ...permit, isBuiltByOther: true };
     if (permit === null || !this.#isOwn(ownerOfImage(reference, this.#projects))) return permit;
     const isTaken = ({ service, isOwn }: Use): boolean =>
       !isOwn ||

@@ -15,8 +15,11 @@ import { isHeldBack, routeOwnerOf } from '../../model/ingress/moved-routes.ts';
 import { hostsOf, routesOf } from '../../model/ingress/routes.ts';
 import { Owners } from '../access/owners.ts';
 
+/** `isBuiltByOther`: the permit is for the name of another application's image, which could no longer be deployed. */
+export type Lacking = Permit & { readonly isBuiltByOther?: boolean };
+
 /** A permit that a request lacks, and the path of the value that needs it. */
-export type Missing = Permit & { readonly path: string };
+export type Missing = Lacking & { readonly path: string };
 
 /** A process in the container gains nothing from these. */
 const outward: readonly PermitKind[] = ['port', 'domain', 'label', 'subnet', 'log', 'image'];

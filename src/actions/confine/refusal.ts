@@ -3,7 +3,9 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import { refusalOf } from '../../base/refusal.ts';
 import { homeProjectOf, permitHolderOf } from '../../model/confine/names.ts';
 import { type Permit, permitText } from '../../model/confine/permits.ts';
-import type { Missing } from './reach.ts';
+import type { Lacking, Missing } from './reach.ts';
+
+const ownImageName = '${COMPOSE_PROJECT_NAME}-app';
 
 /** Rejects a deployment with all that it lacks. The client turns the paths into files and lines. */
 export function refuseMissing(projectName: string, missing: readonly Missing[]): void {
@@ -20,7 +22,7 @@ export function refuseMissing(projectName: string, missing: readonly Missing[]):
 /** `subject`: what needs the permit. */
 export function notPermitted(
   projectName: string,
-  permit: Permit,
+  permit: Lacking,
   subject: string,
   at?: Place,
 ): AppError {
@@ -32,8 +34,12 @@ export function notPermitted(
   return new AppError({
     code: 'DAEMON_NOT_PERMITTED',
     message: `${subject}: a deployer of ${project} may not ${actionOf(permit)}`,
-    hint: `${otherWay}ask an admin to run: flotilla permit add ${project} ${word}`,
-    fact: { kind: 'permit-missing', permit: text, advice: otherWay },
+    ...(permit.isBuiltByOther === true
+      ? { hint: `another application builds this image; give each its own: image: ${ownImageName}` }
+      : {
+          hint: `${otherWay}ask an admin to run: flotilla permit add ${project} ${word}`,
+          fact: { kind: 'permit-missing', permit: text, advice: otherWay },
+        }),
     ...(at && { at }),
   });
 }
@@ -76,7 +82,7 @@ function actionOf({ kind, value }: Permit): string {
 function adviceFor({ kind, value }: Permit, project: string): string | null {
   if (kind === 'path' || kind === 'path-ro')
     return 'use a volume, or mount files of the project read-only';
-  if (kind === 'tag') return `use a name such as ${project}-web that no other project runs`;
+  if (kind === 'tag') return `use a name that no other project runs, such as ${ownImageName}`;
   if (!['volume', 'network', 'secret', 'config'].includes(kind)) return null;
   return value.startsWith(`${project}_`)
     ? `use another name, because this one is not ${project}'s`

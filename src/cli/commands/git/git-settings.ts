@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type GitSettings, putGitSource } from '../../../api/git.ts';
+import { branchPattern, type GitSettings, putGitSource } from '../../../api/git.ts';
 import { AppError } from '../../../base/app-error.ts';
 import { durationMs } from '../../../base/duration.ts';
 import { registryOfServer } from '../../../base/image-reference.ts';
@@ -94,7 +94,7 @@ export function queuedText(project: string, run: number): string {
 }
 
 async function settingsOf(
-  { args: [, url], options }: Parsed,
+  { args: [project = '', url], options }: Parsed,
   context: CliContext,
 ): Promise<GitSettings> {
   const text = (name: string): string | undefined =>
@@ -112,12 +112,12 @@ async function settingsOf(
   for (const pair of list('secret') ?? []) {
     const [, name, file] = /^([^=]+)=(.+)$/s.exec(pair) ?? [];
     if (name === undefined || file === undefined) throw usage('--secret takes NAME=FILE');
-    secrets[name] = (await read(file)).replace(/\r?\n$/, '');
+    secrets[name] = secretOf(await read(file));
   }
   const webhookSecret = await trimmed(text('webhookSecretFile'));
   return {
     url,
-    branch: text('branch'),
+    branch: branchOf(text('branch'), project),
     files: list('file'),
     profiles: list('profile')?.filter((one) => one !== ''),
     testService: text('test'),
@@ -143,6 +143,23 @@ async function settingsOf(
     secrets,
     logins: await Promise.all((list('login') ?? []).map((one) => loginOf(one, context))),
   };
+}
+
+/** The line break after a password comes from an editor. A key or a certificate needs its last one. */
+function secretOf(text: string): string {
+  const line = text.replace(/\r?\n$/, '');
+  return line.includes('\n') ? text : line;
+}
+
+function branchOf(given: string | undefined, project: string): string | undefined {
+  if (given === undefined || branchPattern.test(given)) return given;
+  throw new AppError({
+    code: 'CLI_USAGE',
+    message: `--branch takes the name of one branch, not "${given}"`,
+    hint: /[*?[]/.test(given)
+      ? `to deploy a tag: flotilla git sync ${project} --ref TAG; for a pattern of branches, use --previews`
+      : `to deploy a tag or a commit: flotilla git sync ${project} --ref REF`,
+  });
 }
 
 function pollMsOf(given: string | undefined): number | undefined {
