@@ -57,9 +57,9 @@ services:
       start_period: 5m
       start_interval: 1s
 
-# In a cluster, a second server gets a copy of each volume every minute.
+# In a cluster, turn x-standby on. A second server then gets a copy of each volume every minute.
 volumes:
   data:
-    x-standby: {every: 1m}
+    # x-standby: {every: 1m}
   uploads:
-    x-standby: {every: 1m}
+    # x-standby: {every: 1m}

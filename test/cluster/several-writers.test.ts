@@ -7,12 +7,17 @@ const path = (source: string) => ({ volumes: [{ type: 'bind', source, target: '/
 const volume = { volumes: [{ type: 'volume', source: 'data', target: '/data' }] };
 const two = { deploy: { replicas: 2, placement: {} } };
 const startFirst = { deploy: { resources: {}, placement: {}, update_config: { order: 'start-first' } } };
+const sharing = {
+  deploy: { ...startFirst.deploy, update_config: { order: 'start-first', failure_action: 'rollback' } },
+};
 const overlap = 'with order: start-first, the old and the new container both write to';
 
 test.for([
   [volume, startFirst, `${overlap} volume shop_data`],
   [{ ...volume, ...startFirst }, { command: ['new'] }, `${overlap} volume shop_data`],
   [{ ...volume, ...startFirst }, {}, null],
+  [volume, sharing, null],
+  [{ ...volume, image: 'postgres:15' }, sharing, `${overlap} volume shop_data`],
   [path('/srv/{{.Task.Slot}}'), startFirst, `${overlap} /srv/{{.Task.Slot}}`],
   [{ volumes: [{ ...volume.volumes[0], read_only: true }] }, startFirst, null],
   [

@@ -65,6 +65,11 @@ test('the commands of docs/tutorial.md take an empty server to production', asyn
   );
   expect(await server.ok(['volume', 'ls', '-q'])).toBe('shop_data\nshop_uploads\n');
 
+  const runs = (await server.ok(['git', 'runs', 'shop'])).matchAll(/^\d+/gm);
+  const logs = await Promise.all([...runs].map(([run]) => server.ok(['git', 'logs', 'shop', run])));
+  expect(logs.length).toBeGreaterThan(2);
+  expect(logs.join('').match(/^.*\bwarn.*$/gim)).toBeNull();
+
   await server.powerOff();
   await untilStatus(second, server, 'Down');
   for (const [line] of page.matchAll(/(?<=flotilla )volume promote \S+/g))

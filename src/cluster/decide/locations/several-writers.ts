@@ -80,7 +80,7 @@ function overlapWarnings(
   const written = [...writes, ...shared, ...borrowed].filter(
     (one) => !/\{\{\s*\.Task\.(?!Slot)/.test(one),
   );
-  if (key === undefined || run !== undefined || written.length === 0) return [];
+  if (key === undefined || run !== undefined || written.length === 0 || isMeantToShare(spec)) return [];
   return [
     problem({
       severity: 'warning',
@@ -92,6 +92,14 @@ function overlapWarnings(
       path: `services.${name}.deploy.${key}.order`,
     }),
   ];
+}
+
+const databaseImage =
+  /postg|pgvector|timescale|mysql|mariadb|percona|mongo|redis|valkey|clickhouse|influx|rabbitmq/;
+
+/** With `failure_action: rollback`, the file says that its versions can use each other's data. No database can. */
+function isMeantToShare({ deploy, image = '' }: ServiceObject['spec']): boolean {
+  return deploy?.update_config?.failure_action === 'rollback' && !databaseImage.test(image);
 }
 
 function mostContainers({ spec, replicas }: ServiceObject): number {
