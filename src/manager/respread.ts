@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { canGoBack, decideRespread, steadyMs } from '../cluster/decide/departures/respread.ts';
 import type { Planner } from './planner.ts';
+import { displacedFromOf } from '../model/task-move.ts';
 import type { Controller, Due, Duty } from './runner.ts';
 
 type Respread = Due & { readonly serviceId: string; readonly nodeId: string };
@@ -16,12 +17,11 @@ export function respreadDuty(planner: Planner, clock: Clock): Duty {
     due: (view) =>
       [...view.tables.task.values()]
         .filter((task) => canGoBack(view, task))
-        .map(({ serviceId, displacedFrom: nodeId = '' }) => ({
-          key: `${serviceId} ${nodeId}`,
-          delayMs: steadyMs,
-          serviceId,
-          nodeId,
-        })),
+        .map((task) => {
+          const { serviceId } = task;
+          const nodeId = displacedFromOf(task) ?? '';
+          return { key: `${serviceId} ${nodeId}`, delayMs: steadyMs, serviceId, nodeId };
+        }),
     hasRoom: (_, running) => running.length === 0,
     run: async (work, signal) => {
       while ((await planner.submit((view) => decideRespread(view, work, clock.nowMs()))).result)

@@ -214,7 +214,10 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly failuresMs?: readonly number[];
   /** How the last of these runs has ended. The status forgets that when the container starts again. */
   readonly lastFailure?: Pick<TaskStatus, 'exitCode' | 'oomKilled'>;
-  /** Why its replacement runs on another node: it keeps failing on this one, or can't start there. */
+  /**
+   * Why its replacement runs on another node: it keeps failing on this one, or can't start there.
+   * NOTE: read this and the other fields about moves through task-move.ts.
+   */
   readonly misplacedBecause?: string;
   /** Until then, it is replaced by a task on an emptier node: `service rebalance`. */
   readonly rebalanceUntilMs?: number;

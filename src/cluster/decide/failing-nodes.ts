@@ -1,6 +1,7 @@
 import type { Change } from '../../model/transaction.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { moveOf } from '../../model/task-move.ts';
 import { tasksOfService, type View } from '../state/view.ts';
 import { patch } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
@@ -29,7 +30,7 @@ export function leaveFailingNodes(
             const misplacedBecause = problemOf(task);
             const canMove =
               misplacedBecause !== null &&
-              task.misplacedBecause === undefined &&
+              moveOf(task).kind !== 'failing' &&
               nodeBindingOf(view, service, task) === null &&
               otherNodeFor(view, service, task) !== null;
             return canMove ? [patch<'task'>(task, { misplacedBecause })] : [];

@@ -1,4 +1,5 @@
 import type { TaskObject, TaskStatus } from '../../model/task-object.ts';
+import { moveOf } from '../../model/task-move.ts';
 
 /** A node with this many recent failures of a service is avoided. Source: Swarm. */
 export const failuresMany = 5;
@@ -41,9 +42,11 @@ export function avoidedAfter(
   timeMs: number,
 ): NonNullable<TaskObject['avoidedNodes']> {
   const known = tasks.flatMap((one) => one.avoidedNodes ?? []).filter((one) => one.untilMs > timeMs);
-  const left = tasks.flatMap(({ misplacedBecause: reason, nodeId }) =>
-    reason === undefined || nodeId === null ? [] : [{ nodeId, untilMs: timeMs + recentMs, reason }],
-  );
+  const left = tasks.flatMap((task) => {
+    const move = moveOf(task);
+    if (move.kind !== 'failing' || task.nodeId === null) return [];
+    return [{ nodeId: task.nodeId, untilMs: timeMs + recentMs, reason: move.reason }];
+  });
   const ids = new Set(left.map((one) => one.nodeId));
   return [...known.filter((one) => !ids.has(one.nodeId)), ...left];
 }

@@ -1,5 +1,6 @@
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
+import { givenUpMsOf, moveOf } from '../../model/task-move.ts';
 import { isAlive } from '../state/node-use.ts';
 import { perNodes } from '../state/per-nodes.ts';
 import { isUnproven } from './updates/canary.ts';
@@ -90,7 +91,7 @@ function withWayBack({ view }: ServiceContext, task: TaskObject): TaskObject {
     isOutOfReach(view, task) &&
     isServing(task) &&
     task.isSoleWriter !== true &&
-    task.givenUpMs === undefined;
+    givenUpMsOf(task) === null;
   return isReinstatable ? { ...task, isReinstatable } : task;
 }
 
@@ -127,7 +128,7 @@ function isRelieved(
   // Waiting for a node that is down gains nothing else, nor does removing a task that can't run elsewhere.
   if (isOutOfReach(context.view, task))
     return successor.nodeId !== null && successor.nodeId !== task.nodeId;
-  if (task.misplacedBecause !== undefined && !isAlive(task)) return true;
+  if (moveOf(task).kind === 'failing' && !isAlive(task)) return true;
   if (slot.hasFailed || !isServing(task)) return slot.canBegin || successor.desired !== 'fetched';
   // After a restore, a node may bring a newer container that serves already.
   if (isServing(successor) && successor.rollout?.isSideBySide === false) return true;
@@ -264,7 +265,7 @@ function newTask(context: ServiceContext, slot: FilledSlot): TaskObject {
     isAway(get(context.view, 'node', task.nodeId ?? '')),
   )?.nodeId;
   const givenUp = slot.tasks.findLast(
-    (task) => task.givenUpMs !== undefined && !task.isDone && isCurrent(task, service),
+    (task) => givenUpMsOf(task) !== null && !task.isDone && isCurrent(task, service),
   );
   const hostname = inheritedHostname(context.view, service, slot);
   return {

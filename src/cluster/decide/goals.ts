@@ -32,6 +32,7 @@ import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import type { ServiceUpdate } from '../../model/service-update.ts';
 import { isJob } from '../../model/services/service-kinds.ts';
 import type { Goal } from '../../model/progress.ts';
+import { moveOf } from '../../model/task-move.ts';
 import { hasLeavingGuests } from './docker-clients/guests.ts';
 import { awaitedRestartsMax } from '../restart.ts';
 import { activeSlots } from './updates/active-slots.ts';
@@ -122,7 +123,7 @@ function judgeService(
     // It is about to be replaced by a version that may correct its failure.
     if (goal !== 'stopped' && !isCurrent(task, service) && !isHalted(service)) continue;
     // Another node gets its replacement.
-    if (task.misplacedBecause !== undefined) {
+    if (moveOf(task).kind === 'failing') {
       isReached = false;
       continue;
     }

@@ -1,6 +1,7 @@
 import type { Change } from '../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskImage, TaskObject } from '../../model/task-object.ts';
+import { moveOf } from '../../model/task-move.ts';
 import { get, type View } from '../state/view.ts';
 import { nodeBindingOf } from './node-bindings.ts';
 import { patch } from './draft.ts';
@@ -23,7 +24,7 @@ export function isToMove(view: View, service: ServiceObject, task: TaskObject): 
   // global.ts decides on which nodes a global service runs.
   if (service.places !== undefined) return false;
   if (isUnrepeatable(service, task) || isWaitedFor(view, task)) return false;
-  if (task.misplacedBecause !== undefined) return true;
+  if (moveOf(task).kind === 'failing') return true;
   if (!isRebalanced(view, task) && !isVacated(node)) return false;
   // Only the end of its machine is a reason to interrupt it.
   if (!isAway(node) && isWorking(view, task)) return false;
@@ -33,7 +34,8 @@ export function isToMove(view: View, service: ServiceObject, task: TaskObject): 
 }
 
 export function isRebalanced(view: View, task: TaskObject): boolean {
-  return view.timeMs < (task.rebalanceUntilMs ?? 0);
+  const move = moveOf(task);
+  return move.kind === 'rebalanced' && view.timeMs < move.untilMs;
 }
 
 /**

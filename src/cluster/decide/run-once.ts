@@ -3,6 +3,7 @@ import type { Service } from '../../model/project.ts';
 import { hasTriggers, isJob } from '../../model/services/service-kinds.ts';
 import type { TaskObject, TaskStart } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
+import { givenUpMsOf } from '../../model/task-move.ts';
 import { restartPolicyOf } from '../restart.ts';
 import { hasEnded } from '../state/node-use.ts';
 import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
@@ -50,7 +51,7 @@ export function isWaitedFor(view: View, task: TaskObject): boolean {
   const node = get(view, 'node', task.nodeId ?? '');
   if (node?.status !== 'down') return false;
   // The mark may be from an earlier outage.
-  const isGivenUp = (task.givenUpMs ?? -Infinity) >= (node.lastContactMs ?? 0);
+  const isGivenUp = (givenUpMsOf(task) ?? -Infinity) >= (node.lastContactMs ?? 0);
   return !isGivenUp && isWorking(view, task);
 }
 
@@ -77,14 +78,9 @@ export function decideGiveUp(
 const startsMax = 10;
 
 /** The starts of this task's work so far, for the task that takes its place. */
-export function startsOf({
-  otherStarts = [],
-  nodeId,
-  status,
-  givenUpMs,
-  updatedMs,
-}: TaskObject): TaskStart[] {
+export function startsOf(task: TaskObject): TaskStart[] {
+  const { otherStarts = [], nodeId, status, updatedMs } = task;
   // The node may have been lost before it could report the start.
-  const startedMs = status.startedMs ?? givenUpMs ?? updatedMs;
+  const startedMs = status.startedMs ?? givenUpMsOf(task) ?? updatedMs;
   return [...otherStarts, ...(nodeId === null ? [] : [{ nodeId, startedMs }])].slice(-startsMax);
 }

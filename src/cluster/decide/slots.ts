@@ -1,6 +1,7 @@
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { UpdateVersion } from '../../model/service-update.ts';
+import { moveOf } from '../../model/task-move.ts';
 import { isAlive } from '../state/node-use.ts';
 import type { View } from '../state/view.ts';
 import { type IdGenerator, unstored } from './draft.ts';
@@ -79,7 +80,7 @@ export function isServing(task: TaskObject): boolean {
 
 /** The same for a container that may be stopping. */
 function hasServed(task: TaskObject): boolean {
-  return isAlive(task) && task.rollout?.readyMs !== null && task.misplacedBecause === undefined;
+  return isAlive(task) && task.rollout?.readyMs !== null && moveOf(task).kind !== 'failing';
 }
 
 /** Which of two tasks in one slot stays: the one that is further ahead. */

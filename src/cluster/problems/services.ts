@@ -8,6 +8,7 @@ import { storedNameOf } from '../../model/services/names.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { displacedFromOf } from '../../model/task-move.ts';
 import { isLeaving, projectGraph } from '../decide/facts.ts';
 import { lossAdvice } from '../decide/nodes.ts';
 import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
@@ -52,8 +53,8 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
   if (service.desired !== 'running' || hasTriggers(service.spec)) return null;
   if (service.run !== undefined && !isContainer) return null;
   // A container that no other node can take waits for the reboot of its own.
-  const isSpare = ({ nodeId, displacedFrom = '' }: TaskObject): boolean =>
-    nodeId === null && shutdownOf(get(view, 'node', displacedFrom)) !== undefined;
+  const isSpare = (task: TaskObject): boolean =>
+    task.nodeId === null && shutdownOf(get(view, 'node', displacedFromOf(task) ?? '')) !== undefined;
   const tasks = tasksOfService(view, service.id).filter(
     (one) => !isLeaving(one) && !one.isDone && one.desired !== 'stopped' && !isSpare(one),
   );

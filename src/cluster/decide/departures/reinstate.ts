@@ -1,6 +1,7 @@
 import type { ServiceObject } from '../../../model/objects.ts';
 import { moveMsMax, type TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
+import { displacementOf } from '../../../model/task-move.ts';
 import { get, tasksOfNode, tasksOfService, type View } from '../../state/view.ts';
 import { put } from '../draft.ts';
 import { isCurrent, isLeaving, isWantedSlot, projectGraph } from '../facts.ts';
@@ -26,7 +27,7 @@ export function reinstate(
 ): Change[] {
   const ids = new Set(healthy);
   const plans = tasksOfNode(view, nodeId)
-    .filter((task) => isLeaving(task) && task.isReinstatable === true)
+    .filter((task) => isLeaving(task) && displacementOf(task).kind === 'reinstatable')
     .map((task) => ({ task, changes: ids.has(task.id) ? undoRemoval(view, task, nowMs) : [] }));
   const goneIds = new Set(
     plans.flatMap(({ task, changes }) => (changes.length === 0 ? task.serviceId : [])),

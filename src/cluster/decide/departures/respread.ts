@@ -3,6 +3,7 @@ import { isAvailable } from '../../../model/node-availability.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { moveMsMax, type TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
+import { displacedFromOf, moveOf } from '../../../model/task-move.ts';
 import { get, tasksOfService, type View } from '../../state/view.ts';
 import { patch, put } from '../draft.ts';
 import { isLeaving, projectGraph } from '../facts.ts';
@@ -14,7 +15,7 @@ export const steadyMs: number = 5 * 60_000;
 
 /** Whether the task has replaced one of a node that is available again. */
 export function canGoBack(view: View, task: TaskObject): boolean {
-  const node = task.displacedFrom === undefined ? undefined : get(view, 'node', task.displacedFrom);
+  const node = get(view, 'node', displacedFromOf(task) ?? '');
   return node !== undefined && isAvailable(node) && !isLeaving(task);
 }
 
@@ -29,17 +30,16 @@ export function decideRespread(
 ): { readonly changes: Change[]; readonly result: boolean } {
   const service = get(view, 'service', serviceId);
   const displaced = tasksOfService(view, serviceId).filter(
-    (one) => one.displacedFrom === nodeId && !isLeaving(one),
+    (one) => displacedFromOf(one) === nodeId && !isLeaving(one),
   );
   const [first] = displaced;
   const end = { changes: displaced.map(settled), result: false };
   if (service === undefined || first === undefined) return end;
-  const moving = displaced.find((one) => (one.rebalanceUntilMs ?? 0) > 0);
-  if (moving !== undefined) {
+  for (const moving of displaced) {
+    const move = moveOf(moving);
+    if (move.kind !== 'rebalanced') continue;
     const { kind } = moveStateOf(view, serviceId, { taskId: moving.id, slot: moving.slot });
-    return kind === 'failed' || nowMs >= (moving.rebalanceUntilMs ?? 0)
-      ? end
-      : { changes: [], result: true };
+    return kind === 'failed' || nowMs >= move.untilMs ? end : { changes: [], result: true };
   }
   if (!isSteady(view, service)) return { changes: [], result: false };
   if (!movesUnnoticed(view, service, first)) return end;

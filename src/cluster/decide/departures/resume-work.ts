@@ -1,5 +1,6 @@
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
+import { givenUpMsOf } from '../../../model/task-move.ts';
 import { get, tasksOfNode, tasksOfService, type View } from '../../state/view.ts';
 import { patch, put } from '../draft.ts';
 import { isCurrent, isLeaving, isWantedSlot, mayHaveRun } from '../facts.ts';
@@ -13,8 +14,8 @@ import { removal } from '../stops.ts';
  */
 export function resumeWork(view: View, nodeId: string, running: readonly string[]): Change[] {
   return tasksOfNode(view, nodeId).flatMap((task) => {
-    const { givenUpMs, ...awaited } = task;
-    if (givenUpMs === undefined) return [];
+    if (givenUpMsOf(task) === null) return [];
+    const { givenUpMs: _givenUp, ...awaited } = task;
     // No other node could take it.
     if (!isLeaving(task)) return [put(awaited)];
     if (!running.includes(task.id)) return [];

@@ -3,6 +3,7 @@ import { isAvailable } from '../../../model/node-availability.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { type UpdatePolicy, updatePolicyOf } from '../../../model/services/update-policy.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
+import { moveOf } from '../../../model/task-move.ts';
 import { perNodes } from '../../state/per-nodes.ts';
 import { get, sortById, tasksOfService, type View } from '../../state/view.ts';
 import { isCurrent, isWantedSlot, sortTasks, wantedSlots, withoutLost } from '../facts.ts';
@@ -192,8 +193,7 @@ export function waitsForNothing(view: View, service: ServiceObject, task: TaskOb
     activeNodeIds(view).has(task.nodeId ?? '') &&
     task.status.error === null &&
     task.joins.length === 0 &&
-    task.rebalanceUntilMs === undefined &&
-    task.misplacedBecause === undefined &&
+    moveOf(task).kind === 'none' &&
     task.ports.every((one) => one.isOnEveryNode)
   );
 }
