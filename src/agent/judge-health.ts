@@ -2,6 +2,7 @@ import { restartPolicyOf } from '../cluster/restart.ts';
 import type { Containers } from '../engine/engine.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import type { ContainerInfo } from '../model/container.ts';
+import { isDataMount } from '../model/data/mount-kinds.ts';
 import type { TaskMemory } from './step.ts';
 
 /** `noted`: what has to be remembered for later verdicts. */
@@ -28,9 +29,7 @@ export function judgeHealth(
     containers
       .mounts(id)
       .some(
-        (one) =>
-          (one.kind === 'volume' || (one.kind === 'bind' && !one.source.endsWith('.sock'))) &&
-          !one.readOnly,
+        (one) => isDataMount(one) && !one.readOnly && !('source' in one && one.source.endsWith('.sock')),
       );
   if (health === 'healthy')
     return mayConvert && startedMs !== null

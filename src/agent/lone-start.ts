@@ -4,6 +4,7 @@ import { comesBackAfterReboot, restartPolicyOf } from '../cluster/restart.ts';
 import type { Containers } from '../engine/engine.ts';
 import type { AssignedTask, NodeObjects } from '../model/assignment.ts';
 import { isUp } from '../model/container.ts';
+import { isDataMount } from '../model/data/mount-kinds.ts';
 import type { IngressCertificates, RoutedService } from '../model/ingress/ingress.ts';
 import type { SecretObject } from '../model/objects.ts';
 import type { WithheldTask } from '../model/problems/node-report.ts';
@@ -134,7 +135,7 @@ export function endsWriter(
       ids.has(task.id) &&
       !needsLeader(task) &&
       containers.get(task.containerId) !== null &&
-      containers.mounts(task.containerId).some((one) => one.kind === 'volume' || one.kind === 'bind'),
+      containers.mounts(task.containerId).some(isDataMount),
   );
 }
 

@@ -1,8 +1,7 @@
-import { isOfEveryNode } from '../model/data/node-paths.ts';
+import { type DataMount, isDataMount } from '../model/data/mount-kinds.ts';
 import { updatePolicyOf } from '../model/services/update-policy.ts';
 import { awaitedRestartsMax } from '../cluster/restart.ts';
 import type { AssignedTask } from '../model/assignment.ts';
-import type { ContainerMount } from '../model/container-spec.ts';
 import type { ContainerInfo } from '../model/container.ts';
 import { releaseStallMsMax } from '../model/revisions/release.ts';
 import { type TaskStatus, untouchedHoldMs } from '../model/task-object.ts';
@@ -36,7 +35,10 @@ export class UntouchedData {
     this.#provenMs = null;
     const isNew = finishedMs >= createdMs && finishedMs - createdMs < releaseStallMsMax;
     if (!isNew || spec?.deploy?.update_config?.failure_action !== undefined) return null;
-    const mounts = this.#parts.engine.containers.mounts(id).filter(isWrittenData);
+    const mounts = this.#parts.engine.containers
+      .mounts(id)
+      .filter(isDataMount)
+      .filter((one) => !one.readOnly);
     return mounts.length === 0 ? null : this.#prove(mounts, container);
   }
 
@@ -72,13 +74,4 @@ export class UntouchedData {
     this.#mayBeTouched = results.includes(false);
     if (!this.#mayBeTouched) this.#provenMs = finishedMs;
   }
-}
-
-type DataMount = Extract<ContainerMount, { readonly kind: 'bind' | 'volume' }>;
-
-function isWrittenData(mount: ContainerMount): mount is DataMount {
-  return (
-    (mount.kind === 'volume' || (mount.kind === 'bind' && !isOfEveryNode(mount.source))) &&
-    !mount.readOnly
-  );
 }

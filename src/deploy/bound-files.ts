@@ -1,6 +1,7 @@
 import { basename, join, relative } from 'node:path';
 import { isWithin } from '../base/absolute-path.ts';
 import { base64FromBytes } from '../base/base64.ts';
+import { pathsOf } from '../model/data/mount-kinds.ts';
 import type { Project } from '../model/project.ts';
 import { fileFacts, walkDir } from '../os/files.ts';
 import { errorName } from '../os/libc.ts';
@@ -22,8 +23,7 @@ const entriesMax = 200;
  * an env file, the file of a secret, or a file that not everybody may read. Nothing below `except` is read.
  */
 export async function readBoundFiles(project: Project, places: Places): Promise<Map<string, Bound>> {
-  const mounts = Object.values(project.services).flatMap(({ volumes = [] }) => volumes);
-  const sources = new Set(mounts.flatMap(({ type, source }) => (type === 'bind' ? (source ?? []) : [])));
+  const sources = new Set(Object.values(project.services).flatMap(pathsOf));
   const secretFiles = Object.values(project.secrets ?? {}).map((one) => one.file);
   const found = new Map<string, Bound>();
   for (const source of sources) {

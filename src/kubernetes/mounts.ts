@@ -1,5 +1,6 @@
 import { cleanPath } from '../base/clean-path.ts';
 import type { JsonRecord } from '../base/record.ts';
+import { pathOf } from '../model/data/mount-kinds.ts';
 import type { Mount } from '../model/project.ts';
 import { byteQuantity } from './container.ts';
 import { add, type BoundFiles, type Conversion, type Path, type Workload } from './conversion.ts';
@@ -59,7 +60,7 @@ function mountOf(conversion: Conversion, workload: Workload, index: number): Mou
   const subPath = cleanPath(`/${mount.volume?.subpath ?? ''}`).slice(1) || undefined;
   const common = { path, target, options: { readOnly, subPath } };
   if (type === 'tmpfs') return { ...common, volume: inMemory(Number(mount.tmpfs?.size)) };
-  if (type === 'bind') return { path, target, ...bindOf(conversion, workload, { mount, path }) };
+  if (pathOf(mount) !== null) return { path, target, ...bindOf(conversion, workload, { mount, path }) };
   if (type !== 'volume') {
     workload.list(path, `a mount of the type ${type} is left out`);
     return null;
@@ -90,7 +91,7 @@ function bindOf(
   { mount, path }: { readonly mount: Mount; readonly path: Path },
 ): Source {
   const { source = '', read_only: readOnly, bind: { propagation = '' } = {} } = mount;
-  const bound = conversion.boundFiles.get(source) ?? { whyNot: 'it was not read' };
+  const bound = conversion.boundFiles.get(cleanPath(source)) ?? { whyNot: 'it was not read' };
   if ('files' in bound && (readOnly === true || bound.files[0]?.path === '')) {
     if (readOnly !== true) list(path, 'the container gets a copy of the file, which it cannot change');
     return copyOf(conversion, bound);

@@ -1,7 +1,7 @@
 import { cleanPath } from '../base/clean-path.ts';
 import { flag, listOf, number, object, oneOf, optional, text, type ValueOf } from '../base/shape.ts';
 import { hasMoved, type ImportMemory } from './backups/docker-import.ts';
-import { isOfEveryNode } from './data/node-paths.ts';
+import { isVolatile, pathOf } from './data/mount-kinds.ts';
 import type { NetworkObject, ServiceObject, VolumeObject } from './objects.ts';
 
 export type WriteClaim = ValueOf<typeof writeShape>;
@@ -47,9 +47,10 @@ export function writeClaims(
   { projectName, name, spec, refs }: Pick<ServiceObject, 'projectName' | 'name' | 'spec' | 'refs'>,
   volumeOf: (id: string) => VolumeObject | undefined,
 ): WriteClaim[] {
-  return (spec.volumes ?? []).flatMap(({ type, source = '', target = '', read_only: isReadOnly }) => {
-    const path = type === 'bind' ? source : boundDevice(volumeOf(refs.volumes[source] ?? '')?.options);
-    if (isReadOnly === true || path === undefined || isOfEveryNode(path)) return [];
+  return (spec.volumes ?? []).flatMap((mount) => {
+    const { source = '', target = '', read_only: isReadOnly } = mount;
+    const path = pathOf(mount) ?? boundDevice(volumeOf(refs.volumes[source] ?? '')?.options);
+    if (isReadOnly === true || path === undefined || isVolatile(path)) return [];
     return {
       projectName,
       service: name,

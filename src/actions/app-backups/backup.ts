@@ -12,6 +12,7 @@ import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import type { Place } from '../../model/backups/records.ts';
+import { isWrittenData, pathOf } from '../../model/data/mount-kinds.ts';
 import { manifestTag, partialTag, tagsOf } from '../../model/data/snapshots.ts';
 import { variableSets } from '../../model/revisions/variables.ts';
 import { awaitWritable, backUp, openRepository, repositoryIdOf } from '../../os/programs/restic.ts';
@@ -225,7 +226,7 @@ async function saveOn(
         ({ name, spec: { volumes = [], volumes_from: lenders = [] } }) =>
           owners.includes(name) ||
           lenders.length > 0 ||
-          (hasPaths && volumes.some((one) => one.type === 'bind' && one.read_only !== true)),
+          (hasPaths && volumes.some((one) => pathOf(one) !== null && isWrittenData(one))),
       )
       .map((one) => one.id),
   };

@@ -1,11 +1,11 @@
 import { posix } from 'node:path';
 import { isWithin } from '../../base/absolute-path.ts';
-import { cleanPath } from '../../base/clean-path.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { partIn } from '../../model/backups/data-alone.ts';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { partText } from '../../model/backups/manifest.ts';
 import { underName } from '../../model/backups/rehearsal.ts';
+import { pathOf } from '../../model/data/mount-kinds.ts';
 import {
   chooseSnapshot,
   factOf,
@@ -195,15 +195,13 @@ function inPlace(command: Command, saved: Manifest): Manifest {
   for (const one of others)
     warn(command, `${partText(one)} is not restored, because it belongs to another application`);
   // A path only gets its files after the deployment.
-  const isRestored = (source: string): boolean =>
-    saved.parts.some((one) => one.kind === 'path' && isWithin(one.name, cleanPath(source)));
+  const isRestored = (path: string | null): boolean =>
+    path !== null && saved.parts.some((one) => one.kind === 'path' && isWithin(one.name, path));
   const creating = ({ volumes, ...service }: Service): Service => ({
     ...service,
     ...(volumes && {
       volumes: volumes.map((one) =>
-        one.type === 'bind' && isRestored(one.source ?? '')
-          ? { ...one, bind: { ...one.bind, create_host_path: true } }
-          : one,
+        isRestored(pathOf(one)) ? { ...one, bind: { ...one.bind, create_host_path: true } } : one,
       ),
     }),
   });

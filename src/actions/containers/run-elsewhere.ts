@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { attachToContainer } from '../../api/containers.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { pathsOf } from '../../model/data/mount-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -19,14 +20,12 @@ export function taskOfRun(
 
 /** Whoever types `-v $PWD:/backup` expects the files on their own machine. */
 export function pathWarnings({ project, run }: Deployment, hostname: string): ChangeEvent[] {
-  const mounts = run?.of === null ? (project.services[run.service]?.volumes ?? []) : [];
-  return mounts
-    .filter((one) => one.type === 'bind')
-    .map(({ source = '' }) => ({
-      kind: 'warning',
-      code: 'CLUSTER_TIED_TO_NODE',
-      message: `the container runs on ${hostname}, which has its volume: ${source} is a path on that node`,
-    }));
+  const paths = run?.of === null ? pathsOf(project.services[run.service] ?? {}) : [];
+  return paths.map((source) => ({
+    kind: 'warning',
+    code: 'CLUSTER_TIED_TO_NODE',
+    message: `the container runs on ${hostname}, which has its volume: ${source} is a path on that node`,
+  }));
 }
 
 /** Connects the client with a container that has been created, and then starts it. */

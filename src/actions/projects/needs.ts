@@ -3,6 +3,7 @@ import { AppError, isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
 import type { Queries } from '../../manager/queries.ts';
+import { pathOf } from '../../model/data/mount-kinds.ts';
 import { isApiSocket } from '../../model/services/docker-socket.ts';
 import { isCdiName, requestedDevicesOf } from '../../model/services/device-names.ts';
 import type { Service } from '../../model/project.ts';
@@ -45,12 +46,12 @@ export const checkNeedsAction: Action = action(
  */
 export function hostNeeds(name: string, service: Service, held: ReadonlySet<string>): Need[] {
   const at = (key: string, index: number): string => `services.${name}.${key}[${index}]`;
-  const mounts = (service.volumes ?? []).flatMap(
-    ({ type, source = '', target = '', bind }, index): Need[] =>
-      type === 'bind' && (source.endsWith('.sock') || bind?.create_host_path === false)
-        ? [{ kind: 'mount', path: at('volumes', index), source, target }]
-        : [],
-  );
+  const mounts = (service.volumes ?? []).flatMap((mount, index): Need[] => {
+    const source = pathOf(mount);
+    return source !== null && (source.endsWith('.sock') || mount.bind?.create_host_path === false)
+      ? [{ kind: 'mount', path: at('volumes', index), source, target: mount.target ?? '' }]
+      : [];
+  });
   const devices = (service.devices ?? []).flatMap(({ source = '' }, index): Need[] =>
     source === '' ? [] : [{ kind: 'device', path: at('devices', index), source }],
   );

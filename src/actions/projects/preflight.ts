@@ -4,6 +4,7 @@ import type { WantedImage } from '../../api/images.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
 import { selectedServices } from '../../graph/selection.ts';
+import { pathsOf } from '../../model/data/mount-kinds.ts';
 import { builtImageId, furtherImagesOf } from '../../model/services/borrowed.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { isDockersSocket, usualSockets } from '../../model/services/docker-socket.ts';
@@ -141,12 +142,9 @@ function socketsOfDocker(
   { isSocketOfDocker }: Pick<Context, 'isSocketOfDocker'>,
   [name, service]: Named,
 ): Diagnostic[] {
-  return (service.volumes ?? [])
-    .filter(
-      ({ type, source = '' }) =>
-        type === 'bind' && isDockersSocket(source) && isSocketOfDocker?.(source),
-    )
-    .map(({ source }) => ({
+  return pathsOf(service)
+    .filter((source) => isDockersSocket(source) && isSocketOfDocker?.(source))
+    .map((source) => ({
       severity: 'warning',
       code: 'DOCKER_OTHER_ENGINE',
       line: 0,
@@ -158,10 +156,10 @@ function socketsOfDocker(
 }
 
 /** Collectors of logs and metrics read these files, and would find nothing without any error. */
-function filesOfDocker([name, { volumes = [] }]: Named): Diagnostic[] {
-  return volumes
-    .filter(({ type, source = '' }) => type === 'bind' && isWithin('/var/lib/docker', source))
-    .map(({ source }) => ({
+function filesOfDocker([name, service]: Named): Diagnostic[] {
+  return pathsOf(service)
+    .filter((source) => isWithin('/var/lib/docker', source))
+    .map((source) => ({
       severity: 'warning',
       code: 'DOCKER_OTHER_ENGINE',
       line: 0,

@@ -1,6 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { pathOf } from '../../model/data/mount-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { Service } from '../../model/project.ts';
 import { resolvedPath } from '../../os/sync-files.ts';
@@ -29,8 +30,9 @@ export function unsharedMounts(
   { files = {} }: Pick<Deployment, 'files'>,
   [name, { volumes = [] }]: readonly [name: string, service: Service],
 ): Diagnostic[] {
-  return volumes.flatMap(({ type, source = '' }, index): Diagnostic[] => {
-    const fault = type === 'bind' && !Object.hasOwn(files, source) ? faultOf(sharedDirs, source) : null;
+  return volumes.flatMap((mount, index): Diagnostic[] => {
+    const path = Object.hasOwn(files, mount.source ?? '') ? null : pathOf(mount);
+    const fault = path === null ? null : faultOf(sharedDirs, path);
     const place = { line: 0, column: 0, path: `services.${name}.volumes[${index}]` };
     return fault === null ? [] : [{ ...place, severity: 'error', code: 'DAEMON_NOT_SHARED', ...fault }];
   });

@@ -2,6 +2,7 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt } from '../../base/refusal.ts';
 import { unmappedId } from '../../engine/container/unmapped-id.ts';
 import { needsRootToMount } from '../../engine/volume/mount-options.ts';
+import { isWrittenOutside, pathOf } from '../../model/data/mount-kinds.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { Project, Service } from '../../model/project.ts';
 import type { Rootless } from '../../os/rootless/user-namespace.ts';
@@ -93,9 +94,9 @@ function networks(project: Project, service: Service, { driverOf }: OwnBounds): 
 
 function volumes(project: Project, { volumes: mounts = [] }: Service, own: OwnBounds): Finding[] {
   return mounts.flatMap((mount, index) => {
-    const { type, source = '', read_only: isReadOnly } = mount;
+    const source = isWrittenOutside(mount) ? pathOf(mount) : null;
     // Read-only files may come with the deployment, and Docker's socket is replaced by the daemon's own.
-    if (type === 'bind' && isReadOnly !== true && !source.endsWith('.sock') && !own.isReachable(source))
+    if (source !== null && !source.endsWith('.sock') && !own.isReachable(source))
       return {
         key: `volumes[${index}]`,
         reason: `you can neither open nor create ${source}`,

@@ -6,6 +6,7 @@ import type { Service } from '../../model/project.ts';
 import { routesOf } from '../../model/ingress/routes.ts';
 import type { ProjectGraph } from './facts.ts';
 import { namespaceServices } from './namespaces.ts';
+import { isWrittenOutside } from '../../model/data/mount-kinds.ts';
 
 export type UpdateOrder = 'start-first' | 'stop-first';
 
@@ -50,9 +51,7 @@ function reasonForStopFirst(
   const fixed = Object.entries(spec.networks ?? {}).find(([, one]) => hasFixedAddress(one));
   if (fixed !== undefined || spec.mac_address !== undefined)
     return `it has a fixed address${fixed === undefined ? '' : ` on network ${fixed[0]}`}`;
-  const mount = (spec.volumes ?? []).find(
-    (one) => (one.type === 'volume' || one.type === 'bind') && one.read_only !== true,
-  );
+  const mount = (spec.volumes ?? []).find(isWrittenOutside);
   if (mount !== undefined) return `it writes to ${mount.source ?? 'a volume'} at ${mount.target ?? ''}`;
   if (writesBorrowedVolumes(spec)) return 'it writes to the volumes of another container';
   if (image.hasVolumes) return 'its image declares a volume, whose data the next container uses';

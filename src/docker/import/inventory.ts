@@ -1,6 +1,6 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { barrierNetwork, holderLabel } from '../../model/backups/docker-import.ts';
-import { isOfEveryNode } from '../../model/data/node-paths.ts';
+import { isVolatile } from '../../model/data/mount-kinds.ts';
 import type { DependencyCondition } from '../../model/project.ts';
 import { oneOffLabel, projectLabel, serviceLabel } from '../../model/services/compose-labels.ts';
 import { stackLabel } from '../../model/services/service-kinds.ts';
@@ -186,7 +186,7 @@ function sharedBy(a: Container, b: Container): string[] {
       : type === 'bind' &&
         isWritable &&
         source !== '/' &&
-        !isOfEveryNode(source) &&
+        !isVolatile(source) &&
         b.mounts.some(
           (one) => one.source === source || (one.isWritable && isWithin(source, one.source)),
         );

@@ -1,5 +1,6 @@
 import { cleanPath } from '../../base/clean-path.ts';
 import { isRecord } from '../../base/record.ts';
+import { pathOf } from '../data/mount-kinds.ts';
 import type { Extensions, Project, Service } from '../project.ts';
 
 /**
@@ -50,7 +51,7 @@ export function backupKeyProblems(project: Project): BackupKeyProblem[] {
   );
   const ofServices = Object.entries(project.services).flatMap(([name, service]) => {
     const misplaced = (service.volumes ?? []).flatMap((one, index) =>
-      one[backupKey] === undefined || (one.type === 'bind' && typeof one[backupKey] === 'boolean')
+      one[backupKey] === undefined || (pathOf(one) !== null && typeof one[backupKey] === 'boolean')
         ? []
         : [['volumes', index]],
     );

@@ -1,4 +1,5 @@
 import { cleanPath } from '../../base/clean-path.ts';
+import { pathOf } from '../data/mount-kinds.ts';
 import type { Project } from '../project.ts';
 import type { Part } from './manifest.ts';
 
@@ -9,10 +10,10 @@ export function partIn(target: Project, part: Part, saved: Project): Part | null
   if (kind === 'anonymous') return service === undefined ? null : part;
   if (kind === 'path') {
     const before = saved.services[owner?.serviceName ?? '']?.volumes?.find(
-      (one) => one.type === 'bind' && cleanPath(one.source ?? '') === name,
+      (one) => pathOf(one) === name,
     );
     const now = service?.volumes?.find(
-      (one) => one.type === 'bind' && one.read_only !== true && one.target === before?.target,
+      (one) => pathOf(one) !== null && one.read_only !== true && one.target === before?.target,
     );
     return now?.source === undefined ? null : { ...part, name: cleanPath(now.source) };
   }
@@ -38,6 +39,6 @@ export function writtenBy({ services, volumes }: Project): {
     volumes: mounts.flatMap(({ type, source = '' }) =>
       type === 'volume' ? (volumes?.[source]?.name ?? []) : [],
     ),
-    paths: mounts.flatMap(({ type, source = '' }) => (type === 'bind' ? cleanPath(source) : [])),
+    paths: mounts.flatMap((one) => pathOf(one) ?? []),
   };
 }

@@ -1,5 +1,5 @@
 import { isWithin } from '../../base/absolute-path.ts';
-import { cleanPath } from '../../base/clean-path.ts';
+import { isVolatile, pathOf, readAlone } from '../data/mount-kinds.ts';
 import type { Mount, Network, Project, Service, Volume } from '../project.ts';
 import { backupKey } from './backup-key.ts';
 import type { Manifest, Part } from './manifest.ts';
@@ -156,8 +156,8 @@ const proxyLabel = /^(?:traefik\.|caddy(?:$|[._]))/;
 
 /** null: the copy has to do without it. */
 function ownMount(mount: Mount, { paths }: Renaming): Mount | null {
-  if (mount.type !== 'bind') return mount;
-  const source = cleanPath(mount.source ?? '');
+  const source = pathOf(mount);
+  if (source === null) return mount;
   const { target = '', read_only: isReadOnly = false } = mount;
   const saved = paths.find((one) => isWithin(one.path, source));
   if (saved !== undefined) {
@@ -166,9 +166,10 @@ function ownMount(mount: Mount, { paths }: Renaming): Mount | null {
     return { type: 'volume', source: saved.key, target, read_only: isReadOnly, volume };
   }
   // A socket can be used through a read-only mount.
-  return isReadOnly && !source.endsWith('.sock') && !/^(?:\/var)?\/run(?:\/|$)/.test(source)
-    ? mount
-    : null;
+  const mayBeSocket =
+    source.endsWith('.sock') ||
+    (readAlone({ type: 'bind', source }).kind === 'host' && isVolatile(source));
+  return isReadOnly && !mayBeSocket ? mount : null;
 }
 
 function mapValues<From, To>(

@@ -1,5 +1,6 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
+import type { ContainerMount } from '../container-spec.ts';
 import type { Mount, Project, Service } from '../project.ts';
 import { isSystemPath } from './system-paths.ts';
 
@@ -52,6 +53,8 @@ const plainDevices: readonly string[] = ['null', 'zero', 'random', 'urandom'].ma
 );
 /** What is in these lasts until the next boot at most, so it is no data. */
 const volatileTrees: readonly string[] = ['/run', '/var/run', '/dev'];
+/** Desktops mount their disks here. */
+const removableDisks = '/run/media';
 
 /**
  * The mounts of all services, in the order of the file. `projectDir`: see `projectDirOf`; empty if there is none.
@@ -62,7 +65,7 @@ export function readMounts({ services }: Pick<Project, 'services'>, projectDir: 
   const mounts = Object.entries(services).flatMap(([serviceName, { volumes = [] }]) =>
     volumes.map((mount, index) => {
       const read = readAlone(mount);
-      // A project may itself lie in a directory of the system, such as /etc/docker/shop or /run/media/disk/shop.
+      // A project may itself lie in a directory of the system, such as /etc/docker/shop or /run/shop.
       const isOwn = read.kind === 'host' && read.source !== projectDir && isInProject(read.source);
       return { serviceName, index, ...read, kind: isOwn ? 'path' : read.kind } as const;
     }),
@@ -102,6 +105,36 @@ export function readAlone(
   return { ...common, kind: mount['x-shared'] === true ? 'everywhere' : kindOfPath(source) };
 }
 
+/** The clean path on the node that a mount names, whatever its kind; null for a volume, a tmpfs and an image. */
+export function pathOf(mount: Mount): string | null {
+  const { kind, source } = readAlone(mount);
+  return kind === 'volume' || kind === 'temporary' ? null : source;
+}
+
+/** The paths of all mounts of a service that have one. */
+export function pathsOf({ volumes = [] }: Pick<Service, 'volumes'>): string[] {
+  return volumes.flatMap((one) => pathOf(one) ?? []);
+}
+
+/** Whether what a container writes to a mount is seen outside of it, be it data or not. */
+export function isWrittenOutside(mount: Mount): boolean {
+  const { kind, isWritable } = readAlone(mount);
+  return isWritable && kind !== 'temporary';
+}
+
+/** Whether what a container writes to a mount lasts. That includes shared storage, and the host's /var/log. */
+export function isWrittenData(mount: Mount): boolean {
+  const path = pathOf(mount);
+  return isWrittenOutside(mount) && (path === null || !isVolatile(path));
+}
+
+export type DataMount = Extract<ContainerMount, { readonly kind: 'bind' | 'volume' }>;
+
+/** The same for a container that exists, which also has the volumes of its image and of `volumes_from`. */
+export function isDataMount(mount: ContainerMount): mount is DataMount {
+  return mount.kind === 'volume' || (mount.kind === 'bind' && !isVolatile(mount.source));
+}
+
 function kindOfPath(path: string): LoneKind {
   if ([...timeZoneFiles, ...kernelTrees, ...plainDevices].some((one) => isWithin(one, path)))
     return 'everywhere';
@@ -110,6 +143,7 @@ function kindOfPath(path: string): LoneKind {
 
 /** Whether a path has no data, because the kernel or the system makes its content. */
 export function isVolatile(path: string): boolean {
+  if (isWithin(removableDisks, path)) return false;
   return [...volatileTrees, ...kernelTrees, ...timeZoneFiles].some((one) => isWithin(one, path));
 }
 

@@ -70,14 +70,17 @@ export function supportDiagnostics(findings: readonly SupportFinding[]): Diagnos
           ...common,
           severity: 'warning',
           code: 'CLUSTER_KEY_BOUND',
-          message: `${nameOf(path)} ties the service to a node: ${verdict.reason}`,
+          message:
+            verdict.isPreference === true
+              ? `${nameOf(path)} makes the service prefer its application's home: ${verdict.reason}`
+              : `${nameOf(path)} ties the service to a node: ${verdict.reason}`,
         };
       case 'ignored':
         return {
           ...common,
           severity: 'warning',
           code: 'CLUSTER_KEY_UNHEEDED',
-          message: `${nameOf(path)} is ignored: ${verdict.reason}`,
+          message: `${verdict.option === undefined ? '' : `${verdict.option} in `}${nameOf(path)} is ignored: ${verdict.reason}`,
         };
     }
   });

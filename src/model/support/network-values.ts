@@ -166,7 +166,7 @@ export const networkOptionsRule: ValueRule = {
     for (const [name, text] of isRecord(value) ? Object.entries(value) : []) {
       const verdict = option(name, String(text));
       if (verdict.kind === 'refused') return verdict;
-      if (verdict.kind === 'ignored') idle = verdict;
+      if (verdict.kind === 'ignored') idle = { ...verdict, option: name };
     }
     return idle;
   },

@@ -16,9 +16,9 @@ export const targets: readonly Target[] = ['laptop', 'cluster'];
  */
 export type Verdict =
   | { readonly kind: 'honoured'; readonly note?: string }
-  | { readonly kind: 'bound'; readonly reason: string }
+  | { readonly kind: 'bound'; readonly reason: string; readonly isPreference?: boolean }
   | { readonly kind: 'resolved'; readonly by: string }
-  | { readonly kind: 'ignored'; readonly reason: string }
+  | { readonly kind: 'ignored'; readonly reason: string; readonly option?: string }
   | {
       readonly kind: 'refused';
       readonly reason: string;
@@ -66,6 +66,10 @@ export function invalid(reason: string, hint: string): Verdict {
 
 export function bound(reason: string): Verdict {
   return { kind: 'bound', reason };
+}
+
+export function prefersHome(reason: string): Verdict {
+  return { kind: 'bound', reason, isPreference: true };
 }
 
 export function resolved(by: string): Verdict {

@@ -1,5 +1,6 @@
 import { isRecord } from '../../base/record.ts';
 import { ramInBytes } from '../../base/units.ts';
+import { isVolatile, readAlone } from '../data/mount-kinds.ts';
 import { replicasIn } from '../services/service-kinds.ts';
 import {
   bound,
@@ -7,11 +8,13 @@ import {
   ignored,
   invalid,
   matching,
+  prefersHome,
   refused,
   type ValueRule,
   withBadValue,
 } from './table.ts';
 import { isCdiName } from '../services/device-names.ts';
+import { isApiSocket } from '../services/docker-socket.ts';
 import { forwardingVerdict } from './log-values.ts';
 import { isForwardingDriver } from '../services/log-driver.ts';
 import { refreshMsOf } from '../services/pull-policy.ts';
@@ -333,12 +336,28 @@ export const mountTypeRule: ValueRule = {
       return invalid('an image mount needs an image', 'name it in `source`');
     if (type === 'volume' || type === 'tmpfs' || type === 'image') return honoured;
     if (type === 'bind')
-      return target === 'laptop'
-        ? honoured
-        : bound('the path must exist on every node the service may run on');
+      return target === 'laptop' || !isRecord(parent) ? honoured : pathOnCluster(parent);
     return refused(`${type}: this mount type is not supported`, 'use type volume, bind, tmpfs or image');
   },
 };
+
+function pathOnCluster(mount: Readonly<Record<string, unknown>>): Verdict {
+  const { kind, source, isWritable } = readAlone({
+    type: 'bind',
+    source: String(mount['source']),
+    read_only: mount['read_only'] === true,
+    'x-shared': mount['x-shared'],
+  });
+  if (kind === 'everywhere') return honoured;
+  if (isApiSocket(source))
+    return prefersHome(
+      'the socket lists the containers of one node, so those on its networks run beside it',
+    );
+  if (isWritable && !isVolatile(source)) return bound(`it runs where its data in ${source} is`);
+  return kind === 'host'
+    ? prefersHome(`each node has its own ${source}`)
+    : bound(`it runs on a node that has ${source}, unless that is in the project and gets copied`);
+}
 
 export const cpusRule: ValueRule = matching(
   'not together with `cpu_quota` or `cpu_period`',

@@ -1,5 +1,5 @@
 import { parseIp } from '../../base/cidr.ts';
-import { honoured, refused, type ValueRule } from './table.ts';
+import { prefersHome, honoured, refused, type ValueRule } from './table.ts';
 
 /*
  * For values that are written to files such as /etc/hosts and /etc/resolv.conf, which are parsed word by
@@ -46,7 +46,7 @@ export const resolverWordRule: ValueRule = wordRule('one word each', (text) => w
   'write one item for each word',
 ]);
 
-export const extraHostRule: ValueRule = wordRule(
+const plainExtraHostRule: ValueRule = wordRule(
   'a name and an address, or a name and `host-gateway`',
   (text) => {
     const [name = '', address = ''] = text.split(/=(.*)/s);
@@ -54,6 +54,18 @@ export const extraHostRule: ValueRule = wordRule(
   },
   ['it is not a host name and an address', 'write it as name=10.0.0.5 or name=host-gateway'],
 );
+
+export const extraHostRule: ValueRule = {
+  words: plainExtraHostRule.words,
+  check: (value, place) => {
+    const verdict = plainExtraHostRule.check(value, place);
+    return verdict.kind === 'honoured' &&
+      place.target !== 'laptop' &&
+      String(value).endsWith('=host-gateway')
+      ? prefersHome('host-gateway is the node that the container runs on')
+      : verdict;
+  },
+};
 
 /** Source: Docker Engine, which rejects mounts whose target is not absolute or is the root directory. */
 const isTarget = (text: string): boolean =>

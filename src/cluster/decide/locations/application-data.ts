@@ -24,7 +24,7 @@ import { versionsOf } from '../revisions.ts';
 import { definitionOf, storedRevision } from '../revisions/stored-revision.ts';
 import { hasCopies, slotOf } from './groups.ts';
 import { isDeclaredShared, isLocalVolume, writtenPaths } from './mounts.ts';
-import { isOfEveryNode } from '../../../model/data/node-paths.ts';
+import { isVolatile, pathOf } from '../../../model/data/mount-kinds.ts';
 import { locationsOf } from './record.ts';
 import { isVolumeLeftOut } from './rescue.ts';
 
@@ -240,8 +240,9 @@ function lacksOf({ services }: Project, savedPaths: readonly string[]): string[]
     ...furtherImagesOf(spec).map(
       ({ reference }) => `the image ${reference}, which a restore has to pull`,
     ),
-    ...(spec.volumes ?? []).flatMap(({ type, source = '', ...mount }) => {
-      if (type !== 'bind' || isLeftOut(mount) || isOfEveryNode(source)) return [];
+    ...(spec.volumes ?? []).flatMap((mount) => {
+      const source = pathOf(mount);
+      if (source === null || isLeftOut(mount) || isVolatile(source)) return [];
       if (savedPaths.some((one) => isWithin(one, source))) return [];
       if (isDeclaredShared(mount)) return [`${source}, which is on shared storage`];
       return mount.read_only === true ? [`${source}, which is mounted read-only`] : [];

@@ -6,7 +6,7 @@ import type { ServiceVersion, VolumeObject } from '../../../model/objects.ts';
 import type { Extensions, Mount, Service } from '../../../model/project.ts';
 import type { TaskImage } from '../../../model/task-object.ts';
 import { isDeployedMount } from '../../lower/project-files.ts';
-import { isOfEveryNode } from '../../../model/data/node-paths.ts';
+import { isVolatile, readAlone } from '../../../model/data/mount-kinds.ts';
 
 /** Which mounts of a service can have data that only one node has. */
 
@@ -46,13 +46,10 @@ export function writtenPaths(spec: Service): BoundPath[] {
 
 function hostPaths(mounts: readonly Mount[]): BoundPath[] {
   return mounts
-    .filter((one) => one.type === 'bind' && !isDeclaredShared(one))
-    .map((one) => ({
-      source: cleanPath(one.source ?? ''),
-      target: cleanPath(one.target ?? ''),
-      isWritable: one.read_only !== true,
-    }))
-    .filter(({ source }) => !isOfEveryNode(source));
+    .map(readAlone)
+    .flatMap(({ kind, ...path }) =>
+      kind === 'path' || (kind === 'host' && !isVolatile(path.source)) ? path : [],
+    );
 }
 
 /**

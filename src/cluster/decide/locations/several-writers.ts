@@ -1,4 +1,5 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
+import { isWrittenOutside, pathOf } from '../../../model/data/mount-kinds.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { autoscaleKey, autoscaleOf } from '../../../model/services/autoscale.ts';
 import type { Change } from '../../../model/transaction.ts';
@@ -73,7 +74,7 @@ function overlapWarnings(
       (isUpdated || before.spec.deploy?.[one]?.order !== 'start-first'),
   );
   const shared = (spec.volumes ?? []).flatMap((one) =>
-    one.type === 'bind' && isDeclaredShared(one) && one.read_only !== true ? (one.source ?? []) : [],
+    isDeclaredShared(one) && isWrittenOutside(one) ? (pathOf(one) ?? []) : [],
   );
   const borrowed = writesBorrowedVolumes(spec) ? ['the volumes of another container'] : [];
   // Both containers have the same slot.

@@ -1,5 +1,6 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { sharedLabel } from '../../../model/data/data-record.ts';
+import { pathOf } from '../../../model/data/mount-kinds.ts';
 import type { Extensions, Project } from '../../../model/project.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
@@ -31,7 +32,7 @@ export function checkShared({ services, volumes = {} }: Project): Diagnostic[] {
     ...Object.entries(services).flatMap(([name, spec]) => [
       ...check(spec, `services.${name}`, where),
       ...(spec.volumes ?? []).flatMap((mount, index) =>
-        check(mount, `services.${name}.volumes.${index}`, mount.type === 'bind' ? null : where),
+        check(mount, `services.${name}.volumes.${index}`, pathOf(mount) === null ? where : null),
       ),
     ]),
   ];

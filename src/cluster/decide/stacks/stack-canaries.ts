@@ -1,4 +1,5 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
+import { isWrittenOutside } from '../../../model/data/mount-kinds.ts';
 import { canaryProblems } from '../../../model/services/canary.ts';
 import type { Service } from '../../../model/project.ts';
 import { routesOf } from '../../../model/ingress/routes.ts';
@@ -26,9 +27,7 @@ export function checkCanaries(chosen: readonly (readonly [string, Service])[]): 
         'add x-ingress, or remove x-canary',
       );
     const { order, reason } = updateOrderOf({ services: new Map() }, { name, spec }, plainImage, false);
-    const caveat = spec.volumes?.some(
-      (one) => ['volume', 'bind'].includes(one.type) && one.read_only !== true,
-    )
+    const caveat = spec.volumes?.some(isWrittenOutside)
       ? '. Both copies would write to the same files, which suits uploads but destroys a database, so updates warn'
       : '';
     return order === 'start-first'

@@ -6,18 +6,14 @@ import { get, revisionsOfProject, type View } from '../../state/view.ts';
 import { isDeployedMount } from '../../lower/project-files.ts';
 import { mayHaveRun, type ProjectGraph } from '../facts.ts';
 import { hasAnonymousVolumes } from '../locations/mounts.ts';
-import { isOfEveryNode } from '../../../model/data/node-paths.ts';
+import { isWrittenData, pathOf } from '../../../model/data/mount-kinds.ts';
 import { hasFailed, versionsOf } from '../revisions.ts';
 
 /** Which data a new version has opened. It may have converted that data, which an older version then can't read. */
 
-function isWritten({ type, source = '', read_only: isReadOnly }: Mount): boolean {
-  return (type === 'volume' || (type === 'bind' && !isOfEveryNode(source))) && isReadOnly !== true;
-}
-
 /** The data that a container writes to, for people; null if there is none. */
 export function writtenData(spec: Service, image: TaskImage | undefined): string | null {
-  const mount = spec.volumes?.find(isWritten);
+  const mount = spec.volumes?.find(isWrittenData);
   if (mount !== undefined) return `the data in ${mount.target ?? ''}`;
   if (writesBorrowedVolumes(spec)) return 'the volumes of another container';
   return hasAnonymousVolumes(spec, image) ? 'the volume that its image declares' : null;
@@ -114,7 +110,7 @@ export function newWriters(
     if (other.name === service.name || other.run !== undefined) return false;
     const isDone = tasks.get(other.name)?.some((task) => task.isDone) === true;
     if (deployed.at(isDone ? -1 : 0)?.[other.name]?.specHash === other.specHash) return false;
-    return placesOf(view, other, isWritten).some((one) =>
+    return placesOf(view, other, isWrittenData).some((one) =>
       mounted.some((two) => one.startsWith(two) || two.startsWith(one)),
     );
   });
@@ -127,9 +123,9 @@ function placesOf(
   isMeant: (mount: Mount) => boolean,
 ): string[] {
   return (spec.volumes ?? []).filter(isMeant).flatMap((mount) => {
-    const { type, source = '' } = mount;
-    if (type === 'bind') return isDeployedMount(refs, mount) ? [] : [source.replace(/\/?$/, '/')];
-    const volume = get(view, 'volume', refs.volumes[source] ?? '');
+    const path = pathOf(mount);
+    if (path !== null) return isDeployedMount(refs, mount) ? [] : [path.replace(/\/?$/, '/')];
+    const volume = get(view, 'volume', refs.volumes[mount.source ?? ''] ?? '');
     return volume === undefined ? [] : [`${volume.name}/`];
   });
 }
