@@ -147,6 +147,7 @@ export class Agent {
     });
     this.#reporter = new Reporter({ session: options.session, nodeId: options.facts.nodeId, defer });
     const shared = {
+      hostname: options.facts.hostname,
       memory,
       resources: this.#resources,
       traffic: this.#traffic,

@@ -5,6 +5,7 @@ import { isExempt } from './exemptions.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
 import { isClosedFor, type TaskImage, type TaskState, type TaskStatus } from '../model/task-object.ts';
+import { AwaitedPaths, pathMissingCode } from './awaited-paths.ts';
 import { hasOtherLogins, hasOtherPolicy } from './changed-assignment.ts';
 import type { DriverParts } from './driver-parts.ts';
 import { EmptyVolumes } from './empty-volumes.ts';
@@ -40,6 +41,7 @@ export class TaskDriver {
   readonly #evidence: EvidenceReader;
   readonly #volumes: EmptyVolumes;
   readonly #data: UntouchedData;
+  readonly #paths: AwaitedPaths;
   readonly #hooks: TaskHooks;
   readonly #ports: RoutedPorts;
   readonly #ended: EndedRun;
@@ -60,6 +62,7 @@ export class TaskDriver {
     this.#retry = new Retry(parts, () => this.kick());
     this.#evidence = new EvidenceReader(parts.engine.containers, () => this.#report());
     this.#data = new UntouchedData(parts);
+    this.#paths = new AwaitedPaths(parts);
     this.#volumes = new EmptyVolumes(parts.engine, () => this.kick());
   }
 
@@ -160,6 +163,7 @@ export class TaskDriver {
   #step(): Step {
     const { task, spec, service } = this.#assigned;
     const container = this.#container();
+    this.#paths.follow(this.#assigned);
     const isKept = service.run !== undefined && task.desired !== 'removed' && !this.isRestartPending;
     this.#ended.follow(isKept && container?.state === 'exited' ? container.finishedMs : null);
     const { isToEnd, noted } = judgeHealth(
@@ -210,6 +214,7 @@ export class TaskDriver {
           break;
         case 'adjust':
           this.#isAdjusted = true;
+          this.#paths.noteRunning(this.#assigned);
           if (await this.#parts.resources.adjust(this.#assigned)) break;
           await this.#stop();
           await this.#start();
@@ -274,12 +279,14 @@ export class TaskDriver {
   }
 
   async #start(): Promise<void> {
+    this.#paths.require(this.#assigned, this.#memory());
     this.#begin('starting');
     await this.#parts.resources.connect(this.#assigned);
     const wanted = this.#assigned.task.restartCount;
     // A restart by the policy keeps the count; a start by a command resets it.
     const { fulfilled } = this.#memory();
     await this.#hooks.aroundStart(() => startWithSecrets(this.#parts, this.#assigned));
+    this.#paths.noteStart(this.#assigned);
     this.#remember({
       fulfilled: 'running',
       restartCountDone: wanted,
@@ -382,18 +389,23 @@ export class TaskDriver {
     const { task } = this.#assigned;
     const { step, error } = failed;
     const failure = stepError(task, step, error);
-    this.#parts.log.warn('agent.step-failed', {
-      task: task.id,
-      container: task.containerName,
-      step,
-      code: failure.code,
-      error: failure.message,
-      stack: isAppError(error) ? undefined : String((error as { stack?: unknown } | null)?.stack),
-    });
+    const isAwaited = failure.code === pathMissingCode;
+    if (!isAwaited || failure.message !== this.#failure?.message)
+      this.#parts.log.warn('agent.step-failed', {
+        task: task.id,
+        container: task.containerName,
+        step,
+        code: failure.code,
+        error: failure.message,
+        stack: isAppError(error) ? undefined : String((error as { stack?: unknown } | null)?.stack),
+      });
     // The desired state changed in the meantime: take its first step immediately.
     if (failed.isOverruled) return;
     this.#failure = failure;
     const container = this.#container();
+    // Whoever has asked for a one-off container gets the error instead.
+    if (isAwaited && (this.#assigned.service.run === undefined || container?.startedMs != null))
+      return this.#retry.soon();
     const isResumed = container?.state === 'exited' && this.#memory().fulfilled === 'prepared';
     if (isRetried(this.#assigned, { step, isResumed }))
       this.#retry.later({ isDenied: failure.code === deniedCode });

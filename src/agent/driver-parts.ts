@@ -10,6 +10,7 @@ import type { Traffic } from './traffic.ts';
 /** What the driver of a task works with. */
 export type DriverParts = {
   readonly engine: Engine;
+  readonly hostname: string;
   readonly clock: Clock;
   readonly log: Log;
   readonly random: Random;

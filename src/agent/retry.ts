@@ -48,6 +48,12 @@ export class Retry {
     );
   }
 
+  /** For a cheap attempt that may succeed at any moment. */
+  soon(): void {
+    this.#count = 0;
+    this.later();
+  }
+
   /** The operation has succeeded, or is no longer wanted. */
   reset(): void {
     this.#cancel?.();

@@ -125,3 +125,15 @@ export const listPathOnNode = operation({
   body: message(object({ path: text, names: optional(listOf(text)) })),
   response: message(listOf(pathEntry)),
 });
+
+export const giveUpPathsOnNode = operation({
+  method: 'POST',
+  path: '/v1/node/awaited-paths/give-up',
+  permission: 'admin',
+  callers: 'managers',
+  runsOn: 'here',
+  summary:
+    'Let the containers of the node start without the files of these paths. Returns those that one has waited for',
+  body: message(object({ paths: listOf(text) })),
+  response: message(listOf(text)),
+});

@@ -43,6 +43,7 @@ export type Engine = {
   readonly images: ImageStore;
   readonly containers: Containers;
   readonly volumes: Volumes;
+  readonly knownPaths: KnownPaths;
   readonly info: () => EngineInfo;
   /** Whether this machine runs programs for an architecture. In: its name in images. */
   readonly canRun: (architecture: string) => Promise<boolean>;
@@ -59,6 +60,27 @@ export type Engine = {
   readonly withImageFiles: <T>(imageId: string, work: (root: string) => Promise<T>) => Promise<T>;
   /** Stops watching; containers keep running. */
   readonly close: () => Promise<void>;
+};
+
+/** A path of this machine that a container mounts. `isCreated`: a start makes a directory if there is nothing. */
+export type UsedPath = { readonly path: string; readonly isCreated: boolean };
+
+/** `mountPoint`: that of the file system that had it; null if the path itself is gone. */
+export type MissingPath = { readonly path: string; readonly mountPoint: string | null };
+
+/** See volume/known-paths.ts. `owner`: the name of an application. */
+export type KnownPaths = {
+  /** Call it before a start. `isUnattended`: the container has run, and no command has asked for this start. */
+  readonly check: (
+    owner: string,
+    paths: readonly UsedPath[],
+    start: { readonly isUnattended: boolean },
+  ) => MissingPath | null;
+  readonly noteStart: (owner: string, paths: readonly UsedPath[]) => void;
+  /** For a container that an earlier version may have started. It doesn't touch the paths. */
+  readonly noteRunning: (owner: string, paths: readonly UsedPath[]) => void;
+  /** Lets containers start without the files of a path. Returns whether one has waited for them. */
+  readonly giveUp: (path: string) => boolean;
 };
 
 export type ContainerPaths = {

@@ -28,6 +28,7 @@ import { imageLayout } from './image/image-layout.ts';
 import { openImages } from './image/open-images.ts';
 import { diskUsage, diskUsers } from './disk-usage.ts';
 import { openSnapshots } from './snapshot/overlay.ts';
+import { openKnownPaths } from './volume/known-paths.ts';
 
 export type EngineOptions = {
   /** For images, containers and volumes: on a disk, survives a reboot. */
@@ -184,6 +185,7 @@ export async function openEngine(
     },
     builder,
     volumes: opened.volumes,
+    knownPaths: openKnownPaths({ file: join(dataRoot, 'known-paths.json'), log }),
     info: () => opened.info,
     canRun,
     close: async () => {

@@ -413,6 +413,12 @@ export function fakeEngine(options: {
     images: store,
     containers,
     volumes: volumeStore,
+    knownPaths: {
+      check: () => null,
+      noteStart: () => undefined,
+      noteRunning: () => undefined,
+      giveUp: () => false,
+    },
     info: () => ({
       runtime: 'fake',
       runtimeVersion: '0',

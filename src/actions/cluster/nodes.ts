@@ -1,4 +1,11 @@
-import { inspectNode, listNodes, type NodeSummary, removeNode, updateNode } from '../../api/nodes.ts';
+import {
+  giveUpPathsOnNode,
+  inspectNode,
+  listNodes,
+  type NodeSummary,
+  removeNode,
+  updateNode,
+} from '../../api/nodes.ts';
 import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { listVolumes } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
@@ -11,7 +18,7 @@ import { dataText } from '../../model/data/data-record.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { FormerTask, TaskObject } from '../../model/task-object.ts';
 import { isAlone } from '../../model/standalone.ts';
-import { type Action, managerAction } from '../action.ts';
+import { type Action, action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import { specOf } from '../containers/summaries.ts';
 import type { ManagerContext } from '../context.ts';
@@ -32,9 +39,17 @@ export const nodeActions: readonly Action[] = [
       await releaseManager(store, found, { clock, isOnEtcd: etcd !== undefined });
     if (body.role === 'manager' && etcd !== undefined && found.daemonVersion.startsWith('0.1.'))
       throw withoutEtcd(found.hostname);
-    await control.updateNode(found.id, body);
+    const forgottenData = await withoutAwaited(
+      context,
+      { nodeId: found.id, names: body.forgottenData ?? [] },
+      caller,
+    );
+    await control.updateNode(found.id, { ...body, forgottenData });
     return inspect(context, found.id, caller);
   }),
+  action(giveUpPathsOnNode, async ({ engine }, { body }) =>
+    body.paths.filter((one) => engine.knownPaths.giveUp(one)),
+  ),
   managerAction(removeNode, async (context, { node, force }, caller) => {
     const found = find(context, node, caller);
     const { queries, control, store } = context;
@@ -235,4 +250,20 @@ export function outdatedStatus(
     message: `node ${node.hostname} ${node.status === 'down' ? 'is down' : 'has not connected yet'}`,
     hint: `start it again, or: ${removalCommand()}`,
   };
+}
+
+/**
+ * Gives up the paths that containers of a node wait for, and returns the other names. Those containers stay on their
+ * node, so its records stay, too.
+ */
+async function withoutAwaited(
+  { queries, node }: ManagerContext,
+  { nodeId, names }: { readonly nodeId: string; readonly names: readonly string[] },
+  { signal }: Caller,
+): Promise<readonly string[]> {
+  const waits = (task: TaskObject): boolean =>
+    task.nodeId === nodeId && task.status.error?.code === 'AGENT_PATH_MISSING';
+  if (names.length === 0 || !queries.all('task').some(waits)) return names;
+  const awaited = await node(nodeId).call(giveUpPathsOnNode, { body: { paths: names } }, signal);
+  return names.filter((one) => !awaited.includes(one));
 }

@@ -5,6 +5,8 @@ export const agentCodes = {
   AGENT_OUTDATED: 'A container needs a key that the version of Flotilla on its node does not support.',
   AGENT_HOOK_FAILED: 'A command of `pre_start`, `post_start` or `pre_stop` has failed.',
   AGENT_NO_NEIGHBOUR: 'The container whose volumes another one uses is not on the node.',
+  AGENT_PATH_MISSING:
+    'A container waits for a path that had its files, because that path is gone or not mounted.',
   AGENT_IMAGE_GONE:
     'The image that a version of a service was deployed with has been removed, and no registry has it.',
   AGENT_RUN_ON_DISK:

@@ -20,6 +20,7 @@ const ofServices: readonly string[] = [
   'exited',
   'out-of-memory',
   'not-started',
+  'path-missing',
   'waits-for-node',
 ] satisfies ProblemKind[];
 

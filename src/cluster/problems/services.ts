@@ -32,6 +32,7 @@ import { shutdownOf } from '../../model/node-availability.ts';
 type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' | 'causedBy'> & {
   readonly lostNode?: NodeObject;
   readonly isOfMemory?: boolean;
+  readonly ownFix?: string;
 };
 
 /** How long an automatic rollback is pointed out. */
@@ -70,7 +71,7 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
     (task, index) => !isBroken(failures[index] ?? null) && task.status.state === 'running',
   );
   const name = tasks[0]?.containerName ?? service.name;
-  const { lostNode: _node, isOfMemory: _memory, ...failure } = first;
+  const { lostNode: _node, isOfMemory: _memory, ownFix, ...failure } = first;
   return {
     ...failure,
     ...(isContainer ? { subject: { type: 'container', name } } : aboutService(view, service)),
@@ -80,9 +81,10 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
       more.length === 0
         ? first.cause
         : `${more.length + 1} of ${tasks.length} containers fail; ${first.cause}`,
-    fix: fixOfFailure(facts, service, { ...first, containerName: name }),
+    fix: ownFix ?? fixOfFailure(facts, service, { ...first, containerName: name }),
     ...(first.causedBy === undefined &&
       first.isOfMemory !== true &&
+      ownFix === undefined &&
       asEffectOfRelease(view, service, first)),
   };
 }
@@ -182,6 +184,14 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       cause: `${name} keeps exiting${last === undefined ? '' : ` ${exitText(last)}`}`,
       sinceMs: task.failuresMs?.[0] ?? finishedMs ?? updatedMs,
       isOfMemory: last?.oomKilled === true,
+    };
+  if (error?.code === 'AGENT_PATH_MISSING' && error.hint !== null)
+    return {
+      kind: 'path-missing',
+      title: 'Waits for its files',
+      cause: error.message,
+      sinceMs: updatedMs,
+      ownFix: error.hint,
     };
   if (state === 'rejected' || (error !== null && state !== 'running'))
     return {
