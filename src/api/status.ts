@@ -11,6 +11,7 @@ import {
   type ValueOf,
 } from '../base/shape.ts';
 import { protectionShape } from '../model/backups/protection.ts';
+import { mountRowShape } from '../model/data/mount-table.ts';
 import { nodeReportShape, nodeUsageShape } from '../model/problems/node-report.ts';
 import { problemShape } from '../model/problems/problem.ts';
 import { silenceDaysMax, silenceShape } from '../model/problems/silences.ts';
@@ -38,8 +39,9 @@ const clusterStatus = named(
     problems: listOf(problemShape),
     nodes: listOf(object({ id: text, hostname: text, usage: nullable(nodeUsageShape) })),
     silences: optional(listOf(silenceShape)),
-    /** Only in the status of one application. */
+    /** These two are only in the status of one application. */
     protection: optional(protectionShape),
+    mounts: optional(listOf(mountRowShape)),
   }),
 );
 

@@ -6,6 +6,7 @@ import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
 import { claimsAfter, type ServiceClaims } from '../cluster/decide/locations/claims.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
+import { mountRowsOf } from '../cluster/decide/locations/mount-rows.ts';
 import { nodeOfRun } from '../cluster/decide/locations/run-node.ts';
 import { isToSetAside, slotsToSetAside } from '../cluster/decide/locations/set-aside.ts';
 import { nodeBindingOf } from '../cluster/decide/node-bindings.ts';
@@ -109,6 +110,7 @@ export type Queries = {
   readonly dataOnNode: (node: NodeObject) => readonly NodeData[];
   /** The same without old copies. */
   readonly currentData: (node: NodeObject) => readonly NodeData[];
+  readonly mountRows: (projectName: string) => ReturnType<typeof mountRowsOf>;
   readonly isKeptVolume: (volume: NodeVolume) => boolean;
   readonly isToSetAside: (volume: VolumeObject) => boolean;
   readonly slotsToSetAside: (projectName: string) => ReturnType<typeof slotsToSetAside>;
@@ -250,6 +252,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     },
     dataOnNode: (node) => dataOnNode(store.view(), node),
     currentData: (node) => currentData(store.view(), node),
+    mountRows: (projectName) => mountRowsOf(store.view(), projectName),
     isKeptVolume: (volume) => isKeptVolume(store.view(), volume),
     isToSetAside: (volume) => isToSetAside(store.view(), volume),
     slotsToSetAside: (projectName) => slotsToSetAside(store.view(), projectName),

@@ -112,6 +112,8 @@ export type ProjectObject = ObjectBase<'project'> & {
   readonly workingDir: string;
   /** The node that host paths in the compose file refer to; absent if unknown. */
   readonly nodeId?: string;
+  /** See cluster/decide/locations/home.ts. Absent until version 0.5.0 or later deploys it. */
+  readonly homeNodeId?: string;
   readonly configFiles: readonly string[];
   /** `removed`: it is deleted when nothing is left except volumes that are kept. */
   readonly desired: 'present' | 'removed';

@@ -1,3 +1,5 @@
+import type { MountRow } from './data/mount-table.ts';
+
 /** What a change would do. */
 export type Plan = {
   /** Images that are missing on this machine, and whether they will be pulled or built. */
@@ -12,6 +14,8 @@ export type Plan = {
   readonly steps: readonly PlannedStep[];
   /** The names of the stored variables that the files use. Absent if there are none. */
   readonly variables?: readonly string[];
+  /** The mounts of the application after the change. Absent if there are none. */
+  readonly mounts?: readonly MountRow[];
   /** Dangers to data. Absent if there are none. */
   readonly warnings?: readonly string[];
 };

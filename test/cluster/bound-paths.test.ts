@@ -220,10 +220,9 @@ describe('a deployment from another directory', () => {
     expect(world.up(shop(next, { ...fromNext, nodeId: 'node1' })).isRefused).toBe(true);
   });
 
-  test('on another manager warns that the files there are not used', () => {
+  test('on another manager stays with its data', () => {
     const world = withDb(bind('/srv/shop/data'));
-    expect(deploy(world, { db: bind('/srv/shop/data') }, { nodeId: 'node1' })).toEqual([
-      'warning: service db stays on node2, which has its files in /srv/shop/data; those on n1 are not used',
-    ]);
+    expect(deploy(world, { db: bind('/srv/shop/data') }, { nodeId: 'node1' })).toEqual([]);
+    expect(nodesOf(world)).toEqual(['node2']);
   });
 });

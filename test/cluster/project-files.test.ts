@@ -99,7 +99,7 @@ test.for(['/srv/shop/web', '/srv/shop'])(
     const warnings = (one: World): readonly string[] =>
       one.up(given).diagnostics.map(({ code, message }) => `${code}: ${message}`);
     expect(warnings(world)).toEqual([
-      `CLUSTER_TIED_TO_NODE: service web writes to ${source}, which only n1 has, so it only runs there`,
+      `CLUSTER_TIED_TO_NODE: service web stays on n1, which has ./${source.slice('/srv/shop/'.length)}`,
     ]);
     expect(warnings(world)).toEqual([]);
     expect(warnings(new World())).toEqual([]);

@@ -34,3 +34,29 @@ test('only os/worker-files.ts knows where the files of workers are', () => {
 test('isWithin is written once', () => {
   expect(filesWith(/`\$\{[\w.]+\}\/`\.startsWith\(`/)).toEqual([]);
 });
+
+test('only model/data/mount-kinds.ts decides what a mount of a compose file is', () => {
+  // These parse, check, print or convert the field itself.
+  const formats = [
+    'spec/',
+    'docker/',
+    'dockerfile/',
+    'cli/run/mount-flag.ts',
+    'cli/commands/import-docker/',
+    'cluster/lower/mounts.ts',
+    'engine/container/placed-mounts.ts',
+    'model/support/values.ts',
+  ];
+  // These send the files of a project, or permit paths.
+  const senders = [
+    'deploy/',
+    'model/confine/',
+    'actions/confine/',
+    'cluster/lower/project-files.ts',
+    'cluster/decide/stack-refs.ts',
+  ];
+  const guesses = filesWith(/\btype(?:'\])? [=!]== 'bind'|'bind'[^\n]*\.includes\([\w.]*type\)/);
+  expect(
+    guesses.filter((path) => ![...formats, ...senders].some((one) => path.startsWith(one))),
+  ).toEqual(['model/data/mount-kinds.ts']);
+});

@@ -59,13 +59,14 @@ export async function surveyBeforeUp(
   const found = diagnosticsOf(context, { deployment, services, answers });
   const errors = found.filter((one) => one.severity === 'error');
   if (errors.length > 0) throw refusalOf(errors);
+  const elsewhere = [...choices.values()].flatMap((one) => one.messages).join('; ');
   return {
     ...(choices.size > 0 && {
       nodesWithFiles: new Map([...choices].map(([name, one]) => [name, one.nodeIds])),
     }),
     warnings: [
       ...found.map(({ code, message, hint }) => ({ code, message: `${message}; ${hint}` })),
-      ...choices.values().flatMap((one) => one.warnings),
+      ...(elsewhere === '' ? [] : [{ code: 'CLUSTER_FILES_ELSEWHERE', message: elsewhere } as const]),
     ],
   };
 }

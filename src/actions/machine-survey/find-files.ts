@@ -1,5 +1,4 @@
-import { listPathOnNode } from '../../api/nodes.ts';
-import type { Warning } from '../../manager/control.ts';
+import { listPathOnNode, type PathEntry } from '../../api/nodes.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { Context } from '../context.ts';
 import { placeholders } from '../projects/missing-files.ts';
@@ -7,11 +6,16 @@ import { askNodes } from './ask-nodes.ts';
 
 export type ServiceClaims = ReturnType<Queries['claimsAfter']>[number];
 
-/** Node → when an entry of the path last changed there. Only has the nodes on which the path has entries. */
-type Holders = ReadonlyMap<string, number>;
+/**
+ * The nodes on which a path has entries, each with the time of the last change; if there are none, those on which it is
+ * an empty directory.
+ */
+type Holders = { readonly holders: ReadonlyMap<string, number>; readonly isEmpty: boolean };
+
+const noHolders: Holders = { holders: new Map(), isEmpty: true };
 
 /** `nodeIds`: where the service should start; empty: anywhere. */
-type Choice = { readonly nodeIds: readonly string[]; readonly warnings: readonly Warning[] };
+type Choice = { readonly nodeIds: readonly string[]; readonly messages: readonly string[] };
 
 /** Asks all nodes for the paths that services mount for the first time. Out: by the name of the service. */
 export async function findFiles(
@@ -33,16 +37,34 @@ async function holdersOf(context: Context, path: string, signal: AbortSignal): P
   );
   // The same entries everywhere, as on shared storage, are no reason for any node.
   if (answers.size > 1 && new Set(answers.values().map((one) => JSON.stringify(one))).size === 1)
-    return new Map();
-  return new Map(
+    return [...answers.values()].flat().some(isFile) ? noHolders : preparedOn(context, path, signal);
+  const holders = new Map(
     [...answers].flatMap(([id, entries]) => {
-      const times = entries.flatMap((one) => (placeholders.has(one.name) ? [] : one.modifiedMs));
+      const times = entries.flatMap((one) => (isFile(one) ? one.modifiedMs : []));
       return times.length === 0 ? [] : [[id, Math.max(...times)] as const];
     }),
   );
+  return holders.size > 0 ? { holders, isEmpty: false } : preparedOn(context, path, signal);
 }
 
-/** Each path narrows the choice, the writable ones first. A single writer gets the node with the newest entry. */
+function isFile({ name }: PathEntry): boolean {
+  return !placeholders.has(name);
+}
+
+/** Somebody has made the directory for this purpose, maybe on a disk of its own. */
+async function preparedOn(context: Context, path: string, signal: AbortSignal): Promise<Holders> {
+  // Every directory has the entry `./`, and nodes of all versions can be asked for it.
+  const answers = await askNodes(context, signal, (node, late) =>
+    node.call(listPathOnNode, { body: { path, names: ['./'] } }, late),
+  );
+  const nodeIds = [...answers].flatMap(([id, entries]) => (entries.length > 0 ? id : []));
+  return { holders: new Map(nodeIds.map((id) => [id, 0])), isEmpty: true };
+}
+
+/**
+ * Each path narrows the choice: those with files first, and of these the writable ones. A single writer gets the node
+ * with the newest entry.
+ */
 function choose({ node }: Context, claims: ServiceClaims, found: ReadonlyMap<string, Holders>): Choice {
   const { name, replicas } = claims.service;
   const names = (ids: Iterable<string>): string =>
@@ -51,19 +73,24 @@ function choose({ node }: Context, claims: ServiceClaims, found: ReadonlyMap<str
       .sort()
       .join(', ');
   const paths = claims.unlocated
-    .map((one) => ({ ...one, holders: found.get(one.source) ?? new Map<string, number>() }))
+    .map((one) => ({ ...one, ...(found.get(one.source) ?? noHolders) }))
     .filter((one) => one.holders.size > 0)
-    .sort((a, b) => Number(b.isWritable) - Number(a.isWritable));
+    .sort(
+      (a, b) => Number(a.isEmpty) - Number(b.isEmpty) || Number(b.isWritable) - Number(a.isWritable),
+    );
   let nodeIds = claims.nodeIds();
   const messages: string[] = [];
-  for (const { source, holders } of nodeIds.length === 0 ? [] : paths) {
+  for (const { source, holders, isEmpty } of nodeIds.length === 0 ? [] : paths) {
     if (nodeIds.some((id) => holders.has(id))) nodeIds = nodeIds.filter((id) => holders.has(id));
     else
       messages.push(
-        `service ${name} starts without the files in ${source}: it can't run on ${names(holders.keys())}`,
+        `service ${name} starts without the ${isEmpty ? 'directory' : 'files in'} ${source}: ` +
+          `it can't run on ${names(holders.keys())}`,
       );
   }
-  const written = paths.find((one) => one.isWritable && nodeIds.every((id) => one.holders.has(id)));
+  const written = paths.find(
+    (one) => one.isWritable && !one.isEmpty && nodeIds.every((id) => one.holders.has(id)),
+  );
   if (written !== undefined && nodeIds.length > 1 && replicas === 1) {
     const { source, holders } = written;
     nodeIds = nodeIds.toSorted((a, b) => (holders.get(b) ?? 0) - (holders.get(a) ?? 0)).slice(0, 1);
@@ -74,6 +101,6 @@ function choose({ node }: Context, claims: ServiceClaims, found: ReadonlyMap<str
   }
   return {
     nodeIds: nodeIds.length < claims.nodeIds().length ? nodeIds : [],
-    warnings: messages.map((message) => ({ code: 'CLUSTER_FILES_ELSEWHERE', message })),
+    messages,
   };
 }

@@ -80,8 +80,10 @@ export async function describeStatus(
       ({ type, name, untilMs }) =>
         untilMs > clock.nowMs() && (type === 'node' || (project ?? name) === name),
     );
+  const mounts = project === undefined ? [] : queries.mountRows(project);
   return {
     applications,
+    ...(mounts.length === 0 ? {} : { mounts }),
     ...(project !== undefined && { protection: describeProtection(context.records, project) }),
     ...(silences.length === 0 ? {} : { silences }),
     problems: project === undefined ? problems : problemsOfProject(problems, { name: project, urls }),

@@ -96,6 +96,8 @@ export const clusterCodes = {
   CLUSTER_RELEASE_CANCELLED:
     'An atomic deployment was cancelled, and its services return to the previous revision.',
   CLUSTER_OVERRULED: 'Another command replaced, stopped or removed what this one was waiting for.',
+  CLUSTER_REPLICAS_APART:
+    "Replicas spread, although they use their host or a reader of Docker's socket has to find them (warning).",
   CLUSTER_TIED_TO_NODE:
     'A service writes to files that only one node has, so it only runs there (warning).',
 } as const;

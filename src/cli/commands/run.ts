@@ -6,6 +6,7 @@ import type { StandaloneContainer } from '../../model/deployment.ts';
 import type { Service } from '../../model/project.ts';
 import { pathExistsSync, writeFresh } from '../../os/sync-files.ts';
 import { absolutePath, isWithin } from '../../base/absolute-path.ts';
+import { pathsOf } from '../../model/data/mount-kinds.ts';
 import { text, textList, usage, wordOf } from '../compose/options.ts';
 import { type CliContext, ExitWith } from '../context.ts';
 import { defaultDetachKeys, detachKeys } from '../detach-keys.ts';
@@ -113,8 +114,8 @@ async function start(
     throw usage(`--cidfile ${cidFile ?? ''} exists: remove it, or use another one`);
   const described = serviceOfFlags(words, options, context);
   const client = await context.daemon();
-  for (const { type, source = '' } of client.remoteHost === undefined ? [] : (described.volumes ?? []))
-    if (type === 'bind' && isWithin(context.cwd, source))
+  for (const source of client.remoteHost === undefined ? [] : pathsOf(described))
+    if (isWithin(context.cwd, source))
       await context.err.write(
         `WARN ${source} is a path on ${client.remoteHost}; nothing is sent from this machine\n`,
       );

@@ -1,5 +1,6 @@
 import type { Plan, PlannedObject, PlannedService, PlannedStep } from '../../model/plan.ts';
 import { ExitWith, type Output } from '../context.ts';
+import { mountLines } from './mount-table.ts';
 import { plainText } from './plain-text.ts';
 
 /** Prints a plan. Throws ExitWith(2) if it has changes, so that scripts can tell. */
@@ -29,6 +30,7 @@ export function planText(plan: Plan): string {
       ...reasons.map((reason) => `    ${reason}`),
     ]),
     plan.unchanged.length === 0 ? [] : [`= unchanged: ${plan.unchanged.join(', ')}`],
+    mountLines(plan.mounts),
     plan.variables === undefined ? [] : [`Stored variables in use: ${plan.variables.join(', ')}`],
     plan.steps.length === 0 ? [] : ['In this order:', ...plan.steps.map(stepLine)],
     (plan.warnings ?? []).map((one) => `warning: ${one}`),

@@ -2,6 +2,7 @@ import type { ClusterStatus } from '../../api/status.ts';
 import { counted, humanDuration } from '../../base/units.ts';
 import { type Protection, riskText } from '../../model/backups/protection.ts';
 import { causeText, type ClusterProblem, subjectText } from '../../model/problems/problem.ts';
+import { mountLines } from './mount-table.ts';
 import { plainLine } from './plain-text.ts';
 import { formatTable } from './table.ts';
 
@@ -32,6 +33,7 @@ export function statusText(status: ClusterStatus, nowMs: number): string {
   return [
     rows.length === 0 ? 'No applications.\n' : table,
     ...(problems.length === 0 ? ['No problems.\n'] : problemTexts(problems, nowMs)),
+    ...(status.mounts === undefined ? [] : [`${mountLines(status.mounts).join('\n')}\n`]),
     ...(notes.length === 0 ? [] : [notes.map((line) => `${plainLine(line)}\n`).join('')]),
   ].join('\n');
 }

@@ -7,6 +7,7 @@ import { patch } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { failuresMany, failuresText } from './failures.ts';
 import { nodeBindingOf } from './node-bindings.ts';
+import { homeBindingOf } from './schedule/home-tie.ts';
 import { otherNodeFor } from './schedule/schedule.ts';
 import { presentUpdate } from './update.ts';
 import { activeServices, noneResting, type Resting } from './updates/resting.ts';
@@ -32,6 +33,8 @@ export function leaveFailingNodes(
               misplacedBecause !== null &&
               moveOf(task).kind !== 'failing' &&
               nodeBindingOf(view, service, task) === null &&
+              // It may crash because something on its host is down, which no other node has at all.
+              (misplacedBecause !== failuresText || homeBindingOf(view, service, task) === null) &&
               otherNodeFor(view, service, task) !== null;
             return canMove ? [patch<'task'>(task, { misplacedBecause })] : [];
           }),

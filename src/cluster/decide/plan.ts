@@ -13,6 +13,7 @@ import { versionChanges } from './changed-fields.ts';
 import { secretValuesOf } from './revisions/hidden-secrets.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { dataPlaces } from './locations/explain.ts';
+import { mountRowsOf } from './locations/mount-rows.ts';
 import type { SimulatedCommit } from './simulate.ts';
 import { updateOrderOf } from './update-config.ts';
 import { updatePolicyOf } from '../../model/services/update-policy.ts';
@@ -41,6 +42,7 @@ export function planOf(
   const services = names.map((name) => planService({ before, after, name, reader }));
   const places = new Map(names.map((name, index) => [name, index]));
   const jobs = planJobs(base, end, projectName);
+  const mounts = mountRowsOf(end, projectName);
   const isListed = (name: string): boolean => jobs.every((one) => one.name !== name);
   return {
     objects: commits.flatMap(({ events }) =>
@@ -48,6 +50,7 @@ export function planOf(
     ),
     services: services.filter((one) => one.containers.length > 0),
     ...(jobs.length === 0 ? {} : { jobs }),
+    ...(mounts.length === 0 ? {} : { mounts }),
     unchanged: services
       .filter((one) => one.containers.length === 0 && isListed(one.name))
       .map((one) => one.name),

@@ -8,6 +8,7 @@ import { patch } from './draft.ts';
 import { isCurrent, isLeaving, projectGraph, tasksInReach } from './facts.ts';
 import { nodeBindingOf } from './node-bindings.ts';
 import { rebalanceOrderOf } from './relocate.ts';
+import { homeBindingOf } from './schedule/home-tie.ts';
 import { spreadLabelOf } from './schedule/pick.ts';
 import { otherNodeFor } from './schedule/schedule.ts';
 import { isReady } from './update.ts';
@@ -117,7 +118,7 @@ function isReplicated(service: ServiceObject): boolean {
 
 function obstacleOf(view: View, service: ServiceObject, task: TaskObject): string | null {
   if (task.isDone) return 'it has completed';
-  const binding = nodeBindingOf(view, service, task);
+  const binding = nodeBindingOf(view, service, task) ?? homeBindingOf(view, service, task);
   if (binding !== null) return `${task.containerName} stays on its node: ${binding}`;
   const { order, reason } = rebalanceOrderOf(
     projectGraph(view, service.projectName),

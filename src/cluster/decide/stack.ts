@@ -23,6 +23,8 @@ import { versionFor } from './updates/deployed-version.ts';
 import { withoutUnmetConstraints } from './stacks/laptop-constraints.ts';
 import { severalWriterWarnings } from './locations/several-writers.ts';
 import { checkPathChanges } from './locations/changed-paths.ts';
+import { chooseHome } from './locations/home.ts';
+import { placementWarnings } from './locations/placement-warnings.ts';
 import { endedRuns } from './stacks/ended-runs.ts';
 import { joinedServices } from './stacks/joined-services.ts';
 import { hasLostOwner } from './stacks/gone-owners.ts';
@@ -50,7 +52,7 @@ import {
   type StackContext,
 } from './stack-objects.ts';
 import { boundPathsOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
-import { freshVolumeWarnings, orphanWarning, tiedByFiles } from './stack-warnings.ts';
+import { freshVolumeWarnings, orphanWarning } from './stack-warnings.ts';
 import { isOnBridge } from '../../model/services/service-kinds.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { checkRouteFiles } from './stacks/stack-route-files.ts';
@@ -211,7 +213,7 @@ export function decideStack(
     );
   if (!options.removeOrphans && orphans.length > 0) diagnostics.push(orphanWarning(view, orphans));
   diagnostics.push(
-    ...tiedByFiles(view, deployment, chosen),
+    ...placementWarnings(view, deployment, changes),
     ...freshVolumeWarnings(view, changes),
     ...severalWriterWarnings(view, changes, options.scale),
     ...architectureWarnings(view, changes),
@@ -245,8 +247,10 @@ function projectChanges(view: View, deployment: PreparedDeployment): Change[] {
   const { name } = deployment.project;
   if (isStandalone(name)) return [];
   const existing = get(view, 'project', name);
+  const homeNodeId = chooseHome(view, deployment.project, deployment.nodeId);
   const fields = {
     name,
+    ...(homeNodeId === undefined ? {} : { homeNodeId }),
     workingDir: deployment.workingDir,
     ...(deployment.nodeId === undefined ? {} : { nodeId: deployment.nodeId }),
     configFiles: deployment.configFiles,

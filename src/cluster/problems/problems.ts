@@ -29,6 +29,7 @@ import { oldStandbyCopies } from './standby.ts';
 import { lostQuorum, silentManagers, storeAlarms } from './store.ts';
 import { withReboots } from './reboots.ts';
 import { failovers, withheldContainers } from './one-writer.ts';
+import { awayFromHome } from './away-from-home.ts';
 import { machineConflicts } from './conflicts.ts';
 
 const finders: readonly Finder[] = [
@@ -51,6 +52,7 @@ const finders: readonly Finder[] = [
   failovers,
   emptyServices,
   lostNetworks,
+  awayFromHome,
   failedUpdates,
   failedReleases,
   // Of two problems with the same ID, the later one counts.

@@ -2,6 +2,7 @@ import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import type { ContainerMount } from '../container-spec.ts';
 import type { Mount, Project, Service } from '../project.ts';
+import { isApiSocket } from '../services/docker-socket.ts';
 import { isSystemPath } from './system-paths.ts';
 
 /**
@@ -149,12 +150,23 @@ export function isVolatile(path: string): boolean {
 
 /** Whether a service uses the machine that it runs on, by a mount or in another way. */
 export function refersToHost(service: Service): boolean {
-  return (
-    (service.volumes ?? []).some((one) => readAlone(one).kind === 'host') ||
-    service.use_api_socket === true ||
-    (service.devices ?? []).length > 0 ||
-    (service.extra_hosts ?? []).some((one) => one.endsWith('host-gateway'))
-  );
+  return readsApiSocket(service) || hostUsesOf(service).length > 0;
+}
+
+/** Such a service sees the containers of its node. */
+export function readsApiSocket(service: Service): boolean {
+  return service.use_api_socket === true || pathsOf(service).some(isApiSocket);
+}
+
+/** The paths, devices and names by which a service uses its machine, other than Docker's socket. */
+export function hostUsesOf({ volumes = [], devices = [], extra_hosts: hosts = [] }: Service): string[] {
+  return [
+    ...(hosts.some((one) => one.endsWith('host-gateway')) ? ['host-gateway'] : []),
+    ...volumes
+      .map(readAlone)
+      .flatMap(({ kind, source }) => (kind === 'host' && !isApiSocket(source) ? source : [])),
+    ...devices.flatMap((one) => one.source ?? []),
+  ];
 }
 
 function withParents(path: string): string[] {

@@ -80,7 +80,9 @@ export function supportDiagnostics(findings: readonly SupportFinding[]): Diagnos
           ...common,
           severity: 'warning',
           code: 'CLUSTER_KEY_UNHEEDED',
-          message: `${verdict.option === undefined ? '' : `${verdict.option} in `}${nameOf(path)} is ignored: ${verdict.reason}`,
+          message:
+            `${verdict.option === undefined ? '' : `${verdict.option} in `}` +
+            `${nameOf(path)} is ignored: ${verdict.reason}`,
         };
     }
   });

@@ -11,6 +11,7 @@ import {
   prefersHome,
   refused,
   type ValueRule,
+  type Verdict,
   withBadValue,
 } from './table.ts';
 import { isCdiName } from '../services/device-names.ts';

@@ -5,6 +5,7 @@ import { applyChanges } from '../../state/apply.ts';
 import { get, servicesOfProject, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import { possibleNodes } from '../schedule/schedule.ts';
+import { hostNeedsOf } from './host-needs.ts';
 import { type BoundPath, boundPaths, isLocalVolume } from './mounts.ts';
 import { locationsOf } from './record.ts';
 
@@ -58,7 +59,11 @@ function unlocatedPaths(
   service: ServiceObject,
   before: ServiceObject | undefined,
 ): BoundPath[] {
-  const paths = boundPaths(service).filter((one) => !one.source.includes('{{'));
+  // Every node has files in a directory of the system, and those of the home are meant.
+  const ofHost = hostNeedsOf(view, service)?.uses ?? [];
+  const paths = boundPaths(service).filter(
+    ({ source }) => !source.includes('{{') && !ofHost.includes(source),
+  );
   if (paths.length === 0 || view.tables.node.size < 2 || isGlobal(service) || service.run !== undefined)
     return [];
   const isPlaced = before !== undefined && before.replicas > 0 && before.nodesWithFiles === undefined;

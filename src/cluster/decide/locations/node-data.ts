@@ -108,7 +108,12 @@ export function inheritData(view: View, node: NodeObject, heir: NodeObject): Cha
   return [
     ...(data.length === 0 ? [] : [patch<'node'>(heir, { data })]),
     ...allOf(view, 'project')
-      .filter((one) => one.nodeId === node.id)
-      .map((one) => patch<'project'>(one, { nodeId: heir.id })),
+      .filter((one) => one.nodeId === node.id || one.homeNodeId === node.id)
+      .map((one) =>
+        patch<'project'>(one, {
+          ...(one.nodeId === node.id && { nodeId: heir.id }),
+          ...(one.homeNodeId === node.id && { homeNodeId: heir.id }),
+        }),
+      ),
   ];
 }

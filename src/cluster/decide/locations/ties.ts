@@ -1,4 +1,5 @@
 import { isWithin } from '../../../base/absolute-path.ts';
+import { projectDirOf } from '../../../model/data/mount-kinds.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { get, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
@@ -124,8 +125,8 @@ function seenThrough({ source }: BoundPath, locations: readonly Location[]): Loc
 }
 
 export function isProjectFile(view: View, { projectName }: ServiceObject, path: string): boolean {
-  const workingDir = get(view, 'project', projectName)?.workingDir ?? '';
-  return workingDir !== '' && isWithin(workingDir, path);
+  const dir = projectDirOf(get(view, 'project', projectName) ?? { workingDir: '' });
+  return dir !== '' && isWithin(dir, path);
 }
 
 function pathTie(view: View, path: string, found: readonly Pick<Location, 'nodeId'>[]): Tie {

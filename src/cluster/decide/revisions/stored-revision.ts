@@ -8,6 +8,7 @@ import { presentRevision, versionsOf } from '../revisions.ts';
 import { revisionProject } from '../rollback.ts';
 import { withRunningImages } from '../docker-clients/kept-copies.ts';
 import { sourceOfRevision } from './kept-source.ts';
+import { pathOf } from '../../../model/data/mount-kinds.ts';
 
 /**
  * A revision with everything that is needed to deploy it again; by default, the one that runs.
@@ -34,7 +35,7 @@ export function storedRevision(
   });
   const inPlace = versions.flatMap(([, { spec, refs }]) =>
     (spec.volumes ?? []).flatMap((one) =>
-      one.type === 'bind' && !isDeployedMount(refs, one) ? (one.source ?? []) : [],
+      pathOf(one) !== null && !isDeployedMount(refs, one) ? (one.source ?? []) : [],
     ),
   );
   return {

@@ -1,4 +1,5 @@
 import { runAtOnce, type Steps } from '../../../base/pacer.ts';
+import { refersToHost } from '../../../model/data/mount-kinds.ts';
 import { namedContainersOf } from '../../../model/services/borrowed.ts';
 import type { Change } from '../../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
@@ -7,6 +8,7 @@ import type { Port } from '../../../model/project.ts';
 import { noUse, useOf } from '../../state/node-use.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
 import { fixedPort } from '../allocate-ports.ts';
+import { isPlacedByRule } from '../locations/home.ts';
 import { boundPaths } from '../locations/mounts.ts';
 import { missingTies } from '../locations/moved-since.ts';
 import { oldVolumesOf } from '../node-bindings.ts';
@@ -22,7 +24,8 @@ import { hasArchitecture, neededArchitecture } from './architectures.ts';
 import { commonNodes } from './common-nodes.ts';
 import { DataBook } from './data-book.ts';
 import { unmetConstraint } from './filters.ts';
-import { homeOf, tieTo } from './home.ts';
+import { homeTieOf, staysHome } from './home-tie.ts';
+import { neighbourTieOf, tieTo } from './neighbour-tie.ts';
 import { plus, portText } from './node-load.ts';
 import { type Pick as NodePick, pickNode, pickPreferred } from './pick.ts';
 import { Ranking, replacedTasks, type UsedNode } from './ranking.ts';
@@ -103,7 +106,9 @@ class Pass {
   /** Services that only read a path follow those that write to it. A global one lets others place a new volume. */
   turnOf(service: ServiceObject): number {
     // Its files decide the node of the volumes and namespaces that it shares.
-    if (service.nodesWithFiles !== undefined) return isReader(service) ? -1 : -2;
+    if (service.nodesWithFiles !== undefined) return isReader(service) ? -2 : -3;
+    // Others join it, and can't foresee which node its constraints give it.
+    if (!isGlobal(service) && isPlacedByRule(service.spec) && refersToHost(service.spec)) return -1;
     return isGlobal(service) && this.#volumes.followersOf([service]).length > 0
       ? 2
       : Number(isReader(service));
@@ -117,7 +122,7 @@ class Pass {
     // With a single node, everything is on it anyway.
     const neighbours = this.#nodes.length < 2 ? [] : neighboursOf(this.#view, service);
     const together = neighbours.length === 0 ? [] : [service, ...neighbours];
-    let home = homeOf(this.#view, together, {
+    let beside = neighbourTieOf(this.#view, together, {
       placed: together.length === 0 ? [] : [...this.#placed.values()].flat(),
       dataNodeOf: this.#dataNodeOf,
     });
@@ -127,6 +132,7 @@ class Pass {
     const ranking = this.#ranking(service, own, ports);
     const general = this.#demandOf(service);
     let shared = this.#newVolumeTie([service, ...neighbours]);
+    const home = this.#homeTie(service);
     const occupied = new Set(own.filter((one) => one.nodeId !== null).map((one) => one.slot));
     /** Thousands of tasks may wait for the same reason. */
     const refusals = new Map<string, NodePick>();
@@ -135,14 +141,19 @@ class Pass {
       const demand = { ...general, ties: this.#tiesOf(service, task.slot) };
       const preferred = withTie(this.#data.tiesOf(service)(task.slot).preferred, shared);
       const key = JSON.stringify([demand.ties, preferred, occupied.has(task.slot) && task.slot]);
+      const isAvoided = task.avoidedNodes?.some((one) => home?.nodeIds.includes(one.nodeId)) === true;
       const pick: NodePick =
         refusals.get(key) ??
         pickRanked(
           ranking,
-          home === null
+          beside === null
             ? { ...demand, companions: this.#companions(together) }
-            : { ...demand, ties: [...demand.ties, home] },
-          { slot: task.slot, preferred },
+            : { ...demand, ties: [...demand.ties, beside] },
+          {
+            slot: task.slot,
+            preferred,
+            home: staysHome(service, task.slot) && !isAvoided ? home : null,
+          },
         );
       if (pick.nodeId === null) {
         refusals.set(key, pick);
@@ -154,22 +165,25 @@ class Pass {
       occupied.add(task.slot);
       const next = this.#assign(service, task, pick.nodeId);
       ranking.add(next);
-      if (together.length > 0) home ??= tieTo(this.#view, pick.nodeId, service);
+      if (together.length > 0) beside ??= tieTo(this.#view, pick.nodeId, service);
     }
   }
 
   other(service: ServiceObject, own: readonly TaskObject[], task: TaskObject): string | null {
     const neighbours = neighboursOf(this.#view, service);
-    const home =
+    const beside =
       neighbours.length === 0
         ? null
-        : homeOf(this.#view, [service, ...neighbours], { placed: [], dataNodeOf: this.#dataNodeOf });
+        : neighbourTieOf(this.#view, [service, ...neighbours], {
+            placed: [],
+            dataNodeOf: this.#dataNodeOf,
+          });
     const demand = this.#demandOf(service, task.slot);
     const ports = fixedPorts(service, isReachable(this.#view, service));
     const candidates = this.#ranking(service, own, ports)
       .all(task.slot)
       .filter((one) => one.node.id !== task.nodeId && one.failures < failuresMany);
-    return pickNode(home === null ? demand : { ...demand, ties: [...demand.ties, home] }, candidates)
+    return pickNode(beside === null ? demand : { ...demand, ties: [...demand.ties, beside] }, candidates)
       .nodeId;
   }
 
@@ -200,6 +214,11 @@ class Pass {
         return { demand: this.#demandOf(one), replicas: one.replicas, candidates };
       }),
     );
+  }
+
+  #homeTie(service: ServiceObject): Tie | null {
+    const placed = (): TaskObject[] => [...this.#placed.values()].flat();
+    return homeTieOf(this.#view, service, { placed, dataNodeOf: this.#dataNodeOf });
   }
 
   /** The first container decides the node of a new volume, for all services that mount it. */
@@ -364,12 +383,20 @@ function withTie(preferred: readonly Tie[], tie: Tie | null): readonly Tie[] {
   return [tie, ...preferred.filter((one) => one.nodeIds.some((id) => tie.nodeIds.includes(id)))];
 }
 
+/** `home` gives way to `preferred`. */
+type Preferences = {
+  readonly slot: number;
+  readonly preferred: readonly Tie[];
+  readonly home: Tie | null;
+};
+
 /** The reasons of a refusal name all nodes. */
-function pickRanked(
-  ranking: Ranking,
-  demand: Demand,
-  { slot, preferred }: { readonly slot: number; readonly preferred: readonly Tie[] },
-): NodePick {
+function pickRanked(ranking: Ranking, demand: Demand, { slot, preferred, home }: Preferences): NodePick {
+  if (home !== null) {
+    const atHome = { ...demand, ties: [home, ...demand.ties, ...preferred] };
+    const pick = pickNode(atHome, ranking.shortlist(atHome, slot));
+    if (pick.nodeId !== null) return pick;
+  }
   const pick = preferred.length === 0 ? pickNode(demand, ranking.shortlist(demand, slot)) : null;
   return pick !== null && pick.nodeId !== null
     ? pick

@@ -22,6 +22,7 @@ import { usePreviewParent } from '../git/preview-parent.ts';
 import { JobRuns, Jobs } from '../jobs.tsx';
 import { AddDomain } from './add-domain.tsx';
 import { RemoveApplication, RunButtons, ScaleButton } from './controls.tsx';
+import { Mounts } from './mounts.tsx';
 
 const Graph = lazy(async () => ({ default: (await import('./graph.tsx')).Graph }));
 const History = lazy(async () => ({ default: (await import('./history.tsx')).History }));
@@ -223,6 +224,7 @@ function Services({
           },
         ]}
       />
+      <Mounts project={project} />
       {unknown.length > 0 && (
         <details className="muted">
           <summary>Some images could not be compared with their registries</summary>

@@ -152,6 +152,33 @@ const unplaceable: Scene = {
   },
 };
 
+const lateMount: Scene = {
+  kinds: ['path-missing'],
+  cause: async ({ manager, up }) => {
+    const nas = join(manager.dir, 'nas');
+    const mount = `mkdir -p ${nas} && mount -t tmpfs nas ${nas}`;
+    const file = `services: {files: ${serviceOn(here, `${sleeps}, volumes: ["${nas}:/m"]`)}}`;
+    manager.shell(mount);
+    await up('late', file);
+    await manager.ok(['compose', '-p', 'late', 'down']);
+    manager.shell(`umount -l ${nas}`);
+    await up('late', file);
+    return async () => manager.shell(mount);
+  },
+};
+
+const pausedHome: Scene = {
+  kinds: ['away-from-home'],
+  cause: async ({ ok, up }) => {
+    const web = `{image: busybox, stop_grace_period: 0s, ${sleeps}, extra_hosts: ["host:host-gateway"]}`;
+    const file = `services: {web: ${web}}`;
+    await ok('node update --availability pause node1');
+    await up('guest', file);
+    await ok('node update --availability active node1');
+    return () => up('guest', file, '--force-recreate');
+  },
+};
+
 const failedBackup: Scene = {
   kinds: ['backup-failed'],
   cause: async ({ manager, ok, run }) => {
@@ -287,6 +314,7 @@ export const quickScenes: Readonly<Record<string, readonly Scene[]>> = {
     vanishedRepository,
     sickMachine,
   ],
+  'what a file expects of its host': [lateMount, pausedHome],
   'a lost node': [lostNode],
   'a lost quorum': [lostMajority],
 };

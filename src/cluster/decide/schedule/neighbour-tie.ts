@@ -11,7 +11,7 @@ import { isVacated } from '../../../model/node-availability.ts';
  * got a node since `view`. `dataNodeOf`: a node with a service's data. Tasks that are about to leave their node are
  * ignored.
  */
-export function homeOf(
+export function neighbourTieOf(
   view: View,
   neighbours: readonly ServiceObject[],
   {
