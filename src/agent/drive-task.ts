@@ -451,7 +451,7 @@ export class TaskDriver {
   #report(): void {
     if (this.#data.isLooking) return;
     const { task } = this.#assigned;
-    const status = this.#evidence.addTo(task, this.#volumes.addTo(this.#id(), this.#status()));
+    const status = this.#evidence.addTo(this.#assigned, this.#volumes.addTo(this.#id(), this.#status()));
     if (status !== null) this.#parts.reporter.report(task.id, this.#data.addTo(status));
   }
 

@@ -1,10 +1,14 @@
 import type { Engine } from '../engine/engine.ts';
-import type { TaskObject, TaskStatus } from '../model/task-object.ts';
+import type { TaskStatus } from '../model/task-object.ts';
 import type { TaskEvidence } from '../model/service-update.ts';
+import type { AssignedTask } from '../model/assignment.ts';
+import { awaitedRestartsMax } from '../cluster/restart.ts';
 
 /** Node.js prints the reason of a missing module 18 lines before the end. */
 export const evidenceLinesMax = 20;
 const lineLengthMax = 300;
+/** An update replaces a few containers at a time, but those of a new service may all fail at once. */
+const slotsMax = 10;
 
 /**
  * Reads the output of a container before its failure is reported, because the manager may then remove the
@@ -24,14 +28,14 @@ export class EvidenceReader {
   }
 
   /** The status with the output of the last failure; null if that is still being read. */
-  addTo(task: TaskObject, status: TaskStatus): TaskStatus | null {
-    const failure = failureKey(task, status);
+  addTo(assigned: AssignedTask, status: TaskStatus): TaskStatus | null {
+    const failure = failureKey(assigned, status);
     if (failure === null || failure === this.#known?.failure) {
       // A container that keeps exiting may have been started again when it is judged.
       const { evidence } = this.#known ?? {};
       return evidence === undefined ? status : { ...status, evidence };
     }
-    if (failure !== this.#reading) this.#read(task.containerId, failure);
+    if (failure !== this.#reading) this.#read(assigned.task.containerId, failure);
     return null;
   }
 
@@ -51,14 +55,20 @@ export class EvidenceReader {
 }
 
 /**
- * Identifies the current failure of a container that replaces another one; null if it hasn't failed. The
+ * Identifies the current failure of a container that a deployment may wait for; null if it hasn't failed. The
  * container may be removed before anybody can inspect it, so its output is reported with the failure.
  */
-function failureKey({ rollout, desired }: TaskObject, status: TaskStatus): string | null {
-  if (rollout === undefined || desired !== 'running') return null;
-  const { state, health, exitCode, startedMs } = status;
-  const hasExited = (state === 'exited' || state === 'restarting') && exitCode !== 0;
-  return hasExited || health === 'unhealthy' ? `${startedMs} ${state} ${health}` : null;
+function failureKey({ task, service }: AssignedTask, status: TaskStatus): string | null {
+  const isOfInterest =
+    task.rollout !== undefined || (service.run === undefined && task.slot <= slotsMax);
+  if (!isOfInterest || task.desired !== 'running') return null;
+  const { state, health, exitCode, startedMs, restarts, closedPort } = status;
+  const hasCrashed = (state === 'exited' || state === 'restarting') && exitCode !== 0;
+  // A server that exits with 0 again and again fails a deployment, too.
+  const keepsExiting = state === 'restarting' && restarts <= awaitedRestartsMax;
+  const hasFailed =
+    hasCrashed || keepsExiting || health === 'unhealthy' || closedPort?.isOverdue === true;
+  return hasFailed ? `${startedMs} ${state} ${health}` : null;
 }
 
 /** Without what a terminal would overwrite, such as curl's progress. */

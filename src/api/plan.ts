@@ -1,5 +1,15 @@
-import { listOf, named, nullable, oneOf, optional, type Shape, struct, text } from '../base/shape.ts';
 import { mountRowShape } from '../model/data/mount-table.ts';
+import {
+  integer,
+  listOf,
+  named,
+  nullable,
+  oneOf,
+  optional,
+  type Shape,
+  struct,
+  text,
+} from '../base/shape.ts';
 import type { Plan, PlannedJob, PlannedObject, PlannedService, PlannedStep } from '../model/plan.ts';
 
 const service = struct<PlannedService>({
@@ -50,6 +60,7 @@ export const plan: Shape<Plan> = named(
     unchanged: listOf(text),
     variables: optional(listOf(text)),
     mounts: optional(listOf(mountRowShape)),
+    runningRevision: optional(integer),
     warnings: optional(listOf(text)),
     steps: listOf(
       struct<PlannedStep>({

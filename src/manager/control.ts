@@ -67,6 +67,8 @@ export type ControlResponse = {
   readonly slot?: number;
   /** The release that an atomic deployment has begun. */
   readonly releaseId?: string | undefined;
+  /** The revision whose deployment has begun. */
+  readonly revisionId?: string | undefined;
   readonly warnings: readonly Warning[];
 };
 
@@ -149,6 +151,7 @@ type ProgressOptions = {
   readonly services: readonly string[];
   readonly slot?: number | undefined;
   readonly releaseId?: string | undefined;
+  readonly revisionId?: string | undefined;
   readonly fromRevision: number;
   readonly judgedFrom?: number | undefined;
   readonly goal: Goal;
@@ -173,7 +176,10 @@ export function createControl(options: {
   ): Promise<ControlResponse> => {
     const { result, revision } = await planner.submit((view, idGenerator) => {
       const { changes, services, warnings = [] } = decide(view, idGenerator);
-      return { changes, result: { services, warnings, ...begunRelease(view, changes) } };
+      return {
+        changes,
+        result: { services, warnings, ...begunRelease(view, changes), ...begunDeployment(changes) },
+      };
     });
     return { revision, ...result };
   };
@@ -200,7 +206,10 @@ export function createControl(options: {
       const { result, revision } = await planner.submit((view, idGenerator) => {
         const decision = decideRollback(view, one, idGenerator);
         const { changes, ...rest } = accepted(decision);
-        return { changes, result: { ...rest, restored: decision.revision.number } };
+        return {
+          changes,
+          result: { ...rest, ...begunDeployment(changes), restored: decision.revision.number },
+        };
       });
       return { revision, ...result };
     },
@@ -294,6 +303,13 @@ function begunRelease(view: View, changes: readonly Change[]): Pick<ControlRespo
     if (release !== undefined && release.id !== releaseOf(view, name)?.id)
       return { releaseId: release.id };
   }
+  return {};
+}
+
+function begunDeployment(changes: readonly Change[]): Pick<ControlResponse, 'revisionId'> {
+  for (const change of changes)
+    if (change.kind === 'put' && change.object.kind === 'revision' && change.object.deployment?.awaited)
+      return { revisionId: change.object.id };
   return {};
 }
 

@@ -21,6 +21,8 @@ export type Scope = Pick<GoalScope, 'updating' | 'slot'> & {
   readonly goal: Goal;
   /** The leader decides about this release, and that replaces the goal. */
   readonly releaseId?: string | undefined;
+  /** The command fails if the stored result of this revision's deployment is no success. */
+  readonly revisionId?: string | undefined;
   readonly signal: AbortSignal;
 };
 

@@ -4,11 +4,11 @@ import type { Diagnostic } from '../base/diagnostic.ts';
 import { isErrorCode } from '../base/error-codes.ts';
 import { createPacer } from '../base/pacer.ts';
 import { isDecided } from '../cluster/decide/converge.ts';
-import { servicesOfProject, type View } from '../cluster/state/view.ts';
+import { get, servicesOfProject, type View } from '../cluster/state/view.ts';
 import type { ObjectError, TaskObject } from '../model/task-object.ts';
 import type { ChangeEvent } from '../model/progress.ts';
 import {
-  type GoalVerdict,
+  type Failure,
   isToRun,
   judgeGoal,
   leftOnLostNodes,
@@ -20,9 +20,11 @@ import { Proof } from './proof.ts';
 import type { AskNodes } from './responses.ts';
 import { watchSilence } from './silence.ts';
 import type { ClusterStore, Commit } from './store/store.ts';
-import { ReleaseWatch } from './release-watch.ts';
+import { refuseIfEnded, ReleaseWatch } from './release-watch.ts';
 import { WorkWarnings } from './work-warnings.ts';
 import { ProgressReporter, type Scope } from './progress-reporter.ts';
+import { withOutput } from '../cluster/decide/revisions/failure-output.ts';
+import { causeAndDetails } from '../model/revisions/deployment-record.ts';
 
 type Parts = {
   readonly store: Pick<ClusterStore, 'view' | 'watch'>;
@@ -73,8 +75,10 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ChangeEve
     if (release !== null) return release.hasSucceeded(view);
     if (view.revision < (scope.judgedFrom ?? 0)) return false;
     const verdict = judgeGoal(view, scope);
-    if (verdict.kind !== 'open' && isDecided(view, scope.projectName) && isFinal(verdict))
-      return proof.isComplete(view);
+    const isFinal = verdict.kind !== 'open' && isDecided(view, scope.projectName);
+    if (isFinal && verdict.kind === 'failed') throwFailures(withOutput(view, verdict.failures));
+    if (view.revision > scope.fromRevision) refuseIfEnded(get(view, 'revision', scope.revisionId ?? ''));
+    if (isFinal) return proof.isComplete(view);
     proof.withdraw();
     return false;
   };
@@ -144,13 +148,13 @@ async function* commitsFrom(
   }
 }
 
-function isFinal(verdict: GoalVerdict): boolean {
-  if (verdict.kind !== 'failed') return verdict.kind === 'reached';
-  const [first, ...others] = verdict.failures;
-  if (first === undefined) return false;
+function throwFailures(failures: readonly Failure[]): void {
+  const [first, ...others] = failures;
+  if (first === undefined) return;
   const { code, message, hint, fact } = first.error;
+  const { cause } = causeAndDetails(first.error);
   const more = others
-    .filter((one) => one.error.message !== message)
+    .filter((one) => one.error.message !== message && one.error.message !== cause)
     .map((one) => `\n${one.error.message}`)
     .join('');
   throw new AppError({
@@ -159,7 +163,7 @@ function isFinal(verdict: GoalVerdict): boolean {
     hint: hint ?? undefined,
     fact: more === '' ? fact : undefined,
     at: { kind: 'object', object: first.task.containerName },
-    reasons: verdict.failures.map(reasonOf),
+    reasons: failures.map(reasonOf),
   });
 }
 

@@ -75,13 +75,14 @@ import { derived } from '../base/derived.ts';
 import { guestsOf } from '../cluster/decide/docker-clients/guests.ts';
 import { recordOf, recordsOf } from '../cluster/state/records.ts';
 import type { Collection, RecordObject } from '../model/record.ts';
-import { storedRevision } from '../cluster/decide/revisions/stored-revision.ts';
+import { sourcesLeftRunning, storedRevision } from '../cluster/decide/revisions/stored-revision.ts';
 import { changedSince, workingRevision } from '../cluster/decide/releases/begin-release.ts';
 import { runningMigrations } from '../cluster/decide/releases/release-outcome.ts';
 import type { RevisionObject } from '../model/objects.ts';
 import { isVacated } from '../model/node-availability.ts';
 import { type Remaining, remainingOn } from '../cluster/decide/departures/remaining.ts';
 import { ingressCertificates } from '../cluster/view/ingress-certificates.ts';
+import { reasonOfWait } from '../cluster/decide/updates/waiting-update.ts';
 
 /**
  * Queries on the local state. The daemon may not import the functions of the room `cluster`, so it calls them
@@ -171,6 +172,9 @@ export type Queries = {
     projectName: string,
     number: number | null,
   ) => ReturnType<typeof storedRevision>;
+  readonly sourcesLeftRunning: (projectName: string) => ReturnType<typeof sourcesLeftRunning>;
+  /** Why the open update of a service can't go on; null if it can. */
+  readonly reasonOfWait: (service: ServiceObject) => string | null;
   /** Sentences; none where there is no such service. */
   readonly explain: (of: Parameters<typeof explainService>[1]) => readonly string[];
   /** Images that the containers assigned to a node were deployed with, by id. */
@@ -283,6 +287,8 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     revisions: (projectName, reader) => summarizeRevisions(store.view(), projectName, reader),
     revisionProject: (projectName, number) => revisionProject(store.view(), projectName, number),
     storedRevision: (projectName, number) => storedRevision(store.view(), projectName, number),
+    sourcesLeftRunning: (projectName) => sourcesLeftRunning(store.view(), projectName),
+    reasonOfWait: (service) => reasonOfWait(store.view(), service),
     explain: (of) => explainService(store.view(), of),
     assignedImages: (nodeId) => imagesOfNode(store.view(), nodeId),
     workingRevision: (projectName) => workingRevision(store.view(), projectName),

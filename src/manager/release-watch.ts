@@ -4,6 +4,8 @@ import { isDecided } from '../cluster/decide/converge.ts';
 import { judgeReturn, releaseError, releaseOf } from '../cluster/decide/releases/release-outcome.ts';
 import type { View } from '../cluster/state/view.ts';
 import type { ReleaseFailure } from '../model/revisions/release.ts';
+import type { RevisionObject } from '../model/objects.ts';
+import type { ObjectError } from '../model/task-object.ts';
 
 /** Tells a command that waits for a release how the leader has decided. */
 export class ReleaseWatch {
@@ -27,20 +29,40 @@ export class ReleaseWatch {
     if (own === undefined && view.revision < this.#storedRevision) return false;
     if (own?.state === 'open' || own?.state === 'succeeded') return own.state === 'succeeded';
     const failure = (this.#failure ??= own?.failure);
-    if (failure === undefined)
-      throw new AppError({
-        code: 'CLUSTER_OVERRULED',
-        message: `another command has deployed, rolled back or stopped ${projectName} in the meantime`,
-        hint: `flotilla compose -p ${projectName} history`,
-      });
+    if (failure === undefined) throw overruled(projectName);
     const isReturning = (): boolean =>
       judgeReturn(view, projectName, failure).kind === 'open' || !isDecided(view, projectName);
     if (own?.state === 'failed' && isReturning()) return false;
-    const { code, message, hint } = releaseError(view, projectName, failure);
-    throw new AppError({
-      code: isErrorCode(code) ? code : 'CLUSTER_TASK_FAILED',
-      message,
-      hint: hint ?? undefined,
-    });
+    throw failed(releaseError(view, projectName, failure));
   }
+}
+
+/** The same for a deployment that is not atomic. Errors: the one that it has stored; CLUSTER_OVERRULED. */
+export function refuseIfEnded(revision: RevisionObject | undefined): void {
+  if (revision?.deployment === undefined) return;
+  const { result, error } = revision.deployment;
+  if (result === 'running' || result === 'succeeded') return;
+  if (error !== undefined) throw failed(error);
+  if (result === 'interrupted') throw overruled(revision.projectName);
+  throw failed({
+    code: 'CLUSTER_UPDATE_FAILED',
+    message: `an update of ${revision.projectName} has failed, and another command has taken over since`,
+    hint: `flotilla compose -p ${revision.projectName} history`,
+  });
+}
+
+function overruled(projectName: string): AppError {
+  return new AppError({
+    code: 'CLUSTER_OVERRULED',
+    message: `another command has deployed, rolled back or stopped ${projectName} in the meantime`,
+    hint: `flotilla compose -p ${projectName} history`,
+  });
+}
+
+function failed({ code, message, hint }: ObjectError): AppError {
+  return new AppError({
+    code: isErrorCode(code) ? code : 'CLUSTER_TASK_FAILED',
+    message,
+    hint: hint ?? undefined,
+  });
 }

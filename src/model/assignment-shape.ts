@@ -272,6 +272,7 @@ const task: Shape<TaskObject> = struct<TaskObject>({
   isFirstOfVersion: optional(flag),
   overrides: optional(containerUpdateShape),
   failuresMs: optional(listOf(number)),
+  earlierFailuresMs: optional(listOf(number)),
   lastFailure: optional(struct({ exitCode: nullable(integer), oomKilled: flag })),
   misplacedBecause: optional(text),
   rebalanceUntilMs: optional(number),

@@ -16,6 +16,8 @@ export type Plan = {
   readonly variables?: readonly string[];
   /** The mounts of the application after the change. Absent if there are none. */
   readonly mounts?: readonly MountRow[];
+  /** The revision whose deployment has not ended yet. */
+  readonly runningRevision?: number;
   /** Dangers to data. Absent if there are none. */
   readonly warnings?: readonly string[];
 };

@@ -68,7 +68,7 @@ export type TaskStatus = {
   readonly error: ObjectError | null;
   /** Properties of its image, known once the node has it. */
   readonly image?: TaskImage;
-  /** The output of a container that failed in an update. */
+  /** The output of the container at its last failure. */
   readonly evidence?: TaskEvidence;
   /** It replaces another container, and does not listen yet: new connections have to wait. */
   readonly isWarmingUp?: boolean;
@@ -212,6 +212,8 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly rollout?: TaskRollout;
   /** The ends of its recent failed runs on this node, oldest first; only the last ones are kept. */
   readonly failuresMs?: readonly number[];
+  /** The same for the containers of its version that had its slot before, on whichever node. */
+  readonly earlierFailuresMs?: readonly number[];
   /** How the last of these runs has ended. The status forgets that when the container starts again. */
   readonly lastFailure?: Pick<TaskStatus, 'exitCode' | 'oomKilled'>;
   /**

@@ -116,8 +116,8 @@ describe('a new version that has opened data', () => {
     expect(shop.result()).toBe(
       'service app failed after its update: container shop-app-1 exited (3); it is not rolled back, ' +
         'because the new version has opened the data in /data; the failed containers keep the new version\n' +
-        '  if both versions can use the same data, set `failure_action: rollback` in `deploy.update_config`; ' +
-        'if they can do so at the same time, add `order: start-first`\n' +
+        '  for plain files such as uploads, `failure_action: rollback` in `deploy.update_config` lets a service return; ' +
+        'never set that for a database\n' +
         'correct the service and run `flotilla compose up` again; or, if the previous version can read ' +
         'the data: flotilla compose -p shop rollback 1',
     );
@@ -139,7 +139,10 @@ describe('a new version that has opened data', () => {
     shop.settle();
     expect(shop.started).toEqual(['app:1', 'app:1', 'app:2', 'app:2']);
     expect(shop.app.update).toMatchObject({ state: 'completed', message: null });
-    expect(summarizeRevisions(shop.view, 'shop')[0]?.changes).toEqual(['app: image: app:1 → app:2']);
+    expect(summarizeRevisions(shop.view, 'shop')[0]?.changes).toEqual([
+      'app: image: app:1 → app:2',
+      'another attempt at revision 2',
+    ]);
   });
 
   test('keeps running beside the old one with start-first, and takes over once it is healthy', () => {

@@ -186,9 +186,11 @@ test('the command, the history and the message have the same result of a deploym
     'brings back revision 4, which an earlier rollback has undone',
   );
   expect(results).toEqual([
-    'failed; failed; revision 1 could not be deployed',
+    `failed; failed; revision 1 could not be deployed: dependency failed to start: service "migrate" didn't ` +
+      'complete successfully: exit 1',
     'ok; succeeded; revision 2 was deployed',
-    'failed; failed; revision 3 could not be deployed',
+    'failed; failed; revision 3 could not be deployed: container app-worker-1 keeps exiting (1): it was ' +
+      'restarted 7 times; all services return to revision 2',
     'ok; succeeded; revision 4 was deployed',
     'ok; succeeded; revision 5 was deployed, as a rollback to revision 2',
     'ok; succeeded; revision 6 was deployed, as a rollback to revision 4',

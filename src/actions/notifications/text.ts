@@ -31,6 +31,7 @@ function paragraphOf(notice: Notice): string {
   return [
     headOf(notice),
     event === 'resolved' ? `This has ended: ${text}` : text,
+    ...(notice.output ?? []).map((line) => `> ${line}`),
     ...(event === 'problem' || event === 'resolved' ? [`Since: ${since}`] : []),
     ...(affects === undefined
       ? []

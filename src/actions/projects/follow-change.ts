@@ -22,11 +22,11 @@ export async function* follow(
   const result = await change(context);
   for (const warning of result.warnings)
     yield { kind: 'warning', code: warning.code, message: warning.message };
-  const { services, slot, releaseId, revision: fromRevision } = result;
+  const { services, slot, releaseId, revisionId, revision: fromRevision } = result;
   const updating = updatingOf(context.queries.services(projectName));
   const awaited = { projectName, services, slot, releaseId, fromRevision, updating, goal, timeoutMs };
   let isUntold = caller.via === 'peer';
-  for await (const event of awaitChange(context, caller.signal, awaited)) {
+  for await (const event of awaitChange(context, caller.signal, { ...awaited, revisionId })) {
     yield isUntold && event.kind === 'progress' ? { ...event, awaited } : event;
     isUntold &&= event.kind !== 'progress';
   }
@@ -37,7 +37,10 @@ export async function* follow(
 export async function* awaitChange(
   context: ManagerContext,
   signal: AbortSignal,
-  { timeoutMs, ...scope }: AwaitedChange & { readonly judgedFrom?: number },
+  {
+    timeoutMs,
+    ...scope
+  }: AwaitedChange & { readonly judgedFrom?: number; readonly revisionId?: string | undefined },
   elapsedMs: number = 0,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { projectName, services, slot, goal } = scope;

@@ -183,7 +183,7 @@ export function summaryOf(
   service: ServiceObject,
   tasks: readonly TaskObject[],
 ): ServiceSummary {
-  const { id, version, createdMs, updatedMs, projectName, name, spec, update } = service;
+  const { id, version, createdMs, updatedMs, projectName, name, spec } = service;
   const mode = modeOf(spec);
   const written = queries.commonWrites(service);
   // In Swarm, a task only runs once it is healthy.
@@ -211,14 +211,20 @@ export function summaryOf(
     ...(written.length === 0 ? {} : { commonWrites: written }),
     ...(spec.deploy?.labels === undefined ? {} : { labels: spec.deploy.labels }),
     ports: (spec.ports ?? []).flatMap((port) => publishedPorts(port, tasks)),
-    update:
-      update === undefined || update === null
-        ? null
-        : {
-            state: update.state,
-            startedMs: update.startedMs,
-            endedMs: update.endedMs,
-            message: update.message,
-          },
+    update: shownUpdate(queries, service),
+  };
+}
+
+function shownUpdate(queries: Queries, service: ServiceObject): ServiceSummary['update'] {
+  if (service.update == null) return null;
+  const { state, startedMs, endedMs, message } = service.update;
+  // Docker's clients wait for a node that fits, and would give up on a paused update.
+  const wait = service.putMs === undefined ? queries.reasonOfWait(service) : null;
+  if (wait === null) return { state, startedMs, endedMs, message };
+  return {
+    state: state === 'updating' ? 'paused' : 'rollback_paused',
+    startedMs,
+    endedMs,
+    message: wait,
   };
 }

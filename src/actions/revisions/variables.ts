@@ -56,19 +56,30 @@ export function variablesOf(queries: Pick<Queries, 'record'>, place: Place): Var
 export function listedVariables(queries: Queries, place: Place): Record<string, Variable> {
   const isProduction = (place.set ?? 'production') === 'production';
   const source = isProduction ? queries.storedRevision(place.project, null)?.source : null;
+  const sources = source == null ? [] : [source, ...queries.sourcesLeftRunning(place.project)];
   return Object.fromEntries(
     Object.entries(variablesOf(queries, place)).map(([name, one]) => [
       name,
       {
         ...one,
         value: one.isSecret === true ? '' : one.value,
-        notInEffect: source == null ? undefined : whyNotInEffect(source, name, one),
+        notInEffect: whyNotInEffect(sources, name, one),
       },
     ]),
   );
 }
 
+/** In: the source of the present revision, and then those of other revisions that containers run. */
 function whyNotInEffect(
+  sources: readonly RevisionSource[],
+  name: string,
+  variable: Variable,
+): Variable['notInEffect'] {
+  const reasons = sources.map((one) => whyNotIn(one, name, variable));
+  return reasons[0] ?? (reasons.some((one) => one !== undefined) ? 'changed' : undefined);
+}
+
+function whyNotIn(
   { stored, shadowed, given, readsDotenv }: RevisionSource,
   name: string,
   { value }: Variable,

@@ -18,8 +18,16 @@ function hasChanges({ objects, services, jobs = [] }: Plan): boolean {
 }
 
 export function planText(plan: Plan): string {
-  if (!hasChanges(plan)) return 'Nothing would change.\n';
+  const running =
+    plan.runningRevision === undefined
+      ? []
+      : [`The deployment of revision ${plan.runningRevision} is still running.`];
+  if (!hasChanges(plan))
+    return running.length === 0
+      ? 'Nothing would change.\n'
+      : `${running.join()} These files add nothing to it.\n`;
   const paragraphs = [
+    running,
     [
       ...plan.images.map(({ name, action }) => `+ image ${name}: ${imageActions[action]}`),
       ...plan.objects.map(objectLine),

@@ -19,7 +19,7 @@ import { stableText } from './stable-text.ts';
 import { useOf } from '../state/node-use.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import { stepRelease } from './releases/step-release.ts';
-import { recordResult } from './revisions/deployment-result.ts';
+import { recordResults } from './revisions/deployment-result.ts';
 import { noneResting, type Resting, RestingServices } from './updates/resting.ts';
 
 /**
@@ -81,7 +81,7 @@ function* convergeProjects(
       isChanged ||= draft.apply(release?.changes ?? []);
       const result: Orchestration | null = isChanged
         ? null
-        : recordResult(draft.view, projectName, { nowMs: draft.nowMs, resting });
+        : recordResults(draft.view, projectName, { nowMs: draft.nowMs, resting });
       isChanged ||= draft.apply(result?.changes ?? []);
       const wakes = [
         wakeAtMs,

@@ -2,7 +2,7 @@ import type { Change } from '../../model/transaction.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { moveOf } from '../../model/task-move.ts';
-import { tasksOfService, type View } from '../state/view.ts';
+import { get, revisionsOfProject, tasksOfService, type View } from '../state/view.ts';
 import { patch } from './draft.ts';
 import { isCurrent, isLeaving } from './facts.ts';
 import { failuresMany, failuresText } from './failures.ts';
@@ -14,7 +14,8 @@ import { activeServices, noneResting, type Resting } from './updates/resting.ts'
 
 /**
  * Finds tasks that keep failing on their node, or can't start there, although another one could run them;
- * orchestrate.ts replaces them. During an update, a failure is one of the new version.
+ * orchestrate.ts replaces them. During an update, a failure is one of the new version. So is a crash that a
+ * running deployment has yet to judge.
  */
 export function leaveFailingNodes(
   view: View,
@@ -28,7 +29,7 @@ export function leaveFailingNodes(
       : tasksOfService(view, service.id)
           .filter((task) => !isLeaving(task) && isCurrent(task, service))
           .flatMap((task) => {
-            const misplacedBecause = problemOf(task);
+            const misplacedBecause = problemOf(view, task);
             const canMove =
               misplacedBecause !== null &&
               moveOf(task).kind !== 'failing' &&
@@ -57,13 +58,27 @@ const errorsOfNodes: readonly string[] = [
 ];
 
 /** Why a task should be on another node; null if it is all right, or if its problem is not the node's. */
-function problemOf({ status, failuresMs = [] }: TaskObject): string | null {
+function problemOf(view: View, task: TaskObject): string | null {
+  const { status, failuresMs = [] } = task;
   const { state, error } = status;
   if (state === 'rejected' && error !== null && errorsOfNodes.includes(error.code)) return error.message;
-  return state === 'restarting' && failuresMs.length >= failuresMany ? failuresText : null;
+  const keepsFailing = state === 'restarting' && failuresMs.length >= failuresMany;
+  return keepsFailing && !isBeingJudged(view, task) ? failuresText : null;
 }
 
 function isUpdating(service: ServiceObject): boolean {
   const update = presentUpdate(service);
   return update !== null && update.endedMs === null;
+}
+
+/** Whether a deployment waits for the task's service to become healthy. */
+function isBeingJudged(view: View, { projectName, serviceName }: TaskObject): boolean {
+  const release = get(view, 'project', projectName)?.release;
+  return (
+    (release?.state === 'open' && release.services.includes(serviceName)) ||
+    revisionsOfProject(view, projectName).some(
+      ({ deployment }) =>
+        deployment?.awaited?.goal === 'healthy' && deployment.awaited.services.includes(serviceName),
+    )
+  );
 }

@@ -1,5 +1,6 @@
 import type { TaskObject, TaskStatus } from '../../model/task-object.ts';
 import { moveOf } from '../../model/task-move.ts';
+import { crashesOf } from '../../model/problems/crashing.ts';
 
 /** A node with this many recent failures of a service is avoided. Source: Swarm. */
 export const failuresMany = 5;
@@ -49,4 +50,15 @@ export function avoidedAfter(
   });
   const ids = new Set(left.map((one) => one.nodeId));
   return [...known.filter((one) => !ids.has(one.nodeId)), ...left];
+}
+
+/** The crashes that a replacement takes over from the tasks of its version. They only count while they are recent. */
+export function inheritedFailures(
+  tasks: readonly TaskObject[],
+  timeMs: number,
+): Pick<TaskObject, 'earlierFailuresMs'> {
+  const recent = [...new Set(tasks.flatMap(crashesOf))].filter((ms) => ms > timeMs - recentMs);
+  return recent.length === 0
+    ? {}
+    : { earlierFailuresMs: recent.sort((a, b) => a - b).slice(-failuresMany) };
 }

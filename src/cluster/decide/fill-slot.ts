@@ -6,7 +6,7 @@ import { perNodes } from '../state/per-nodes.ts';
 import { isUnproven } from './updates/canary.ts';
 import { patch, put } from './draft.ts';
 import { isCurrent, isLeaving, isQuiet } from './facts.ts';
-import { avoidedAfter } from './failures.ts';
+import { avoidedAfter, inheritedFailures } from './failures.ts';
 import { writtenData } from './updates/opened-data.ts';
 import { isOutOfReach, isRebalanced, rebalanceOrderOf } from './relocate.ts';
 import {
@@ -280,6 +280,10 @@ function newTask(context: ServiceContext, slot: FilledSlot): TaskObject {
     ]),
     ...(from === undefined ? {} : { rollout: { isSideBySide: false, readyMs: null, from } }),
     ...(avoidedNodes.length === 0 ? {} : { avoidedNodes }),
+    ...inheritedFailures(
+      slot.outdated.filter((task) => isCurrent(task, service)),
+      context.view.timeMs,
+    ),
     ...(givenUp === undefined ? {} : { otherStarts: startsOf(givenUp) }),
     ...(displacedFrom == null ? {} : { displacedFrom }),
   };

@@ -36,6 +36,7 @@ import { moveOf } from '../../model/task-move.ts';
 import { hasLeavingGuests } from './docker-clients/guests.ts';
 import { awaitedRestartsMax } from '../restart.ts';
 import { activeSlots } from './updates/active-slots.ts';
+import { slowStopText } from './updates/slow-stops.ts';
 
 export type GoalScope = {
   readonly projectName: string;
@@ -54,7 +55,7 @@ export type GoalVerdict =
   | { readonly kind: 'open' }
   | { readonly kind: 'failed'; readonly failures: readonly Failure[] };
 
-type Failure = { readonly task: TaskObject; readonly error: ObjectError };
+export type Failure = { readonly task: TaskObject; readonly error: ObjectError };
 
 /** Whether the goal of a command has been reached, is still possible, or has failed. */
 export function judgeGoal(view: View, scope: GoalScope): GoalVerdict {
@@ -448,11 +449,11 @@ export function obstaclesOf(view: View, scope: GoalScope): string[] {
       }
       if (scope.goal !== 'removed' && !isLeaving(task) && hasReached(view, service, task, scope.goal))
         continue;
-      found.push(
+      const situation =
         verdict.kind === 'waits' && !isAlive(task)
-          ? `container ${task.containerName} ${verdict.reason}`
-          : `container ${task.containerName} ${situationOf(task)}`,
-      );
+          ? verdict.reason
+          : (slowStopText(project, service, task) ?? situationOf(task));
+      found.push(`container ${task.containerName} ${situation}`);
     }
   }
   return found;

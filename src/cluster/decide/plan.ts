@@ -7,7 +7,7 @@ import type { StoreEvent } from '../../model/transaction.ts';
 import { isJobRun, networkKindOf } from '../../model/services/service-kinds.ts';
 import { planJobs } from '../schedules/job-deployment.ts';
 import { isAlive } from '../state/node-use.ts';
-import type { View } from '../state/view.ts';
+import { revisionsOfProject, type View } from '../state/view.ts';
 import type { Reader } from '../../model/services/field-change.ts';
 import { versionChanges } from './changed-fields.ts';
 import { secretValuesOf } from './revisions/hidden-secrets.ts';
@@ -44,7 +44,11 @@ export function planOf(
   const jobs = planJobs(base, end, projectName);
   const mounts = mountRowsOf(end, projectName);
   const isListed = (name: string): boolean => jobs.every((one) => one.name !== name);
+  const running = revisionsOfProject(base, projectName).find(
+    (one) => one.deployment?.result === 'running',
+  );
   return {
+    ...(running === undefined ? {} : { runningRevision: running.number }),
     objects: commits.flatMap(({ events }) =>
       events.flatMap((event) => objectChange(event, projectName)),
     ),

@@ -34,7 +34,8 @@ type Content = Pick<RevisionObject, 'workingDir' | 'configFiles' | 'services' | 
 
 /**
  * Records the state of an application after a deployment, so that a rollback can restore it. If the newest
- * revision has the same content, that revision is updated instead. In: the changes of the deployment, and its services.
+ * revision has the same content, that revision is updated instead, unless its deployment has failed or was
+ * interrupted: that result stays in the history. In: the changes of the deployment, and its services.
  */
 export function recordRevision(
   view: View,
@@ -75,7 +76,11 @@ export function recordRevision(
     volumes: { ...last?.volumes, ...project.volumes },
   };
   const same = revisions.find((one) => isSameContent(one, content));
-  const isRepeated = same !== undefined && same === last;
+  const isRepeated =
+    same !== undefined &&
+    same === last &&
+    !hasFailed(same) &&
+    !['failed', 'interrupted'].includes(same.deployment?.result ?? '');
   const { kept, changes: stored } = keptSourceOf(view, { deployment, same }, idGenerator);
   const texts = kept === undefined ? (source ?? same?.source ?? []) : [];
   const origin =
@@ -84,9 +89,7 @@ export function recordRevision(
   if (
     isRepeated &&
     commit === same.commit &&
-    !hasFailed(same) &&
     same.deployment?.adoptedFrom === undefined &&
-    !['failed', 'interrupted'].includes(same.deployment?.result ?? '') &&
     stableText([kept ?? null, texts]) === stableText([same.kept ?? null, same.source ?? []])
   )
     return [];
@@ -223,9 +226,11 @@ export function noteRecovery(view: View, { projectName, name, specHash }: Servic
   return revisionsOfProject(view, projectName)
     .filter((one) => hasFailed(one) && versionsOf(view, one)[name]?.specHash === specHash)
     .slice(0, 1)
-    .map(({ failedDeployMs: _, ...revision }) =>
-      put({ ...revision, deployment: { ...revision.deployment, result: 'succeeded' } }),
-    );
+    .map((failed) => {
+      const { failedDeployMs: _, ...revision } = failed;
+      const { error: _error, failedService: _service, ...record } = revision.deployment ?? {};
+      return put({ ...revision, deployment: { ...record, result: 'succeeded' } });
+    });
 }
 
 export function hasFailed(revision: RevisionObject): boolean {
@@ -267,10 +272,14 @@ export function forgetRevisions(view: View, projectName: string): Change[] {
   const definitions = definitionsOfProject(view, projectName);
   const project = get(view, 'project', projectName);
   const isLeaving = project === undefined || project.desired === 'removed';
-  // However many releases fail in a row, the revision that they return to stays.
+  // However many deployments fail in a row, the revision that they return to stays.
   const [newer, older] = [revisions.slice(0, revisionsMax - 1), revisions.slice(revisionsMax - 1)];
-  const isUnproven = (one: RevisionObject): boolean => hasFailed(one) || one === newer[0];
-  const last = older.find((one) => one.id === project?.release?.previousId && newer.every(isUnproven));
+  const isUnproven = (one: RevisionObject): boolean =>
+    hasFailed(one) || one.deployment?.result === 'failed' || one === newer[0];
+  const last = newer.every(isUnproven)
+    ? (older.find((one) => one.id === project?.release?.previousId) ??
+      older.find((one) => !isUnproven(one)))
+    : undefined;
   const kept = isLeaving ? [] : [...newer, ...(last ? [last] : older.slice(0, 1))];
   const used = new Set(
     kept.flatMap((one) => Object.values(one.services).map(({ definitionId }) => definitionId)),

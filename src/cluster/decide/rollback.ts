@@ -22,12 +22,13 @@ import { logOf } from './revisions/deployment-log.ts';
 import { resultOf } from './revisions/deployment-result.ts';
 import { rollbackWarnings } from './revisions/rollback-warnings.ts';
 import { copiedFilesOf } from './revisions/kept-source.ts';
+import { notRunWarning } from './releases/skipped-one-offs.ts';
 
 export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
   readonly projectName: string;
   readonly number: number | null;
   /** The caller may not mount the project's files where they are, so the services get the revision's copies. */
-  readonly usesCopies?: boolean;
+  readonly usesCopies?: boolean | undefined;
 };
 
 /**
@@ -45,8 +46,7 @@ export function decideRollback(
   if (restored !== null) return restored;
   const revision = chosenRevision(view, projectName, number);
   const deployment = {
-    ...deploymentOf(view, projectName, revision),
-    ...(usesCopies === true && copiedFilesOf(view, revision)),
+    ...deploymentOf(view, revision, { usesCopies }),
     missingFiles,
     request,
     restores: revision.number,
@@ -55,15 +55,7 @@ export function decideRollback(
   const changed = changedSince(view, revision);
   const warnings = (deployment.completed ?? [])
     .filter((name) => changed.includes(name))
-    .map((name) =>
-      problem({
-        code: 'CLUSTER_NOT_RUN_AGAIN',
-        severity: 'warning',
-        message: `the earlier version of ${name} is not run again`,
-        hint: `to run it: flotilla compose -p ${projectName} start ${name}`,
-        path: `services.${name}`,
-      }),
-    );
+    .map((name) => notRunWarning(projectName, name));
   return {
     ...decision,
     diagnostics: [...decision.diagnostics, ...warnings, ...rollbackWarnings(view, revision)],
@@ -77,18 +69,15 @@ export function rollbackDeployment(
   { projectName, number, usesCopies }: Rollback,
 ): PreparedDeployment | null {
   if (number === null && restoredRevision(view, projectName) !== null) return null;
-  const revision = chosenRevision(view, projectName, number);
-  return {
-    ...deploymentOf(view, projectName, revision),
-    ...(usesCopies === true && copiedFilesOf(view, revision)),
-  };
+  return deploymentOf(view, chosenRevision(view, projectName, number), { usesCopies });
 }
 
 export function deploymentOf(
   view: View,
-  projectName: string,
   revision: RevisionObject,
+  { usesCopies }: Pick<Rollback, 'usesCopies'> = {},
 ): PreparedDeployment {
+  const { projectName } = revision;
   const versions = versionsOf(view, revision);
   const services: Record<string, Service> = {};
   for (const [name, { spec }] of Object.entries(versions)) services[name] = spec;
@@ -116,6 +105,7 @@ export function deploymentOf(
       noRerun: true,
       pull: 'never',
     },
+    ...(usesCopies === true && copiedFilesOf(view, revision)),
   };
 }
 
@@ -200,7 +190,9 @@ export function revisionProject(view: View, projectName: string, number: number)
   };
 }
 
-export type RevisionSummary = Omit<DeploymentRecord, 'awaited' | 'startedMs' | 'log'> & {
+type ShownRecord = Omit<DeploymentRecord, 'awaited' | 'startedMs' | 'log' | 'error'>;
+
+export type RevisionSummary = ShownRecord & {
   readonly number: number;
   readonly deployedMs: number;
   readonly isPresent: boolean;
@@ -222,11 +214,13 @@ export function summarizeRevisions(
     number: revision.number,
     deployedMs: deployedMsOf(revision),
     isPresent: revision === present,
-    ...shownRecord(view, revision),
+    ...shownRecord(revision),
     ...(revision.commit === undefined ? {} : { commit: revision.commit }),
     changes: [
-      ...changesBetween(view, { before: revisions[index + 1], after: revision }, reader),
-      ...(hasFailed(revision) ? [revision.rejection ?? [], updateFailedText].flat() : []),
+      ...changesOf(view, { revision, earlier: revisions.slice(index + 1) }, reader),
+      ...(hasFailed(revision) && resultOf(revision) === 'failed'
+        ? [revision.rejection ?? [], updateFailedText].flat()
+        : []),
     ],
   }));
 }
@@ -242,12 +236,30 @@ export function deploymentDetails(view: View, projectName: string, number: numbe
   };
 }
 
-function shownRecord(
+function shownRecord(revision: RevisionObject): ShownRecord {
+  const {
+    awaited: _awaited,
+    startedMs: _startedMs,
+    log: _log,
+    error: _error,
+    ...shown
+  } = revision.deployment ?? {};
+  return { ...shown, result: resultOf(revision) };
+}
+
+/** Another attempt at the same content has the changes of the first one. `earlier`: the newest first. */
+function changesOf(
   view: View,
-  revision: RevisionObject,
-): Omit<DeploymentRecord, 'awaited' | 'startedMs' | 'log'> {
-  const { awaited: _awaited, startedMs: _startedMs, log: _log, ...shown } = revision.deployment ?? {};
-  return { ...shown, result: resultOf(view, revision) };
+  {
+    revision,
+    earlier,
+  }: { readonly revision: RevisionObject; readonly earlier: readonly RevisionObject[] },
+  reader: Reader,
+): string[] {
+  const before = earlier.find((one) => !isSameContent(one, revision));
+  const changes = changesBetween(view, { before, after: revision }, reader);
+  const [last] = earlier;
+  return last === before ? changes : [...changes, `another attempt at revision ${last?.number}`];
 }
 
 function changesBetween(

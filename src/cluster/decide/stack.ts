@@ -66,6 +66,7 @@ import { withRelease } from './releases/begin-release.ts';
 import { completeWithoutRunning } from './releases/one-offs.ts';
 import { withoutOverrides } from './container-update.ts';
 import { keptCopies } from './docker-clients/kept-copies.ts';
+import { skippedWarnings, staysSkipped } from './releases/skipped-one-offs.ts';
 
 /** Rejected: nothing changes, and `diagnostics` has all errors. Accepted: `diagnostics` only has warnings. */
 export type StackDecision = {
@@ -214,6 +215,7 @@ export function decideStack(
   if (!options.removeOrphans && orphans.length > 0) diagnostics.push(orphanWarning(view, orphans));
   diagnostics.push(
     ...placementWarnings(view, deployment, changes),
+    ...skippedWarnings(view, deployment, changes),
     ...freshVolumeWarnings(view, changes),
     ...severalWriterWarnings(view, changes, options.scale),
     ...architectureWarnings(view, changes),
@@ -337,7 +339,10 @@ function serviceChanges(
     forceCount: (existing?.forceCount ?? 0) + (isForced && !isKept && tasks.length > 0 ? 1 : 0),
     ...(existing?.addresses === undefined ? {} : { addresses: existing.addresses }),
     // An update that was paused by a failure starts again, and one that has spared slots is not complete.
-    ...(existing?.update == null || isToRetry(existing.update) || existing.spared !== undefined
+    ...(existing?.update == null ||
+    isToRetry(existing.update) ||
+    existing.spared !== undefined ||
+    isUndone(existing, version)
       ? {}
       : { update: existing.update }),
     ...(isExtended || (isKept && existing.spared !== undefined) ? sparing(tasks, version.specHash) : {}),
@@ -362,12 +367,19 @@ function serviceChanges(
       : [put(service)];
   changes.push(...tasks.filter((one, index) => one !== stored[index]).map(put));
   if (service.desired !== 'running') return changes;
-  if (context.deployment.completed?.includes(name) === true)
-    return [...changes, ...completeWithoutRunning(service, tasks, idGenerator)];
+  const isSkipped =
+    context.deployment.completed?.includes(name) === true ||
+    (existing !== undefined && staysSkipped(view, context.deployment, { existing, next: service }));
+  if (isSkipped) return [...changes, ...completeWithoutRunning(service, tasks, idGenerator)];
   // Only files that are deployed can have news for an unchanged one-off, as in a directory that it mounts.
   const due =
     redeploy === undefined && run === undefined ? tasks : withoutSkipped(tasks, options.services);
   return [...changes, ...wakeByDeployment(service, due, waking)];
+}
+
+/** An update to this version has begun before, and was undone before it replaced a container. */
+function isUndone({ update, specHash }: ServiceObject, next: ServiceVersion): boolean {
+  return next.specHash !== specHash && update?.to.specHash === next.specHash && update.endedMs !== null;
 }
 
 function withFiles(nodesWithFiles: readonly string[] = []): Pick<ServiceObject, 'nodesWithFiles'> {

@@ -70,7 +70,8 @@ export function stepUpdate(
         isOutdated || (successor === undefined ? hasOthers : isNew(successor)),
     );
     const tasks = project.tasks.get(service.name) ?? [];
-    return due.length === 0 ? idle : { ...idle, service: { update: begin(service, tasks, due, now) } };
+    if (due.length > 0) return { ...idle, service: { update: begin(service, tasks, due, now) } };
+    return { ...idle, service: undone(service, nowMs) };
   }
   const recoveredMs = recoveryOf(service, update, slots);
   if (recoveredMs !== null && recoveredMs <= nowMs)
@@ -93,6 +94,13 @@ export function stepUpdate(
   const state = { update, policy, slots, begun, outdated, nowMs };
   const tried = stepTrial(project, service, state);
   return tried === null ? advance(state) : { ...idle, service: tried };
+}
+
+/** Ends an update whose service has returned to the version that its containers still have; null if there is none. */
+function undone({ update }: ServiceObject, nowMs: number): Partial<ServiceObject> | null {
+  return update?.endedMs === null
+    ? { update: { ...update, state: 'rollback_completed', endedMs: nowMs } }
+    : null;
 }
 
 /** Ends a trial that can't take place, and fails the update of a rejected version; null if neither is due. */

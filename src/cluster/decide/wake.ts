@@ -75,7 +75,10 @@ export function respectDependencies(service: ServiceObject, tasks: readonly Task
 
 /** The tasks that a command may start. A one-off that a rollback has skipped only runs if the command names it. */
 export function withoutSkipped(tasks: readonly TaskObject[], named: readonly string[]): TaskObject[] {
-  const isSkipped = ({ isDone, nodeId, status }: TaskObject): boolean =>
-    isDone && nodeId === null && status.startedMs === null;
   return tasks.filter((task) => !isSkipped(task) || named.includes(task.serviceName));
+}
+
+/** It counts as completed, although it has never run. */
+export function isSkipped({ isDone, nodeId, status }: TaskObject): boolean {
+  return isDone && nodeId === null && status.startedMs === null;
 }

@@ -5,7 +5,7 @@ import { withoutContainerName } from '../../model/released-texts.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Service } from '../../model/project.ts';
 import { hasTriggers, isJob, isJobRun } from '../../model/services/service-kinds.ts';
-import { allOf, get, type View } from '../state/view.ts';
+import { allOf, get, revisionsOfProject, type View } from '../state/view.ts';
 import { isLeaving, projectGraph, type ProjectGraph } from './facts.ts';
 import { dataPlaces, dataWaits } from './locations/explain.ts';
 import { excludedFrom, networksOfService, spansNodes } from './spans.ts';
@@ -16,6 +16,10 @@ import { updateOrderOf } from './update-config.ts';
 import { asVersionOf } from './versions.ts';
 import { verdictOf } from './verdict.ts';
 import { isMacvlan } from '../lower/network-options.ts';
+import { causeAndDetails } from '../../model/revisions/deployment-record.ts';
+import { hasFailed, versionsOf } from './revisions.ts';
+import { slowStopText } from './updates/slow-stops.ts';
+import { isSkipped } from './wake.ts';
 
 type Question = {
   readonly projectName: string;
@@ -61,6 +65,7 @@ export function explainService(view: View, question: Question): string[] {
     ...misplacedLines(view, tasks),
     ...lendingLines(view, service),
     ...updateLines(view, service, { since, isViewer: question.isViewer }),
+    ...failedDeploymentLines(view, service, { since, isViewer: question.isViewer }),
     ...networkLines(view, service),
     ...(!isBrief && service.desired === 'running' && !hasTriggers(service.spec) && !isJobRun(service)
       ? [
@@ -98,9 +103,13 @@ function taskLine(context: Context, { withheldIds = [] }: Question): string {
 function situationOf(context: Context): string {
   const { task, service } = context;
   const { status } = task;
+  const stopping = slowStopText(context.project, service, task);
+  if (stopping !== null) return stopping;
   if (isLeaving(task)) return 'is being removed';
   if (status.state === 'rejected')
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
+  if (isSkipped(task))
+    return 'counts as completed: after a rollback, its earlier version is not run again';
   if (task.isDone) return completedText(service);
   switch (task.desired) {
     case 'stopped':
@@ -214,6 +223,23 @@ function lendingLines(view: View, service: ServiceObject): string[] {
       ? []
       : [`it gets the requests for ${hosts} until their new service has a ready container`]),
   ];
+}
+
+/** The stored result of the last deployment, if this service has made it fail. */
+function failedDeploymentLines(
+  view: View,
+  { projectName, name, specHash }: ServiceObject,
+  { since, isViewer }: Pick<Context, 'since'> & { readonly isViewer: boolean | undefined },
+): string[] {
+  const [newest] = revisionsOfProject(view, projectName);
+  if (newest?.deployment?.error === undefined || newest.deployment.failedService !== name) return [];
+  // While the failed containers are there, they speak for themselves.
+  if (versionsOf(view, newest)[name]?.specHash === specHash && !hasFailed(newest)) return [];
+  const head = `the deployment of revision ${newest.number} failed ${since(newest.updatedMs)} ago`;
+  if (isViewer === true) return [head];
+  const { cause, details } = causeAndDetails(newest.deployment.error);
+  const hasReturned = versionsOf(view, newest)[name]?.specHash !== specHash;
+  return [`${head}: ${cause}`, ...(hasReturned ? details.map((line) => line.slice(2)) : [])];
 }
 
 /** Containers that were moved because they kept failing. */

@@ -9,7 +9,7 @@ import { type ClusterProblem, subjectText } from '../../model/problems/problem.t
 import { recordOf } from '../state/records.ts';
 import type { View } from '../state/view.ts';
 import { routedServices } from '../view/ingress.ts';
-import { decideReleases } from './releases.ts';
+import { decideReleases, isLeftByFailure, onlyRepeatsResult } from './releases.ts';
 import { calmMsMax, type Sightings } from './sightings.ts';
 
 export type Round = {
@@ -54,7 +54,7 @@ export function decideOutbox(
   );
   const ended = endedProblems(round, [...told.values()]);
   for (const one of ended) told.set(one.notice.id, { ...one, endedMs: nowMs });
-  const begun = begunProblems(round, wanted, told);
+  const begun = begunProblems(round, { wanted, told, withReleases: receiver.withReleases });
   for (const notice of begun) {
     const known = told.get(notice.id);
     told.set(notice.id, {
@@ -94,10 +94,20 @@ function isWanted(view: View, { projects, severity }: Receiver, problem: Cluster
 
 /** New problems, and those that have become critical. What follows from another one is only named with that. */
 function begunProblems(
-  { sightings, watchedMs, nowMs }: Round,
-  wanted: readonly ClusterProblem[],
-  told: ReadonlyMap<string | undefined, Told>,
+  { view, sightings, watchedMs, nowMs }: Round,
+  {
+    wanted,
+    told,
+    withReleases,
+  }: {
+    readonly wanted: readonly ClusterProblem[];
+    readonly told: ReadonlyMap<string | undefined, Told>;
+    readonly withReleases: boolean;
+  },
 ): Notice[] {
+  // A failed deployment is one message. What it has left broken goes out with its result.
+  const isOfRelease = (problem: ClusterProblem): boolean =>
+    withReleases && isLeftByFailure(view, problem);
   const openNotice = (id: string | undefined): Notice | undefined =>
     told.get(id)?.endedMs === undefined ? told.get(id)?.notice : undefined;
   const lastedMsOf = (id: string): number => watchedMs - (sightings.get(id)?.firstMs ?? watchedMs);
@@ -105,6 +115,7 @@ function begunProblems(
   const news = wanted.filter((problem) => {
     const { id, kind, subject, severity, sinceMs, cause, causedBy } = problem;
     if (ids.has(causedBy) || openNotice(causedBy) !== undefined) return false;
+    if (severity === 'warning' && onlyRepeatsResult(problem) && isOfRelease(problem)) return false;
     const known = openNotice(id);
     if (known === undefined || (known.severity === 'warning' && severity === 'critical')) return true;
     // Each push that fails is news, although the problem of the last one is still open.
@@ -118,8 +129,10 @@ function begunProblems(
   const effects = Map.groupBy(wanted, (one) => one.causedBy);
   const effectsOf = (id: string): ClusterProblem[] =>
     (effects.get(id) ?? []).flatMap((one) => [one, ...effectsOf(one.id)]);
-  const leftMsOf = ({ id, subject }: ClusterProblem): number =>
-    (subject.type === 'route' ? visitorsHoldMs : holdMs) - lastedMsOf(id);
+  const leftMsOf = (problem: ClusterProblem): number =>
+    isOfRelease(problem)
+      ? 0
+      : (problem.subject.type === 'route' ? visitorsHoldMs : holdMs) - lastedMsOf(problem.id);
   let room = toldMax - told.size;
   // A cause that is found late must not delay the news of its effects.
   return dueTogether(news, (one) => Math.min(...[one, ...effectsOf(one.id)].map(leftMsOf)))

@@ -2,7 +2,17 @@ import type { RevisionObject } from '../../model/objects.ts';
 import type { Notice, Outbox, Receiver } from '../../model/problems/notifications.ts';
 import { resultOf } from '../decide/revisions/deployment-result.ts';
 import { isRehearsal } from '../problems/restores.ts';
-import { allOf, revisionsOfProject, type View } from '../state/view.ts';
+import { allOf, revisionsOfProject, servicesOfProject, type View } from '../state/view.ts';
+import { shorten } from '../../base/shorten.ts';
+import type { ClusterProblem } from '../../model/problems/problem.ts';
+import { causeAndDetails } from '../../model/revisions/deployment-record.ts';
+import { maskAllValues } from '../decide/revisions/hidden-secrets.ts';
+import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
+
+/** With these limits, a notice fits into the shortest kind of message. */
+const causeLengthMax = 400;
+const outputLinesMax = 5;
+const lineLengthMax = 160;
 
 /**
  * A notice for each revision whose deployment has ended since the last round.
@@ -23,7 +33,7 @@ export function decideReleases(
     // The numbers begin again if an application was removed and deployed anew.
     const last = (known.get(name) ?? Infinity) > newest ? 0 : (known.get(name) ?? 0);
     if (before === undefined || last === newest) return [[name, newest]];
-    if (revisions.some((one) => resultOf(view, one) === 'running')) return [[name, last]];
+    if (revisions.some((one) => one.deployment?.result === 'running')) return [[name, last]];
     notices.push(
       ...revisions
         .filter((one) => one.number > last)
@@ -36,22 +46,56 @@ export function decideReleases(
 }
 
 function noticeOf(view: View, revision: RevisionObject, nowMs: number): Notice {
-  const { projectName, number, commit } = revision;
-  const source = commit === undefined ? '' : ` (commit ${commit.slice(0, 7)})`;
-  const result = resultOf(view, revision);
+  const { projectName, number, commit, deployment } = revision;
+  const subject =
+    deployment?.subject === undefined ? '' : `: ${shorten(deployment.subject, lineLengthMax)}`;
+  const source = commit === undefined ? '' : ` (commit ${commit.slice(0, 7)}${subject})`;
+  const result = resultOf(revision);
+  const isNewest = revisionsOfProject(view, projectName)[0] === revision;
   const outcome =
     result === 'succeeded'
       ? `was ${revision.deployment?.adoptedFrom === undefined ? 'deployed' : 'adopted from running containers'}`
       : result === 'failed'
         ? 'could not be deployed'
-        : 'was interrupted by another command';
+        : isNewest
+          ? 'was interrupted by another command'
+          : 'was superseded by a later deployment';
   const restored = revision.deployment?.restores;
   const rollback = restored === undefined ? '' : `, as a rollback to revision ${restored}`;
-  return {
+  const notice: Notice = {
     event: 'release',
     subject: `application ${projectName}`,
     projectName,
     sinceMs: nowMs,
     text: `revision ${number}${source} ${outcome}${rollback}`,
   };
+  const error = deployment?.error;
+  if (error === undefined) return notice;
+  const message = maskAllValues(view, revision, error.message);
+  const { cause, details } = causeAndDetails({ ...error, message });
+  const output = details.slice(-outputLinesMax).map((line) => shorten(line.trim(), lineLengthMax));
+  return {
+    ...notice,
+    text: `${notice.text}: ${shorten(cause, causeLengthMax)}`,
+    ...(output.length === 0 ? {} : { output }),
+    fix: `correct what \`flotilla compose -p ${projectName} history ${number}\` shows, and deploy again`,
+  };
+}
+
+/** Whether a problem is what the last deployment has left when it failed. */
+export function isLeftByFailure(view: View, problem: ClusterProblem): boolean {
+  const { projectName, serviceName = '', sinceMs, subject } = problem;
+  const [newest] = revisionsOfProject(view, projectName ?? '');
+  if (newest === undefined || resultOf(newest) !== 'failed') return false;
+  if (onlyRepeatsResult(problem)) return true;
+  if (subject.type !== 'service' || sinceMs < deployedMsOf(newest) || sinceMs > newest.updatedMs)
+    return false;
+  // The problem of a service that returns to its previous version ends by itself.
+  const service = servicesOfProject(view, newest.projectName).find((one) => one.name === serviceName);
+  return service?.specHash === versionsOf(view, newest)[serviceName]?.specHash;
+}
+
+/** Whether a problem only says that a deployment has failed, as the notice of its revision does. */
+export function onlyRepeatsResult({ kind }: ClusterProblem): boolean {
+  return ['release-failed', 'update-rolled-back', 'update-paused'].includes(kind);
 }

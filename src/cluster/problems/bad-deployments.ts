@@ -16,7 +16,7 @@ export function withRollback(view: View, problem: ClusterProblem): ClusterProble
   if (subject.type !== 'route' || projectName === null || problem.causedBy !== undefined) return problem;
   const [newest, previous] = revisionsOfProject(view, projectName);
   if (newest === undefined || previous === undefined) return problem;
-  const endedMs = resultOf(view, newest) === 'running' ? Infinity : newest.updatedMs;
+  const endedMs = resultOf(newest) === 'running' ? Infinity : newest.updatedMs;
   const isSuspect =
     sinceMs > deployedMsOf(newest) - slackMs &&
     sinceMs < endedMs + slackMs &&
@@ -26,7 +26,7 @@ export function withRollback(view: View, problem: ClusterProblem): ClusterProble
   const canHelp =
     before !== undefined &&
     before !== newest.services[serviceName]?.definitionId &&
-    resultOf(view, previous) === 'succeeded';
+    resultOf(previous) === 'succeeded';
   if (!isSuspect || !canHelp || hasOtherReason(view, projectName, serviceName)) return problem;
   const back = rollBack(projectName, previous.number);
   const offer = advice`${{ text: fix, actions }}; or, if the previous version can read the data: \`${back}\``;

@@ -1,6 +1,6 @@
 import { bytesSize } from '../../base/units.ts';
 import type { NodeObject, ServiceObject } from '../../model/objects.ts';
-import { exitText, isCrashing, oomKilledMsOf } from '../../model/problems/crashing.ts';
+import { crashesOf, exitText, isCrashing, oomKilledMsOf } from '../../model/problems/crashing.ts';
 import { restartContainer, restartService, startService } from '../../model/problems/fix-actions.ts';
 import { advice, type Fix, type FixAction } from '../../model/problems/fix.ts';
 import { withoutContainerName } from '../../model/released-texts.ts';
@@ -182,7 +182,7 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       kind: 'crash-loop',
       title: 'Crashing',
       cause: `${name} keeps exiting${last === undefined ? '' : ` ${exitText(last)}`}`,
-      sinceMs: task.failuresMs?.[0] ?? finishedMs ?? updatedMs,
+      sinceMs: crashesOf(task)[0] ?? finishedMs ?? updatedMs,
       isOfMemory: last?.oomKilled === true,
     };
   if (error?.code === 'AGENT_PATH_MISSING' && error.hint !== null)

@@ -11,9 +11,7 @@ import { get, revisionsOfProject, type View } from '../state/view.ts';
  * last deployment that has succeeded, because new code may need the new schema.
  */
 export function runnableVersion(view: View, job: ServiceObject): ServiceObject {
-  const working = revisionsOfProject(view, job.projectName).find(
-    (one) => resultOf(view, one) === 'succeeded',
-  );
+  const working = revisionsOfProject(view, job.projectName).find((one) => resultOf(one) === 'succeeded');
   const versions = working === undefined ? {} : versionsOf(view, working);
   const former = versions[job.name];
   if (former === undefined || former.specHash === job.specHash || !hasTriggers(former.spec)) return job;

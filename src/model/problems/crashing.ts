@@ -12,12 +12,18 @@ export function exitText({ exitCode, oomKilled }: Pick<TaskStatus, 'exitCode' | 
   return `(${exitCode ?? '?'})${oomKilled ? ' because it ran out of memory' : ''}`;
 }
 
+/** The ends of the last failed runs in a task's slot, oldest first. A move to another node doesn't clear them. */
+export function crashesOf({ earlierFailuresMs = [], failuresMs = [] }: TaskObject): number[] {
+  return [...earlierFailuresMs, ...failuresMs];
+}
+
 /** A container that keeps crashing may be running most of the time, so it has to outlast its earlier runs. */
-export function isCrashing({ desired, status, failuresMs = [] }: TaskObject, nowMs: number): boolean {
+export function isCrashing(task: TaskObject, nowMs: number): boolean {
+  const { desired, status } = task;
   const { state, exitCode, startedMs, finishedMs } = status;
   if (desired !== 'running') return false;
   if (state === 'restarting') return exitCode !== 0 || (finishedMs ?? 0) - (startedMs ?? 0) < shortRunMs;
-  const [beforeMs, lastMs] = failuresMs.slice(-2);
+  const [beforeMs, lastMs] = crashesOf(task).slice(-2);
   if (state === 'exited' || beforeMs === undefined || lastMs === undefined) return false;
   const waitedMs = Math.min(backoffMsMax, (state === 'running' ? (startedMs ?? 0) : nowMs) - lastMs);
   return nowMs - lastMs - Math.max(0, waitedMs) < Math.max(recoveredMs, 2 * (lastMs - beforeMs));

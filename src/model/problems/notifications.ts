@@ -49,6 +49,8 @@ const noticeShape = object({
   sinceMs: number,
   text,
   fix: optional(text),
+  /** For a deployment that has failed: the last lines of its error, without the values of variables and secrets. */
+  output: optional(listOf(text)),
   /** The subjects whose problems follow from this one: how many, and the first of them. */
   affects: optional(object({ count: integer, subjects: listOf(text) })),
 });

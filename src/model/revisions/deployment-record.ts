@@ -1,6 +1,7 @@
 import { unnamed } from '../access/audit.ts';
 import type { GitRun } from '../git.ts';
 import type { Goal } from '../progress.ts';
+import type { ObjectError } from '../task-object.ts';
 
 /** `interrupted`: another command has deployed or stopped its services before it had a result. */
 export const deploymentResults = ['running', 'succeeded', 'failed', 'interrupted'] as const;
@@ -22,7 +23,9 @@ export type DeploymentRecord = {
   /** Nobody has deployed it: the store was behind these nodes, and has adopted what they ran. By hostname. */
   readonly adoptedFrom?: readonly string[];
   readonly failedService?: string;
-  /** Set with the result. It can quote the output of containers. */
+  /** Why it has failed: a line with the cause, and below it the last output of the containers that have failed. */
+  readonly error?: ObjectError;
+  /** Set with the result. Before version 0.5, it ends with the error. */
   readonly log?: readonly string[];
   /** Set with the result. Until then, it is the time of the revision's last change. */
   readonly startedMs?: number;
@@ -33,6 +36,12 @@ export type DeploymentRecord = {
     readonly fromRevision: number;
   };
 };
+
+/** The first line of an error, and the lines below it. */
+export function causeAndDetails({ message }: ObjectError): { cause: string; details: string[] } {
+  const [cause = '', ...details] = message.split('\n');
+  return { cause, details };
+}
 
 type Shown = { readonly [Key in keyof DeploymentRecord]?: DeploymentRecord[Key] | undefined };
 

@@ -22,11 +22,15 @@ export type Release = {
   /** The store's revision before it, and the services whose earlier update was still in progress then. */
   readonly fromRevision: number;
   readonly updating: readonly string[];
+  /** Whether it waits for a container with a long grace period to stop, and when that has last begun or ended. */
+  readonly slowStop?: { readonly isUnderWay: boolean; readonly changedMs: number };
   readonly failure?: ReleaseFailure;
 };
 
 export type ReleaseFailure = {
   readonly error: ObjectError;
+  /** The service whose container has failed, if that is the reason. */
+  readonly serviceName?: string;
   readonly failedMs: number;
   /** The store's revision when the services began to return. */
   readonly fromRevision: number;

@@ -2,10 +2,18 @@ import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject, ServiceObject } from '../../../model/objects.ts';
 import type { Release } from '../../../model/revisions/release.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
+import {
+  get,
+  revisionsOfProject,
+  servicesOfProject,
+  tasksOfService,
+  type View,
+} from '../../state/view.ts';
 import { Draft, type IdGenerator, patch } from '../draft.ts';
 import { judgeGoal } from '../goals.ts';
 import { hasFailed, isSameContent, noteFailure, presentRevision, versionsOf } from '../revisions.ts';
+import { isCrashing } from '../../../model/problems/crashing.ts';
+import { reasonOfWait } from '../updates/waiting-update.ts';
 
 type Decided = { readonly changes: readonly Change[]; readonly services: readonly string[] };
 
@@ -50,8 +58,12 @@ export function workingRevision(view: View, projectName: string): RevisionObject
   const release = get(view, 'project', projectName)?.release;
   if (release?.state === 'open') return get(view, 'revision', release.previousId ?? '') ?? null;
   const present = presentRevision(view, projectName);
-  if (present !== null && !hasFailed(present)) return present;
-  return revisionsOfProject(view, projectName).find((one) => !hasFailed(one)) ?? null;
+  // After a failed migration, the services that wait for it still run an earlier revision.
+  const isBlocked = deployedServices(view, projectName).some((one) => reasonOfWait(view, one) !== null);
+  const hasWorked = (one: RevisionObject): boolean =>
+    !hasFailed(one) && !(isBlocked && one.deployment?.result === 'failed');
+  if (present !== null && hasWorked(present)) return present;
+  return revisionsOfProject(view, projectName).find(hasWorked) ?? null;
 }
 
 /** The services that differ from a revision, including those that only one of the two has. Sorted. */
@@ -75,10 +87,11 @@ function newRelease(
   const existing = deployedServices(view, projectName);
   const changed = previous === null ? next.services : changedSince(next.after, previous);
   // A service that was broken before, and that the release does not change, must not make every release fail.
-  const isBroken = ({ name, desired }: ServiceObject): boolean =>
+  const isBroken = ({ id, name, desired }: ServiceObject): boolean =>
     desired === 'running' &&
     !changed.includes(name) &&
-    judgeGoal(view, { projectName, services: [name], goal: 'healthy' }).kind !== 'reached';
+    (judgeGoal(view, { projectName, services: [name], goal: 'healthy' }).kind !== 'reached' ||
+      tasksOfService(view, id).some((task) => isCrashing(task, view.timeMs)));
   const broken = new Set(existing.filter(isBroken).map((one) => one.name));
   const deployed = new Set(deployedServices(next.after, projectName).map((one) => one.name));
   return {

@@ -1,21 +1,19 @@
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Release, ReleaseFailure } from '../../../model/revisions/release.ts';
-import type { ObjectError } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { get, type View } from '../../state/view.ts';
+import { get, revisionsOfProject, type View } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
 import { mayHaveRun, projectGraph, type ProjectGraph } from '../facts.ts';
 import { noteFailure, versionsOf } from '../revisions.ts';
 import { deploymentOf } from '../rollback.ts';
 import { decideStack } from '../stack.ts';
 import { reasonAgainstRollback, sharedDataOpened, writtenData } from '../updates/opened-data.ts';
-import { knownVersions } from '../versions.ts';
+import { hasSameImage, knownVersions } from '../versions.ts';
 import { changedSince } from './begin-release.ts';
 import { isMigrating } from './one-offs.ts';
 
-type Failing = {
-  readonly error: ObjectError;
+type Failing = Pick<ReleaseFailure, 'error' | 'serviceName'> & {
   readonly idGenerator: IdGenerator;
   readonly nowMs: number;
 };
@@ -36,6 +34,7 @@ export function failRelease(view: View, projectName: string, failing: Failing): 
       : returnTo(view, { release, previous }, failing.idGenerator);
   const failure: ReleaseFailure = {
     error: failing.error,
+    ...(failing.serviceName === undefined ? {} : { serviceName: failing.serviceName }),
     failedMs: failing.nowMs,
     fromRevision: view.revision,
     returnedTo: previous?.number ?? null,
@@ -60,12 +59,12 @@ function returnTo(
 ): Return {
   const versions = versionsOf(view, previous);
   const changed = changedSince(view, previous);
-  const held = heldServices(projectGraph(view, previous.projectName), versions, changed);
+  const held = heldServices(projectGraph(view, previous.projectName), previous, changed);
   // A service that has failed may have begun to return by itself.
   const all = [...new Set([...changed, ...release.services])].sort();
   const returned = all.filter((name) => held[name] === undefined);
   const services = returned.filter((name) => versions[name] !== undefined);
-  const whole = deploymentOf(view, previous.projectName, previous);
+  const whole = deploymentOf(view, previous);
   const deployment: PreparedDeployment = {
     ...whole,
     disabledServices: Object.keys(held),
@@ -90,11 +89,19 @@ function returnTo(
 /** Service → why it stays on the new version. */
 function heldServices(
   project: ProjectGraph,
-  versions: Readonly<Record<string, ServiceVersion>>,
+  previous: RevisionObject,
   changed: readonly string[],
 ): Record<string, string> {
+  const { view } = project;
+  const versions = versionsOf(view, previous);
+  const later = revisionsOfProject(view, previous.projectName)
+    .filter((one) => one.number > previous.number)
+    .map((one) => versionsOf(view, one));
   const held = changed.flatMap((name) => {
-    const reason = reasonToHold(project, name, versions[name]);
+    const reason = reasonToHold(project, name, {
+      former: versions[name],
+      since: later.flatMap((one) => one[name] ?? []),
+    });
     return reason === null ? [] : [[name, reason] as const];
   });
   const needed = changed
@@ -103,10 +110,14 @@ function heldServices(
   return Object.fromEntries([...needed, ...held]);
 }
 
+/** `since`: the versions that were deployed after the former one. */
 function reasonToHold(
   project: ProjectGraph,
   name: string,
-  former: ServiceVersion | undefined,
+  {
+    former,
+    since,
+  }: { readonly former: ServiceVersion | undefined; readonly since: readonly ServiceVersion[] },
 ): string | null {
   const service = project.services.get(name);
   if (service === undefined) {
@@ -121,6 +132,8 @@ function reasonToHold(
   const tasks = project.tasks.get(name) ?? [];
   const hasStarted = tasks.some((task) => task.specHash === service.specHash && mayHaveRun(task));
   if (asked !== undefined && hasStarted) return `its file says failure_action: ${asked}`;
+  // A program can read what it has written with other settings.
+  if ([service, ...since].every((one) => hasSameImage(one, former))) return null;
   // A version that the service no longer knows was followed by one that has reached all containers.
   const isOnData = writtenData(former.spec, tasks[0]?.status.image) !== null;
   const known = knownVersions(service).find((one) => one.specHash === former.specHash);

@@ -7,6 +7,7 @@ import { projectGraph, tasksInReach } from '../facts.ts';
 import { type GoalVerdict, judgeGoal } from '../goals.ts';
 import { isMigrating } from './one-offs.ts';
 import { reasonAgainstRollback, rollbackKeysText } from '../updates/opened-data.ts';
+import { causeAndDetails } from '../../../model/revisions/deployment-record.ts';
 
 /* What commands and the list of problems say about a release. */
 
@@ -21,18 +22,18 @@ export function judgeReturn(view: View, projectName: string, failure: ReleaseFai
 
 /** Why a release has failed, and what runs now. */
 export function releaseError(view: View, projectName: string, failure: ReleaseFailure): ObjectError {
-  const [first, ...evidence] = failure.error.message.split('\n');
+  const { cause, details } = causeAndDetails(failure.error);
   const verdict = judgeReturn(view, projectName, failure);
   const again =
     verdict.kind === 'failed' ? verdict.failures[0]?.error.message.split('\n')[0] : undefined;
   return {
     code: failure.error.code,
     message: [
-      `${first}; ${outcomeText(failure, verdict)}`,
+      `${cause}; ${outcomeText(failure, verdict)}`,
       ...Object.entries(failure.held).map(([name, why]) => `  ${name} stays on the new version: ${why}`),
       ...(isHeldForData(view, projectName, failure) ? [`  ${rollbackKeysText}`] : []),
       ...(again === undefined ? [] : [`  with the previous revision, ${again}`]),
-      ...evidence,
+      ...details,
     ].join('\n'),
     hint: releaseAdvice(projectName, failure).text,
   };
@@ -49,14 +50,17 @@ function outcomeText({ returnedTo, held }: ReleaseFailure, { kind }: GoalVerdict
   if (returnedTo === null) return 'there is no earlier revision to return to';
   if (Object.keys(held).length > 0) return `not all services can return to revision ${returnedTo}`;
   if (kind === 'reached') return `revision ${returnedTo} is running again`;
-  return `all services ${kind === 'open' ? 'are returning' : 'have returned'} to revision ${returnedTo}`;
+  return `all services ${kind === 'open' ? 'return' : 'have returned'} to revision ${returnedTo}`;
 }
 
-export function releaseAdvice(projectName: string, { returnedTo, held }: ReleaseFailure): Fix {
-  const compose = `flotilla compose -p ${projectName}`;
-  if (returnedTo === null) return advice`${compose} logs`;
+export function releaseAdvice(projectName: string, failure: ReleaseFailure): Fix {
+  const { returnedTo, held, serviceName } = failure;
+  const logs = `flotilla compose -p ${projectName} logs`;
+  // The logs of replaced containers go back many versions.
+  const which = serviceName === undefined ? '--tail 50' : `--tail 50 ${serviceName}`;
+  if (returnedTo === null) return advice`deploy a correction; to see more output: ${logs} ${which}`;
   return Object.keys(held).length === 0
-    ? advice`to see the output of the failed version: ${compose} logs --previous`
+    ? advice`deploy a correction; to see the output of the failed version: ${logs} --previous ${which}`
     : advice`deploy a correction; or, if the previous version can read the data: ${rollBack(projectName, returnedTo)}`;
 }
 

@@ -1,8 +1,11 @@
 import { humanDuration } from '../../../base/units.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { isCrashing } from '../../../model/problems/crashing.ts';
-import { type Release, releaseStallMsMax } from '../../../model/revisions/release.ts';
-import type { ObjectError } from '../../../model/task-object.ts';
+import {
+  type Release,
+  type ReleaseFailure,
+  releaseStallMsMax,
+} from '../../../model/revisions/release.ts';
 import { get, type View } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
 import { isCurrent, projectGraph, type ProjectGraph } from '../facts.ts';
@@ -16,9 +19,15 @@ import { evidenceText } from '../updates/update-text.ts';
 import { changedSince } from './begin-release.ts';
 import { routesCheckedAtMs } from './checked-routes.ts';
 import { failRelease } from './fail-release.ts';
+import { mainFailure } from '../revisions/failure-output.ts';
+import { slowStopMsOf } from '../updates/slow-stops.ts';
 
 const obstaclesMax = 5;
 const crashCheckMs = 2_000;
+/** A container's requests, its `pre_stop` hooks and its process each get the grace period. */
+const gracePeriodsMax = 3;
+
+type Cause = Pick<ReleaseFailure, 'error' | 'serviceName'>;
 
 /**
  * Decides whether the open release of an application has succeeded or failed. It judges as `up --wait` does, so the
@@ -36,8 +45,8 @@ export function stepRelease(
     changes: [patch<'project'>(project, { release: { ...release, ...fields } })],
     wakeAtMs: null,
   });
-  const fail = (error: ObjectError): Orchestration => ({
-    changes: failRelease(view, projectName, { error, idGenerator, nowMs }),
+  const fail = (cause: Cause): Orchestration => ({
+    changes: failRelease(view, projectName, { ...cause, idGenerator, nowMs }),
     wakeAtMs: null,
   });
   if (release.startedMs === 0) return note({ startedMs: nowMs });
@@ -45,27 +54,30 @@ export function stepRelease(
   const services = release.services.flatMap((name) => graph.services.get(name) ?? []);
   if (services.filter((one) => one.desired === 'running').length < release.services.length)
     return note({ state: 'overruled' });
-  const updateError = failedUpdate(release, services);
-  if (updateError !== null) return fail(updateError);
+  const ofUpdate = failedUpdate(release, services);
+  if (ofUpdate !== null) return fail(ofUpdate);
   const scope: GoalScope = { ...release, projectName, goal: 'healthy' };
   const verdict = judgeGoal(view, scope);
-  // The failure of a migration says more than that of the services that have waited for it.
-  const errors = verdict.kind === 'failed' ? verdict.failures.map((one) => one.error) : [];
-  const error = errors.find((one) => one.code !== 'CLUSTER_DEPENDENCY_FAILED') ?? errors[0];
-  if (error !== undefined) return fail(error);
+  const failure = verdict.kind === 'failed' ? mainFailure(view, verdict.failures) : undefined;
+  if (failure !== undefined)
+    return fail({ error: failure.error, serviceName: failure.task.serviceName });
   // A container in a crash loop runs most of the time. It either recovers, or fails the release by its restarts.
   const isUnsteady = verdict.kind === 'reached' && hasCrashLoop(view, { graph, release, nowMs });
   if (verdict.kind === 'reached' && !isUnsteady) {
     const provenMs = Math.max(provenAtMs(view, scope), routesCheckedAtMs(graph, release, services));
     return provenMs > nowMs ? { changes: [], wakeAtMs: provenMs } : note({ state: 'succeeded' });
   }
-  const deadlineMs = deadlineOf(graph, release, services);
+  const stoppedByMs = slowStopsEndMs(graph);
+  const isUnderWay = stoppedByMs !== null;
+  if (isUnderWay !== (release.slowStop?.isUnderWay ?? false))
+    return note({ slowStop: { isUnderWay, changedMs: nowMs } });
+  const deadlineMs = deadlineOf(graph, release, { services, stoppedByMs });
   if (deadlineMs === null || deadlineMs > nowMs)
     return { changes: [], wakeAtMs: isUnsteady ? nowMs + crashCheckMs : deadlineMs };
   const span = humanDuration((nowMs - release.startedMs) / 1000).toLowerCase();
   const obstacles = obstaclesOf(view, scope).slice(0, obstaclesMax).join('; ');
   const message = `${projectName} is not healthy after ${span}${obstacles === '' ? '' : `: ${obstacles}`}`;
-  return fail({ code: 'DAEMON_TIMEOUT', message, hint: null });
+  return fail({ error: { code: 'DAEMON_TIMEOUT', message, hint: null } });
 }
 
 /** Only the services that the release changes count. */
@@ -83,7 +95,7 @@ function hasCrashLoop(
 }
 
 /** The other services return at once, and don't wait until the failed one has been rolled back. */
-function failedUpdate(release: Release, services: readonly ServiceObject[]): ObjectError | null {
+function failedUpdate(release: Release, services: readonly ServiceObject[]): Cause | null {
   for (const service of services) {
     const update = presentUpdate(service);
     if (update?.message == null) continue;
@@ -91,7 +103,7 @@ function failedUpdate(release: Release, services: readonly ServiceObject[]): Obj
     // With `failure_action: continue`, the file asks for all containers to be replaced first.
     if (update.state === 'updating') continue;
     const message = [`service ${service.name}: ${update.message}`, ...evidenceText(update)].join('\n');
-    return { code: 'CLUSTER_UPDATE_FAILED', message, hint: null };
+    return { error: { code: 'CLUSTER_UPDATE_FAILED', message, hint: null }, serviceName: service.name };
   }
   return null;
 }
@@ -99,11 +111,14 @@ function failedUpdate(release: Release, services: readonly ServiceObject[]): Obj
 /** null while a canary serves: its trial has a duration of its own. Times that the file asks for don't count either. */
 function deadlineOf(
   { view, tasks }: ProjectGraph,
-  { startedMs, timeoutMs }: Release,
-  services: readonly ServiceObject[],
+  { startedMs, timeoutMs, slowStop }: Release,
+  {
+    services,
+    stoppedByMs,
+  }: { readonly services: readonly ServiceObject[]; readonly stoppedByMs: number | null },
 ): number | null {
   if (timeoutMs !== undefined) return startedMs + timeoutMs;
-  let progressMs = startedMs;
+  let progressMs = Math.max(startedMs, slowStop?.changedMs ?? 0, stoppedByMs ?? 0);
   for (const service of services) {
     const { delayMs, monitorMs } = updatePolicyOf(service.spec, false);
     // Only containers of the new version count as progress. The one that became ready last is in an active slot.
@@ -115,4 +130,15 @@ function deadlineOf(
     }
   }
   return progressMs + releaseStallMsMax;
+}
+
+/** When the containers that are stopping slowly are gone at the latest; null if there are none. */
+function slowStopsEndMs({ view, services, tasks }: ProjectGraph): number | null {
+  const ends = [...services.values()].flatMap((service) =>
+    (activeSlots(view, service)?.inReach ?? tasks.get(service.name) ?? []).flatMap((task) => {
+      const graceMs = service.run === undefined ? slowStopMsOf(service, task) : null;
+      return graceMs === null ? [] : task.updatedMs + gracePeriodsMax * graceMs;
+    }),
+  );
+  return ends.length === 0 ? null : Math.max(...ends);
 }

@@ -1,26 +1,17 @@
-import { shorten } from '../../../base/shorten.ts';
 import type { RevisionObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
-import {
-  get,
-  revisionsOfProject,
-  servicesOfProject,
-  tasksOfService,
-  type View,
-} from '../../state/view.ts';
+import { get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { deployedMsOf } from '../revisions.ts';
-import { maskSecrets } from './hidden-secrets.ts';
 
 type Step = { readonly timeMs: number; readonly text: string };
 
 const stepsMax = 20;
-const errorCharsMax = 3_000;
 
 /**
- * The log of a deployment: what its containers have done, and why it has failed. It is read from the tasks and stored
+ * The log of a deployment: what its containers have done. It is read from the tasks and stored
  * with the result, so it costs no write of its own, and needs no command that waits.
  */
-export function writeLog(view: View, revision: RevisionObject, error?: string): string[] {
+export function writeLog(view: View, revision: RevisionObject): string[] {
   const { projectName } = revision;
   const startedMs = deployedMsOf(revision);
   const all = servicesOfProject(view, projectName)
@@ -35,18 +26,14 @@ export function writeLog(view: View, revision: RevisionObject, error?: string): 
     ...steps
       .slice(-stepsMax)
       .map(({ timeMs, text }) => `+${((timeMs - startedMs) / 1000).toFixed(1)}s ${text}`),
-    ...(error === undefined
-      ? []
-      : shorten(`error: ${maskSecrets(view, projectName, error)}`, errorCharsMax).split('\n')),
   ];
 }
 
-/** The stored log of a revision, or what its running deployment has done so far. */
+/** The stored log of a revision with its error, or what its running deployment has done so far. */
 export function logOf(view: View, revision: RevisionObject): readonly string[] {
-  const { deployment, projectName } = revision;
-  const isRunning =
-    deployment?.result === 'running' && revisionsOfProject(view, projectName)[0] === revision;
-  return isRunning ? writeLog(view, revision) : (deployment?.log ?? []);
+  const { result, log = [], error } = revision.deployment ?? {};
+  if (result === 'running') return writeLog(view, revision);
+  return error === undefined ? log : [...log, ...`error: ${error.message}`.split('\n')];
 }
 
 function stepsOf(

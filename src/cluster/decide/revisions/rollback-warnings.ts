@@ -20,8 +20,7 @@ export function rollbackWarnings(view: View, revision: RevisionObject): Diagnost
 function badVersion(view: View, revision: RevisionObject): Warning | null {
   const { number, projectName } = revision;
   const hint = `\`flotilla compose -p ${projectName} history\` lists the other revisions`;
-  if (resultOf(view, revision) === 'failed')
-    return { message: `revision ${number} has failed before`, hint };
+  if (resultOf(revision) === 'failed') return { message: `revision ${number} has failed before`, hint };
   const next = revisionsOfProject(view, projectName).findLast(
     (one) => one.number > number && !hasFailed(one),
   );

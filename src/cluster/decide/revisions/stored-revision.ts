@@ -3,12 +3,21 @@ import type { Project } from '../../../model/project.ts';
 import type { StoredRevision } from '../../../model/revisions/stored-revision.ts';
 import { isOfStack } from '../../../model/services/service-kinds.ts';
 import { isDeployedMount, isPartKey, partKey, pathOfPart } from '../../lower/project-files.ts';
-import { get, revisionsOfProject, type View } from '../../state/view.ts';
+import {
+  get,
+  revisionsOfProject,
+  servicesOfProject,
+  tasksOfService,
+  type View,
+} from '../../state/view.ts';
 import { presentRevision, versionsOf } from '../revisions.ts';
 import { revisionProject } from '../rollback.ts';
 import { withRunningImages } from '../docker-clients/kept-copies.ts';
 import { sourceOfRevision } from './kept-source.ts';
 import { pathOf } from '../../../model/data/mount-kinds.ts';
+import type { RevisionSource } from '../../../model/revisions/revision-source.ts';
+import { isAlive } from '../../state/node-use.ts';
+import { isLeaving } from '../facts.ts';
 
 /**
  * A revision with everything that is needed to deploy it again; by default, the one that runs.
@@ -61,6 +70,24 @@ export function storedRevision(
     ),
     lacks: lacksOf(revision, source),
   };
+}
+
+/** The sources of the revisions that containers still run, although the present one has another version of them. */
+export function sourcesLeftRunning(view: View, projectName: string): RevisionSource[] {
+  const revisions = revisionsOfProject(view, projectName);
+  const present = presentRevision(view, projectName);
+  const all = [...(present === null ? [] : [present]), ...revisions];
+  const versions = new Map(all.map((one) => [one, versionsOf(view, one)]));
+  const running = servicesOfProject(view, projectName)
+    .flatMap((one) => (one.run === undefined ? tasksOfService(view, one.id) : []))
+    .filter((task) => !isLeaving(task) && isAlive(task))
+    .flatMap(
+      ({ serviceName, specHash }) =>
+        all.find((one) => versions.get(one)?.[serviceName]?.specHash === specHash) ?? [],
+    );
+  return [...new Set(running)].flatMap((one) =>
+    one === all[0] ? [] : (sourceOfRevision(view, one) ?? []),
+  );
 }
 
 function lacksOf(revision: RevisionObject, source: StoredRevision['source']): string[] {

@@ -53,8 +53,8 @@ export function possibleWriters(
 
 /** For the error of a service that stays on its new version because of its data. */
 export const rollbackKeysText: string =
-  'if both versions can use the same data, set `failure_action: rollback` in `deploy.update_config`; ' +
-  'if they can do so at the same time, add `order: start-first`';
+  'for plain files such as uploads, `failure_action: rollback` in `deploy.update_config` lets a service return; ' +
+  'never set that for a database';
 
 /** Notes in the former versions that the current one has opened their data, because its containers may not stay. */
 export function withSuperseded(service: ServiceObject, tasks: readonly TaskObject[]): ServiceObject {

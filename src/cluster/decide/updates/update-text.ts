@@ -16,6 +16,7 @@ import { storedNameOf } from '../../../model/services/names.ts';
 import { isOfCompose } from '../../../model/services/service-kinds.ts';
 import { rollBack } from '../../../model/problems/fix-actions.ts';
 import { hasFailed, versionsOf } from '../revisions.ts';
+import { reasonOfWait } from './waiting-update.ts';
 
 /** What commands, `why` and `--plan` say about updates. */
 
@@ -57,6 +58,8 @@ export function updateLines(
   });
   const what = reasons.length === 0 ? '' : `: ${reasons.join('; ')}`;
   const ago = `${since(endedMs ?? startedMs)} ago`;
+  const wait = reasonOfWait(view, service);
+  if (wait !== null) return [`its update is paused: ${wait}`];
   if (state === 'updating')
     return [
       `an update of ${counted(total, 'container')} has been running for ${since(startedMs)}${what}`,

@@ -1,0 +1,21 @@
+import type { ServiceObject } from '../../../model/objects.ts';
+import type { View } from '../../state/view.ts';
+import { projectGraph, sortedTasksInReach } from '../facts.ts';
+import { failureOf } from '../goals.ts';
+import { presentUpdate } from '../update.ts';
+import { dependencyError, verdictOf } from '../verdict.ts';
+
+/**
+ * Why an open update can't go on; null if it can. Its deployment has ended then, so people see it as paused. It continues
+ * by itself when the reason is gone.
+ */
+export function reasonOfWait(view: View, service: ServiceObject): string | null {
+  if (presentUpdate(service)?.endedMs !== null) return null;
+  if (service.desired === 'stopped') return 'the service was stopped';
+  const waiting = sortedTasksInReach(view, service.id).filter((one) => one.desired === 'fetched');
+  if (waiting.length === 0) return null;
+  const verdict = verdictOf(projectGraph(view, service.projectName), service);
+  if (verdict.kind === 'failed') return dependencyError(verdict).message;
+  const unplaced = waiting.find((one) => one.nodeId === null);
+  return unplaced === undefined ? null : (failureOf(view, unplaced, 'started')?.message ?? null);
+}
