@@ -119,6 +119,10 @@ sim: node_modules  ## Simulate managers with fault injection: SEEDS=n [SEED=firs
 sim-operators: build  ## Simulate what operators do to a cluster: SEEDS=n [SEED=first]; SEEDS=1 SEED=s replays a run with all its output
 	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/main.ts $(SEEDS) $(SEED)
 
+.PHONY: sim-deployments
+sim-deployments: build  ## Play stories of deployments on one node and on three: SEEDS=n [SEED=first]; SEEDS=1 SEED=s shows both plays
+	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/deployments/main.ts $(SEEDS) $(SEED)
+
 .PHONY: wal-crash
 wal-crash: node_modules  ## Test the store's log with kill -9, a full disk and failing syncs: [KILLS=n]
 	@node test/manager/store/wal-crash.ts

@@ -12,6 +12,7 @@ import type { Machine } from './machine.ts';
 import { hostPaths } from './memory-files.ts';
 import { epochMs } from './process.ts';
 import { respond } from './respond.ts';
+import { derived } from '../../src/base/derived.ts';
 
 /** `lost`: the leader was lost meanwhile. `waiting`: the operator has given up waiting. */
 export type Outcome = 'ok' | 'failed' | 'lost' | 'waiting';
@@ -23,7 +24,11 @@ type Command = {
   readonly msMax: number;
   readonly onLine: (line: string) => void;
   readonly onInterrupt?: CliContext['onInterrupt'];
+  readonly onError?: (error: AppError) => void;
 };
+
+/** For each command that is under way: whether it is between two calls. */
+const commandsOf = derived<object, Set<() => boolean>>(() => new Set());
 
 /**
  * Runs the real command line on a manager, with the real routes of the API. Time only passes during calls: in between,
@@ -31,7 +36,7 @@ type Command = {
  */
 export async function runCommand(
   cluster: Cluster,
-  { machine, cwd, line, msMax, onLine, onInterrupt = () => () => undefined }: Command,
+  { machine, cwd, line, msMax, onLine, onError, onInterrupt = () => () => undefined }: Command,
 ): Promise<Outcome> {
   const { world, leader } = cluster;
   const own = cluster.daemons.get(machine.process);
@@ -98,6 +103,7 @@ export async function runCommand(
       (error: unknown) => {
         const reason = error instanceof ExitWith ? error.reason : error;
         if (reason instanceof AppError && reason.code !== 'CLI_USAGE') {
+          onError?.(reason);
           if (!ended.signal.aborted) world.note(`  ${reason.code}: ${reason.message.split('\n')[0]}`);
         } else if (reason !== undefined)
           world.fail('error', reason instanceof Error ? `${reason.stack}` : inspect(reason));
@@ -105,9 +111,14 @@ export async function runCommand(
       },
     );
   const untilMs = world.nowMs + msMax;
+  const commands = commandsOf(world);
+  const isBetweenCalls = (): boolean => openCalls === 0;
+  const mustWait = (): boolean => commands.values().some((one) => one());
+  commands.add(isBetweenCalls);
   while (outcome === null && !isLost() && world.nowMs < untilMs && world.failure === null)
-    if (openCalls === 0) await setImmediate();
-    else await world.pass(untilMs - world.nowMs, () => openCalls === 0 || outcome !== null || isLost());
+    if (mustWait()) await setImmediate();
+    else await world.pass(untilMs - world.nowMs, () => mustWait() || outcome !== null || isLost());
+  commands.delete(isBetweenCalls);
   const result = outcome ?? (isLost() ? 'lost' : 'waiting');
   ended.abort();
   world.note(`  → ${result}`);

@@ -15,6 +15,8 @@ export type Invariant =
   | 'job'
   | 'release'
   | 'preview'
+  | 'one path'
+  | 'one ending'
   | 'digest'
   | 'old disk'
   | 'ready'
