@@ -56,7 +56,10 @@ async function play(
     await settle(stage);
     const ended = expectAgreement(stage, { acted, known, messages: messages() });
     if (world.failure !== null) break;
-    results.push(`${ended.join(', ')}; runs ${[...new Set(stage.servers())].join(', ')}`);
+    const present = historyOf(stage).find((one) => one.isPresent)?.number ?? 'none';
+    results.push(
+      `${ended.join(', ')}; revision ${present}; ${[...new Set(stage.servers())].join(', ')}`,
+    );
     world.note(`= ${results.at(-1)}`);
   }
   return { world, results };

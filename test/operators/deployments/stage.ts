@@ -94,11 +94,12 @@ export class Stage extends Cluster {
     return { outcome, output: lines.join('\n'), code };
   }
 
-  /** `web:2 key1` for each container of a server, sorted. One that is between two crashes counts, too. */
+  /** `web:2 key1` for each container of a server, sorted. Those that crash may be on their way to another node. */
   servers(): string[] {
     return [...this.machines]
       .flatMap((one) => one.engine.containers.list())
       .filter(({ labels, startedMs }) => startedMs !== null && serviceOf(labels) !== 'migrate')
+      .filter(({ labels }) => this.#programOf(labels).crashesAfterMs === undefined)
       .map(({ labels }) => `${serviceOf(labels)}:${labels['version']} ${labels['key']}`)
       .sort();
   }
