@@ -1,7 +1,7 @@
 import type { ServiceObject } from '../../../model/objects.ts';
+import { isJob } from '../../../model/services/service-kinds.ts';
 import type { View } from '../../state/view.ts';
 import { projectGraph, sortedTasksInReach } from '../facts.ts';
-import { failureOf } from '../goals.ts';
 import { presentUpdate } from '../update.ts';
 import { dependencyError, verdictOf } from '../verdict.ts';
 
@@ -16,6 +16,8 @@ export function reasonOfWait(view: View, service: ServiceObject): string | null 
   if (waiting.length === 0) return null;
   const verdict = verdictOf(projectGraph(view, service.projectName), service);
   if (verdict.kind === 'failed') return dependencyError(verdict).message;
-  const unplaced = waiting.find((one) => one.nodeId === null);
-  return unplaced === undefined ? null : (failureOf(view, unplaced, 'started')?.message ?? null);
+  // The containers of a job wait for each other's places.
+  if (isJob(service.spec)) return null;
+  const errors = waiting.flatMap((one) => one.status.error ?? []);
+  return errors.find((one) => one.code === 'CLUSTER_NO_NODE')?.message ?? null;
 }
