@@ -6,6 +6,7 @@ import type { Engine } from '../engine/engine.ts';
 import type { Authority, HeldObjects, NodeObjects } from '../model/assignment.ts';
 import { isUp } from '../model/container.ts';
 import type { Proxy } from '../ingress/proxy.ts';
+import { boundDevice } from '../model/machine-survey.ts';
 import type { Net } from '../net/net.ts';
 import type { HostNames } from '../os/node-facts.ts';
 import type { AgentEnd, AssignmentMessage, NodeFacts } from '../wire/session.ts';
@@ -147,6 +148,8 @@ export class Agent {
     });
     this.#reporter = new Reporter({ session: options.session, nodeId: options.facts.nodeId, defer });
     const shared = {
+      deviceOf: (name: string) =>
+        boundDevice(this.#objects.volumes.find((one) => one.name === name)?.options),
       hostname: options.facts.hostname,
       memory,
       resources: this.#resources,

@@ -7,16 +7,18 @@ import { isDataMount } from '../model/data/mount-kinds.ts';
 import type { DriverParts } from './driver-parts.ts';
 import type { TaskMemory } from './step.ts';
 
+type Parts = Pick<DriverParts, 'engine' | 'hostname' | 'deviceOf'>;
+
 export const pathMissingCode = 'AGENT_PATH_MISSING';
 
 /** Keeps a container from starting on an empty directory in the place of its files. The engine has the rule. */
 export class AwaitedPaths {
-  readonly #parts: Pick<DriverParts, 'engine' | 'hostname'>;
+  readonly #parts: Parts;
   /** A command has stopped the container since its last start. */
   #wasStopped = false;
   #isNoted = false;
 
-  constructor(parts: Pick<DriverParts, 'engine' | 'hostname'>) {
+  constructor(parts: Parts) {
     this.#parts = parts;
   }
 
@@ -58,8 +60,10 @@ export class AwaitedPaths {
     const { containers } = this.#parts.engine;
     return (containers.get(containerId) === null ? [] : containers.mounts(containerId))
       .filter(isDataMount)
-      .flatMap((one) =>
-        'source' in one ? { path: cleanPath(one.source), isCreated: one.createHostPath } : [],
-      );
+      .flatMap((one) => {
+        if ('source' in one) return { path: cleanPath(one.source), isCreated: one.createHostPath };
+        const device = this.#parts.deviceOf(one.volumeName);
+        return device === undefined ? [] : { path: cleanPath(device), isCreated: false };
+      });
   }
 }

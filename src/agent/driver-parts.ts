@@ -11,6 +11,8 @@ import type { Traffic } from './traffic.ts';
 export type DriverParts = {
   readonly engine: Engine;
   readonly hostname: string;
+  /** The path of the node that a volume is bound to, if any. */
+  readonly deviceOf: (volumeName: string) => string | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly random: Random;

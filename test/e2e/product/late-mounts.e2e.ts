@@ -14,14 +14,16 @@ x-app: &app {image: busybox, restart: always, command: [sleep, "999"], stop_grac
 services:
   point: {<<: *app, volumes: ["../nas:/m:ro"]}
   below: {<<: *app, volumes: ["../nas/files:/m"]}
+  bound: {<<: *app, volumes: ["bound:/m"]}
   after: {<<: *app, volumes: ["./data:/m"], depends_on: [below]}
+volumes: {bound: {driver: local, driver_opts: {type: none, o: bind, device: ../nas}}}
 `;
 
 const compose = (line: string) => machine.run(['compose', ...line.split(' ')], { cwd });
 const shell = (line: string): string => machine.shell(`cd ${machine.dir} && ${line}`).trim();
 const status = async () => (await machine.run(['status'])).stdout;
 const mount = () => shell('mount --bind server nas');
-const expectRunning = () => expect.poll(status, patiently).toMatch(/ok +3\/3[^]*No problems/);
+const expectRunning = () => expect.poll(status, patiently).toMatch(/ok +4\/4[^]*No problems/);
 const expectWaiting = () =>
   expect
     .poll(
@@ -29,7 +31,7 @@ const expectWaiting = () =>
         (await status()).match(/^ +app-\w+-1 waits for its files in \S+: nothing is mounted/gm),
       patiently,
     )
-    .toHaveLength(2);
+    .toHaveLength(3);
 
 beforeAll(async () => {
   lab = await openLab({ nodes: 1, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
@@ -49,7 +51,8 @@ test('after a boot, services wait for their mount, and start by themselves', asy
   mount();
   await expectRunning();
   expect((await compose('exec below cat /m/f')).stdout).toBe('saved\n');
-  expect((await compose('exec point cat /m/files/f')).stdout).toBe('saved\n');
+  for (const name of ['point', 'bound'])
+    expect((await compose(`exec ${name} cat /m/files/f`)).stdout).toBe('saved\n');
 });
 
 test('a directory that was deleted on purpose is created again', async () => {
@@ -79,7 +82,7 @@ test('after `down` and `up` they wait until the command in `status` gives the da
   expect(await compose('up -d')).toMatchObject({ code: 1 });
   await expectWaiting();
   expect(shell('ls nas')).toBe('');
-  for (const [, line] of (await status()).matchAll(/`flotilla (node update .*?)`/g))
+  for (const line of new Set((await status()).match(/(?<=`flotilla )node update [^`]*/g)))
     await machine.ok(line.split(' '));
   await expectRunning();
   expect(shell('ls nas')).toBe('files');
