@@ -142,3 +142,28 @@ test('`--format json` prints one sorted object; --quiet only sets the exit code'
   ]);
   expect(await check(file, 'laptop', { quiet: true })).toEqual({ out: '', err: '', exitCode: 1 });
 });
+
+test('says what each use of the host does on a cluster, and names an ignored option of a network', async () => {
+  const { out } = await check(
+    `services:
+  web:
+    image: nginx
+    extra_hosts: ["host:host-gateway"]
+    volumes: [/var/run/docker.sock:/a, /run/shop:/b, /etc/localtime:/c:ro, /srv/db:/d]
+networks:
+  default: {driver_opts: {com.docker.network.bridge.name: br0, com.docker.network.driver.mtu: 1400}}
+`,
+    'cluster',
+  );
+  expect(out.match(/(?<=CLUSTER_KEY_\w+: ).*/g)).toEqual([
+    expect.stringMatching(
+      /extra_hosts\[0\] makes the service prefer its application's home: host-gateway/,
+    ),
+    expect.stringMatching(/volumes\[0\].* prefer .*: the socket lists the containers of one node/),
+    expect.stringMatching(/volumes\[1\].* prefer .*: each node has its own \/run\/shop/),
+    expect.stringMatching(
+      /volumes\[3\].* ties the service to a node: it runs where its data in \/srv\/db is/,
+    ),
+    'network default: driver_opts.com.docker.network.bridge.name is ignored: networks are routed and have no bridge',
+  ]);
+});

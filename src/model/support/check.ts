@@ -80,9 +80,7 @@ export function supportDiagnostics(findings: readonly SupportFinding[]): Diagnos
           ...common,
           severity: 'warning',
           code: 'CLUSTER_KEY_UNHEEDED',
-          message:
-            `${verdict.option === undefined ? '' : `${verdict.option} in `}` +
-            `${nameOf(path)} is ignored: ${verdict.reason}`,
+          message: `${nameOf(path.concat(verdict.option ?? []))} is ignored: ${verdict.reason}`,
         };
     }
   });

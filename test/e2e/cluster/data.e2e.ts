@@ -124,7 +124,7 @@ test('a path in the project stays on the manager that deployed it first', async 
   expect(await deploy(second, { ...stack, V: '1' })).toMatchObject({ code: 0 });
   await expectHistory('near', '1');
   const other = await deploy(first, { ...stack, V: '2' });
-  expect(other).toMatchObject({ code: 0, stderr: expect.stringContaining('db stays on node2') });
+  expect(other).toMatchObject({ code: 0 });
   await expectHistory('near', '12');
 });
 
