@@ -10,7 +10,6 @@ import { isSettled } from './facts.ts';
 import { isGlobal } from './neighbours.ts';
 import { withSuperseded } from './updates/opened-data.ts';
 import { stableText } from './stable-text.ts';
-import { isSamePin } from '../../model/supply-chain/pinned-image.ts';
 
 /** The version of the service that a task was created from, with its overrides; null if it is no longer stored. */
 export function versionOf(
@@ -46,11 +45,6 @@ export function knownVersions(service: ServiceObject): FormerVersion[] {
 export function presentVersion(service: ServiceObject): FormerVersion {
   const { spec, refs, image = null, specHash, replicas, isScaledByHand = false } = service;
   return { spec, refs, image, specHash, replicas, isScaledByHand };
-}
-
-/** false if an image is not known, because a name says nothing: its tag may have moved. */
-export function hasSameImage({ image: a }: ServiceVersion, { image: b }: ServiceVersion): boolean {
-  return a != null && b != null && isSamePin(a, b);
 }
 
 function definitionOf({ spec, refs, image = null, specHash }: ServiceVersion): Required<ServiceVersion> {

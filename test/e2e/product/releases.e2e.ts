@@ -103,7 +103,7 @@ volumes: {uploads: {}}
   expect((await up('cat /uploads/a; exit 1')).stderr).toContain('revision 1 is running again');
   const { stderr } = await up('echo $WORD | tee /uploads/a; exit 1');
   expect(stderr).toMatch(
-    /web stays on the new version.*\n.*failure_action: rollback.*order: start-first/,
+    /web stays on the new version.*\n.*failure_action: rollback.*never set that for a database/,
   );
   expect(await ok('compose -p files history 3')).toMatch(/the last output of .*\n +\*\*\*\n/);
   await ok('compose -p files down -v -t 0');

@@ -149,6 +149,18 @@ describe('a changed variable', () => {
     expect(await results()).toEqual(['succeeded', 'failed', 'failed', 'succeeded']);
   });
 
+  test('in the commands of a migration and a database is a setting, too', async () => {
+    const { stage, up, say, apply } = await shopOf();
+    const more = { migrate: { command: 'migrate ${KEY}' }, db: { command: 'db ${KEY}' } };
+    await up({}, '--atomic', more);
+    expect(await apply('wrong')).toContain('revision 2 is running again');
+    expect(await apply('key1')).toMatch(/^ok/);
+    await up({}, '--atomic', more);
+    await say('compose -p shop rollback');
+    expect(await apply('key2')).toMatch(/^ok[^]*is not run again/);
+    expect(stage.servers()).toEqual(['db:1 key2', 'web:2 key2', 'worker:2 key2']);
+  });
+
   test('is not applied yet while one service has the old value', async () => {
     const { say } = await shopOf();
     await say('env set shop KEY=wrong');

@@ -17,7 +17,7 @@ export type Verdict = {
 type Acted = Ran & { readonly act: Act };
 
 /** Three nodes need a few messages more. What depends on so little time may end either way, also on one node. */
-const tieShiftsMs = [-60, 60, -20, 20];
+const tieShiftsMs = [-60, 60, -20, 20, -150, 150, -300, 300];
 const settleMsMax = 3 * longStopMs;
 /** Without a container that is stopping. */
 const idleMsMax = 3 * 60_000;
@@ -108,15 +108,14 @@ function inProgress(stage: Stage): string[] {
   const queries = queriesOf(stage);
   const isUpdating = (service): boolean =>
     ['updating', 'rollback_started'].includes(summaryOf(queries, service, []).update?.state);
-  return [
-    ...queries
-      .all('revision')
-      .flatMap((one) => (one.deployment.result === 'running' ? `revision ${one.number}` : [])),
+  const open = [
     ...queries.services('shop').flatMap((one) => (isUpdating(one) ? `the update of ${one.name}` : [])),
     ...queries
       .tasks('shop')
       .flatMap((one) => (one.desired === 'removed' ? `the removal of ${one.containerName}` : [])),
   ];
+  if (open.length > 0) return open;
+  return historyOf(stage).flatMap((one) => (one.result === 'running' ? `revision ${one.number}` : []));
 }
 
 const wordings = {

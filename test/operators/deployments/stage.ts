@@ -62,9 +62,10 @@ export class Stage extends Cluster {
       restart: 'always',
       depends_on: { migrate: { condition: 'service_completed_successfully' } },
     };
+    // Networks take time to simulate, so only those services have one whose update order depends on it.
     const services = {
-      db: service('db', { restart: 'always', volumes: ['rows:/data'] }),
-      migrate: service('migrate', { depends_on: ['db'] }),
+      db: service('db', { restart: 'always', volumes: ['rows:/data'], network_mode: 'none' }),
+      migrate: service('migrate', { depends_on: ['db'], network_mode: 'none' }),
       web: service('web', {
         ...server,
         healthcheck: { test: ['CMD', 'true'] },
@@ -151,7 +152,7 @@ export class Stage extends Cluster {
       this.world.detail(`${name} on ${node} exits: ${text}`);
       engine.exit(id, 1);
     };
-    later(program.crashesAfterMs && program.crashesAfterMs + this.shiftMs, () =>
+    later(program.crashesAfterMs && Math.max(20, program.crashesAfterMs + this.shiftMs), () =>
       crash(`no use for ${labels['key']}`),
     );
     later(program.healthyAfterMs, () => engine.setHealth(id, 'healthy'));

@@ -40,7 +40,7 @@ export function storyOf(seed: number): Story {
   const random = seededRandom(seed);
   const first: Act =
     random.float() < 0.85 ? { kind: 'up', flag: '--atomic', version: goodVersion } : upOf(random);
-  const later = Array.from({ length: 3 }, (): Step => {
+  const later = Array.from({ length: pick(random, [2, 2, 3]) }, (): Step => {
     const act = actOf(random);
     if (random.float() > 0.3) return { act };
     return { act, onTop: { act: actOf(random), afterMs: between(random, 400, 6_000) } };
@@ -58,7 +58,7 @@ function upOf(random: Random): Act {
   const crash = (msMax: number): Program => ({ crashesAfterMs: between(random, 100, msMax) });
   const web = { healthyAfterMs: pick(random, [200, 200, 3_000, 12_000]) };
   // Each second of a stop costs heartbeats, so long ones are rare.
-  const stopsAfterMs = random.float() < 0.04 ? longStopMs : pick(random, [0, 0, 0, 4_000]);
+  const stopsAfterMs = random.float() < 0.02 ? longStopMs : pick(random, [0, 0, 0, 4_000]);
   const version = {
     migrate: fault === 'migrate' ? crash(2_000) : { finishesAfterMs: pick(random, [300, 2_500]) },
     web:

@@ -2,16 +2,17 @@ import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Release, ReleaseFailure } from '../../../model/revisions/release.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { get, revisionsOfProject, type View } from '../../state/view.ts';
+import { get, type View } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
 import { mayHaveRun, projectGraph, type ProjectGraph } from '../facts.ts';
 import { noteFailure, versionsOf } from '../revisions.ts';
 import { deploymentOf } from '../rollback.ts';
 import { decideStack } from '../stack.ts';
 import { reasonAgainstRollback, sharedDataOpened, writtenData } from '../updates/opened-data.ts';
-import { hasSameImage, knownVersions } from '../versions.ts';
+import { knownVersions } from '../versions.ts';
 import { changedSince } from './begin-release.ts';
 import { isMigrating } from './one-offs.ts';
+import { keepsProgramSince } from './same-program.ts';
 
 type Failing = Pick<ReleaseFailure, 'error' | 'serviceName'> & {
   readonly idGenerator: IdGenerator;
@@ -92,16 +93,9 @@ function heldServices(
   previous: RevisionObject,
   changed: readonly string[],
 ): Record<string, string> {
-  const { view } = project;
-  const versions = versionsOf(view, previous);
-  const later = revisionsOfProject(view, previous.projectName)
-    .filter((one) => one.number > previous.number)
-    .map((one) => versionsOf(view, one));
+  const versions = versionsOf(project.view, previous);
   const held = changed.flatMap((name) => {
-    const reason = reasonToHold(project, name, {
-      former: versions[name],
-      since: later.flatMap((one) => one[name] ?? []),
-    });
+    const reason = reasonToHold(project, name, { previous, former: versions[name] });
     return reason === null ? [] : [[name, reason] as const];
   });
   const needed = changed
@@ -110,14 +104,13 @@ function heldServices(
   return Object.fromEntries([...needed, ...held]);
 }
 
-/** `since`: the versions that were deployed after the former one. */
 function reasonToHold(
   project: ProjectGraph,
   name: string,
   {
+    previous,
     former,
-    since,
-  }: { readonly former: ServiceVersion | undefined; readonly since: readonly ServiceVersion[] },
+  }: { readonly previous: RevisionObject; readonly former: ServiceVersion | undefined },
 ): string | null {
   const service = project.services.get(name);
   if (service === undefined) {
@@ -133,7 +126,7 @@ function reasonToHold(
   const hasStarted = tasks.some((task) => task.specHash === service.specHash && mayHaveRun(task));
   if (asked !== undefined && hasStarted) return `its file says failure_action: ${asked}`;
   // A program can read what it has written with other settings.
-  if ([service, ...since].every((one) => hasSameImage(one, former))) return null;
+  if (keepsProgramSince(project.view, previous, name)) return null;
   // A version that the service no longer knows was followed by one that has reached all containers.
   const isOnData = writtenData(former.spec, tasks[0]?.status.image) !== null;
   const known = knownVersions(service).find((one) => one.specHash === former.specHash);

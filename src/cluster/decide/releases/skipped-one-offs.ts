@@ -4,12 +4,11 @@ import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { get, revisionsOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isLeaving } from '../facts.ts';
-import { presentRevision, versionsOf } from '../revisions.ts';
+import { presentRevision } from '../revisions.ts';
 import { sourceOfRevision } from '../revisions/kept-source.ts';
-import { stableText } from '../stable-text.ts';
 import { problem } from '../stack-objects.ts';
-import { hasSameImage } from '../versions.ts';
 import { isSkipped } from '../wake.ts';
+import { isSameProgram, keepsProgramSince } from './same-program.ts';
 
 /**
  * Whether a one-off that a rollback has skipped stays skipped in its next version. A deployment without the files
@@ -23,9 +22,17 @@ export function staysSkipped(
   if (deployment.redeploy === undefined || deployment.options.services.includes(existing.name))
     return false;
   const tasks = tasksOfService(view, existing.id).filter((one) => !isLeaving(one));
-  if (tasks.length === 0 || !tasks.every(isSkipped) || !hasSameImage(existing, next)) return false;
-  if (commandOf(existing) !== commandOf(next) && areFilesEdited(view, deployment)) return false;
-  return !hasFailedOnVariables(view, existing);
+  if (tasks.length === 0 || !tasks.every(isSkipped)) return false;
+  const [newest] = revisionsOfProject(view, existing.projectName);
+  const base = presentRevision(view, existing.projectName) ?? newest;
+  if (base === undefined || newest === undefined) return false;
+  // If it was only skipped because it has refused changed variables itself, the next attempt has to pass it, too.
+  const hasRefused =
+    newest.deployment?.failedService === existing.name &&
+    newest.originalMs === (base.originalMs ?? base.createdMs) &&
+    keepsProgramSince(view, base, existing.name);
+  const before = { version: existing, source: sourceOfRevision(view, base) };
+  return !hasRefused && isSameProgram(before, { version: next, source: deployment.loadedFrom });
 }
 
 /** A warning for each one-off that stays skipped although it has changed. In: the changes of the deployment. */
@@ -53,24 +60,4 @@ export function notRunWarning(projectName: string, name: string): Diagnostic {
     hint: `to run it: flotilla compose -p ${projectName} start ${name}`,
     path: `services.${name}`,
   });
-}
-
-function commandOf({ spec }: ServiceVersion): string {
-  return stableText([spec.entrypoint ?? null, spec.command ?? null]);
-}
-
-function areFilesEdited(view: View, { project, loadedFrom }: PreparedDeployment): boolean {
-  const present = presentRevision(view, project.name);
-  const before = present && sourceOfRevision(view, present);
-  return loadedFrom?.configFiles.some((path) => loadedFrom.files[path] !== before?.files[path]) ?? true;
-}
-
-/** It was only skipped because it has refused changed variables itself, so the next attempt has to pass it, too. */
-function hasFailedOnVariables(view: View, service: ServiceObject): boolean {
-  const [newest] = revisionsOfProject(view, service.projectName);
-  const present = presentRevision(view, service.projectName);
-  if (newest?.deployment?.failedService !== service.name || present === null) return false;
-  const failed = versionsOf(view, newest)[service.name];
-  const isAmendment = newest.originalMs === (present.originalMs ?? present.createdMs);
-  return isAmendment && failed !== undefined && hasSameImage(failed, service);
 }
