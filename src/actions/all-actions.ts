@@ -29,6 +29,7 @@ import { imagePolicyActions } from './policy/actions.ts';
 import { problemActions } from './problems/actions.ts';
 import { deployActions } from './projects/deploy.ts';
 import { listPathAction } from './projects/missing-files.ts';
+import { projectFileActions } from './projects/project-files.ts';
 import { nodeTagActions } from './images/node-tags.ts';
 import { surveyAction } from './machine-survey/action.ts';
 import { checkNeedsAction } from './projects/needs.ts';
@@ -87,6 +88,7 @@ export const allActions: Actions = {
     loadImagesAction,
     ...ingressActions,
     listPathAction,
+    ...projectFileActions,
     ...logActions,
     ...networkActions,
     ...trafficActions,

@@ -1,9 +1,14 @@
+import { dirname } from 'node:path';
+import { isWithin } from '../base/absolute-path.ts';
 import { bytesFromBase64 } from '../base/base64.ts';
 import { limits } from '../base/limits.ts';
 import type { Log } from '../base/log.ts';
 import { type DeployedFiles, deployedFilesOf } from '../cluster/lower/project-files.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { AssignedTask } from '../model/assignment.ts';
+import { pathsOf } from '../model/data/mount-kinds.ts';
+import { filledPathOf } from '../model/data/sent-files.ts';
+import { guardOwnDir } from '../os/paths/own-dir.ts';
 import { listDir, removeTree } from '../os/files.ts';
 import { unpackedPath, unpackFiles } from '../os/packed-files.ts';
 
@@ -31,9 +36,29 @@ export class ProjectFiles {
     return unpackedPath(`${this.#dir}/${digest}`);
   }
 
-  /** Unpacks what a container of this task mounts. */
+  /** Before a container of this task exists: guards the application's directory, and unpacks what it mounts. */
   async provide(assigned: AssignedTask): Promise<void> {
+    const { ownDir } = assigned.service;
+    if (ownDir !== undefined && pathsOf(assigned.spec ?? {}).some((one) => isWithin(ownDir, one)))
+      guardOwnDir(ownDir);
     await Promise.all(deployedFilesOf(assigned).map((one) => this.#unpack(one)));
+  }
+
+  /**
+   * Right before a start: gives the task's writable paths the files of its version. So a rollback brings back the
+   * former files, and a container that is still waiting changes nothing.
+   */
+  async fill(assigned: AssignedTask): Promise<void> {
+    const { projectName } = assigned.task;
+    for (const files of deployedFilesOf(assigned)) {
+      const path = filledPathOf(files.key);
+      if (path === null) continue;
+      await this.#unpack(files);
+      const top = this.pathOf(files.digest);
+      const { receiveUnpacked } = await import('./receive-files.ts');
+      const { differing } = await receiveUnpacked(dirname(this.#dir), { projectName, path, top });
+      if (differing.length > 0) this.#log.warn('agent.files-kept', { path, count: differing.length });
+    }
   }
 
   /** Removes what neither a container nor one of these tasks uses. */

@@ -222,6 +222,7 @@ export class TaskResources {
   async connect(assigned: AssignedTask): Promise<void> {
     // Tasks that are being prepared go first: one run then applies the network for all of them.
     await this.#options.yieldTurn();
+    await this.#files.fill(assigned);
     await this.#refreshNames(assigned);
     const owner = namespaceOwner(assigned, this.#objects);
     if (owner === null) return;

@@ -23,6 +23,7 @@ import type { Operation } from './operation.ts';
 import * as permits from './permits.ts';
 import * as ping from './ping.ts';
 import * as portForward from './port-forward.ts';
+import * as projectFiles from './project-files.ts';
 import * as projects from './projects.ts';
 import * as revisions from './revisions.ts';
 import * as runs from './runs.ts';
@@ -53,7 +54,7 @@ type Named = Readonly<Record<string, Operation>>;
  * that they call from their own files instead.
  */
 export const operations: Readonly<Record<string, Named>> = {
-  Applications: operationsIn(deploy, projects, revisions, sources),
+  Applications: operationsIn(deploy, projectFiles, projects, revisions, sources),
   Services: operationsIn(services, serviceDetails),
   'Jobs and backups': operationsIn(schedules, appBackups, dockerImport),
   'Status and notifications': operationsIn(status, history, notifications),

@@ -63,6 +63,8 @@ export const limits = {
   deployedFilesBytesMax: 8 * 1024 * 1024,
   deployedFilesUnpackedMax: 64 * 1024 * 1024,
   deployedPartBytesMax: 1_000_000,
+  /** The files and directories that one writable path of a project can get from another machine. */
+  sentEntriesMax: 20_000,
   /** YAML tokens in one compose file, which determine the time that parsing takes. */
   composeFileLexemesMax: 400_000,
   /** Documents in one compose file. */

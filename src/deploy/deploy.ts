@@ -80,7 +80,7 @@ function optionsOf({ goal, deployment }: DeployOptions): DeploymentOptions {
 }
 
 async function* send(
-  { deployment, sharedImages, logins }: Prepared,
+  { deployment, sharedImages, logins, sendFiles }: Prepared,
   { mode = 'change', goal = 'started', timeoutMs = null, signal }: DeployOptions,
   client: Client<unknown>,
 ): Reporting {
@@ -101,6 +101,7 @@ async function* send(
     ...(mode === 'dry-run' ? { dryRun: true } : {}),
   };
   yield { kind: 'ready' };
+  yield* sendFiles();
   for await (const event of client.events(upProject, { project, body }, signal))
     for (const one of event.kind === 'done' ? [...deployedJobs(deployment), event] : [event])
       yield { kind: 'progress', step: 'change', event: one };

@@ -44,6 +44,8 @@ export type ProjectSource = ReadContext &
     readonly isLeaderOlder?: boolean;
     /** Files that have been read and parsed before, by revisions/open-source.ts. */
     readonly reader?: Reader;
+    /** The top of a pushed commit. */
+    readonly checkoutDir?: string;
     /** The files are not trusted, and this process is in a jail: os/isolation/jail.ts. */
     readonly isJailed?: boolean;
   };
@@ -106,12 +108,17 @@ export async function* loadProject(
     loaded.project,
     source.leftOut?.filter((one) => !named.includes(one)),
   );
+  const checkoutDir = source.checkoutDir ?? source.revision?.source.checkoutDir;
   // Here, so that a preview stays isolated when it is deployed from its revision or from the editor.
   const preview = isPreview(inFiles.name, source.variables)
     ? await import('./commit/preview-project.ts')
     : null;
   const project =
-    preview?.previewProject(inFiles, source.variables?.[hostVariable]?.value ?? '') ?? inFiles;
+    preview?.previewProject(
+      inFiles,
+      source.variables?.[hostVariable]?.value ?? '',
+      checkoutDir ?? loaded.workingDir,
+    ) ?? inFiles;
   // For the revision, before a build gives anyone the time to change it.
   if (found.usesDotenv) reader.readData(`${loaded.workingDir}/.env`);
   const readable = { ...loaded, readData: reader.readData };
@@ -150,6 +157,7 @@ export async function* loadProject(
     deployment: {
       project: chosen,
       workingDir: loaded.workingDir,
+      ...(checkoutDir === undefined || checkoutDir === loaded.workingDir ? {} : { checkoutDir }),
       configFiles: loaded.files,
       serviceHashes: Object.fromEntries(
         Object.entries(chosen.services).map(([name, service]) => [name, serviceHash(service)]),

@@ -79,11 +79,12 @@ export async function* runOneOff<Socket>(
   };
   const locate = (error: unknown): unknown => locatedError(inFile(error, { name, of }), loaded.files);
   try {
-    const { deployment, logins } = yield* prepare(
+    const { deployment, logins, sendFiles } = yield* prepare(
       loaded,
       { deployment: wanted, build: options.build, complete },
       { ...options, client },
     );
+    yield* sendFiles();
     const body = { deployment, isStarted: true, isAttached, logins: await logins() };
     return {
       containerName,

@@ -12,7 +12,8 @@ import type { LoadedProject } from './load-project.ts';
 import { hasOtherNodes, isDeployer } from './other-nodes.ts';
 import type { Variable } from '../model/revisions/variables.ts';
 import type { Redeployed } from './revisions/redeploy.ts';
-import { hasReadOnlyBinds } from './revisions/keep-source.ts';
+import { hasPaths } from './revisions/keep-source.ts';
+import type { Delivery } from './mounts/delivery.ts';
 import { planWithLogins } from './older-leader.ts';
 
 export type PrepareOptions = {
@@ -30,6 +31,8 @@ export type Prepared = {
   /** On a cluster, the images of the started services that have a `build:`. Other nodes can't pull them. */
   readonly sharedImages: readonly string[];
   readonly logins: () => Promise<readonly RegistryLogin[] | undefined>;
+  /** Gives writable paths on other machines the files that they lack. This changes the application. */
+  readonly sendFiles: () => Reporting;
 };
 
 /** Makes a deployment of a project: packs its files for other machines, and builds or pulls what has a `build:`. */
@@ -45,37 +48,51 @@ export async function* prepare(
   // Most deployments are the same on one node and on several, and don't have to ask.
   let asked: Promise<boolean> | undefined;
   const isCluster = (): Promise<boolean> => (asked ??= hasOtherNodes(client));
-  const isRemote = client.remoteHost !== undefined;
-  // Loading it takes milliseconds. A single node only packs within a deployer's limits, which exclude the host's files.
   const isConfined = isOfDeployer(loaded);
-  const packing =
-    isRemote ||
-    (hasReadOnlyBinds(project) && (isConfined || (await isCluster()) || (await isDeployer(client))))
-      ? await import('./project-files.ts')
-      : null;
   const selected = selectedServices(project, { services, withDependencies: !noDeps });
   const { revision, texts } = loaded.source;
-  const again =
-    revision === undefined && texts === undefined ? null : await import('./revisions/redeploy.ts');
-  const { files, kept, changed }: Redeployed =
-    again === null
-      ? {
-          ...(packing === null ? {} : yield* packing.packProjectFiles(loaded.deployment, { isRemote })),
-          kept: [],
-          changed: [],
-        }
-      : yield* again.redeployed(loaded, {
-          selected,
-          isPacked: packing !== null,
-          isConfined,
-          build,
-          pull,
-          client,
-        });
+  const way =
+    loaded.source.checkoutDir !== undefined
+      ? 'checkout'
+      : client.remoteHost === undefined
+        ? 'here'
+        : 'remote';
+  // One node mounts the files where they are, unless a deployer's limits exclude them. Loading this takes milliseconds.
+  const delivery =
+    hasPaths(project) &&
+    (way !== 'here' ||
+      isConfined ||
+      texts !== undefined ||
+      (await isCluster()) ||
+      (await isDeployer(client)))
+      ? await import('./mounts/delivery.ts')
+      : null;
+  const deploying = { ...loaded, deployment: { ...loaded.deployment, isConfined } };
+  const delivering = { loaded: deploying, way, names: selected.map(([name]) => name), access } as const;
+  const isFromDisk = revision === undefined && texts === undefined;
+  const {
+    files = {},
+    offers = [],
+    kept = [],
+    changed = [],
+  }: Partial<Delivery & Redeployed> = isFromDisk
+    ? delivery === null
+      ? {}
+      : yield* delivery.prepareDelivery(delivering)
+    : yield* (await import('./revisions/redeploy.ts')).redeployed(loaded, {
+        selected,
+        isPacked: async () => way !== 'here' || isConfined || (await isCluster()) || isDeployer(client),
+        isConfined,
+        build,
+        pull,
+        client,
+      });
+  if (texts !== undefined && delivery !== null)
+    yield* delivery.checkTypedFiles({ ...delivering, way: 'checkout' }, files);
   const whole: Deployment = {
     ...loaded.deployment,
     project: withBuiltNames(project),
-    ...(files === undefined ? {} : { files }),
+    ...(Object.keys(files).length === 0 ? {} : { files }),
     ...(revision === undefined || loaded.source.isLeaderOlder === true
       ? {}
       : { redeploy: { keptImages: kept } }),
@@ -99,11 +116,6 @@ export async function* prepare(
     further.length === 0
       ? provided
       : (await import('./built-images.ts')).withBuiltImageIds(provided, access);
-  if (isRemote && revision === undefined)
-    yield* (await import('./remote-mounts.ts')).checkRemoteMounts(provided, selected, {
-      client,
-      loaded: loaded.files,
-    });
   const buildable = selected.filter(
     ([name, service]) => service.build !== undefined && !kept.includes(name),
   );
@@ -119,10 +131,13 @@ export async function* prepare(
   ];
   const logins: Prepared['logins'] = async () =>
     access.logins?.(images, (await isCluster()) ? 'cluster' : 'pull');
+  const isSending = mode === 'change' && offers.length > 0;
+  // Builds can take minutes, and sent files stay: what the daemon would reject after them is rejected before.
+  if (names.length > 0 || isSending) {
+    const { withoutFileContents } = await import('./mounts/copies.ts');
+    await planWithLogins(access, withoutFileContents(await finished()), await logins());
+  }
   if (names.length > 0) {
-    // Builds can take minutes: what the daemon would reject after them is rejected before.
-    const planned = await finished();
-    await planWithLogins(access, packing?.withoutFileContents(planned) ?? planned, await logins());
     const { buildServices } = await import('./build/build-services.ts');
     yield* buildServices(loaded, { names }, access);
   }
@@ -132,6 +147,10 @@ export async function* prepare(
     deployment,
     sharedImages: isShared ? buildable.map(([name]) => imageNameOf(project, name)) : [],
     logins,
+    async *sendFiles() {
+      if (isSending && delivery !== null)
+        yield* delivery.sendOffers(deploying.deployment, offers, access);
+    },
   };
 }
 

@@ -4,6 +4,7 @@ import { type DataKind, dataOf, findData } from '../cluster/decide/data.ts';
 import { runningImage } from '../cluster/decide/docker-clients/kept-copies.ts';
 import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
+import { pathsInPlace } from '../cluster/lower/project-files.ts';
 import { claimsAfter, type ServiceClaims } from '../cluster/decide/locations/claims.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
 import { mountRowsOf } from '../cluster/decide/locations/mount-rows.ts';
@@ -128,6 +129,8 @@ export type Queries = {
   readonly nodeOfRun: (run: Parameters<typeof nodeOfRun>[1], ownId: string) => string;
   /** The mounts that a deployment would give another path than the one with their data. */
   readonly pathChanges: (deployment: PreparedDeployment) => readonly PathChange[];
+  /** The paths that the services of an application mount where they are, and not as copies. */
+  readonly pathsInPlace: (projectName: string) => readonly string[];
   /** Service name → the nodes that could get its containers after a deployment. */
   readonly possibleNodes: (
     checked: CheckedDeployment,
@@ -269,6 +272,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     rescues: (node) => rescuesOf(store.view(), node),
     nodeOfRun: (run, ownId) => nodeOfRun(store.view(), run, ownId),
     pathChanges: (deployment) => pathChanges(store.view(), deployment),
+    pathsInPlace: (name) => [...new Set(servicesOfProject(store.view(), name).flatMap(pathsInPlace))],
     node: (reference) => findNode(store.view(), reference),
     heartbeatMs: () => heartbeatMsOf(store.view()),
     heirOf: (node) => returnedNode(store.view(), node),

@@ -302,6 +302,7 @@ const taskFields = {
     name: text,
     projectName: text,
     workingDir: text,
+    ownDir: optional(text),
     configFiles: texts,
     run: optional(serviceRunShape),
     keepsTemplates: optional(flag),

@@ -183,6 +183,8 @@ export type AssignedTask = {
     readonly name: string;
     readonly projectName: string;
     readonly workingDir: string;
+    /** See `ProjectObject`. */
+    readonly ownDir?: string;
     readonly configFiles: readonly string[];
     readonly run?: ServiceRun;
     readonly keepsTemplates?: boolean;

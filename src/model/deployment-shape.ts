@@ -66,6 +66,7 @@ export const deploymentShape: Shape<Deployment> = named(
   struct<Deployment>({
     project: projectShape,
     workingDir: text,
+    checkoutDir: optional(text),
     configFiles: listOf(text),
     serviceHashes: mapOf(text, nameShape),
     secretData: data,

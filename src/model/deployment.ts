@@ -8,6 +8,8 @@ import type { KeptSource, RevisionSource } from './revisions/revision-source.ts'
 export type Deployment = {
   readonly project: Project;
   readonly workingDir: string;
+  /** The top of a pushed commit, if the compose file lies below it. */
+  readonly checkoutDir?: string;
   readonly configFiles: readonly string[];
   /** Service name → the hash that `compose config --hash` prints. */
   readonly serviceHashes: Readonly<Record<string, string>>;
@@ -15,8 +17,8 @@ export type Deployment = {
   readonly secretData: Readonly<Record<string, string>>;
   readonly configData: Readonly<Record<string, string>>;
   /**
-   * Files below `workingDir` that services mount read-only: path → a compressed archive in base64, in parts.
-   * Absent: services mount them on the node that has them.
+   * Files of the project that travel with it: path → a compressed archive in base64, in parts. Services mount a copy
+   * of them, unless the key is a `fillKey`. Absent: services mount them on the node that has them.
    */
   readonly files?: Readonly<
     Record<string, { readonly digest: string; readonly parts: readonly string[] }>
@@ -60,6 +62,10 @@ export type StandaloneContainer = {
 export type PreparedDeployment = Deployment & {
   /** The node that received the deployment: host paths refer to its files. */
   readonly nodeId?: string;
+  /** The directory in which it may mount anything; see `ProjectObject`. */
+  readonly ownDir?: string;
+  /** The paths in `files` that its node has with the same content, and that services mount where they are. */
+  readonly sameInPlace?: readonly string[];
   /** Service name → its current image. A different image is a change, even if it has the same name. */
   readonly images?: Readonly<Record<string, PinnedImage>>;
   /** Registry → credentials for the images from there, as JSON in base64. Other nodes pull with them. */

@@ -40,6 +40,8 @@ export type GitRun = {
   readonly endedMs?: number | undefined;
   /** Why it has failed. */
   readonly message?: string | undefined;
+  /** The permits that it has lacked. */
+  readonly permits?: readonly string[] | undefined;
 };
 
 export const gitRun: Shape<GitRun> = named(
@@ -62,6 +64,7 @@ export const gitRun: Shape<GitRun> = named(
     startedMs: optional(number),
     endedMs: optional(number),
     message: optional(text),
+    permits: optional(listOf(text)),
   }),
 );
 

@@ -110,6 +110,10 @@ export type NodeObject = ObjectBase<'node'> & {
 export type ProjectObject = ObjectBase<'project'> & {
   readonly name: string;
   readonly workingDir: string;
+  /** The top of a pushed commit, if the compose file lies below it. */
+  readonly checkoutDir?: string;
+  /** The directory in which pushes and deployers may mount anything. Its nodes guard it before they mount a path. */
+  readonly ownDir?: string;
   /** The node that host paths in the compose file refer to; absent if unknown. */
   readonly nodeId?: string;
   /** See cluster/decide/locations/home.ts. Absent until version 0.5.0 or later deploys it. */

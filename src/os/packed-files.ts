@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { gunzip, gzipSync } from 'node:zlib';
+import { gunzip, gunzipSync, gzipSync } from 'node:zlib';
 import { fileFacts, pathExists, removeTree } from './files.ts';
 import { packNamed } from './pack-folder.ts';
 import { encodeTarHeader, tarBlockBytes, tarEnd, tarPadding } from './tar-header.ts';
@@ -34,22 +34,47 @@ export function packFiles(path: string, bytesMax: number): PackedFiles | null {
   return { archive: gzipSync(tar), digest: digestOf(tar) };
 }
 
-/** The same for one file that only exists in memory. It belongs to root, and everybody may read it. */
-export function packText(content: Uint8Array): PackedFiles {
-  const header = encodeTarHeader({
-    kind: 'file',
-    path: Buffer.from(entryName),
+/**
+ * The same for files that only exist in memory, by their names in a directory; the empty name is a single file. They
+ * belong to root, and everybody may read them. `base`: an archive of the directory, whose other files stay.
+ */
+export function packTexts(texts: ReadonlyMap<string, Uint8Array>, base?: Uint8Array): PackedFiles {
+  const names = [...texts.keys()].sort();
+  const parents = (name: string): string[] =>
+    name === '' ? [] : [...parents(parentOf(name)), parentOf(name)];
+  // NOTE: `tar` makes the parents that an archive lacks, and a later entry replaces an earlier one.
+  const dirs = base !== undefined || texts.has('') ? [] : [...new Set(['', ...names.flatMap(parents)])];
+  const tar = Buffer.concat([
+    ...(base === undefined ? [] : [gunzipSync(base).subarray(0, -tarEnd.length)]),
+    ...dirs.map((name) => headerOf(name, null)),
+    ...names.flatMap((name) => {
+      const content = texts.get(name) ?? new Uint8Array();
+      return [headerOf(name, content), content, tarPadding(content.length)];
+    }),
+    tarEnd,
+  ]);
+  return { archive: gzipSync(tar), digest: digestOf(tar) };
+}
+
+function parentOf(name: string): string {
+  return name.slice(0, Math.max(0, name.lastIndexOf('/')));
+}
+
+/** A directory has no content. */
+function headerOf(name: string, content: Uint8Array | null): Buffer {
+  const path = name === '' ? entryName : `${entryName}/${name}`;
+  return encodeTarHeader({
+    kind: content === null ? 'dir' : 'file',
+    path: Buffer.from(content === null ? `${path}/` : path),
     linkTarget: new Uint8Array(),
-    mode: 0o644,
+    mode: content === null ? 0o755 : 0o644,
     uid: 0,
     gid: 0,
-    sizeBytes: content.length,
+    sizeBytes: content?.length ?? 0,
     modified: { seconds: 0, nanoseconds: 0 },
     device: { major: 0, minor: 0 },
     xattrs: new Map(),
   });
-  const tar = Buffer.concat([header, content, tarPadding(content.length), tarEnd]);
-  return { archive: gzipSync(tar), digest: digestOf(tar) };
 }
 
 /**

@@ -41,7 +41,7 @@ function cluster() {
       throw new AppError({ code: 'ENGINE_PULL_DENIED', message: 'denied' });
     },
   };
-  const parts = { queries, engine: { images }, manager: null } as never;
+  const parts = { queries, engine: { images }, manager: null, daemon: { rootDir: '/root' } } as never;
   const deploy = (one: Deployment) =>
     world.decide((view) => {
       const decision = decideStack(view, one, world.idGenerator);
@@ -64,7 +64,8 @@ function cluster() {
     missing: (one: Deployment) =>
       confineDeployment(parts, one, { signal }).then(
         () => [],
-        (error: AppError) => error.reasons.map(({ hint }) => hint?.split(' add shop ')[1]),
+        (error: AppError) =>
+          error.reasons.map(({ hint }) => hint?.split('\n')[0].split(' add shop ')[1]),
       ),
   };
 }
@@ -239,6 +240,30 @@ test('a path without content is a path of the host', async () => {
   expect(await missing({ ...wanted, files: { '/etc': { digest: '', parts: ['AA=='] } } })).toEqual([]);
   expect(await missing({ ...wanted, files: { '/etc': { digest: '', parts: [] } } })).toEqual([
     'path-ro=/etc',
+  ]);
+});
+
+test.for([
+  ['/root/projects/shop/data', []],
+  ['/root/projects/shop/{{.Task.Slot}}', []],
+  ['/root/projects/shop/{{.Service.Name}}', ["'path=/root/projects/shop/{{.Service.Name}}'"]],
+  ['/root/projects/shop/../bank', ['path=/root/projects/shop/../bank']],
+  ['/root/projects/shop2', ['path=/root/projects/shop2']],
+  ['/etc/localtime', ['path=/etc/localtime']],
+] as const)('a writable mount of %s needs %j', async ([source, permits]) => {
+  const volumes = [{ type: 'bind' as const, source, target: '/x' }];
+  expect(
+    await cluster().missing(deployment({ web: service({ image: 'public/web', volumes }) })),
+  ).toEqual(permits);
+});
+
+test('files only fill a path that may be written', async () => {
+  const { missing, permit } = cluster();
+  permit('path-ro=/etc');
+  const volumes = [{ type: 'bind' as const, source: '/etc', target: '/x', read_only: true }];
+  const wanted = deployment({ web: service({ image: 'public/web', volumes }) });
+  expect(await missing({ ...wanted, files: { '/etc#fill': { digest: '', parts: ['AA=='] } } })).toEqual([
+    'path=/etc',
   ]);
 });
 

@@ -47,16 +47,8 @@ test('only model/data/mount-kinds.ts decides what a mount of a compose file is',
     'engine/container/placed-mounts.ts',
     'model/support/values.ts',
   ];
-  // These send the files of a project, or permit paths.
-  const senders = [
-    'deploy/',
-    'model/confine/',
-    'actions/confine/',
-    'cluster/lower/project-files.ts',
-    'cluster/decide/stack-refs.ts',
-  ];
   const guesses = filesWith(/\btype(?:'\])? [=!]== 'bind'|'bind'[^\n]*\.includes\([\w.]*type\)/);
-  expect(
-    guesses.filter((path) => ![...formats, ...senders].some((one) => path.startsWith(one))),
-  ).toEqual(['model/data/mount-kinds.ts']);
+  expect(guesses.filter((path) => !formats.some((one) => path.startsWith(one)))).toEqual([
+    'model/data/mount-kinds.ts',
+  ]);
 });

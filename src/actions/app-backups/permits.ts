@@ -3,8 +3,10 @@ import { hasProject } from '../../model/access/has-project.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import { repositoryOf } from '../../model/confine/names.ts';
+import { isOwnPath } from '../../model/confine/own-paths.ts';
 import { type Permit, permitText } from '../../model/confine/permits.ts';
 import { askingWith, ImageReach } from '../confine/images.ts';
+import { ownDirFor } from '../confine/own-dir.ts';
 import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { Command } from '../volume-data/command.ts';
@@ -52,8 +54,13 @@ export async function confineCopy(
 }
 
 function unpermittedData({ context }: Command, { deployment, parts, external }: Manifest): Permit[] {
+  const ownDir = ownDirFor(context, deployment.project.name);
   const needs = [
-    ...parts.flatMap(({ kind, name }) => (kind === 'anonymous' ? [] : [{ kind, value: name }])),
+    ...parts.flatMap(({ kind, name }) =>
+      kind === 'anonymous' || (kind === 'path' && isOwnPath(name, ownDir))
+        ? []
+        : [{ kind, value: name }],
+    ),
     ...(['secret', 'config'] as const).flatMap((kind) =>
       external[kind].map(({ name }) => ({ kind, value: name })),
     ),

@@ -26,6 +26,7 @@ import { setOwnerAndMode } from '../../os/sync-files.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runLoad, strictly } from '../volume-data/container-command.ts';
 import { whileStopped } from '../volume-data/volume-users.ts';
+import { requireOwnParent } from './own-paths.ts';
 import { isEmptyEntry, pathToReplace, removeUnusedStandIn, spareSystemPath } from './system-paths.ts';
 
 /**
@@ -47,6 +48,7 @@ export async function fetchPart(
   const { place, suffix, content } = step;
   const { signal } = repository;
   if (place.kind === 'path') {
+    requireOwnParent(context, place.name);
     await spareSystemPath(step, repository.warn);
     await fetchPath(step, (dir) => fetchEntry(context, { ...step, dir }, repository), signal);
   } else {

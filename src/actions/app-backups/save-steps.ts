@@ -10,7 +10,7 @@ import type { Place } from '../../model/backups/records.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import { isLocalRepository } from '../../model/data/restic-variables.ts';
 import { dumpTag, originOf, tagsOf } from '../../model/data/snapshots.ts';
-import { identityOf, resolveLinks } from '../../os/exchange.ts';
+import { identityOf } from '../../os/exchange.ts';
 import { fileFacts } from '../../os/files.ts';
 import { requireProgram } from '../../os/programs/program-pipe.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
@@ -19,6 +19,7 @@ import { measureTrees } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runDump } from '../volume-data/container-command.ts';
 import { whileStopped } from '../volume-data/volume-users.ts';
+import { steadyPath } from './own-paths.ts';
 
 type Step<Kind> = Omit<Extract<BackupStep, { readonly kind: Kind }>, 'kind' | 'repository'>;
 type Source = Pick<Saved, 'place' | 'origin' | 'isFile'> & { readonly path: string };
@@ -30,7 +31,9 @@ export async function saveFiles(
   repository: Repository,
 ): Promise<BackupStepResult> {
   const { engine } = context;
-  const sources = (await Promise.all(places.map((one) => sourceOf(context, one, repository)))).flat();
+  using held = new DisposableStack();
+  const sources: Source[] = [];
+  for (const place of places) sources.push(...(await sourceOf(context, place, repository, held)));
   const sizes = await measureTrees(
     sources.map((one) => one.path),
     repository.signal,
@@ -142,12 +145,17 @@ async function volumeOn({ engine, facts }: Context, name: string): Promise<Volum
 }
 
 /** None for a socket or a device. */
-async function sourceOf(context: Context, place: Place, { variables }: Repository): Promise<Source[]> {
+async function sourceOf(
+  context: Context,
+  place: Place,
+  { variables }: Repository,
+  held: DisposableStack,
+): Promise<Source[]> {
   if (place.kind === 'volume') {
     const volume = await volumeOn(context, place.name);
     return [{ place, path: volume.mountpoint, origin: originOf(volume), isFile: false }];
   }
-  const path = await resolveLinks(place.name);
+  const path = steadyPath(place.name, held);
   const kind = (await fileFacts(path))?.kind;
   const hint = 'to leave the mount out, give it `x-backup: false`';
   if (kind === undefined) throw backupFailure(`${context.facts.hostname} has no ${place.name}`, hint);

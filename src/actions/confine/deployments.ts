@@ -1,15 +1,18 @@
 import type { RegistryLogin } from '../../api/image-transfers.ts';
 import { selectedServices } from '../../graph/selection.ts';
 import { type Need, needsOf, usedKeys } from '../../model/confine/needs.ts';
+import { inOwnDir, isOwnPath } from '../../model/confine/own-paths.ts';
+import { filledPathOf } from '../../model/data/sent-files.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Project } from '../../model/project.ts';
 import { pullPolicyOf, refreshMsOf } from '../../model/services/pull-policy.ts';
 import type { Context } from '../context.ts';
 import { askingWith, ImageReach } from './images.ts';
+import { ownDirFor, staysInPlace } from './own-dir.ts';
 import { type Missing, Reach } from './reach.ts';
 import { refuseMissing } from './refusal.ts';
 
-type Parts = Pick<Context, 'queries' | 'engine' | 'manager'>;
+type Parts = Pick<Context, 'queries' | 'engine' | 'manager' | 'daemon'>;
 type Call = {
   readonly logins?: readonly RegistryLogin[] | undefined;
   readonly signal: AbortSignal;
@@ -20,11 +23,17 @@ type Call = {
 /** Refuses what a deployer may not deploy, and returns what to deploy otherwise. Errors: DAEMON_NOT_PERMITTED. */
 export async function confineDeployment<Given extends Deployment & Pick<PreparedDeployment, 'versions'>>(
   parts: Parts,
-  deployment: Given,
+  given: Given,
   call: Call,
 ): Promise<Given> {
+  const ownDir = ownDirFor(parts, given.project.name);
+  // The versions of a rollback keep their paths.
+  const isMovable = ownDir !== undefined && given.versions === undefined;
+  const deployment = isMovable
+    ? inOwnDir(given, ownDir, staysInPlace(parts, given.project.name))
+    : given;
   const { project, options, files = {}, versions = {} } = deployment;
-  const reach = new Reach(parts, project.name);
+  const reach = new Reach(parts, project.name, ownDir);
   const chosen = selectedServices(project, {
     services: options.services,
     withDependencies: !options.noDeps,
@@ -38,7 +47,14 @@ export async function confineDeployment<Given extends Deployment & Pick<Prepared
     ...needsOf(
       { ...withoutUnchanged(parts, project, chosen), services: Object.fromEntries(fresh) },
       new Set(paths),
+      ownDir,
     ),
+    ...paths.flatMap((key): Need[] => {
+      const value = filledPathOf(key);
+      return value === null || isOwnPath(value, ownDir)
+        ? []
+        : [{ kind: 'path', value, path: 'services' }];
+    }),
     ...Object.entries(versions).flatMap(([name, version]) => reach.needsOfVersion(name, version, paths)),
   ];
   refuseMissing(project.name, [
@@ -54,7 +70,7 @@ export async function confineDeployment<Given extends Deployment & Pick<Prepared
     stored.filter((one) => reach.excessOfService(one).length > 0).map((one) => one.name),
   );
   const hashes = Object.entries(deployment.serviceHashes).filter(([name]) => !distrusted.has(name));
-  return { ...deployment, serviceHashes: Object.fromEntries(hashes) };
+  return { ...deployment, serviceHashes: Object.fromEntries(hashes), ...(ownDir && { ownDir }) };
 }
 
 /** Definitions that no service uses are stored, too. Those of the last revision may be an admin's. */

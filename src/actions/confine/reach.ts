@@ -1,5 +1,6 @@
 import { homeProjectOf, ownerOfName } from '../../model/confine/names.ts';
 import { type Need, needsOf } from '../../model/confine/needs.ts';
+import { plainTemplates } from '../../model/confine/own-paths.ts';
 import { isPermitted, type Permit, type PermitKind } from '../../model/confine/permits.ts';
 import {
   need,
@@ -24,8 +25,6 @@ export type Missing = Lacking & { readonly path: string };
 /** A process in the container gains nothing from these. */
 const outward: readonly PermitKind[] = ['port', 'domain', 'label', 'subnet', 'log', 'image'];
 
-const plainTemplates = /\{\{\s*\.(?:Task\.Slot|Node\.ID)\s*\}\}/g;
-
 /** What one project may reach: what is its own in the store, and what its permits name. */
 export class Reach {
   readonly #queries: Holdings['queries'];
@@ -33,11 +32,14 @@ export class Reach {
   readonly #permits: readonly Permit[];
   readonly #projects: readonly string[];
   readonly #owners: Owners;
+  readonly #ownDir: string | undefined;
   /** The definitions that one question has passed: services can refer to each other. */
   #seen: Set<ServiceVersion['spec']> | null = null;
   #domains: readonly string[] | null = null;
 
-  constructor(holdings: Holdings, projectName: string) {
+  /** `ownDir`: the directory that a deployment is about to give the project. */
+  constructor(holdings: Holdings, projectName: string, ownDir?: string) {
+    this.#ownDir = ownDir ?? holdings.queries.get('project', projectName)?.ownDir;
     this.#queries = holdings.queries;
     this.#projectName = projectName;
     this.#permits = permitsOf(holdings, projectName);
@@ -100,7 +102,7 @@ export class Reach {
       configs: objects('config'),
     };
     const paths = Object.keys(refs.configs).flatMap((key) => /^(\/.*)#0$/s.exec(key)?.[1] ?? []);
-    return needsOf(project, new Set([...paths, ...copied]));
+    return needsOf(project, new Set([...paths, ...copied]), this.#ownDir);
   }
 
   #excessOf({ name }: ServiceObject, version: ServiceVersion): readonly Permit[] {

@@ -2,7 +2,7 @@ import { AppError, type Place } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { refusalOf } from '../../base/refusal.ts';
 import { homeProjectOf, permitHolderOf } from '../../model/confine/names.ts';
-import { type Permit, permitText } from '../../model/confine/permits.ts';
+import { missingPermits, type Permit, permitCommand, permitText } from '../../model/confine/permits.ts';
 import type { Lacking, Missing } from './reach.ts';
 
 const ownImageName = '${COMPOSE_PROJECT_NAME}-app';
@@ -15,6 +15,13 @@ export function refuseMissing(projectName: string, missing: readonly Missing[]):
     return { severity: 'error', code, message, hint, fact, line: 0, column: 0, path: one.path };
   });
   if (reasons.length === 0) return;
+  const permits = missingPermits(reasons);
+  const last = reasons.length - 1;
+  if (permits.length > 1 && reasons[last] !== undefined)
+    reasons[last] = {
+      ...reasons[last],
+      hint: `${reasons[last].hint}\n  to give all ${permits.length} permits: ${permitCommand(projectName, permits)}`,
+    };
   const { message, hint, fact, at } = refusalOf(reasons);
   throw new AppError({ code: 'DAEMON_NOT_PERMITTED', message, hint, fact, reasons, ...(at && { at }) });
 }
@@ -28,16 +35,15 @@ export function notPermitted(
 ): AppError {
   const project = permitHolderOf(projectName);
   const text = permitText(permit);
-  const word = /^[\w=./:,@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
   const advice = adviceFor(permit, homeProjectOf(projectName));
   const otherWay = advice === null ? '' : `${advice}, or `;
   return new AppError({
     code: 'DAEMON_NOT_PERMITTED',
-    message: `${subject}: a deployer of ${project} may not ${actionOf(permit)}`,
+    message: `${subject}: ${project} may not ${actionOf(permit)} without a permit`,
     ...(permit.isBuiltByOther === true
       ? { hint: `another application builds this image; give each its own: image: ${ownImageName}` }
       : {
-          hint: `${otherWay}ask an admin to run: flotilla permit add ${project} ${word}`,
+          hint: `${otherWay}an admin can run: ${permitCommand(projectName, [text])}`,
           fact: { kind: 'permit-missing', permit: text, advice: otherWay },
         }),
     ...(at && { at }),
@@ -71,17 +77,16 @@ function actionOf({ kind, value }: Permit): string {
     case 'config':
     case 'container':
     case 'image':
-      return `use the ${kind} ${value}, which is not the project's own`;
+      return `use the ${kind} ${value}, which is not its own,`;
     case 'domain':
-      return `use the domain ${value}, which overlaps with a host or wildcard of another application`;
+      return `use the domain ${value}, which overlaps with a host or wildcard of another application,`;
     default:
       return `use the ${kind} ${value}`;
   }
 }
 
 function adviceFor({ kind, value }: Permit, project: string): string | null {
-  if (kind === 'path' || kind === 'path-ro')
-    return 'use a volume, or mount files of the project read-only';
+  if (kind === 'path' || kind === 'path-ro') return 'use a volume or a path in the project';
   if (kind === 'tag') return `use a name that no other project runs, such as ${ownImageName}`;
   if (!['volume', 'network', 'secret', 'config'].includes(kind)) return null;
   return value.startsWith(`${project}_`)

@@ -13,6 +13,8 @@ import { previewRecords } from '../../model/git-previews.ts';
 import type { Release } from '../../model/revisions/release.ts';
 import type { Variable } from '../../model/revisions/variables.ts';
 import type { Context, ManagerParts } from '../context.ts';
+import { missingPermits, permitCommand } from '../../model/confine/permits.ts';
+import { defaultDirOf } from '../confine/own-dir.ts';
 import { openJail, startSourceProcess } from '../projects/source-process.ts';
 import { commitJobOf } from './commit-job.ts';
 import { fetchCommit, isUnreachable } from './fetch-commit.ts';
@@ -30,7 +32,7 @@ import { RunLog } from './run-log.ts';
 export type GitParts = Context & { readonly manager: ManagerParts };
 
 type Subject = { readonly project: string; readonly source: StoredSource; readonly run: GitRun };
-type End = Pick<GitRun, 'state' | 'ending' | 'message'>;
+type End = Pick<GitRun, 'state' | 'ending' | 'message' | 'permits'>;
 
 /** To build and test. The leader limits the release by itself. */
 const runMsMax = 60 * 60_000;
@@ -250,8 +252,15 @@ export class CommitRun {
     if (!isAppError(error) || error.reasons.length === 0)
       this.log.add(`error: ${messageOf(error)}${hint}`);
     const isCancelled = isAppError(error, 'CLUSTER_RELEASE_CANCELLED');
+    const permits = isAppError(error) ? missingPermits([error, ...error.reasons]) : [];
+    if (permits.length > 0)
+      this.log.add(
+        'A push only gets what its application has permits for, because everybody who can push decides what runs. ' +
+          `To give them and deploy: ${permitCommand(this.project, permits)} && flotilla git sync ${this.project}`,
+      );
     return {
       state: 'failed',
+      ...(permits.length > 0 && { permits }),
       ending: isOverruled ? 'overruled' : isCancelled ? 'cancelled' : undefined,
       message: this.log.hide(summaryOf(error).replaceAll(`${this.#dir}/`, '')).slice(0, 500),
     };
@@ -306,7 +315,7 @@ export class CommitRun {
 
   /** The checkout, as the process of the run sees it. */
   get #dir(): string {
-    return `${this.#parts.daemon.rootDir}/projects/${this.project}`;
+    return defaultDirOf(this.#parts, this.project);
   }
 
   #presentRelease(): Release | undefined {

@@ -1,7 +1,7 @@
 import { listPathOnNode, type PathEntry } from '../../api/nodes.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { Context } from '../context.ts';
-import { placeholders } from '../projects/missing-files.ts';
+import { placeholders } from '../../model/data/sent-files.ts';
 import { askNodes } from './ask-nodes.ts';
 
 export type ServiceClaims = ReturnType<Queries['claimsAfter']>[number];

@@ -1,13 +1,15 @@
 import { listPathOnNode, type PathEntry } from '../../api/nodes.ts';
 import { isAppError } from '../../base/app-error.ts';
 import type { MissingFiles, PathChange } from '../../model/data/data-record.ts';
+import { placeholders } from '../../model/data/sent-files.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
+import { resolveHostPath } from '../../os/paths/own-dir.ts';
 import { pathEntries } from '../../os/paths/path-entries.ts';
 import { type Action, action } from '../action.ts';
 import type { Context } from '../context.ts';
 
 export const listPathAction: Action = action(listPathOnNode, (_, { body }) =>
-  pathEntries(body.path, body.names),
+  pathEntries(resolveHostPath(body.path), body.names),
 );
 
 /**
@@ -33,14 +35,6 @@ export async function missingFilesOf(
 
 /** Archives and some file systems round the times of files. */
 const copyPrecisionMs = 2_000;
-
-/** Files that keep an empty directory in Git, and what an empty file system has. */
-export const placeholders: ReadonlySet<string> = new Set([
-  '.gitkeep',
-  '.gitignore',
-  '.keep',
-  'lost+found',
-]);
 
 /**
  * A new checkout may lack files of the old one on purpose. So only files count that have changed since the service got

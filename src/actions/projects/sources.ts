@@ -15,6 +15,7 @@ import { isLimited } from '../../model/access/user.ts';
 import { readPlainFile } from '../../os/plain-file.ts';
 import { type Action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
+import { defaultDirOf } from '../confine/own-dir.ts';
 import type { Context } from '../context.ts';
 import type { Node } from '../node.ts';
 import { isWithin } from '../../base/absolute-path.ts';
@@ -83,10 +84,6 @@ function locationOf(context: Context, projectName: string, { user }: Caller): Lo
     isHere: areFiles && (revision?.hasDirectory ?? !isLimited(user)),
     revision,
   };
-}
-
-function defaultDirOf({ daemon }: Context, projectName: string): string {
-  return `${daemon.rootDir}/projects/${projectName}`;
 }
 
 function sourceOf(context: Context, projectName: string, caller: Caller): ProjectSource {

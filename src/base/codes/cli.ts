@@ -12,7 +12,7 @@ export const cliCodes = {
   CLI_NO_PORT: "The port of the container is not published, or a port of this machine can't be used.",
   CLI_CONTEXT: 'The context does not exist or is in use, or its address is not valid.',
   CLI_REMOTE: "The daemon of another machine can't be reached, or the connection to it was lost.",
-  CLI_REMOTE_MOUNT: 'A mount names files of this machine, which a daemon on another one does not get.',
+  CLI_REMOTE_MOUNT: 'A mount names files of the project, which the node of its container does not get.',
   CLI_NO_LOG: 'The output of the container is not stored.',
   CLI_NO_CONTAINER: 'The service has no running container.',
   CLI_DAEMON_NOT_STARTED: 'The daemon could not be started.',

@@ -7,6 +7,7 @@ import { printModes, progressPrinter } from '../print/modes.ts';
 import type { ProgressPrinter } from '../print/progress.ts';
 import { runChange } from '../run-change.ts';
 import { checkServiceNames } from '../../deploy/load-project.ts';
+import { hasOtherNodes, isDeployer } from '../../deploy/other-nodes.ts';
 import { activeProjectOf, type ProjectName } from './project-name.ts';
 import { secondsFlag } from './options.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
@@ -41,6 +42,8 @@ export async function change(
       signal,
     );
   };
+  if ((verb === 'start' || verb === 'restart') && (await mayHaveCopies(client)))
+    await (await import('./send.ts')).beforeStart(context, flags, { name: project.name, services });
   const printer = progressPrinter(context, modes, verb);
   const changing = runChange({ context, printer: printerFor(verb, printer), call });
   await changing.catch((error: unknown) => {
@@ -60,6 +63,13 @@ export async function change(
   if (verb === 'stop' && services.length === 0) await warnOfInactive(client, project, printer);
   if (verb === 'stop' && project.hasProviders === true)
     await (await import('./providers.ts')).endProvidersOf(context, flags, { services, verb });
+}
+
+/** One machine mounts the files of its own projects where they are. If the daemon can't tell, the command says why. */
+async function mayHaveCopies(client: ApiClient): Promise<boolean> {
+  if (client.remoteHost !== undefined) return true;
+  const answers = await Promise.all([hasOtherNodes(client), isDeployer(client)]).catch(() => [false]);
+  return answers.includes(true);
 }
 
 async function warnOfInactive(

@@ -9,7 +9,7 @@ export const notYetCommands: Readonly<Record<string, string>> = {
 /** With `--dry-run`, these tell what they would do. Those that only read have nothing to leave undone. */
 const dryRunCommands: readonly string[] = [
   ...['up', 'create', 'down', 'start', 'stop', 'restart', 'rm', 'rollback', 'scale', 'kill', 'pause'],
-  ...['unpause', 'build', 'pull', 'push', 'cp', 'restore'],
+  ...['unpause', 'build', 'pull', 'push', 'cp', 'restore', 'send'],
   ...['config', 'events', 'help', 'history', 'images', 'logs', 'ls', 'port', 'ps', 'stats', 'top'],
   ...['version', 'volumes', 'why', 'bridge'],
 ];

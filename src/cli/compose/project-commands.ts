@@ -190,6 +190,10 @@ export function addLifecycle(program: Command, flags: () => ComposeFlags, contex
     );
   }
   program
+    .command('send <paths...>')
+    .description('Replace files in writable paths of the project on the node that has them')
+    .action(async (paths: string[]) => (await import('./send.ts')).send(context, flags(), paths));
+  program
     .command('rollback [revision]')
     .description('Roll back the application to a revision, by default the previous one')
     .option('--wait', 'Wait for services to be running|healthy')

@@ -7,7 +7,7 @@ import type { Mount, Port, Service } from '../../model/project.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
 import { changeText, type FieldChange, type Reader } from '../../model/services/field-change.ts';
 import { isLoginKey } from '../lower/logins.ts';
-import { isDeployedMount, isPartKey, pathOfPart, withPathsOf } from '../lower/project-files.ts';
+import { isDeployedMount, isPartKey, mountedPathOf, withPathsOf } from '../lower/project-files.ts';
 import { stableText } from './stable-text.ts';
 
 /** Keys that don't affect containers. */
@@ -79,7 +79,9 @@ export function versionDifferences(former: ServiceVersion, after: ServiceVersion
   const isMoved = before.spec.image === after.spec.image && images[0] !== images[1];
   const renewed = new Set([
     ...moved('secrets').flatMap((key) => (isLoginKey(key) ? [] : `secret ${key}`)),
-    ...moved('configs').map((key) => (isPartKey(key) ? `files in ${pathOfPart(key)}` : `config ${key}`)),
+    ...moved('configs').map((key) =>
+      isPartKey(key) ? `files in ${mountedPathOf(key)}` : `config ${key}`,
+    ),
   ]);
   return [
     ...changedFields(before.spec, after.spec),

@@ -1,3 +1,5 @@
+import { pathOf } from '../../model/data/mount-kinds.ts';
+import { fillKey } from '../../model/data/sent-files.ts';
 import { furtherImagesOf } from '../../model/services/borrowed.ts';
 import type { ServiceRefs } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
@@ -50,12 +52,15 @@ export function volumeKeysOf(spec: Service): string[] {
   );
 }
 
-export function boundPathsOf(spec: Service): string[] {
-  return (spec.volumes ?? []).flatMap(({ type, source = '' }) => (type === 'bind' ? [source] : []));
+/** The keys under which a deployment can have files for this service. */
+export function fileKeysOf(spec: Service): string[] {
+  return (spec.volumes ?? []).flatMap((one) =>
+    pathOf(one) === null ? [] : [one.source ?? '', fillKey(one.source ?? '')],
+  );
 }
 
 /** The parts of the project files that a service mounts. */
 export function partKeysOf(spec: Service, known: ReadonlyMap<string, string>): string[] {
-  const paths = boundPathsOf(spec);
+  const paths = fileKeysOf(spec);
   return [...known.keys()].filter((key) => isPartKey(key) && paths.includes(pathOfPart(key)));
 }

@@ -1,3 +1,4 @@
+import { isWithin } from '../../base/absolute-path.ts';
 import { type Diagnostic, sortDiagnostics } from '../../base/diagnostic.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import { select, type Selection } from '../../graph/selection.ts';
@@ -51,7 +52,7 @@ import {
   resolveVolumes,
   type StackContext,
 } from './stack-objects.ts';
-import { boundPathsOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
+import { fileKeysOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
 import { freshVolumeWarnings, orphanWarning } from './stack-warnings.ts';
 import { isOnBridge } from '../../model/services/service-kinds.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
@@ -139,7 +140,7 @@ export function decideStack(
     'config',
     new Set(fresh.flatMap(([, spec]) => configKeysOf(spec))),
   );
-  const files = resolveFiles(context, new Set(chosen.flatMap(([, spec]) => boundPathsOf(spec))));
+  const files = resolveFiles(context, new Set(chosen.flatMap(([, spec]) => fileKeysOf(spec))));
   const logins = resolveLogins(
     context,
     fresh.flatMap(([, spec]) => imagesOf(spec)),
@@ -249,17 +250,24 @@ function projectChanges(view: View, deployment: PreparedDeployment): Change[] {
   const { name } = deployment.project;
   if (isStandalone(name)) return [];
   const existing = get(view, 'project', name);
+  const { workingDir, ownDir } = deployment;
+  // A rollback and a changed service don't say where the checkout was.
+  const { checkoutDir: former = '', ...kept } = existing ?? {};
+  const checkoutDir =
+    deployment.checkoutDir ?? (former !== '' && isWithin(former, workingDir) ? former : undefined);
   const homeNodeId = chooseHome(view, deployment.project, deployment.nodeId);
   const fields = {
     name,
     ...(homeNodeId === undefined ? {} : { homeNodeId }),
-    workingDir: deployment.workingDir,
+    workingDir,
+    ...(checkoutDir === undefined ? {} : { checkoutDir }),
+    ...(ownDir === undefined ? {} : { ownDir }),
     ...(deployment.nodeId === undefined ? {} : { nodeId: deployment.nodeId }),
     configFiles: deployment.configFiles,
     desired: 'present' as const,
   };
-  if (existing !== undefined && isSame({ ...existing, ...fields }, existing)) return [];
-  return [put({ kind: 'project', id: name, ...unstored, ...existing, ...fields })];
+  if (existing !== undefined && isSame({ ...kept, ...fields }, existing)) return [];
+  return [put({ kind: 'project', id: name, ...unstored, ...kept, ...fields })];
 }
 
 function serviceChanges(

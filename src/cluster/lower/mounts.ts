@@ -55,7 +55,8 @@ function lowerMount(
           kind: 'bind',
           source: files !== null ? filesPath(files.digest) : (existing ?? fill(source)),
           target,
-          readOnly,
+          // NOTE: applications with the same files share one copy.
+          readOnly: readOnly || files !== null,
           propagation: mount.bind?.propagation ?? 'rprivate',
           // On a node without the storage, an empty directory would take the place of the data.
           createHostPath: mount['x-shared'] !== true && (mount.bind?.create_host_path ?? true),

@@ -1,4 +1,6 @@
 import type { AssignedTask } from '../../model/assignment.ts';
+import { pathOf } from '../../model/data/mount-kinds.ts';
+import { filledPathOf } from '../../model/data/sent-files.ts';
 import type { ConfigObject, ServiceRefs, ServiceVersion } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
 
@@ -20,9 +22,21 @@ export function pathOfPart(key: string): string {
   return key.slice(0, key.lastIndexOf('#'));
 }
 
+/** The path that gets the files with this part, as a copy in its place or by being filled. */
+export function mountedPathOf(key: string): string {
+  return filledPathOf(pathOfPart(key)) ?? pathOfPart(key);
+}
+
+/** The paths that a service mounts where they are on its node. */
+export function pathsInPlace({ spec, refs }: Definition): string[] {
+  return (spec.volumes ?? []).flatMap((one) =>
+    pathOf(one) !== null && !isDeployedMount(refs, one) ? (one.source ?? []) : [],
+  );
+}
+
 /** Whether the files that this mount refers to are deployed with the service. */
 export function isDeployedMount({ configs }: Pick<ServiceRefs, 'configs'>, mount: Mount): boolean {
-  return mount.type === 'bind' && configs[partKey(mount.source ?? '', 0)] !== undefined;
+  return pathOf(mount) !== null && configs[partKey(mount.source ?? '', 0)] !== undefined;
 }
 
 type Definition = Pick<ServiceVersion, 'spec' | 'refs'>;
@@ -70,9 +84,15 @@ export function deployedFiles(
   return first === undefined ? null : { digest: first.digest, parts };
 }
 
-/** Everything of this kind that a task mounts. */
-export function deployedFilesOf(assigned: AssignedTask): DeployedFiles[] {
-  return (assigned.spec?.volumes ?? []).flatMap((mount) =>
-    mount.type === 'bind' ? (deployedFiles(assigned, mount.source ?? '') ?? []) : [],
+/** Everything of this kind that a task has, by its key in `Deployment.files`. */
+export function deployedFilesOf(assigned: AssignedTask): (DeployedFiles & { readonly key: string })[] {
+  const keys = new Set(
+    Object.keys(assigned.refs?.configs ?? {})
+      .filter(isPartKey)
+      .map(pathOfPart),
   );
+  return [...keys].sort().flatMap((key) => {
+    const files = deployedFiles(assigned, key);
+    return files === null ? [] : { ...files, key };
+  });
 }

@@ -28,6 +28,7 @@ export function assignedTask(view: View, task: TaskObject): AssignedTask {
       name: task.serviceName,
       projectName: task.projectName,
       workingDir: project?.workingDir ?? '',
+      ...(project?.ownDir === undefined ? {} : { ownDir: project.ownDir }),
       configFiles: project?.configFiles ?? [],
       ...(service?.run === undefined ? {} : { run: service.run }),
       ...(service?.keepsTemplates === true ? { keepsTemplates: true } : {}),

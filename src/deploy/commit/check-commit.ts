@@ -1,7 +1,6 @@
 import { isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { problemAt, refusalOf } from '../../base/refusal.ts';
-import type { Deployment } from '../../model/deployment.ts';
 import type { Project } from '../../model/project.ts';
 import type { Access } from '../access.ts';
 import { buildServices, noBuildFlags } from '../build/build-services.ts';
@@ -9,7 +8,6 @@ import { deployLoaded } from '../deploy.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { locatedError } from '../project-error.ts';
-import { type UnsentMount, unsentMounts } from './unsent-mounts.ts';
 
 /** A check of a build can't succeed before the images that it starts from are built, so only these errors count. */
 const buildRefusals = /^(?:DAEMON_NOT_PERMITTED|ENGINE_BUILD_NOT_ALLOWED|CLI_USAGE|CLI_BUILD_CONTEXT)$/;
@@ -29,21 +27,12 @@ export async function* checkCommit(
       reasons.set(`${one.path} ${one.message}`, one);
   };
   const plan = { ...access, mode: 'plan', deployment: { removeOrphans: true }, build: false } as const;
-  let unsent: readonly UnsentMount[] = [];
-  const complete = (deployment: Deployment): Deployment => {
-    unsent = unsentMounts(deployment);
-    return deployment;
-  };
   try {
-    yield* deployLoaded(loaded, { ...plan, complete }, access.client);
+    // The deployment itself has the same warnings about mounts.
+    for await (const event of deployLoaded(loaded, plan, access.client))
+      if (event.kind !== 'diagnostics') yield event;
   } catch (error) {
     note(error, 'services');
-  }
-  for (const { path, advice } of unsent) {
-    // The permit that the daemon suggests would only give the container an empty directory.
-    const refusals = [...reasons].filter(([, one]) => one.path === path);
-    for (const [key, one] of refusals) reasons.set(key, { ...one, hint: advice });
-    if (refusals.length === 0) yield { kind: 'warning', message: `${path}: ${advice}` };
   }
   const { services } = loaded.deployment.project;
   const builds = [loaded, ...(tested === null ? [] : [tested])].flatMap((of) =>
@@ -63,7 +52,14 @@ export async function* checkCommit(
     } catch (error) {
       if (!isAppError(error) || buildRefusals.test(error.code)) note(error, `services.${name}.build`);
     }
-  if (reasons.size > 0) throw locatedError(refusalOf([...reasons.values()]), loaded.files);
+  if (reasons.size > 0)
+    throw locatedError(refusalOf([...reasons.values()].map(withOwnHint)), loaded.files);
+}
+
+/** The log of the run ends with one command for all permits. */
+function withOwnHint(reason: Diagnostic): Diagnostic {
+  if (reason.fact?.kind !== 'permit-missing') return reason;
+  return { ...reason, hint: `${reason.fact.advice}give the permit ${reason.fact.permit}` };
 }
 
 /** What a run deploys and opens to the network, as lines of its log. */

@@ -10,6 +10,7 @@ import type { Reporting } from '../events.ts';
 import { pushWithLogin } from '../images.ts';
 import { type LoadedProject, loadProject, type ProjectSource } from '../load-project.ts';
 import { Candidates } from './candidates.ts';
+import { noComposeFile } from './no-compose-file.ts';
 import { withHints } from './log-lines.ts';
 import { runTest } from './run-test.ts';
 import { namesIn } from '../../os/compose-host.ts';
@@ -27,6 +28,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   const testService = isPreview(projectName, job.variables) ? null : job.testService;
   const source: ProjectSource = {
     cwd: dir,
+    checkoutDir: dir,
     env: { FLOTILLA_COMMIT: commit },
     variables: job.variables,
     leftOut: job.testService === null ? [] : [job.testService],
@@ -83,6 +85,7 @@ async function* loadCheckout(
   try {
     return yield* loadProject(source, { services, contents: { withDependencies: true } });
   } catch (error) {
+    if (isAppError(error, 'CLI_NO_COMPOSE_FILE')) throw await noComposeFile(source.cwd, owner);
     if (!isAppError(error) || error.reasons.length === 0) throw error;
     const set = `flotilla env set ${owner}`;
     throw withHints(error, (hint, fact) => {

@@ -1,19 +1,21 @@
+import { isWithin } from '../../base/absolute-path.ts';
+import { isNameOfFile, readAlone } from '../../model/data/mount-kinds.ts';
 import type { Mount, Network, Project, Service } from '../../model/project.ts';
 import { scopedName } from '../../model/services/names.ts';
 
 /**
  * A copy of a project that shares no volume, network, port or domain with the original: one container for each
  * service, with empty volumes. Tests and previews start from it. Without `hasEgress`, it reaches
- * nothing outside itself.
+ * nothing outside itself. `dir`: the project's directory.
  */
 export function isolatedProject(
   project: Project,
-  { name, hasEgress }: { readonly name: string; readonly hasEgress: boolean },
+  { name, hasEgress, dir }: { readonly name: string; readonly hasEgress: boolean; readonly dir: string },
 ): Project {
   return {
     name,
     services: Object.fromEntries(
-      Object.entries(project.services).map(([key, one]) => [key, isolated(one)]),
+      Object.entries(project.services).map(([key, one]) => [key, isolated(one, dir)]),
     ),
     networks: ownNames<Network, Network>(
       name,
@@ -37,7 +39,7 @@ export function ownNames<Value, Next>(
   );
 }
 
-function isolated(service: Service): Service {
+function isolated(service: Service, dir: string): Service {
   const {
     network_mode: mode,
     external_links: _links,
@@ -65,13 +67,16 @@ function isolated(service: Service): Service {
       ? { network_mode: mode }
       : { networks: joined.length === 0 ? { default: { aliases } } : Object.fromEntries(joined) }),
     deploy: { resources: deploy?.resources ?? {}, placement: {} },
-    volumes: (service.volumes ?? []).map(withoutData),
+    volumes: (service.volumes ?? []).map((one) => withoutData(one, dir)),
     volumes_from: (service.volumes_from ?? []).filter((one) => !one.startsWith('container:')),
   };
 }
 
-function withoutData(mount: Mount): Mount {
-  return mount.type === 'bind' && mount.read_only !== true
-    ? { type: 'volume', target: mount.target ?? '' }
-    : mount;
+/** A volume can't take the place of a file, so a file of the project, such as nginx.conf, is only read. */
+function withoutData(mount: Mount, dir: string): Mount {
+  const { kind, source, target, isWritable } = readAlone(mount);
+  if (kind === 'volume' || kind === 'temporary' || !isWritable) return mount;
+  return isWithin(dir, source) && isNameOfFile(source)
+    ? { ...mount, read_only: true }
+    : { type: 'volume', target };
 }

@@ -13,8 +13,8 @@ const keptExtensions: readonly string[] = ['triggers', 'x-timeout', 'x-reload'];
  * What a preview runs in place of the project in its files: an isolated copy, with its own names for secrets, configs
  * and built images. Its routes are at and below `host`; if that is "", it has none.
  */
-export function previewProject(project: Project, host: string): Project {
-  const copy = isolatedProject(project, { name: project.name, hasEgress: true });
+export function previewProject(project: Project, host: string, dir: string = '/'): Project {
+  const copy = isolatedProject(project, { name: project.name, hasEgress: true, dir });
   const images = imageNames(project);
   const hosts = host === '' ? new Map<string, string>() : previewHosts(project, host);
   const services = Object.entries(project.services).map(([name, given]): [string, Service] => {

@@ -1,6 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { selectedServices } from '../../graph/selection.ts';
 import { testProjectOf } from '../../model/confine/names.ts';
+import { readAlone } from '../../model/data/mount-kinds.ts';
 import type { Project, Service } from '../../model/project.ts';
 import { isolatedProject } from './isolated-project.ts';
 
@@ -16,14 +17,14 @@ export function testProject(project: Project, { service, dir, hasEgress }: Test)
       ...one,
       restart: key === service ? 'no' : (one.restart ?? 'no'),
       // A read-only path of the host may still have the socket of a database.
-      volumes: (one.volumes ?? []).filter(
-        ({ type, source, read_only: isReadOnly }) =>
-          type !== 'bind' || isReadOnly !== true || isWithin(dir, source ?? ''),
-      ),
+      volumes: (one.volumes ?? []).filter((mount) => {
+        const { kind, source, isWritable } = readAlone(mount);
+        return kind === 'volume' || kind === 'temporary' || isWritable || isWithin(dir, source);
+      }),
     },
   ]);
   return isolatedProject(
     { ...project, services: Object.fromEntries(services) },
-    { name: testProjectOf(project.name), hasEgress },
+    { name: testProjectOf(project.name), hasEgress, dir },
   );
 }

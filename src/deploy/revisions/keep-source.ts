@@ -1,5 +1,8 @@
+import { isWithin } from '../../base/absolute-path.ts';
 import { base64FromBytes } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
+import { pathsOf } from '../../model/data/mount-kinds.ts';
+import { filledPathOf } from '../../model/data/sent-files.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { Project } from '../../model/project.ts';
 import {
@@ -20,7 +23,7 @@ export async function* withSource(
   isStack: boolean,
 ): Reporting<Deployment> {
   const { source, found, files } = loaded;
-  const { project, workingDir, configFiles, options } = deployment;
+  const { project, workingDir, checkoutDir, configFiles, options } = deployment;
   // A test is deployed under another name than its files have.
   if (source.isLeaderOlder === true || project.name !== files.project.name) return deployment;
   // Files that were made from the definitions of an earlier release have no variables left, so it still lacks them.
@@ -31,6 +34,7 @@ export async function* withSource(
   const services = Object.entries(files.project.services);
   const loadedFrom: RevisionSource = {
     workingDir,
+    ...(checkoutDir === undefined ? {} : { checkoutDir }),
     configFiles,
     profiles: [...new Set(found.profiles)].filter((one) => one !== ''),
     isStack,
@@ -61,16 +65,15 @@ export async function* withSource(
     };
     return deployment;
   }
-  const copies = hasReadOnlyBinds(files.project)
+  const copies = hasPaths(files.project)
     ? (await import('./mounted-copies.ts')).copiesOf(deployment, source.revision, leftChars)
     : {};
   return { ...deployment, loadedFrom: { ...loadedFrom, files: kept, copies } };
 }
 
-export function hasReadOnlyBinds({ services }: Project): boolean {
-  return Object.values(services).some(({ volumes = [] }) =>
-    volumes.some((one) => one.type === 'bind' && one.read_only === true),
-  );
+/** Projects that only have volumes don't load the code for paths. */
+export function hasPaths({ services }: Project): boolean {
+  return Object.values(services).some((one) => pathsOf(one).length > 0);
 }
 
 /** The `--scale` of the revision that a project was loaded from, for services whose number was not edited. */
@@ -113,8 +116,12 @@ function filesOf({ source, files: { reader } }: LoadedProject): {
   readonly leftChars: number;
 } {
   // Files that were added in the editor stay, even if only a container reads them.
-  const mounted = Object.keys({ ...source.revision?.source.packed }).filter(
-    (path) => source.revision?.source.files[path] != null,
+  const { packed = {}, files: former = {} } = source.revision?.source ?? {};
+  const paths = Object.keys(packed).map((key) => filledPathOf(key) ?? key);
+  const mounted = Object.keys(former).filter(
+    (file) =>
+      former[file] !== null &&
+      paths.some((path) => path === file || (source.texts === undefined && isWithin(path, file))),
   );
   for (const path of [...(source.texts?.keys() ?? []), ...mounted])
     if (!reader.provided.has(path)) reader.readData(path);

@@ -2,7 +2,8 @@ import { base64FromBytes } from '../../base/base64.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { RevisionSource } from '../../model/revisions/revision-source.ts';
 import { packFiles } from '../../os/packed-files.ts';
-import { mountedFiles } from '../project-files.ts';
+import { mountsOf } from '../mounts/project-mounts.ts';
+import { sourcesOf } from '../../model/data/mount-kinds.ts';
 import type { OpenedRevision } from '../../model/revisions/stored-revision.ts';
 
 /** All copies together, uncompressed. More would slow down every `up` on a laptop. */
@@ -16,7 +17,9 @@ export function copiesOf(
 ): RevisionSource['copies'] {
   const copies: Record<string, RevisionSource['copies'][string]> = {};
   let leftBytes = Math.min(bytesMax, charsMax / 2);
-  for (const path of mountedFiles(deployment).filter((one) => deployment.files?.[one] === undefined)) {
+  for (const path of sourcesOf(mountsOf(deployment), 'source').filter(
+    (one) => deployment.files?.[one] === undefined,
+  )) {
     const copy =
       revision?.hasDirectory === false ? revision.source.copies[path] : copyOf(path, leftBytes);
     if (copy === undefined || copy.archive.length > 2 * leftBytes) continue;

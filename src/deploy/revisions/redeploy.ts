@@ -1,20 +1,23 @@
 import { resolve } from 'node:path';
 import type { Client } from '../../api/client.ts';
-import { base64FromBytes } from '../../base/base64.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { sourceKind } from '../../dockerfile/source-kind.ts';
-import type { Deployment, DeploymentOptions } from '../../model/deployment.ts';
+import { sourcesOf } from '../../model/data/mount-kinds.ts';
+import { fillKey } from '../../model/data/sent-files.ts';
+import type { DeploymentOptions } from '../../model/deployment.ts';
 import type { Build, Service } from '../../model/project.ts';
-import { packText } from '../../os/packed-files.ts';
-import { pathExistsSync } from '../../os/sync-files.ts';
+import { listDirSync, pathExistsSync, statFileSync } from '../../os/sync-files.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { isDeployer } from '../other-nodes.ts';
 import { hasError, invalidProject, withSources } from '../project-error.ts';
-import { mountedFiles, packProjectFiles } from '../project-files.ts';
+import { type Files, packPaths } from '../mounts/copies.ts';
+import { mountsOf } from '../mounts/project-mounts.ts';
+import { isEdited, withTyped } from '../mounts/typed-files.ts';
 import { buildsOf } from './keep-source.ts';
 
-export type Redeployed = Pick<Deployment, 'files'> & {
+export type Redeployed = {
+  readonly files: Files;
   /** The services that keep the image that they have. */
   readonly kept: readonly string[];
   /** Those whose `build` has changed. */
@@ -24,14 +27,12 @@ export type Redeployed = Pick<Deployment, 'files'> & {
 type Options = Pick<DeploymentOptions, 'pull'> & {
   readonly selected: readonly (readonly [string, Service])[];
   /** Whether files from the disk travel with the project. */
-  readonly isPacked: boolean;
+  readonly isPacked: () => Promise<boolean>;
   /** A deployer's limits apply, whoever deploys it. */
   readonly isConfined: boolean;
   readonly build: boolean | null | undefined;
   readonly client: Client<unknown>;
 };
-
-type Files = NonNullable<Deployment['files']>;
 
 /**
  * The mounted files and the images for a project that comes from a revision or from text. What was not edited stays.
@@ -44,59 +45,79 @@ export async function* redeployed(loaded: LoadedProject, options: Options): Repo
   const all = [...diagnostics, ...(hasDirectory ? [] : missingMounts(loaded, options, unknown))];
   if (hasError(all)) throw invalidProject(all, loaded.files.reader);
   if (all.length > 0) yield { kind: 'diagnostics', ...withSources(all, loaded.files.reader) };
-  const fromDisk =
-    hasDirectory && options.isPacked
-      ? yield* packProjectFiles(loaded.deployment, { paths: unknown })
-      : {};
-  const files = { ...known, ...fromDisk.files };
-  return { ...(Object.keys(files).length === 0 ? {} : { files }), changed, kept };
+  const fromDisk = packPaths(
+    hasDirectory && unknown.length > 0 && (await options.isPacked()) ? unknown : [],
+  );
+  for (const [path, reason] of fromDisk.unsent)
+    yield {
+      kind: 'warning',
+      message: `${path} stays on this node, with the services that mount it: ${reason}`,
+    };
+  return { files: { ...known, ...fromDisk.files }, changed, kept };
 }
 
-/** `unknown`: the mounted paths that neither the revision nor the editor has. */
+/** `unknown`: the paths that are only read, and that neither the revision nor the editor has. */
 async function knownFiles(
-  { source: { revision, texts }, deployment }: LoadedProject,
+  loaded: LoadedProject,
   { client, isConfined }: Options,
 ): Promise<{ readonly files: Files; readonly unknown: readonly string[] }> {
+  const { revision } = loaded.source;
+  const mounts = mountsOf(loaded.deployment);
+  const sources = sourcesOf(mounts, 'source');
   const files: Record<string, Files[string]> = {};
   const unknown: string[] = [];
-  for (const path of mountedFiles(deployment)) {
-    const text = texts?.get(path);
-    const bytes = text === undefined ? null : new TextEncoder().encode(text);
+  for (const path of sourcesOf(mounts, 'source', 'project-data')) {
     const [mounted, copy] = [revision?.mounted[path], revision?.source.copies[path]];
-    if (bytes !== null && base64FromBytes(bytes) !== revision?.source.files[path]) {
-      const { digest, archive } = packText(bytes);
-      files[path] = { digest, parts: [base64FromBytes(archive)] };
-    } else if (mounted !== undefined) files[path] = mounted;
+    // Up to version 0.4.0, a path got a copy although a service wrote to a directory above or below it.
+    const isCopied =
+      sources.includes(path) ||
+      (mounted !== undefined && mounts.every((one) => one.source !== path || !one.isWritable));
     // A deployer can't mount the files where they are.
-    else if (copy !== undefined && (isConfined || (await isDeployer(client))))
-      files[path] = { digest: copy.digest, parts: [copy.archive] };
-    else if (revision?.inPlace.includes(path) !== true) unknown.push(path);
+    const needsCopy = copy !== undefined && (isConfined || (await isDeployer(client)));
+    const before =
+      mounted ??
+      revision?.mounted[fillKey(path)] ??
+      (needsCopy ? { digest: copy.digest, parts: [copy.archive] } : undefined);
+    const onDisk =
+      before === undefined && revision?.hasDirectory !== false
+        ? filesOnDisk(loaded, path, isCopied)
+        : null;
+    const after =
+      onDisk === 'unedited' ? undefined : withTyped(loaded, path, before ?? onDisk ?? undefined);
+    if (after !== undefined) files[isCopied ? path : fillKey(path)] = after;
+    else if (isCopied && revision?.inPlace.includes(path) !== true) unknown.push(path);
   }
   return { files, unknown };
 }
 
+/** What a copy has besides the files of the editor. A path that has files stays in place until one of them is edited. */
+function filesOnDisk(
+  loaded: LoadedProject,
+  path: string,
+  isCopied: boolean,
+): Files[string] | 'unedited' | null {
+  const found = statFileSync(path);
+  if (found === null || (found.isDirectory && listDirSync(path).length === 0)) return null;
+  if (!isEdited(loaded, path)) return 'unedited';
+  return isCopied ? (packPaths([path]).files[path] ?? null) : null;
+}
+
 function missingMounts(
-  { files, source }: LoadedProject,
+  { files, source, deployment }: LoadedProject,
   { selected }: Options,
   unknown: readonly string[],
 ): Diagnostic[] {
-  return selected.flatMap(([name, { volumes = [] }]) =>
-    volumes.flatMap((one, index): Diagnostic[] =>
-      one.type === 'bind' && unknown.includes(one.source ?? '')
-        ? [
-            {
-              severity: 'error',
-              code: 'CLI_FILE_UNREADABLE',
-              message: `service ${name}: revision ${source.revision?.number} has no copy of ${one.source}`,
-              hint: `add the file, or ${withFiles(source)}`,
-              line: 0,
-              column: 0,
-              ...files.locate(['services', name, 'volumes', String(index)]),
-            },
-          ]
-        : [],
-    ),
-  );
+  return mountsOf(deployment)
+    .filter((one) => unknown.includes(one.source) && selected.some(([name]) => name === one.serviceName))
+    .map(({ serviceName, index, source: path }) => ({
+      severity: 'error',
+      code: 'CLI_FILE_UNREADABLE',
+      message: `service ${serviceName}: revision ${source.revision?.number} has no copy of ${path}`,
+      hint: `add the file, or ${withFiles(source)}`,
+      line: 0,
+      column: 0,
+      ...files.locate(['services', serviceName, 'volumes', String(index)]),
+    }));
 }
 
 function imagesOf(
@@ -116,9 +137,9 @@ function imagesOf(
       if (pull !== 'always') kept.push(name);
       continue;
     }
-    const isEdited = builds[name] !== revision.source.builds[name];
+    const isChanged = builds[name] !== revision.source.builds[name];
     const canBuild = (revision.hasDirectory || source.isJailed === true) && hasContext(build);
-    if (isAsked === false || (!isEdited && isAsked !== true)) {
+    if (isAsked === false || (!isChanged && isAsked !== true)) {
       // A service that has not been deployed yet needs an image.
       if (Object.hasOwn(revision.images, name) || !canBuild) kept.push(name);
       continue;
@@ -133,7 +154,7 @@ function imagesOf(
         message: `service ${name} has to be built, but its build context is not here: a revision doesn't keep it`,
         hint: withFiles(source),
       });
-    else if (isEdited)
+    else if (isChanged)
       diagnostics.push({
         ...place,
         severity: 'warning',

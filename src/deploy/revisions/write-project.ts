@@ -5,6 +5,7 @@ import { bytesFromBase64 } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import type { OpenedRevision, StoredRevision } from '../../model/revisions/stored-revision.ts';
+import { filledPathOf } from '../../model/data/sent-files.ts';
 import { dotenvText } from '../../model/revisions/variables.ts';
 import {
   ensureDir,
@@ -118,7 +119,10 @@ async function unpackMounted({ source, mounted }: OpenedRevision, dir: string): 
     ([path, { digest, archive }]) => [path, { digest, parts: [archive] }] as const,
   );
   const all = new Map(
-    [...copies, ...Object.entries(mounted)].map(([path, one]) => [resolve('/', path), one]),
+    [...copies, ...Object.entries(mounted)].map(([key, one]) => [
+      resolve('/', filledPathOf(key) ?? key),
+      one,
+    ]),
   );
   const paths = [...all.keys()].filter((path) => isWithin(source.workingDir, path));
   for (const [path, { digest, parts }] of all) {

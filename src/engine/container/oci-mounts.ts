@@ -6,6 +6,8 @@ export type ResolvedMount =
   | {
       readonly kind: 'bind';
       readonly source: string;
+      /** The path that the user has named, for messages. */
+      readonly given?: string;
       readonly target: string;
       readonly readOnly: boolean;
       readonly isRecursive: boolean;

@@ -1,17 +1,19 @@
 import { AppError } from '../../base/app-error.ts';
 import { mountPointsOf } from '../../os/mount.ts';
+import { ownDirOf } from '../../os/paths/own-dir.ts';
 import { unpin } from '../volume/pinned-mount.ts';
 import type { EngineContext } from './engine-context.ts';
 import type { ManagedContainer } from './managed-container.ts';
 import type { OciConfig } from './oci-types.ts';
 
 /**
- * Removes what `volumes.use` mounted for a launch: the container has its own mounts now, or does not need
+ * Removes what was pinned for a launch: the container has its own mounts now, or does not need
  * them.
  */
 export function unpinMounts({ layout }: EngineContext, container: ManagedContainer): void {
   container.spec.mounts.forEach((mount, index) => {
-    if ('subpath' in mount && mount.subpath !== null && mount.subpath !== '')
+    const hasSubpath = 'subpath' in mount && mount.subpath !== null && mount.subpath !== '';
+    if (hasSubpath || (mount.kind === 'bind' && ownDirOf(mount.source) !== null))
       unpin(layout.mount(container.id, index));
   });
 }

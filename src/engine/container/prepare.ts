@@ -5,6 +5,7 @@ import type { ContainerMount } from '../../model/container-spec.ts';
 import { allDevices, devicesAt, findProgram, isStaticProgram } from '../../os/machine.ts';
 import type { DeviceFacts } from '../../os/machine.ts';
 import { errorName } from '../../os/libc.ts';
+import { ownDirOf } from '../../os/paths/own-dir.ts';
 import { statFileSync, makeDirSync, resolvedPath } from '../../os/sync-files.ts';
 import {
   behindDeadLink,
@@ -19,6 +20,7 @@ import {
   TargetKindError,
 } from '../../os/rootfs.ts';
 import type { Rootfs } from '../../os/rootfs.ts';
+import { pinOwnPath } from '../volume/pinned-mount.ts';
 import { requireAnswer } from '../volume/remote-mounts.ts';
 import type { EngineContext } from './engine-context.ts';
 import { imageMountsOf, type ManagedContainer } from './managed-container.ts';
@@ -169,8 +171,7 @@ async function source(
       const hostPath = context.hostPathOf(mount.source);
       // Such a path may be on shared storage.
       if (!mount.createHostPath) await requireAnswer(hostPath, context.clock);
-      if (mount.createHostPath && statFileSync(hostPath) === null) makeDirSync(hostPath, 0o755);
-      const path = resolvedPath(hostPath);
+      const path = sourcePath(hostPath, context.layout.mount(container.id, index), mount.createHostPath);
       const facts = path === null ? null : statFileSync(path);
       if (path === null || facts === null) {
         throw new AppError({
@@ -188,6 +189,7 @@ async function source(
         mount: {
           kind: 'bind',
           source: path,
+          given: mount.source,
           target,
           readOnly: mount.readOnly,
           isRecursive: mount.isRecursive,
@@ -233,6 +235,13 @@ async function source(
       };
     }
   }
+}
+
+/** The path that the runtime mounts; null if it is missing. */
+function sourcePath(hostPath: string, pinAt: string, creates: boolean): string | null {
+  if (ownDirOf(hostPath) !== null) return pinOwnPath(hostPath, pinAt, { creates }) ? pinAt : null;
+  if (creates && statFileSync(hostPath) === null) makeDirSync(hostPath, 0o755);
+  return resolvedPath(hostPath);
 }
 
 /** An empty volume is only filled from the image at the first start. */
@@ -337,7 +346,7 @@ function placed<T>(target: string, make: () => T, mount: ResolvedMount | null = 
     return make();
   } catch (error) {
     if (error instanceof TargetKindError && mount?.kind === 'bind')
-      throw kindError(mount.source, target, error);
+      throw kindError(mount.given ?? mount.source, target, error);
     if (error instanceof TargetError)
       throw new AppError({
         code: 'ENGINE_MOUNT_TARGET',

@@ -1,3 +1,5 @@
+import { closeFd } from '../../os/fd-ops.ts';
+import { openHostPath, ownDirOf } from '../../os/paths/own-dir.ts';
 import { askFileSystem, mount, mountFlags, type MountOptions, unmountAll } from '../../os/mount.ts';
 import { serveParent } from '../../os/node-child.ts';
 
@@ -21,7 +23,15 @@ function perform(request: MountRequest): void {
   if (request.kind !== 'mount')
     return request.kind === 'ask' ? askFileSystem(request.target) : unmountAll(request.target);
   const { flags, target } = request.options;
-  mount(request.options);
+  const { source } = request.options;
+  // Containers can put links into an application's own directory.
+  const fd =
+    (flags & mountFlags.bind) !== 0 && ownDirOf(source) !== null ? openHostPath(source) : undefined;
+  try {
+    mount(fd === undefined ? request.options : { ...request.options, source: `/proc/self/fd/${fd}` });
+  } finally {
+    if (typeof fd === 'number') closeFd(fd);
+  }
   // NOTE: the kernel ignores options such as read-only for bind mounts; they need a second call.
   const extra = flags & ~(mountFlags.bind | mountFlags.recursive);
   if ((flags & mountFlags.bind) !== 0 && extra !== 0)

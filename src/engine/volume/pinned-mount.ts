@@ -2,7 +2,8 @@ import { AppError } from '../../base/app-error.ts';
 import { closeFd } from '../../os/fd-ops.ts';
 import { errorName } from '../../os/libc.ts';
 import { bindMount, unmountAll } from '../../os/mount.ts';
-import { listDirSync, makeMountPoint, removeMountPoint } from '../../os/sync-files.ts';
+import { openHostPath } from '../../os/paths/own-dir.ts';
+import { listDirSync, makeMountPoint, removeMountPoint, statFileSync } from '../../os/sync-files.ts';
 import { closeRootfs, openEntryInside, openRootfs } from '../../os/rootfs.ts';
 
 /**
@@ -31,9 +32,7 @@ export function pinSubpath(
         message: `volume ${volumeName} has no ${JSON.stringify(subpath)}`,
       });
     try {
-      unpin(pinAt);
-      makeMountPoint(pinAt, found.isDirectory ? 'dir' : 'file');
-      bindMount(`/proc/self/fd/${found.fd}`, pinAt, { isRecursive: true });
+      pinDescriptor(found.fd, pinAt);
     } finally {
       closeFd(found.fd);
     }
@@ -48,6 +47,25 @@ export function pinSubpath(
   } finally {
     closeRootfs(root);
   }
+}
+
+/** Pins a path in an application's own directory. Returns false if it is missing. Errors: ENGINE_MOUNT_SOURCE. */
+export function pinOwnPath(path: string, pinAt: string, { creates = false } = {}): boolean {
+  const fd = openHostPath(path, { creates });
+  if (fd === null) return false;
+  try {
+    pinDescriptor(fd, pinAt);
+    return true;
+  } finally {
+    closeFd(fd);
+  }
+}
+
+function pinDescriptor(fd: number, pinAt: string): void {
+  const source = `/proc/self/fd/${fd}`;
+  unpin(pinAt);
+  makeMountPoint(pinAt, statFileSync(source)?.isDirectory === true ? 'dir' : 'file');
+  bindMount(source, pinAt, { isRecursive: true });
 }
 
 /**

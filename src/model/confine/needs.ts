@@ -24,8 +24,12 @@ for (const [key, rule] of verdicts) {
 }
 
 /** Everything in a project that may reach the host or another project. Bound: one lookup for each value. */
-export function needsOf(project: Project, deployedPaths: ReadonlySet<string> = new Set()): Need[] {
-  const place: Place = { projectName: project.name, deployedPaths };
+export function needsOf(
+  project: Project,
+  deployedPaths: ReadonlySet<string> = new Set(),
+  ownDir?: string,
+): Need[] {
+  const place: Place = { projectName: project.name, deployedPaths, ownDir };
   const needs: Need[] = [];
   const visit = (branch: Branch | undefined, value: unknown, path: Path): void => {
     if (isUnset(value)) return;

@@ -1,7 +1,9 @@
 import { cidrContains, parseCidr } from '../../base/cidr.ts';
 import { cleanPath } from '../../base/clean-path.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import { nearestWord } from '../../base/nearest.ts';
 import { type Parsed, parsed, refused } from '../../base/parsed.ts';
+import { permitHolderOf } from './names.ts';
 
 /** The form of the value, and an example of it; null: there is none. */
 type Kind = readonly [form: RegExp, example: string] | null;
@@ -46,6 +48,20 @@ export type Permit = { readonly kind: PermitKind; readonly value: string };
 /** `KIND=VALUE`, as users write it and the store keeps it. */
 export function permitText({ kind, value }: Permit): string {
   return value === '' ? kind : `${kind}=${value}`;
+}
+
+/** The permits that the reasons of a refusal ask for. */
+export function missingPermits(reasons: readonly Pick<Diagnostic, 'fact'>[]): string[] {
+  return [
+    ...new Set(reasons.flatMap(({ fact }) => (fact?.kind === 'permit-missing' ? fact.permit : []))),
+  ];
+}
+
+export function permitCommand(projectName: string, permits: readonly string[]): string {
+  const words = permits.map((text) =>
+    /^[\w=./:,@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`,
+  );
+  return `flotilla permit add ${permitHolderOf(projectName)} ${words.join(' ')}`;
 }
 
 export function parsePermit(text: string): Parsed<Permit> {

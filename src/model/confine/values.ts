@@ -5,6 +5,8 @@ import { isApiSocket } from '../services/docker-socket.ts';
 import { addressOptionOf, isForwardingDriver } from '../services/log-driver.ts';
 import { overlayPortsDefault } from '../node-network.ts';
 import type { Logging, Mount, Network, StringMap } from '../project.ts';
+import { timeZoneFiles } from '../data/mount-kinds.ts';
+import { isOwnPath } from './own-paths.ts';
 import { normalValue, type Permit, type PermitKind, portRange } from './permits.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
 import { hostsOf, routesOf } from '../ingress/routes.ts';
@@ -19,6 +21,8 @@ export type Place = {
   readonly projectName: string;
   /** The sources of bind mounts whose files are sent with the deployment. */
   readonly deployedPaths: ReadonlySet<string>;
+  /** The directory in which the project may mount anything. */
+  readonly ownDir?: string | undefined;
 };
 
 /** NOTE: the value has the type that model/project-shape.ts gives its key. */
@@ -56,7 +60,8 @@ export const securityOptionRule: Rule<string> = (text) => {
 
 export const mountRule: Rule<Mount> = ({ type, source = '', read_only: isReadOnly, bind }, place) => {
   if (type === 'image') return need('image', source);
-  if (type === 'volume' || type === 'tmpfs') return [];
+  if (type === 'volume' || type === 'tmpfs' || isOwnPath(source, place.ownDir)) return [];
+  if (isReadOnly === true && timeZoneFiles.includes(source)) return [];
   if (isApiSocket(source)) return need('api-socket');
   // Projects with the same files share one copy.
   if (isReadOnly === true && place.deployedPaths.has(source)) return [];

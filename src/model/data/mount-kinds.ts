@@ -148,6 +148,13 @@ export function isVolatile(path: string): boolean {
   return [...volatileTrees, ...kernelTrees, ...timeZoneFiles].some((one) => isWithin(one, path));
 }
 
+/** For a path that can't be looked at: whether it ends as the name of a configuration file or a script does. */
+export function isNameOfFile(path: string): boolean {
+  return /\.(?:env|conf|cfg|cnf|ini|json|toml|xml|ya?ml|properties|sh|sql|js|py|php|html|txt|pem|crt|key)$|file$/.test(
+    path,
+  );
+}
+
 /** Whether a service uses the machine that it runs on, by a mount or in another way. */
 export function refersToHost(service: Service): boolean {
   return readsApiSocket(service) || hostUsesOf(service).length > 0;

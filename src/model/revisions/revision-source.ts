@@ -22,6 +22,7 @@ export const revisionSource = named(
     '`given`: the variables of the shell and of `--env-file` that were used.',
   object({
     workingDir: text,
+    checkoutDir: optional(text),
     configFiles: listOf(text),
     profiles: listOf(text),
     isStack: flag,

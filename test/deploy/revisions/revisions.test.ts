@@ -392,17 +392,19 @@ describe('a push', () => {
     ]);
   });
 
-  test("warns about a permitted mount that doesn't get the files of the repository", async () => {
-    const volumes = ['./html:/html:ro', './app.ini:/app.ini', './data:/data'];
+  test('brings the files of writable paths, and warns of a mounted file that the commit lacks', async () => {
+    const volumes = ['./html:/html:ro', './app.ini:/app.ini', './data:/data', './gone.conf:/gone.conf'];
     const dir = directory({
       'compose.yaml': compose({ volumes }),
       'html/a': '',
       'app.ini': '',
       'data/.gitkeep': '',
     });
-    const warnings = (await rig().push(dir)).filter((one) => one.kind === 'warning');
+    const { push, state } = rig();
+    const warnings = (await push(dir)).flatMap((one) => one.diagnostics ?? []);
     expect(warnings.map((one) => one.message)).toEqual([
-      expect.stringMatching(/^services.web.volumes\[1\]: .*add `:ro`/),
+      expect.stringContaining('has no file ./gone.conf'),
     ]);
+    expect(Object.keys(state.sent.at(-1).files)).toEqual([`${dir}/html`, `${dir}/app.ini#fill`]);
   });
 });

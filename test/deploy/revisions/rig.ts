@@ -88,6 +88,7 @@ export function rig({ isCluster = true, isOlder = false } = {}) {
       return [{ kind: 'built', image: 'sha256:1' }];
     },
     shareImages: () => [],
+    compareProjectFiles: () => [],
     planProject: ({ body }) => plan(body.deployment),
     upProject: ({ body: { deployment } }) => {
       state.sent.push(deployment);

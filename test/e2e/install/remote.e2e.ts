@@ -36,7 +36,8 @@ services:
     deploy: {placement: {constraints: ['node.hostname == \${NODE:-node1}']}}
 secrets: {password: {file: password}}
 `,
-  'shop/writable.yaml': "services:\n  db:\n    image: busybox\n    volumes: ['${DATA}:/data']\n",
+  'shop/writable.yaml':
+    "services:\n  db:\n    image: busybox\n    volumes: ['${DATA}:/data']\n    command: sleep 1d\n    stop_signal: KILL\n",
   'darwin.cjs': "Object.defineProperty(process, 'platform', { value: 'darwin' });",
   // Sends 8 MB, ends its side, and still gets all of it back.
   'echo.cjs': `const sent = require('crypto').randomBytes(8 << 20), got = [];
@@ -96,17 +97,26 @@ test('a project is built and deployed on a single server, with its files', async
   expect(await server.ok(['ps', '--format', '{{.Names}}'])).toBe('shop-web-1\n');
 });
 
-test("a writable mount of the laptop's files is refused, and an empty one is created on the server", async () => {
-  const refused = await attempt('DATA=./conf flotilla compose -p other -f writable.yaml up -d');
-  expect(refused.code).toBe(1);
-  expect(refused.stderr).toMatch(
-    /writable\.yaml:4.*node1 would not get the files in \/opt\/me\/shop\/conf/s,
+test("a writable path gets the laptop's files, and later ones are named with the command that sends them", async () => {
+  const compose = 'DATA=./plugins flotilla compose -p other -f writable.yaml';
+  await user(`mkdir plugins; ${compose} up -d; echo one >plugins/a`);
+  expect((await attempt(`${compose} up -d`)).stderr).toMatch(/Path \.\/plugins +Sent.*1 file to node1/);
+  const { stderr } = await attempt(`echo two >plugins/a; ${compose} restart`);
+  expect(await user(`${compose} exec -T db cat /data/a`)).toBe('one');
+  await user(/plugins\/a differs[^]*: (flotilla .*)/.exec(stderr)?.[1] ?? 'false');
+  expect(await user(`${compose} exec -T db cat /data/a`)).toBe('two');
+  const refused = await attempt(
+    `mkdir big; head -c 9000000 /dev/urandom >big/a; DATA=./big flotilla compose -p big -f writable.yaml up -d`,
   );
-  const planned = await attempt(
-    'DATA=./data flotilla compose -p other -f writable.yaml --dry-run up -d',
+  expect(refused.stderr).toMatch(/writable\.yaml:4.*node1 would not get the files in \.\/big/s);
+  await user(`rm -r big; ${compose} down`);
+}, 60_000);
+
+test('a restart names the edited file of which the containers have a copy', async () => {
+  const { stderr } = await attempt(
+    'echo edited >conf/motd; flotilla compose restart; printf mounted >conf/motd',
   );
-  expect(planned.stderr).toContain('/opt/me/shop/data is a path on the node');
-  expect(planned.code).toBe(0);
+  expect(stderr).toContain('./conf has changed');
 });
 
 test('on a cluster, logs, exec and cp reach a container on a worker', async () => {

@@ -127,19 +127,19 @@ test('one run reports all refusals before it builds, and its hint works', async 
     Dockerfile: 'FROM busybox\nCOPY . /src\nCOPY version /\n',
     version: '1',
     'compose.yaml': composeFile(`  a: {build: ., image: acme/backend}
-  b: {image: busybox, volumes: ['./data:/data', './version:/version']}
+  b: {image: busybox, volumes: ['/srv/data:/data', './version:/version']}
   c: {image: busybox, isolation: hyperv}`),
   });
   await ok(`git add shop ${shop.url} --poll 0`);
   const { code, stdout } = await run('git logs -f shop');
   expect(code).toBe(1);
-  for (const part of ['acme/backend', "the host's path data", 'add `:ro`', 'isolation'])
+  for (const part of ['acme/backend', "the host's path /srv/data", 'isolation'])
     expect(stdout).toContain(part);
   expect(stdout).not.toContain('COPY');
   expect(await ok('compose -p shop history')).toMatch(
     /^- .*failed before it changed anything: .*\n +commit by .*\n +from run 1 /m,
   );
-  await ok(/flotilla (permit add shop path=\S+)/.exec(stdout)?.[1] ?? '');
+  await ok(/flotilla (permit add shop .*) &&/.exec(stdout)?.[1] ?? '');
 }, 240_000);
 
 test('a checkout has its files in LFS and its submodules, and leaves the override file out', async () => {

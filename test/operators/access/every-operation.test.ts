@@ -282,6 +282,8 @@ function ownInput(name: string, operation: Operation) {
     : (byName[name] ?? byPath[operation.path.split('/')[2]] ?? 'web:latest');
   const more = {
     inspectNode: { node: 'n1' },
+    sendProjectFiles: { path: '/shop/data', projectDir: '/shop', entries: [] },
+    compareProjectFiles: { path: '/shop/data', projectDir: '/shop', entries: [] },
     deploySource: { files: { path: '/n1/projects/shop/compose.yaml', text: 'services: {}' } },
     putService: { service: 'extra' },
   };

@@ -1,4 +1,5 @@
 import { planProject, updateService, upProject } from '../../../api/deploy.ts';
+import { compareProjectFiles, sendProjectFiles } from '../../../api/project-files.ts';
 import * as projects from '../../../api/projects.ts';
 import * as revisions from '../../../api/revisions.ts';
 import { runService } from '../../../api/runs.ts';
@@ -35,6 +36,8 @@ export const projectRules: readonly Rule[] = [
   rule(upProject, { check: checkDeployment }),
   rule(planProject, { check: checkDeployment }),
   rule(runService, { check: checkDeployment }),
+  ofProject(sendProjectFiles),
+  ofProject(compareProjectFiles),
   ofProject(updateService),
   ofProject(putService),
   ofProject(deleteService),

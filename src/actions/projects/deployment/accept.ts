@@ -5,6 +5,7 @@ import type { Deployment, PreparedDeployment } from '../../../model/deployment.t
 import type { Goal } from '../../../model/progress.ts';
 import { inlineSourceCharsMax } from '../../../model/revisions/revision-source.ts';
 import type { Caller } from '../../caller.ts';
+import { defaultDirOf } from '../../confine/own-dir.ts';
 import type { ManagerContext } from '../../context.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
 
@@ -66,9 +67,19 @@ export async function confined<Given extends Deployment & Pick<PreparedDeploymen
   const { kept } = deployment;
   const isMarked =
     deployment.isConfined === true || (kept?.isConfined === true && kept.isAmended !== true);
-  if (!isLimited(caller.user) && !isMarked) return deployment;
+  if (!isLimited(caller.user) && !isMarked) return guardedIfMounted(context, deployment);
   const { confineDeployment } = await import('../../confine/deployments.ts');
   return confineDeployment(context, { ...deployment, isConfined: true }, caller);
+}
+
+/** Links at the top of an application's own directory pass for an admin's, until a container can make them. */
+function guardedIfMounted<Given extends Deployment>(context: ManagerContext, deployment: Given): Given {
+  const { name, services } = deployment.project;
+  const ownDir = defaultDirOf(context, name);
+  const isMounted = Object.values(services).some(({ volumes = [] }) =>
+    volumes.some((one) => one.source === ownDir),
+  );
+  return isMounted ? { ...deployment, ownDir } : deployment;
 }
 
 /**

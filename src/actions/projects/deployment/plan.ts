@@ -7,6 +7,7 @@ import type { ManagerContext } from '../../context.ts';
 import type { Surveyed } from '../../machine-survey/before-up.ts';
 import { admitStart, imageGateOf } from '../../policy/admit.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
+import { sameInPlaceOf } from '../files-in-place.ts';
 import { ImageChoice } from '../image-choice.ts';
 import { missingFilesOf } from '../missing-files.ts';
 import { preflight, startedServices } from '../preflight.ts';
@@ -70,7 +71,7 @@ export function pinned({ deployment, choice, surveyed }: DeploymentPlan): Prepar
   return { ...deployment, images: choice.pins(), ...(nodesWithFiles && { nodesWithFiles }) };
 }
 
-/** Adds the node that its paths refer to, and what they lack if it comes from another directory. */
+/** Adds the node that its paths refer to, and what that node has in them. */
 export async function locate(
   context: ManagerContext,
   deployment: Deployment,
@@ -79,7 +80,11 @@ export async function locate(
   const before = deployment.redeploy && context.queries.get('project', deployment.project.name)?.nodeId;
   const isThere = before !== undefined && context.queries.get('node', before) !== null;
   const located = { ...deployment, nodeId: isThere ? before : caller.nodeId };
-  return { ...located, missingFiles: await missingFilesOf(context, located, caller.signal) };
+  return {
+    ...located,
+    missingFiles: await missingFilesOf(context, located, caller.signal),
+    sameInPlace: await sameInPlaceOf(context, located, caller.signal),
+  };
 }
 
 async function checkPolicies(plan: DeploymentPlan): Promise<void> {

@@ -108,6 +108,7 @@ export function applicationData(view: View, projectName: string): ApplicationDat
     deployment: {
       project,
       workingDir: revision.workingDir,
+      ...(stored.source?.checkoutDir !== undefined && { checkoutDir: stored.source.checkoutDir }),
       configFiles: revision.configFiles,
       serviceHashes: Object.fromEntries(
         present.flatMap(({ name, composeHash, specHash }) =>

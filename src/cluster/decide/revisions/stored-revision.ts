@@ -2,7 +2,7 @@ import type { ConfigObject, RevisionObject, ServiceVersion } from '../../../mode
 import type { Project } from '../../../model/project.ts';
 import type { StoredRevision } from '../../../model/revisions/stored-revision.ts';
 import { isOfStack } from '../../../model/services/service-kinds.ts';
-import { isDeployedMount, isPartKey, partKey, pathOfPart } from '../../lower/project-files.ts';
+import { isPartKey, partKey, pathOfPart, pathsInPlace } from '../../lower/project-files.ts';
 import {
   get,
   revisionsOfProject,
@@ -14,7 +14,6 @@ import { presentRevision, versionsOf } from '../revisions.ts';
 import { revisionProject } from '../rollback.ts';
 import { withRunningImages } from '../docker-clients/kept-copies.ts';
 import { sourceOfRevision } from './kept-source.ts';
-import { pathOf } from '../../../model/data/mount-kinds.ts';
 import type { RevisionSource } from '../../../model/revisions/revision-source.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { isLeaving } from '../facts.ts';
@@ -42,11 +41,7 @@ export function storedRevision(
     const same = deployed.values().find((one) => one.digest === digest);
     return same === undefined ? [] : [[path, same] as const];
   });
-  const inPlace = versions.flatMap(([, { spec, refs }]) =>
-    (spec.volumes ?? []).flatMap((one) =>
-      pathOf(one) !== null && !isDeployedMount(refs, one) ? (one.source ?? []) : [],
-    ),
-  );
+  const inPlace = versions.flatMap(([, one]) => pathsInPlace(one));
   return {
     number: revision.number,
     newest: revisions[0]?.number ?? 0,

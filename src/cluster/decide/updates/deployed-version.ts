@@ -7,7 +7,8 @@ import { withoutLogins } from '../../lower/logins.ts';
 import { canUpdateInPlace } from '../live-update.ts';
 import { stableText } from '../stable-text.ts';
 import { knownVersions, onPresentObjects } from '../versions.ts';
-import { isPartKey } from '../../lower/project-files.ts';
+import { isPartKey, pathOfPart, pathsInPlace } from '../../lower/project-files.ts';
+import { isAlive } from '../../state/node-use.ts';
 
 type Wanted = Pick<ServiceVersion, 'spec' | 'refs'> & {
   readonly name: string;
@@ -20,23 +21,40 @@ type Wanted = Pick<ServiceVersion, 'spec' | 'refs'> & {
  * that version, whichever directory, manager or release it came from.
  */
 export function versionFor(
-  { serviceHashes, images, versions }: PreparedDeployment,
+  { serviceHashes, images, versions, sameInPlace = [], nodeId }: PreparedDeployment,
   wanted: Wanted,
 ): ServiceVersion {
   const { name, spec, refs, existing, tasks } = wanted;
   const former = versions?.[name];
   if (former !== undefined) return withCopiedFiles(onPresentObjects(former, refs), refs);
   const image = images?.[name] ?? null;
+  // A container that mounts the very files of which new ones get copies can stay, too.
+  const isOnNode =
+    sameInPlace.length > 0 && tasks.every((task) => task.nodeId === nodeId || !isAlive(task));
+  const inPlace = (one: ServiceVersion): Wanted =>
+    isOnNode
+      ? withoutCopies(
+          wanted,
+          pathsInPlace(one).filter((path) => sameInPlace.includes(path)),
+        )
+      : wanted;
   const same = (existing === undefined ? [] : knownVersions(existing)).find(
     (one, index) =>
       (index === 0 || tasks.some((task) => task.specHash === one.specHash)) &&
-      canUpdateInPlace(one, wanted) &&
+      canUpdateInPlace(one, inPlace(one)) &&
       isSameImage(one, tasks, image),
   );
   if (same !== undefined)
     return { spec, refs, image: image ?? same.image ?? null, specHash: same.specHash };
   const content = [serviceHashes[name] ?? spec, withoutLogins(refs), image?.id ?? null];
   return { spec, refs, image, specHash: sha256Hex(stableText(content)) };
+}
+
+function withoutCopies(wanted: Wanted, paths: readonly string[]): Wanted {
+  const configs = Object.entries(wanted.refs.configs).filter(
+    ([key]) => !isPartKey(key) || !paths.includes(pathOfPart(key)),
+  );
+  return { ...wanted, refs: { ...wanted.refs, configs: Object.fromEntries(configs) } };
 }
 
 /** A deployer's rollback brings copies of files that the version had mounted where they are. */

@@ -11,6 +11,7 @@ import { Choice, Field } from '../../parts/fields.tsx';
 import { Note } from '../../parts/notes.tsx';
 import { Empty, Loaded } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
+import { AskedPermits } from './asked-permits.tsx';
 
 type Props = { readonly project: string; readonly hasPreviews: boolean };
 type Row = { readonly holder: string; readonly permit: string };
@@ -58,12 +59,18 @@ export function Permits({ project, hasPreviews }: Props): ReactNode {
       </div>
       <Loaded result={useQuery(listPermits, {}, { kinds: ['record'] })}>
         {(all) => (
-          <PermitTable
-            project={project}
-            rows={all
-              .filter((one) => [project, previews].includes(one.project))
-              .flatMap((one) => one.permits.map((permit) => ({ holder: one.project, permit })))}
-          />
+          <>
+            <AskedPermits
+              project={project}
+              given={all.find((one) => one.project === project)?.permits ?? []}
+            />
+            <PermitTable
+              project={project}
+              rows={all
+                .filter((one) => [project, previews].includes(one.project))
+                .flatMap((one) => one.permits.map((permit) => ({ holder: one.project, permit })))}
+            />
+          </>
         )}
       </Loaded>
     </>
@@ -80,7 +87,7 @@ function PermitTable({
   if (rows.length === 0)
     return (
       <Empty icon={ShieldCheck} title="No permits">
-        Most applications need none.
+        Paths in the project, and the time zone, need none.
       </Empty>
     );
   return (

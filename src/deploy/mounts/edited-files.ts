@@ -1,0 +1,154 @@
+import { dirname, join, relative, resolve } from 'node:path';
+import { listProjects } from '../../api/projects.ts';
+import { readRevision, readVariables } from '../../api/revisions.ts';
+import { inspectRevision } from '../../api/sources.ts';
+import { isWithin } from '../../base/absolute-path.ts';
+import { AppError } from '../../base/app-error.ts';
+import { limits } from '../../base/limits.ts';
+import { projectDirOf, sourcesOf } from '../../model/data/mount-kinds.ts';
+import type { SentEntry } from '../../model/data/sent-files.ts';
+import type { Project } from '../../model/project.ts';
+import { pathExistsSync, statFileSync } from '../../os/sync-files.ts';
+import type { Access } from '../access.ts';
+import type { Reporting } from '../events.ts';
+import { loadProject } from '../load-project.ts';
+import { fromRevision } from '../revisions/from-revision.ts';
+import { tooLarge } from './copies.ts';
+import { prepareDelivery, sendOffers } from './delivery.ts';
+import { firstOf, type Mounting, mountsOf, shownPath } from './project-mounts.ts';
+import { compare, entriesAt, withContents } from './sending.ts';
+
+/** Files that were edited after their application was deployed. */
+
+type Caller = {
+  readonly projectName: string;
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly isDryRun: boolean;
+};
+
+/**
+ * On one machine, a container that starts again sees edited files. Elsewhere, this sends those of writable paths, and
+ * names the copies that only a deployment replaces. `services`: those that start; empty: all.
+ */
+export async function* bringEditedFiles(
+  caller: Caller,
+  services: readonly string[],
+  access: Access,
+): Reporting {
+  const { client } = access;
+  const { projectName, cwd, env } = caller;
+  const { revision } = await client.call(readRevision, { project: projectName });
+  // The files of a push or of the editor are in no directory.
+  if (!revision?.source || revision.commit !== undefined || !pathExistsSync(revision.source.workingDir))
+    return;
+  const way = client.remoteHost === undefined ? 'here' : 'remote';
+  if (!isWithin(revision.source.workingDir, cwd) && !(way === 'here' && revision.hasDirectory)) return;
+  const variables = await client.call(readVariables, { project: projectName });
+  const loading = loadProject(fromRevision(revision, { cwd, env: {}, projectName, variables }), {
+    services: [],
+  });
+  // The deployment has shown the warnings of these files.
+  let step = await loading.next();
+  while (step.done !== true) step = await loading.next();
+  const deployment = { ...step.value.deployment, isConfined: revision.isConfined };
+  const loaded = { ...step.value, deployment, source: { ...step.value.source, env } };
+  const names = services.length > 0 ? services : Object.keys(deployment.project.services);
+  const { files, offers } = yield* prepareDelivery({ loaded, way, names, access, isLenient: true });
+  if (!caller.isDryRun) yield* sendOffers(deployment, offers, access);
+  const mounts = mountsOf(deployment).filter((one) => names.includes(one.serviceName));
+  const stale = sourcesOf(mounts, 'source').filter((path) => {
+    const deployed = revision.mounted[path];
+    return deployed !== undefined && deployed.digest !== files[path]?.digest;
+  });
+  if (stale.length === 0) return;
+  const shown = firstOf(stale.map((path) => shownPath(deployment, path)));
+  yield {
+    kind: 'warning',
+    message:
+      `${shown} ${stale.length === 1 ? 'has' : 'have'} changed, and the containers keep the deployed copy. ` +
+      'To deploy the change: flotilla compose up -d',
+  };
+}
+
+/**
+ * Replaces files in writable paths of a deployed application. In a directory, those that a container has written stay.
+ * Outside the project's directory, `cwd` stands for that directory. Errors: CLI_REMOTE_MOUNT, CLI_FILE_UNREADABLE.
+ */
+export async function* sendNamedFiles(
+  caller: Caller,
+  paths: readonly string[],
+  access: Access,
+): Reporting {
+  const deployed = await deployedProject(caller.projectName, access);
+  const writable = sourcesOf(mountsOf(deployed), 'project-data');
+  const offers = [];
+  for (const given of paths) {
+    const local = resolve(caller.cwd, given);
+    const path = isWithin(projectDirOf(deployed), local)
+      ? local
+      : join(deployed.workingDir, relative(caller.cwd, local));
+    const mount = writable.find((one) => isWithin(one, path));
+    if (mount === undefined)
+      throw new AppError({
+        code: 'CLI_REMOTE_MOUNT',
+        message: `${given} is in no writable path of ${caller.projectName}`,
+        hint: '`flotilla compose up` deploys the files that services only read',
+      });
+    const name = relative(mount, path);
+    const entries = entriesWithParents(local, name);
+    const from = local.slice(0, name === '' ? undefined : -name.length - 1);
+    const offer = { path: mount, from, entries, isComplete: false, isGlobal: false, isLocal: false };
+    const answers = await compare(deployed, offer, access);
+    const { sizeBytes, ...filled } = withContents(offer, answers);
+    if (sizeBytes > limits.deployedFilesBytesMax) throw unreadable(local, tooLarge);
+    offers.push(filled);
+    const kept = answers.flatMap(({ result }) => result?.differing ?? []);
+    const shown = firstOf(kept.map((one) => shownPath(deployed, join(mount, one))));
+    if (kept.length > 0)
+      yield {
+        kind: 'warning',
+        message: `not sent, because a container has its own: ${shown}; name a file to replace it`,
+      };
+  }
+  if (!caller.isDryRun) yield* sendOffers(deployed, offers, access);
+}
+
+async function deployedProject(name: string, { client }: Access): Promise<Mounting> {
+  const { revision } = await client.call(readRevision, { project: name });
+  const { project } = await client.call(inspectRevision, {
+    project: name,
+    revision: revision?.number ?? 1,
+  });
+  const checkoutDir = revision?.source?.checkoutDir;
+  const { workingDir = '' } =
+    (await client.call(listProjects, {})).find((one) => one.name === name) ?? {};
+  // NOTE: the daemon has checked it when it was deployed.
+  return { project: project as Project, workingDir, ...(checkoutDir && { checkoutDir }) };
+}
+
+/** The entries of `local`, which has this name in its mounted path. */
+function entriesWithParents(local: string, name: string): SentEntry[] {
+  const isFile = statFileSync(local)?.isFile;
+  if (isFile === undefined) throw unreadable(local, 'it does not exist');
+  const own = entriesAt(local, () => (isFile ? 'forced' : 'tracked'));
+  if (own === null) throw unreadable(local, `it is too large, or can't be read; ${tooLarge}`);
+  const parentsOf = (below: string): string[] =>
+    below === '.' ? [''] : [...parentsOf(dirname(below)), below];
+  const dir = {
+    kind: 'dir',
+    digest: '',
+    mode: 0o755,
+    uid: own[0]?.uid ?? 0,
+    gid: own[0]?.gid ?? 0,
+    claim: 'tracked',
+  } as const;
+  return [
+    ...(name === '' ? [] : parentsOf(dirname(name))).map((one) => ({ ...dir, name: one })),
+    ...own.map((one) => ({ ...one, name: [name, one.name].filter(Boolean).join('/') })),
+  ];
+}
+
+function unreadable(path: string, reason: string): AppError {
+  return new AppError({ code: 'CLI_FILE_UNREADABLE', message: `${path} can't be sent: ${reason}` });
+}

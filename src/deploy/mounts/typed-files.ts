@@ -1,0 +1,74 @@
+import { isWithin } from '../../base/absolute-path.ts';
+import { base64FromBytes, bytesFromBase64 } from '../../base/base64.ts';
+import type { SentEntry } from '../../model/data/sent-files.ts';
+import { packTexts } from '../../os/packed-files.ts';
+import { sha256Of } from '../../os/paths/project-entries.ts';
+import type { LoadedProject } from '../load-project.ts';
+import { type Files, inParts } from './copies.ts';
+
+type Texts = Map<string, Uint8Array>;
+
+/** The files of the editor in a mounted path, by their names in it. The path itself has the empty name. */
+function typedIn({ source, deployment }: LoadedProject, path: string): Texts {
+  const typed = [...(source.texts ?? [])].filter(([one]) => !deployment.configFiles.includes(one));
+  return within(
+    path,
+    typed.map(([one, text]) => [one, new TextEncoder().encode(text)]),
+  );
+}
+
+function within(path: string, files: readonly (readonly [string, Uint8Array])[]): Texts {
+  return new Map(
+    files.flatMap(([one, bytes]) => (isWithin(path, one) ? [[one.slice(path.length + 1), bytes]] : [])),
+  );
+}
+
+/**
+ * The files of a mounted path after an edit. `before`: those that it had; undefined if it had none, or has them in
+ * place. They stay unless the editor has changed something there.
+ */
+export function withTyped(
+  loaded: LoadedProject,
+  path: string,
+  before: Files[string] | undefined,
+): Files[string] | undefined {
+  const { texts, revision } = loaded.source;
+  if (texts === undefined) return before;
+  const typed = typedIn(loaded, path);
+  const kept = Object.entries(revision?.source.files ?? {}).flatMap(([one, content]) =>
+    content === null || loaded.deployment.configFiles.includes(one)
+      ? []
+      : [[one, bytesFromBase64(content)] as const],
+  );
+  const former = within(path, kept);
+  // If all of it was typed, a file that is gone from the editor is gone from the path.
+  const isAllTyped = before === undefined || packTexts(former).digest === before.digest;
+  if (isAllTyped)
+    return typed.size === 0 ? (former.has('') ? before : undefined) : inParts(packTexts(typed));
+  const changed = new Map(
+    [...typed].filter(
+      ([name, bytes]) =>
+        !former.has(name) || base64FromBytes(bytes) !== base64FromBytes(former.get(name) ?? bytes),
+    ),
+  );
+  if (changed.size === 0) return before;
+  const base = changed.has('') ? undefined : Buffer.concat(before.parts.map(bytesFromBase64));
+  return inParts(packTexts(changed, base));
+}
+
+/** Whether the editor has changed or added a file in this path. */
+export function isEdited(loaded: LoadedProject, path: string): boolean {
+  const kept = loaded.source.revision?.source.files ?? {};
+  return [...typedIn(loaded, path)].some(
+    ([name, bytes]) => kept[name === '' ? path : `${path}/${name}`] !== base64FromBytes(bytes),
+  );
+}
+
+export function typedEntries(loaded: LoadedProject, path: string): SentEntry[] {
+  const plain = { kind: 'file', mode: 0o644, uid: 0, gid: 0, claim: 'tracked' } as const;
+  return [...typedIn(loaded, path)].map(([name, bytes]) => ({
+    ...plain,
+    name,
+    digest: sha256Of(bytes),
+  }));
+}
