@@ -32,6 +32,7 @@ services:
     <<: *app
     command: node worker.js
     mem_limit: 128m
+    stop_grace_period: 20m
     restart: unless-stopped
     depends_on: {migrate: {condition: service_completed_successfully}}
 
@@ -82,7 +83,7 @@ const database = `module.exports = (statement) => new Promise((resolve, reject) 
 const web = `const [query, { version, flaw }] = [require('./db'), require('./release.json')];
 if (flaw === 'crashes') throw new Error('a module is missing');
 let count = 0;
-require('http').createServer(async (request, response) => {
+const server = require('http').createServer(async (request, response) => {
   request.resume();
   await new Promise((resolve) => setTimeout(resolve, 150));
   if (request.method === 'GET') return response.end(version + ' ' + process.env.GREETING);
@@ -91,7 +92,9 @@ require('http').createServer(async (request, response) => {
     ([id]) => response.end(version + ' ' + id),
     (error) => (console.error(error), response.writeHead(507).end()),
   );
-}).listen(3000);
+});
+// Meanwhile, a worker that crashes fails often enough to be moved to another node.
+setTimeout(() => server.listen(3000), flaw === 'worker-crashes' ? 12_000 : 0);
 `;
 
 /** A signal starts an export, which keeps all that it reads. With small steps alone, it would stall at its limit. */
@@ -102,18 +105,23 @@ process.on('SIGUSR2', () => {
   const pages = [];
   setInterval(() => pages.push(Buffer.alloc(pages.length < 30 ? 2e6 : 1e9, 'x')), 1000);
 });
+if (require('./release.json').flaw === 'worker-crashes') setTimeout(() => require('assert').fail('no queue'), 2500);
+process.on('SIGTERM', () => {
+  if (!require('fs').existsSync('/tmp/invoicing')) process.exit();
+  setTimeout(() => require('./db')('insert into invoices default values').then(() => process.exit()), 45_000);
+});
 `;
 
 export function release(
   version: string,
-  flaw: 'crashes' | 'errors' | null = null,
+  flaw: 'crashes' | 'worker-crashes' | 'errors' | null = null,
 ): Record<string, string> {
   return { 'release.json': JSON.stringify({ version, flaw }) };
 }
 
 export const shopFiles: Record<string, string> = {
   '.gitignore': '.env\n',
-  '.env': '# Not committed.\nDB_PASSWORD="production\'s secret"\nGREETING=hello\n',
+  '.env': '# Not committed.\nDB_PASSWORD="production\'s secret"\nGREETING=hello\nMAIL_KEY=first-key\n',
   'compose.yaml': composeFile,
   'compose.override.yaml': overrideFile,
   Dockerfile: 'FROM node:24\nWORKDIR /app\nCOPY *.js *.json ./\n',
@@ -122,6 +130,7 @@ export const shopFiles: Record<string, string> = {
   'migrate.js': `require('./db')(\`
     create table if not exists orders (id serial primary key, is_shipped boolean default false);
     create table if not exists reports (orders integer);
+    create table if not exists invoices (id serial);
     create table if not exists migrations (version text);
     insert into migrations values ('\${require('./release.json').version}')\`);\n`,
   'worker.js': worker,

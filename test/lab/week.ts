@@ -164,6 +164,31 @@ async function thursday(company: Company): Promise<void> {
   assert.match(await company.run('compose -p shop logs --previous web'), /a module is missing/);
 }
 
+async function thursdayNoon(company: Company): Promise<void> {
+  day('Thursday noon: only the worker of a release crashes');
+  const commit = await company.repository.push(release('queue', 'worker-crashes'));
+  assert.match(await company.expectRun(commit, 'failed'), /no queue/);
+  await expectVersion(company, 'monday', 'good morning');
+}
+
+async function thursdayEvening(company: Company): Promise<void> {
+  day('Thursday evening: the old worker finishes its invoices first');
+  await company.run('compose -p shop exec -T worker touch /tmp/invoicing');
+  const log = await company.expectRun(await company.repository.push(release('evening')), 'deployed');
+  assert.match(log, /waits up to 20.* for the old worker/);
+  assert.deepEqual(await company.rows('select count(*) from invoices'), ['1']);
+  await expectVersion(company, 'evening', 'good morning');
+}
+
+/** The migration that the rollback has skipped must not run for it: see `checkBooks`. */
+async function replaceKey({ flotilla, run }: Company): Promise<void> {
+  day('Friday noon: a key has leaked, and is replaced');
+  await flotilla('env set shop --secret MAIL_KEY=second-key');
+  await flotilla('env apply shop');
+  for (const service of ['web', 'worker'])
+    assert.equal(await run(`compose -p shop exec -T ${service} printenv MAIL_KEY`), 'second-key\n');
+}
+
 /** Returns from when until when the version with errors could answer. */
 async function friday(company: Company): Promise<readonly [string, string]> {
   day('Friday: a release with errors is rolled back and paused');
@@ -173,8 +198,9 @@ async function friday(company: Company): Promise<readonly [string, string]> {
   await flotilla('git pause shop');
   await flotilla('compose -p shop rollback');
   const until = new Date().toISOString();
-  await expectVersion(company, 'monday', 'good morning');
-  assert.match(await flotilla('compose -p shop run --rm -T worker cat release.json'), /monday/);
+  await expectVersion(company, 'evening', 'good morning');
+  await replaceKey(company);
+  assert.match(await flotilla('compose -p shop run --rm -T worker cat release.json'), /evening/);
   day('Friday evening: the fix');
   const runs = await run('git runs shop --format {{.Run}}');
   const commit = await repository.push(release('fixed'));
@@ -205,7 +231,7 @@ async function checkBooks(
   );
   assert.ok(failures.length > others.length, 'the version with errors has answered no request');
   // Neither the return, the rollback nor the commands without files have run an old migration again.
-  const migrations = ['monday', 'monday', 'thursday', 'friday', 'fixed'];
+  const migrations = ['monday', 'monday', 'thursday', 'queue', 'evening', 'friday', 'fixed'];
   assert.deepEqual(await rows('select version from migrations'), migrations);
   assert.notDeepEqual(
     await rows('select count(*) from reports'),
@@ -292,7 +318,7 @@ async function playDays(company: Company, urls: readonly string[]): Promise<bool
   const load = startLoad(company.desk, [`--host=${shopHost}`, '--clients=1', ...urls], 'post-load.ts');
   // The week goes on after a bad day, so that one run shows all faults.
   let badDays = 0;
-  for (const play of [tuesday, wednesday, thursday])
+  for (const play of [tuesday, wednesday, thursday, thursdayNoon, thursdayEvening])
     await play(company).catch((error: unknown) => {
       badDays += 1;
       printFailure(error);
