@@ -143,3 +143,9 @@ function significant(value: number, digits: number): string {
   const sign = exponent < 0 ? '-' : '+';
   return `${Number(mantissa)}e${sign}${String(Math.abs(exponent)).padStart(2, '0')}`;
 }
+
+/** `a, b, c and 4 more`. */
+export function firstOf(names: readonly string[], shownMax: number = 5): string {
+  const shown = names.slice(0, shownMax).join(', ');
+  return names.length > shownMax ? `${shown} and ${names.length - shownMax} more` : shown;
+}

@@ -6,12 +6,13 @@ import { type ReadMount, sourcesOf } from '../../model/data/mount-kinds.ts';
 import { fillKey, type SentEntry } from '../../model/data/sent-files.ts';
 import { packTexts } from '../../os/packed-files.ts';
 import { trackedNames } from '../../os/paths/project-entries.ts';
+import { mountName } from '../../model/data/mount-table.ts';
 import type { Access } from '../access.ts';
 import type { DeployEvent, Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { type Files, inParts, packPaths, tooLarge } from './copies.ts';
 import { type Finding, reportFindings } from './findings.ts';
-import { isOfProject, type Mounting, mountsOf, shownPath, type Way } from './project-mounts.ts';
+import { isOfProject, type Mounting, mountsOf, type Way } from './project-mounts.ts';
 import { type Answer, compare, entriesAt, hasFiles, type Offer, send, withContents } from './sending.ts';
 import { typedEntries } from './typed-files.ts';
 
@@ -90,7 +91,7 @@ export async function* sendOffers(
 ): Reporting {
   for (const offer of offers)
     for (const answer of await send(deployment, offer, access)) {
-      const shown = shownPath(deployment, offer.path);
+      const shown = mountName(offer.path, deployment.workingDir);
       if (answer.result === null)
         throw new AppError({
           code: 'CLI_REMOTE_MOUNT',

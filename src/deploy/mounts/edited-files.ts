@@ -9,13 +9,15 @@ import { projectDirOf, sourcesOf } from '../../model/data/mount-kinds.ts';
 import type { SentEntry } from '../../model/data/sent-files.ts';
 import type { Project } from '../../model/project.ts';
 import { pathExistsSync, statFileSync } from '../../os/sync-files.ts';
+import { mountName } from '../../model/data/mount-table.ts';
+import { firstOf } from '../../base/units.ts';
 import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
 import { loadProject } from '../load-project.ts';
 import { fromRevision } from '../revisions/from-revision.ts';
 import { tooLarge } from './copies.ts';
 import { prepareDelivery, sendOffers } from './delivery.ts';
-import { firstOf, type Mounting, mountsOf, shownPath } from './project-mounts.ts';
+import { type Mounting, mountsOf } from './project-mounts.ts';
 import { compare, entriesAt, withContents } from './sending.ts';
 
 /** Files that were edited after their application was deployed. */
@@ -62,7 +64,7 @@ export async function* bringEditedFiles(
     return deployed !== undefined && deployed.digest !== files[path]?.digest;
   });
   if (stale.length === 0) return;
-  const shown = firstOf(stale.map((path) => shownPath(deployment, path)));
+  const shown = firstOf(stale.map((path) => mountName(path, deployment.workingDir)));
   yield {
     kind: 'warning',
     message:
@@ -104,7 +106,7 @@ export async function* sendNamedFiles(
     if (sizeBytes > limits.deployedFilesBytesMax) throw unreadable(local, tooLarge);
     offers.push(filled);
     const kept = answers.flatMap(({ result }) => result?.differing ?? []);
-    const shown = firstOf(kept.map((one) => shownPath(deployed, join(mount, one))));
+    const shown = firstOf(kept.map((one) => mountName(join(mount, one), deployed.workingDir)));
     if (kept.length > 0)
       yield {
         kind: 'warning',

@@ -4,11 +4,13 @@ import { isWithin } from '../../base/absolute-path.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { isNameOfFile, type ReadMount, sourcesOf } from '../../model/data/mount-kinds.ts';
 import { pathExistsSync } from '../../os/sync-files.ts';
+import { mountName } from '../../model/data/mount-table.ts';
+import { firstOf } from '../../base/units.ts';
 import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { hasError, invalidProject, withSources } from '../project-error.ts';
-import { firstOf, shownPath, type Way } from './project-mounts.ts';
+import { type Way } from './project-mounts.ts';
 import type { Answer, Offer } from './sending.ts';
 
 /** What the nodes have said about a path of the project. `unsent`: why its files can't be sent. */
@@ -53,7 +55,7 @@ async function unsentRemarks(
   { loaded, way, isLenient = false }: Reporter,
   isOnNode: (path: string) => Promise<boolean>,
 ): Promise<Remark[]> {
-  const shown = shownPath(loaded.deployment, path);
+  const shown = mountName(path, loaded.deployment.workingDir);
   const reason =
     unsent ?? (entries.length > 0 ? answers.find((one) => one.result === null)?.error : undefined);
   if (reason === undefined) return [];
@@ -92,7 +94,7 @@ function missingFiles(findings: readonly Finding[], { loaded, way }: Reporter): 
     const isMissing =
       entries.length === 0 && !pathExistsSync(path) && answers.every((one) => one.result?.wasEmpty);
     if (!isMissing || !isNameOfFile(path)) return [];
-    const message = `the project has no file ${shownPath(loaded.deployment, path)}, so the mount gets an empty directory`;
+    const message = `the project has no file ${mountName(path, loaded.deployment.workingDir)}, so the mount gets an empty directory`;
     const hint =
       way === 'checkout' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
@@ -107,7 +109,7 @@ function differing(findings: readonly Finding[], { loaded: { deployment }, way }
       (result?.differing ?? []).map((name) => ({
         path,
         hostname,
-        shown: shownPath(deployment, join(path, name)),
+        shown: mountName(join(path, name), deployment.workingDir),
       })),
     ),
   );

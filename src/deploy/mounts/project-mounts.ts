@@ -1,4 +1,3 @@
-import { relative } from 'node:path';
 import { projectDirOf, readMounts, type ReadMount } from '../../model/data/mount-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
 
@@ -18,16 +17,4 @@ export function mountsOf(deployment: Mounting): ReadMount[] {
 
 export function isOfProject({ kind }: ReadMount): boolean {
   return kind === 'source' || kind === 'project-data';
-}
-
-/** A path of the project as its compose file has it: `./conf`. */
-export function shownPath({ workingDir }: Pick<Deployment, 'workingDir'>, path: string): string {
-  const name = relative(workingDir, path);
-  return name === '' ? '.' : name.startsWith('../') || name === '..' ? name : `./${name}`;
-}
-
-/** `a, b, c and 4 more`. */
-export function firstOf(names: readonly string[]): string {
-  const shown = names.slice(0, 5).join(', ');
-  return names.length > 5 ? `${shown} and ${names.length - 5} more` : shown;
 }

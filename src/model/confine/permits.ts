@@ -3,6 +3,7 @@ import { cleanPath } from '../../base/clean-path.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { nearestWord } from '../../base/nearest.ts';
 import { type Parsed, parsed, refused } from '../../base/parsed.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { permitHolderOf } from './names.ts';
 
 /** The form of the value, and an example of it; null: there is none. */
@@ -58,10 +59,7 @@ export function missingPermits(reasons: readonly Pick<Diagnostic, 'fact'>[]): st
 }
 
 export function permitCommand(projectName: string, permits: readonly string[]): string {
-  const words = permits.map((text) =>
-    /^[\w=./:,@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`,
-  );
-  return `flotilla permit add ${permitHolderOf(projectName)} ${words.join(' ')}`;
+  return `flotilla permit add ${permitHolderOf(projectName)} ${permits.map(shellWord).join(' ')}`;
 }
 
 export function parsePermit(text: string): Parsed<Permit> {

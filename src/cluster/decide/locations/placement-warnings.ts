@@ -1,5 +1,11 @@
+import { firstOf } from '../../../base/units.ts';
 import type { Diagnostic } from '../../../base/diagnostic.ts';
-import { projectDirOf, readMounts, readsApiSocket } from '../../../model/data/mount-kinds.ts';
+import {
+  isNameOfFile,
+  projectDirOf,
+  readMounts,
+  readsApiSocket,
+} from '../../../model/data/mount-kinds.ts';
 import { mountName } from '../../../model/data/mount-table.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
@@ -53,12 +59,14 @@ function dataInProject(
     const names = [...new Set(mounts.map((one) => one.serviceName))];
     // A name with an extension is mostly a script or a configuration file that only lacks `:ro`.
     const paths = [...new Set(mounts.map((one) => one.source))].sort(
-      (a, b) => Number(isFileName(a)) - Number(isFileName(b)),
+      (a, b) => Number(isNameOfFile(a)) - Number(isNameOfFile(b)),
     );
     const subject =
       names.length === 1 ? `service ${names.join()} stays` : `${names.length} services stay`;
     const shown = paths.map((one) => mountName(one, deployment.workingDir));
-    return node === undefined ? [] : `${subject} on ${node.hostname}, which has ${someOf(shown)}`;
+    return node === undefined
+      ? []
+      : `${subject} on ${node.hostname}, which has ${firstOf(shown, namesMax)}`;
   });
   const hint =
     'as with a named volume, a service waits while the node with its data is down; ' +
@@ -73,7 +81,7 @@ function spreadReplicas(view: View, next: View, services: readonly ServiceObject
     const isKnown = before !== undefined && changeBySpreading(view, before) !== null;
     return change === null || isKnown ? [] : `${service.name} (${change})`;
   });
-  const message = `replicas spread over the nodes, which changes what they see: ${someOf(parts)}`;
+  const message = `replicas spread over the nodes, which changes what they see: ${firstOf(parts, namesMax)}`;
   const hint =
     'to keep them on one node, add a constraint such as `node.hostname == NODE` to deploy.placement';
   return parts.length === 0 ? [] : [warning('CLUSTER_REPLICAS_APART', message, hint)];
@@ -86,15 +94,6 @@ function changeBySpreading(view: View, service: ServiceObject): string | null {
   const [used] = readsApiSocket(spec) ? ["Docker's socket"] : needs.uses;
   if (used !== undefined) return `each node has its own ${used}`;
   return needs.watcher === undefined ? null : `${needs.watcher.name} only finds those on its node`;
-}
-
-function isFileName(path: string): boolean {
-  return /[^/]\.\w+$/.test(path);
-}
-
-function someOf(names: readonly string[]): string {
-  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
-  return names.slice(0, namesMax).join(', ') + more;
 }
 
 function warning(
