@@ -38,6 +38,7 @@ import { projectActions } from './projects/projects.ts';
 import { rebalanceAction } from './projects/rebalance.ts';
 import { serviceDetailActions } from './projects/service-details.ts';
 import { serviceActions } from './projects/services.ts';
+import { recoveryActions } from './recovery/actions.ts';
 import { revisionActions } from './revisions/actions.ts';
 import { sourceActions } from './projects/sources.ts';
 import { scheduleActions } from './schedules/actions.ts';
@@ -61,6 +62,7 @@ import { loadImagesAction } from './images/load-images.ts';
 export const allActions: Actions = {
   all: [
     ...appBackupActions,
+    ...recoveryActions,
     ...dockerImportActions,
     ...betweenNodeActions,
     ...buildActions,

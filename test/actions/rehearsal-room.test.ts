@@ -4,7 +4,7 @@ import { requireRoom } from '../../src/actions/app-backups/rehearse.ts';
 vi.mock('../../src/actions/problems/survey.ts', () => ({
   survey: async ({ usage }) => ({ reports: new Map([['n', { usage }]]) }),
 }));
-vi.mock('../../src/actions/app-backups/cluster-volumes.ts', () => ({
+vi.mock('../../src/actions/data-steps/cluster-volumes.ts', () => ({
   clusterVolumes: async () => [{ projectName: 'shop', node: 'node1', sizeBytes: 800 }],
 }));
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { serveStep } from '../../src/actions/standby/on-node.ts';
 
-vi.mock('../../src/actions/volume-data/steps.ts', () => ({
+vi.mock('../../src/actions/data-steps/steps.ts', () => ({
   servingStep: (run) => run({}, new AbortController().signal),
 }));
 vi.mock('../../src/engine/volume/generations.ts', () => ({

@@ -4,7 +4,7 @@ import {
   hasUncheckedPipe,
   shellArgv,
   strictly,
-} from '../../src/actions/volume-data/container-command.ts';
+} from '../../src/actions/data-steps/container-command.ts';
 import { chooseSnapshot, ofSchedule, tagsOf } from '../../src/model/data/snapshots.ts';
 import { reasonIn, resticFailure } from '../../src/os/programs/restic-process.ts';
 

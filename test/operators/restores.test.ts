@@ -15,7 +15,7 @@ vi.mock('../../src/actions/app-backups/backup.ts', async (real) => ({
   openFor: async () => ({}),
 }));
 vi.mock('../../src/actions/app-backups/on-node.ts', async () => {
-  const { servingStep } = await import('../../src/actions/volume-data/steps.ts');
+  const { servingStep } = await import('../../src/actions/data-steps/steps.ts');
   const perform = async (step) =>
     fake.stepError === null ? ((await fake.step?.(step)) ?? {}) : Promise.reject(fake.stepError);
   return { serveStep: (_, step) => servingStep(() => perform(step)) };

@@ -52,3 +52,11 @@ test('only model/data/mount-kinds.ts decides what a mount of a compose file is',
     'model/data/mount-kinds.ts',
   ]);
 });
+
+test.for([
+  ['app-backups', /'\.\.\/(?:volume-data|recovery)\//],
+  ['volume-data', /'\.\.\/(?:app-backups|recovery)\//],
+  ['data-steps', /'\.\.\/(?:app-backups|volume-data|recovery|docker-import|standby)\//],
+] as const)('actions/%s imports no other command on data', ([folder, pattern]) => {
+  expect(filesWith(pattern).filter((path) => path.startsWith(`actions/${folder}/`))).toEqual([]);
+});

@@ -3,13 +3,12 @@ import {
   backUpStoreToRepository,
   listClusterVolumes,
   listProjectBackups,
-  recoverApplications,
   restoreProject,
   takeBackupStep,
 } from '../../api/app-backups.ts';
 import { type Action, action, managerAction } from '../action.ts';
+import { conduct } from '../data-steps/conduct.ts';
 import { checkProjectName } from '../projects/project-name.ts';
-import { conduct } from '../volume-data/actions.ts';
 
 /** Backups of whole applications, and of the store in a repository. Their code is loaded by the first one. */
 export const appBackupActions: readonly Action[] = [
@@ -23,9 +22,6 @@ export const appBackupActions: readonly Action[] = [
       (await import('./restore-backup.ts')).restoreApplication(command, { ...body, project }, caller),
     ),
   ),
-  managerAction(recoverApplications, (context, _, caller) =>
-    conduct(context, caller, async (command) => (await import('./recover.ts')).recover(command, caller)),
-  ),
   managerAction(listProjectBackups, async (context, { project, body }, { signal, user }) => {
     checkProjectName(project);
     const { archiveOf, listBackups } = await import('./repository.ts');
@@ -37,7 +33,7 @@ export const appBackupActions: readonly Action[] = [
     (await import('./store.ts')).backUpStore(context, body, caller),
   ),
   managerAction(listClusterVolumes, async (context, _, caller) =>
-    (await import('./cluster-volumes.ts')).clusterVolumes(context, caller),
+    (await import('../data-steps/cluster-volumes.ts')).clusterVolumes(context, caller),
   ),
   action(takeBackupStep, async (context, { body }) =>
     (await import('./on-node.ts')).serveStep(context, body),

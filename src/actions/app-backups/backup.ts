@@ -21,15 +21,14 @@ import { notPermitted } from '../confine/refusal.ts';
 import type { Node } from '../node.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { variablesOf } from '../revisions/variables.ts';
-import { checkPause } from '../volume-data/backup.ts';
-import { type Command, holding, locked } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
-import { tidySeries } from '../volume-data/old-snapshots.ts';
-import { noteBackup, saveWithPause } from '../volume-data/pause.ts';
+import { type Command, holding, locked, requireReady } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
+import { tidySeries } from '../data-steps/old-snapshots.ts';
+import { checkPause, noteBackup, saveWithPause } from '../data-steps/pause.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
 import { removeOld } from './retention.ts';
 import { saveImages } from './save-images.ts';
-import { ask, warn } from './steps.ts';
+import { ask, warn } from '../data-steps/backup-steps.ts';
 
 type Wanted = ValueOf<typeof backUpProject.body.shape> & {
   readonly project: string;
@@ -176,16 +175,6 @@ export async function openFor(
     nodeIds,
   });
   return { archive, data: { ...data, pieces: reached }, missing };
-}
-
-export function requireReady({ nodeOf }: Command, nodeId: string, project: string): void {
-  const { status, hostname } = nodeOf(nodeId);
-  if (status !== 'ready')
-    throw new AppError({
-      code: 'DAEMON_NODE_UNREACHABLE',
-      message: `${project} has data on ${hostname}, which is down`,
-      hint: 'start that node, or see "Data on a lost machine" in docs/recovery.md',
-    });
 }
 
 function dataNodesOf(

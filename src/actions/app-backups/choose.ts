@@ -18,13 +18,13 @@ import type { Service } from '../../model/project.ts';
 import { listSnapshots } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
 import { confined } from '../projects/deployment/accept.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
-import { warnOfLoss } from '../volume-data/loss-warning.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
+import { warnOfLoss } from '../data-steps/loss-warning.ts';
 import { dataOf, requireFreeName } from './copies.ts';
 import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
-import { warn } from './steps.ts';
+import { warn } from '../data-steps/backup-steps.ts';
 
 type Wanted = {
   readonly project: string;

@@ -10,8 +10,8 @@ import { variableSets } from '../../model/revisions/variables.ts';
 import type { ManagerContext } from '../context.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { variablesOf } from '../revisions/variables.ts';
-import type { Command } from '../volume-data/command.ts';
-import { warn } from './steps.ts';
+import type { Command } from '../data-steps/command.ts';
+import { warn } from '../data-steps/backup-steps.ts';
 
 /** Whether an application is deployed from a definition of its own, and is no mere copy. */
 export function isOwnApplication({ queries }: ManagerContext, name: string): boolean {

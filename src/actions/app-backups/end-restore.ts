@@ -12,11 +12,10 @@ import {
 } from '../../model/backups/records.ts';
 import type { ManagerContext } from '../context.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
-import { type Command, never, reportCopy, unattended } from '../volume-data/command.ts';
-import { noteRestored } from '../volume-data/pause.ts';
-import { requireReady } from './backup.ts';
+import { type Command, never, reportCopy, requireReady, unattended } from '../data-steps/command.ts';
+import { noteRestored } from '../data-steps/pause.ts';
 import { changeRecord, recordOf, waitsForNode } from './restore-record.ts';
-import { ask } from './steps.ts';
+import { ask } from '../data-steps/backup-steps.ts';
 import type { DataGroup } from '../../model/data/data-hold.ts';
 
 type Swap = Staged & {

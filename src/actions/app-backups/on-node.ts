@@ -3,14 +3,13 @@ import type { Pipe } from '../../os/programs/program-pipe.ts';
 import { repositoryIdOf } from '../../os/programs/restic.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
+import { repositoryOn } from '../data-steps/repository.ts';
 import type { Serve } from '../node.ts';
-import { backupFailure, runCheck } from '../volume-data/container-command.ts';
-import { warningsTo } from '../volume-data/on-node.ts';
-import { repositoryOn } from '../volume-data/restic-steps.ts';
-import { servingStep } from '../volume-data/steps.ts';
+import { backupFailure, runCheck } from '../data-steps/container-command.ts';
+import { servingStep, warningsTo } from '../data-steps/steps.ts';
 import { readBack } from './read-back.ts';
-import { fetchPart, finishPart, loadPart, swapPart } from './restore-steps.ts';
-import { saveDump, saveFiles } from './save-steps.ts';
+import { fetchPart, finishPart, loadPart, swapPart } from '../data-steps/restore-steps.ts';
+import { saveDump, saveFiles } from '../data-steps/save-steps.ts';
 
 export function serveStep(context: Context, step: BackupStep): Serve {
   return servingStep((pipe, signal) => perform(context, step, { pipe, signal }));

@@ -9,8 +9,8 @@ import { askingWith, ImageReach } from '../confine/images.ts';
 import { ownDirFor } from '../confine/own-dir.ts';
 import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
-import type { Command } from '../volume-data/command.ts';
-import { warn } from './steps.ts';
+import type { Command } from '../data-steps/command.ts';
+import { warn } from '../data-steps/backup-steps.ts';
 
 /**
  * Whoever has the repository's password can write a manifest, so everything in it is checked like a request.

@@ -7,10 +7,10 @@ import { isSystemPath } from '../../model/data/system-paths.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
 import { variableSets } from '../../model/revisions/variables.ts';
 import { variablesOf } from '../revisions/variables.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 import type { RestoreSource } from './restore.ts';
-import { warn } from './steps.ts';
+import { warn } from '../data-steps/backup-steps.ts';
 
 /** The saved variables of production that the application has with another value. */
 export function differingVariables({ context }: Command, { deployment, variables }: Manifest): string[] {

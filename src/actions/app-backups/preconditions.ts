@@ -1,7 +1,7 @@
 import { AppError } from '../../base/app-error.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 import { isEnding } from './restore-record.ts';
 import type { DataGroup } from '../../model/data/data-hold.ts';
 

@@ -12,13 +12,13 @@ import type { ManagerContext } from '../context.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
 import { survey } from '../problems/survey.ts';
 import { loginsOfApplication } from '../revisions/logins.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
-import { noteBackup } from '../volume-data/pause.ts';
-import { clusterVolumes } from './cluster-volumes.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
+import { noteBackup } from '../data-steps/pause.ts';
+import { clusterVolumes } from '../data-steps/cluster-volumes.ts';
 import { sourceOf } from './restore-backup.ts';
 import { restoreFrom } from './restore.ts';
-import { ask, warn } from './steps.ts';
+import { ask, warn } from '../data-steps/backup-steps.ts';
 
 type Wanted = RehearsalPlan & {
   readonly from: string;

@@ -14,12 +14,11 @@ import type { Repository } from '../../os/programs/restic-process.ts';
 import { listSnapshots, readFile, type Snapshot } from '../../os/programs/restic.ts';
 import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
-import { checkInput } from '../volume-data/backup.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
-import { repositoryOn } from '../volume-data/restic-steps.ts';
+import { checkInput, repositoryOn } from '../data-steps/repository.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
-import { ask, warn } from './steps.ts';
+import { ask, warn } from '../data-steps/backup-steps.ts';
 
 type Variables = Readonly<Record<string, string>>;
 

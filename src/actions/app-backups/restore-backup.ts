@@ -11,9 +11,9 @@ import { fileFacts, readPieces } from '../../os/files.ts';
 import type { Caller } from '../caller.ts';
 import { imagesOn } from '../images/node-images.ts';
 import { checkProjectName } from '../projects/project-name.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
-import { noteBackup } from '../volume-data/pause.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
+import { noteBackup } from '../data-steps/pause.ts';
 import { chooseBackup } from './choose.ts';
 import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication } from './copies.ts';
 import {
@@ -27,9 +27,9 @@ import {
 import { requireUndoable } from './preconditions.ts';
 import { type Archive, archiveOf } from './repository.ts';
 import { giveUpRestore } from './restore-record.ts';
-import { fetchEntry } from './restore-steps.ts';
+import { fetchEntry } from '../data-steps/restore-steps.ts';
 import { restoreFrom, type RestoreSource, type Restoring } from './restore.ts';
-import { ask, warn } from './steps.ts';
+import { ask, warn } from '../data-steps/backup-steps.ts';
 
 type Wanted = ValueOf<typeof restoreProject.body.shape> & { readonly project: string };
 

@@ -2,9 +2,9 @@ import { restoreOf } from '../../manager/data-lock.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups/records.ts';
 import type { ManagerContext } from '../context.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
-import { warn } from './steps.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
+import { warn } from '../data-steps/backup-steps.ts';
 
 /** Errors: ENGINE_VOLUME_BACKUP, unless `now` is still the record of the restore with this suffix. */
 export function recordOf(now: RestoreRecord | null | undefined, suffix: string): RestoreRecord {

@@ -17,15 +17,15 @@ import { upForRestore } from '../projects/deployment/up.ts';
 import { follow } from '../projects/follow-change.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
 import { restoreVariables } from '../revisions/variables.ts';
-import { type Command, locked, recordAside } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
-import { containerOf, requireReady } from './backup.ts';
+import { type Command, locked, recordAside, requireReady } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
+import { containerOf } from './backup.ts';
 import { endAfterFailure, endRestore, groupsToHold, swapAll } from './end-restore.ts';
 import { awaitEarlier, awaitRelease, awaitRuns, requireUndoable } from './preconditions.ts';
 import { changeRecord } from './restore-record.ts';
-import { ask, warn } from './steps.ts';
+import { ask, warn } from '../data-steps/backup-steps.ts';
 import { type Target, targetOf } from './targets.ts';
-import { absentVolumes } from './cluster-volumes.ts';
+import { absentVolumes } from '../data-steps/cluster-volumes.ts';
 
 /** Where an application and its data come from. */
 export type RestoreSource = {

@@ -3,8 +3,8 @@ import type { SizedPart } from '../../model/backups/retention.ts';
 import { factOf } from '../../model/data/snapshots.ts';
 import { keepAll } from '../../model/schedules/schedules.ts';
 import { forget, type Snapshot } from '../../os/programs/restic.ts';
-import type { Command } from '../volume-data/command.ts';
-import { asRemovalFailure, contentOf, forgetOld, type Tidied } from '../volume-data/old-snapshots.ts';
+import type { Command } from '../data-steps/command.ts';
+import { asRemovalFailure, contentOf, forgetOld, type Tidied } from '../data-steps/old-snapshots.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 
 /** Removes the parts of this installation's unfinished backups, and the backups that a schedule no longer keeps. */

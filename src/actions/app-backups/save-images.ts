@@ -5,10 +5,10 @@ import { backUp } from '../../os/programs/restic.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
 import { copyFromAnyNode, imagesOn } from '../images/node-images.ts';
 import { loginsOfApplication } from '../revisions/logins.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 import type { Archive } from './repository.ts';
-import { warn } from './steps.ts';
+import { warn } from '../data-steps/backup-steps.ts';
 
 /** By default, only the images that no registry has. A restore asks no registry for a saved image. */
 export async function saveImages(

@@ -10,9 +10,8 @@ import { awaitWritable, backUp, listSnapshots, openRepository } from '../../os/p
 import type { Caller } from '../caller.ts';
 import { backUpStoreTo } from '../cluster/store.ts';
 import type { ManagerContext } from '../context.ts';
-import { checkInput } from '../volume-data/backup.ts';
-import { asOnePart, forgetOld, tidySeries } from '../volume-data/old-snapshots.ts';
-import { repositoryOn } from '../volume-data/restic-steps.ts';
+import { checkInput, repositoryOn } from '../data-steps/repository.ts';
+import { asOnePart, forgetOld, tidySeries } from '../data-steps/old-snapshots.ts';
 
 type Wanted = ValueOf<typeof backUpStoreToRepository.body.shape>;
 

@@ -10,7 +10,7 @@ import { importFailure, taskOf } from '../../model/backups/docker-import.ts';
 import { type Part, partText } from '../../model/backups/manifest.ts';
 import type { Place } from '../../model/backups/records.ts';
 import type { Caller } from '../caller.ts';
-import type { Command } from '../volume-data/command.ts';
+import type { Command } from '../data-steps/command.ts';
 
 /** `labels`: for a volume that its node does not have yet. */
 export type Target = {

@@ -6,7 +6,7 @@ import {
 } from '../../api/docker-import.ts';
 import { importRecords } from '../../model/backups/docker-import.ts';
 import { type Action, action, managerAction } from '../action.ts';
-import { conduct } from '../volume-data/actions.ts';
+import { conduct } from '../data-steps/conduct.ts';
 
 /** `import-docker`. Its code is loaded by the first call. */
 export const dockerImportActions: readonly Action[] = [

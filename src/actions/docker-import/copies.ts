@@ -13,11 +13,11 @@ import type { Pipe } from '../../os/programs/program-pipe.ts';
 import { syncTree } from '../../os/programs/rsync.ts';
 import { approach, complete, filesOf, type StillCopy } from '../../os/standby/still-copy.ts';
 import { treeSizes } from '../../os/tree-size.ts';
-import { installAside } from '../app-backups/restore-steps.ts';
+import { installAside } from '../data-steps/restore-steps.ts';
 import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
-import { servingStep } from '../volume-data/steps.ts';
-import { whileStopped } from '../volume-data/volume-users.ts';
+import { servingStep } from '../data-steps/steps.ts';
+import { whileStopped } from '../data-steps/volume-users.ts';
 import { changeDocker, filesInDocker } from './docker-side.ts';
 
 type Step<Kind> = Extract<ImportStep, { readonly kind: Kind }>;

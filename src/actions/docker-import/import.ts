@@ -3,7 +3,7 @@ import { randomHexId } from '../../base/ids.ts';
 import { type ImportRecord, importRecords } from '../../model/backups/docker-import.ts';
 import { restoreFrom, type RestoreSource } from '../app-backups/restore.ts';
 import type { Caller } from '../caller.ts';
-import type { Command } from '../volume-data/command.ts';
+import type { Command } from '../data-steps/command.ts';
 import { checkImport, requireFree } from './check.ts';
 import { advance, claim, removeHere, settleAfterFailure, startHere } from './settle.ts';
 import { ask, copyLive, type Importing, partOf, reach, stepOn, tellDocker } from './steps.ts';

@@ -10,11 +10,10 @@ import {
   importRecords,
   namesOf,
 } from '../../model/backups/docker-import.ts';
-import { requireReady } from '../app-backups/backup.ts';
 import { ignoreRefusal } from '../app-backups/end-restore.ts';
 import { awaitEarlier, waitWhile } from '../app-backups/preconditions.ts';
 import type { ManagerContext } from '../context.ts';
-import { type Command, never, unattended } from '../volume-data/command.ts';
+import { type Command, never, requireReady, unattended } from '../data-steps/command.ts';
 import { ask, type Importing, reach, stepOn, tellDocker, warn } from './steps.ts';
 
 type Phase = ImportRecord['phase'];

@@ -19,8 +19,8 @@ import type { Goal } from '../../model/progress.ts';
 import type { ControlResponse } from '../../manager/control.ts';
 import type { Serve } from '../node.ts';
 import { awaitChange } from '../projects/follow-change.ts';
-import { type Command, never } from '../volume-data/command.ts';
-import { runStep } from '../volume-data/steps.ts';
+import { type Command, never } from '../data-steps/command.ts';
+import { runStep } from '../data-steps/steps.ts';
 
 /** A command, with the import as it was when the command began. */
 export type Importing = Command & { readonly record: ImportRecord };

@@ -10,7 +10,7 @@ import {
 import { partText } from '../../model/backups/manifest.ts';
 import { groupsToHold } from '../app-backups/end-restore.ts';
 import { awaitRelease, awaitRuns } from '../app-backups/preconditions.ts';
-import { type Command, never } from '../volume-data/command.ts';
+import { type Command, never } from '../data-steps/command.ts';
 import { requireOwnVolumes } from './check.ts';
 import { requireNothingNewerInDocker } from './newer-data.ts';
 import { advance, claim, settle, settleAfterFailure } from './settle.ts';

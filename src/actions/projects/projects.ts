@@ -195,7 +195,7 @@ async function* down(
   const anonymousVolumes =
     slots.length === 0
       ? []
-      : await (await import('../app-backups/cluster-volumes.ts')).anonymousVolumesOf(context, slots);
+      : await (await import('../data-steps/cluster-volumes.ts')).anonymousVolumesOf(context, slots);
   yield* follow(context, caller, projectName, 'removed', null, ({ control }) =>
     control.down({
       anonymousVolumes,

@@ -16,14 +16,14 @@ import { isBeforeVersion4 } from '../../model/node-version.ts';
 import { type BackupPlan, backupRecords } from '../../model/schedules/schedules.ts';
 import { fileFacts, listDir, removeFile } from '../../os/files.ts';
 import { backUpApplication } from '../app-backups/backup.ts';
-import { ask } from '../app-backups/steps.ts';
+import { ask } from '../data-steps/backup-steps.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
 import type { Dispatch } from '../dispatch.ts';
 import { createNode } from '../node.ts';
 import { backUp } from '../volume-data/backup.ts';
-import { type Command, unattended } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
+import { type Command, unattended } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 
 /** One run of a schedule: the backup, the removal of old ones, and the check of the repository. */
 export async function performBackup(

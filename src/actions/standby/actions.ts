@@ -9,8 +9,8 @@ import { assert } from '../../base/assert.ts';
 import type { StandbyNodes } from '../../manager/standby/parts.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import { asManager, type Context } from '../context.ts';
-import { conduct } from '../volume-data/actions.ts';
-import { type Command, unattended } from '../volume-data/command.ts';
+import { type Command, unattended } from '../data-steps/command.ts';
+import { conduct } from '../data-steps/conduct.ts';
 import { standbyStatusOf } from './statuses.ts';
 
 /** Standby copies. Their code is loaded by the first one. */

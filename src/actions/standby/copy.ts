@@ -14,7 +14,7 @@ import type { Pipe } from '../../os/programs/program-pipe.ts';
 import type { Context } from '../context.ts';
 import type { Node } from '../node.ts';
 import { copyImages } from '../volume-data/copy-images.ts';
-import { joinSteps, runStep, takeStep as takeVolumeStep } from '../volume-data/steps.ts';
+import { joinSteps, runStep, takeStep as takeVolumeStep } from '../data-steps/steps.ts';
 
 export function takeStep(
   node: Node,

@@ -18,7 +18,7 @@ import { changedFiles } from '../../os/standby/changed-files.ts';
 import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
 import { volumesOfGroup } from '../volume-data/on-node.ts';
-import { servingStep } from '../volume-data/steps.ts';
+import { servingStep } from '../data-steps/steps.ts';
 import { toldStatuses } from './statuses.ts';
 
 type Step<Kind> = Extract<StandbyStep, { readonly kind: Kind }>;

@@ -23,8 +23,8 @@ import {
   reportCopy,
   restarted,
   stopFor,
-} from '../volume-data/command.ts';
-import { takeStep as takeVolumeStep } from '../volume-data/steps.ts';
+} from '../data-steps/command.ts';
+import { takeStep as takeVolumeStep } from '../data-steps/steps.ts';
 import { takeStep } from './copy.ts';
 import { Owners } from '../access/owners.ts';
 

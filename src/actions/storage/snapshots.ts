@@ -4,8 +4,7 @@ import { tagsOf } from '../../model/data/snapshots.ts';
 import { listSnapshots } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
 import type { Context } from '../context.ts';
-import { checkInput } from '../volume-data/backup.ts';
-import { repositoryOn } from '../volume-data/restic-steps.ts';
+import { checkInput, repositoryOn } from '../data-steps/repository.ts';
 
 /** Newest first. Errors: ENGINE_PROGRAM_MISSING, ENGINE_VOLUME_BACKUP. */
 export async function snapshotsOf(

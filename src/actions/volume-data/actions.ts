@@ -6,13 +6,9 @@ import {
   restoreVolume,
   takeVolumeStep,
 } from '../../api/volume-data.ts';
-import type { ChangeEvent } from '../../model/progress.ts';
 import { type Action, action, managerAction } from '../action.ts';
-import type { Caller } from '../caller.ts';
-import type { ManagerContext } from '../context.ts';
-import { EventQueue } from '../event-queue.ts';
+import { conduct } from '../data-steps/conduct.ts';
 import { repositoryToRestore } from './scheduled-repository.ts';
-import type { Command } from './command.ts';
 
 /** Moves, backups and restores of volumes. Their code is loaded by the first one. */
 export const volumeDataActions: readonly Action[] = [
@@ -44,24 +40,3 @@ export const volumeDataActions: readonly Action[] = [
     (await import('./on-node.ts')).serveStep(context, body),
   ),
 ];
-
-/** NOTE: the command cleans up by itself, whether or not anybody reads its events. */
-export async function* conduct(
-  context: ManagerContext,
-  caller: Caller,
-  run: (command: Command) => Promise<unknown>,
-): AsyncGenerator<ChangeEvent, void, undefined> {
-  const events = new EventQueue<ChangeEvent>(100);
-  const report = (event: ChangeEvent): void => {
-    if (!events.isFull || event.kind !== 'progress' || event.currentBytes === undefined)
-      void events.push(event);
-  };
-  const nodeOf: Command['nodeOf'] = (reference) =>
-    context.queries.node(reference === 'self' ? caller.nodeId : reference);
-  run({ context, holds: await context.holds(), signal: caller.signal, report, nodeOf }).then(
-    () => events.end(),
-    (error: unknown) => events.end(error),
-  );
-  yield* events;
-  yield { kind: 'done' };
-}

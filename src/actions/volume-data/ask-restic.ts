@@ -1,10 +1,10 @@
 import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
 import { installationOf } from '../../model/data/snapshots.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
-import { warn, warningsFor } from '../app-backups/steps.ts';
+import { warn, warningsFor } from '../data-steps/backup-steps.ts';
 import type { Node } from '../node.ts';
-import type { Command } from './command.ts';
-import { takeStep } from './steps.ts';
+import type { Command } from '../data-steps/command.ts';
+import { takeStep } from '../data-steps/steps.ts';
 
 type ResticStep = Extract<VolumeStep, { readonly kind: 'open' | 'backup' | 'restore' | 'forget' }>;
 

@@ -5,20 +5,25 @@ import { humanSize } from '../../base/units.ts';
 import type { DataGroup } from '../../model/data/data-hold.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
 import type { VolumeObject } from '../../model/objects.ts';
-import { isLocalRepository, isResticVariable } from '../../model/data/restic-variables.ts';
 import { installationOf, tagsOf } from '../../model/data/snapshots.ts';
-import { warn } from '../app-backups/steps.ts';
+import { warn } from '../data-steps/backup-steps.ts';
+import { checkInput } from '../data-steps/repository.ts';
 import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
-import { type Command, holding, locked } from './command.ts';
-import { backupFailure } from './container-command.ts';
+import { type Command, holding, locked } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 import { coveredPaths } from './covered-paths.ts';
-import { tidySeries } from './old-snapshots.ts';
-import { asSaved, noteBackup, type Pausing, saveWithPause, whileHeld } from './pause.ts';
+import { tidySeries } from '../data-steps/old-snapshots.ts';
+import {
+  asSaved,
+  checkPause,
+  noteBackup,
+  type Pausing,
+  saveWithPause,
+  whileHeld,
+} from '../data-steps/pause.ts';
 
 type Backup = ValueOf<typeof backUpVolume.body.shape>;
-
-const pauseMsMax = 24 * 60 * 60_000;
 
 /** `volume backup`. Returns the snapshot with its size, as a text. */
 export function backUp(command: Command, name: string, wanted: Backup): Promise<string> {
@@ -104,11 +109,6 @@ async function takeSnapshot(
   return saved;
 }
 
-export function checkPause({ maxPauseMs }: Pick<Backup, 'maxPauseMs'>): void {
-  if (maxPauseMs !== undefined && !(maxPauseMs >= 1_000 && maxPauseMs <= pauseMsMax))
-    throw backupFailure('the longest pause must be between 1s and 24h', 'for example: --max-pause 10m');
-}
-
 function isMounted({ context }: Command, { id }: VolumeObject): boolean {
   return context.queries
     .all('service')
@@ -168,36 +168,5 @@ export function checkVolume(
       code: 'DAEMON_NODE_UNREACHABLE',
       message: `volume ${name} is on ${node.hostname}, which is down`,
       hint: 'start that node, or see "Data on a lost machine" in docs/recovery.md',
-    });
-}
-
-export function checkInput({
-  repository,
-  command,
-  container,
-}: Pick<Backup, 'repository' | 'command' | 'container'>): void {
-  const { RESTIC_REPOSITORY: place = '', RESTIC_PASSWORD: password = '' } = repository;
-  const unknown = Object.keys(repository).find((one) => !isResticVariable(one));
-  if (unknown !== undefined)
-    throw backupFailure(`${unknown} is not passed to restic`, 'see docs/backup.md');
-  if (place === '')
-    throw backupFailure('no repository was given', 'set RESTIC_REPOSITORY, or use --repo', {
-      flag: '--repo',
-    });
-  if (password === '')
-    throw backupFailure(
-      'no password was given',
-      'set RESTIC_PASSWORD_FILE or RESTIC_PASSWORD, or use --password-file',
-      { flag: '--password-file' },
-    );
-  if (!isLocalRepository(place) && !/^(?!local:)[a-z0-9]+:/.test(place))
-    throw backupFailure(
-      'the path of the repository is not absolute',
-      'it is a path on the node with the volume',
-    );
-  if (command?.trim() === '') throw backupFailure('the command is empty', 'give a shell command');
-  if (container !== undefined && command === undefined)
-    throw backupFailure('a container was given without a command', 'add --dump or --load', {
-      flag: '--dump',
     });
 }

@@ -21,9 +21,9 @@ import {
   reportCopy,
   restarted,
   stopFor,
-} from './command.ts';
+} from '../data-steps/command.ts';
 import { copyImages } from './copy-images.ts';
-import { joinSteps, takeStep } from './steps.ts';
+import { joinSteps, takeStep } from '../data-steps/steps.ts';
 
 /** `volume move`: nothing is copied unless all of it can move. */
 export async function moveNamed(command: Command, name: string, reference: string): Promise<void> {

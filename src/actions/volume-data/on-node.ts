@@ -7,11 +7,8 @@ import type { Pipe } from '../../os/programs/program-pipe.ts';
 import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
 import { takeResticStep } from './restic-steps.ts';
-import { servingStep } from './steps.ts';
-import { whileStopped } from './volume-users.ts';
-
-/** A warning has to fit into one frame. */
-const warningLengthMax = 4_000;
+import { servingStep, warningsTo } from '../data-steps/steps.ts';
+import { whileStopped } from '../data-steps/volume-users.ts';
 
 /** A node's part in a move, a backup or a restore. */
 export function serveStep(context: Context, step: VolumeStep): Serve {
@@ -59,10 +56,6 @@ async function perform(
     default:
       return takeResticStep(context, step, { signal, warn: warningsTo(pipe) });
   }
-}
-
-export function warningsTo(pipe: Pipe): (message: string) => void {
-  return (message) => void pipe.write(Buffer.from(message.slice(0, warningLengthMax)));
 }
 
 /** The volumes with these names, and those that the next containers of these slots would get. */

@@ -3,13 +3,12 @@ import { anonymousLabel, slotLabel, targetLabel } from '../../engine/volume/loca
 import type { Controller } from '../../manager/runner.ts';
 import { copyLabels, isOldCopy, keptUntilMs } from '../../model/data/data-hold.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
-import { requireReady } from '../app-backups/backup.ts';
-import { anonymousVolumesOf } from '../app-backups/cluster-volumes.ts';
+import { anonymousVolumesOf } from '../data-steps/cluster-volumes.ts';
 import type { ManagerContext } from '../context.ts';
-import { type Command, never } from './command.ts';
-import { backupFailure } from './container-command.ts';
+import { type Command, never, requireReady } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 import { restoreVolumeFrom, type Target, type VolumeSource } from './restore.ts';
-import { joinSteps, takeStep } from './steps.ts';
+import { joinSteps, takeStep } from '../data-steps/steps.ts';
 import { hostnamesInTags } from '../../model/data/hostnames.ts';
 import { Owners } from '../access/owners.ts';
 

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
 import {
   chooseSnapshot,
@@ -8,8 +7,6 @@ import {
   snapshotText,
   tagsOf,
 } from '../../model/data/snapshots.ts';
-import { proxyVariables } from '../../os/outbound/proxy-rules.ts';
-import { requireProgram } from '../../os/programs/program-pipe.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import {
   awaitWritable,
@@ -17,11 +14,12 @@ import {
   openRepository,
   type Snapshot,
 } from '../../os/programs/restic.ts';
-import { loadDump, receivePart } from '../app-backups/restore-steps.ts';
-import { saveDump, saveFiles } from '../app-backups/save-steps.ts';
+import { repositoryOn } from '../data-steps/repository.ts';
+import { loadDump, receivePart } from '../data-steps/restore-steps.ts';
+import { saveDump, saveFiles } from '../data-steps/save-steps.ts';
 import type { Context } from '../context.ts';
-import { backupFailure, containerFor } from './container-command.ts';
-import { asOnePart, forgetOld } from './old-snapshots.ts';
+import { backupFailure, containerFor } from '../data-steps/container-command.ts';
+import { asOnePart, forgetOld } from '../data-steps/old-snapshots.ts';
 
 type Step<Kind> = Extract<VolumeStep, { readonly kind: Kind }>;
 
@@ -49,17 +47,6 @@ export async function takeResticStep(
   await openRepository(repository, step.isToCreate);
   if (step.isToWrite === true) await awaitWritable(repository);
   return {};
-}
-
-/** A repository as this node reaches it. Errors: ENGINE_PROGRAM_MISSING. */
-export function repositoryOn(
-  { facts, daemon, clock, proxies }: Context,
-  given: Repository['variables'],
-  { signal, warn }: Pick<Repository, 'signal' | 'warn'>,
-): Repository {
-  requireProgram('restic', facts.hostname);
-  const variables = { ...given, ...proxyVariables(proxies) };
-  return { variables, cacheDir: join(daemon.rootDir, 'restic-cache'), clock, signal, warn };
 }
 
 /** The backup of a volume is one with a single part. */

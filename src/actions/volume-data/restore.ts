@@ -8,15 +8,24 @@ import type { DataGroup } from '../../model/data/data-hold.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { timeMsIn } from '../../model/data/snapshots.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { warn } from '../app-backups/steps.ts';
+import { warn } from '../data-steps/backup-steps.ts';
+import { checkInput } from '../data-steps/repository.ts';
 import type { Node } from '../node.ts';
 import { askRestic } from './ask-restic.ts';
-import { checkInput, checkVolume, groupOf } from './backup.ts';
-import { type Command, holding, install, locked, never, restarted, stopFor } from './command.ts';
-import { backupFailure } from './container-command.ts';
-import { warnOfLoss } from './loss-warning.ts';
-import { noteRestored } from './pause.ts';
-import { takeStep } from './steps.ts';
+import { checkVolume, groupOf } from './backup.ts';
+import {
+  type Command,
+  holding,
+  install,
+  locked,
+  never,
+  restarted,
+  stopFor,
+} from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
+import { warnOfLoss } from '../data-steps/loss-warning.ts';
+import { noteRestored } from '../data-steps/pause.ts';
+import { takeStep } from '../data-steps/steps.ts';
 import { hostnamesInTags, type KeptHostname } from '../../model/data/hostnames.ts';
 
 type Restore = ValueOf<typeof restoreVolume.body.shape>;

@@ -10,7 +10,7 @@ import { originOf } from '../../model/data/snapshots.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
-import { ask } from './steps.ts';
+import { ask } from './backup-steps.ts';
 
 type Found = Pick<ClusterVolume, 'name' | 'labels' | 'isInUse' | 'isKept' | 'sizeBytes'> & {
   readonly nodeId: string | null;

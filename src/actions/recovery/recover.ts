@@ -6,12 +6,12 @@ import { awaitsRestore, isOldCopy } from '../../model/data/data-hold.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { BackupPlan } from '../../model/schedules/schedules.ts';
 import type { Caller } from '../caller.ts';
-import type { Command } from '../volume-data/command.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
+import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 import { restore } from '../volume-data/restore.ts';
-import { awaitEarlier, waitWhile } from './preconditions.ts';
-import { restoreApplication } from './restore-backup.ts';
-import { warn } from './steps.ts';
+import { awaitEarlier, waitWhile } from '../app-backups/preconditions.ts';
+import { restoreApplication } from '../app-backups/restore-backup.ts';
+import { warn } from '../data-steps/backup-steps.ts';
 
 const recoveriesOf = derived((_records: Records) => new Set<Command>());
 

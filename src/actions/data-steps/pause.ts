@@ -5,7 +5,7 @@ import { timeout } from '../../base/clock.ts';
 import type { Hold } from '../../manager/holds.ts';
 import { lastBackupRecords } from '../../model/backups/records.ts';
 import { originOf } from '../../model/data/snapshots.ts';
-import { ask, warn } from '../app-backups/steps.ts';
+import { ask, warn } from './backup-steps.ts';
 import type { Node } from '../node.ts';
 import { type Command, restarted, stopFor } from './command.ts';
 import { backupFailure } from './container-command.ts';
@@ -21,6 +21,7 @@ export type Pausing = {
 
 /** Clients wait out a pause of this length. For a longer one, it is better to stop the containers. */
 const frozenMsMax = 10_000;
+const pauseMsMax = 24 * 60 * 60_000;
 
 /** Saves files from a still copy. If there can't be one, their containers stop for the upload. Ends the hold. */
 export async function saveWithPause(
@@ -136,4 +137,9 @@ export async function noteBackup(
     .catch((error: unknown) =>
       isAppError(error, 'MANAGER_FEATURE_LEVEL') ? undefined : Promise.reject(error),
     );
+}
+
+export function checkPause({ maxPauseMs }: Pick<Pausing, 'maxPauseMs'>): void {
+  if (maxPauseMs !== undefined && !(maxPauseMs >= 1_000 && maxPauseMs <= pauseMsMax))
+    throw backupFailure('the longest pause must be between 1s and 24h', 'for example: --max-pause 10m');
 }

@@ -1,3 +1,4 @@
+import { AppError } from '../../base/app-error.ts';
 import { type Claim, type DataLock, lockData } from '../../manager/data-lock.ts';
 import type { Hold, Holds } from '../../manager/holds.ts';
 import { copyLabels, keptAdvice, keptName } from '../../model/data/data-hold.ts';
@@ -156,3 +157,13 @@ export function reportCopy(
 }
 
 export const never: AbortSignal = new AbortController().signal;
+
+export function requireReady({ nodeOf }: Command, nodeId: string, project: string): void {
+  const { status, hostname } = nodeOf(nodeId);
+  if (status !== 'ready')
+    throw new AppError({
+      code: 'DAEMON_NODE_UNREACHABLE',
+      message: `${project} has data on ${hostname}, which is down`,
+      hint: 'start that node, or see "Data on a lost machine" in docs/recovery.md',
+    });
+}

@@ -8,7 +8,7 @@ import { factOf, ofSchedule, partialTag } from '../../model/data/snapshots.ts';
 import { keepAll } from '../../model/schedules/schedules.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { forget, sizeOf, type Snapshot } from '../../os/programs/restic.ts';
-import { warn } from '../app-backups/steps.ts';
+import { warn } from './backup-steps.ts';
 import type { Context } from '../context.ts';
 import type { Command } from './command.ts';
 

@@ -5,8 +5,8 @@ import {
   takeBackupStep,
 } from '../../api/app-backups.ts';
 import type { Node, Serve } from '../node.ts';
-import type { Command } from '../volume-data/command.ts';
-import { runStep } from '../volume-data/steps.ts';
+import type { Command } from './command.ts';
+import { runStep } from './steps.ts';
 
 /** The leader's end of a step, which reports the node's warnings. */
 export function ask(

@@ -24,8 +24,8 @@ import { leastSpaceFor, restoreFiles } from '../../os/programs/restic.ts';
 import { syncTree } from '../../os/programs/rsync.ts';
 import { setOwnerAndMode } from '../../os/sync-files.ts';
 import type { Context } from '../context.ts';
-import { backupFailure, containerFor, runLoad, strictly } from '../volume-data/container-command.ts';
-import { whileStopped } from '../volume-data/volume-users.ts';
+import { backupFailure, containerFor, runLoad, strictly } from './container-command.ts';
+import { whileStopped } from './volume-users.ts';
 import { requireOwnParent } from './own-paths.ts';
 import { isEmptyEntry, pathToReplace, removeUnusedStandIn, spareSystemPath } from './system-paths.ts';
 

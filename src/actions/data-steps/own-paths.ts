@@ -3,7 +3,7 @@ import { sha256Hex } from '../../base/sha256.ts';
 import { pinOwnPath, unpin } from '../../engine/volume/pinned-mount.ts';
 import { ownDirOf, resolveHostPath } from '../../os/paths/own-dir.ts';
 import type { Context } from '../context.ts';
-import { backupFailure } from '../volume-data/container-command.ts';
+import { backupFailure } from './container-command.ts';
 
 /** Containers can put links into an application's own directory at any time. No backup and no restore follows them. */
 

@@ -17,8 +17,8 @@ import type { Repository } from '../../os/programs/restic-process.ts';
 import { backUp } from '../../os/programs/restic.ts';
 import { measureTrees } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
-import { backupFailure, containerFor, runDump } from '../volume-data/container-command.ts';
-import { whileStopped } from '../volume-data/volume-users.ts';
+import { backupFailure, containerFor, runDump } from './container-command.ts';
+import { whileStopped } from './volume-users.ts';
 import { steadyPath } from './own-paths.ts';
 
 type Step<Kind> = Omit<Extract<BackupStep, { readonly kind: Kind }>, 'kind' | 'repository'>;

@@ -22,6 +22,8 @@ import type { Node, Serve } from '../node.ts';
 
 const bufferBytes = 256 * 1024;
 const frameBytes = 64 * 1024;
+/** A warning has to fit into one frame. */
+const warningLengthMax = 4_000;
 
 type StepOptions = Partial<Pipe> & { readonly signal: AbortSignal };
 
@@ -149,4 +151,8 @@ export async function joinSteps(
   };
   await Promise.all([take(steps[0], back, forth), take(steps[1], forth, back)]);
   both.throwIfAborted();
+}
+
+export function warningsTo(pipe: Pipe): (message: string) => void {
+  return (message) => void pipe.write(Buffer.from(message.slice(0, warningLengthMax)));
 }
