@@ -10,7 +10,10 @@ const standIns: readonly (readonly [RegExp, string])[] = [
   [/\/path-entries\.ts$/, './memory-files.ts'],
   [/\/src\/actions\/\S*(volumes|-steps)\.ts \S+\/os\/tree-size\.ts$/, './memory-files.ts'],
   [/\/src\/deploy\/read-project\.ts \.\.\/os\/plain-file\.ts$/, './memory-files.ts'],
-  [/\/src\/actions\/(volume-data|app-backups|standby)\/\S+ \S+\/program-pipe\.ts$/, './memory-files.ts'],
+  [
+    /\/src\/actions\/(volume-data|app-backups|data-steps|standby)\/\S+ \S+\/program-pipe\.ts$/,
+    './memory-files.ts',
+  ],
   [
     /\/(save-steps|restore-steps|system-paths|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
     './fake-disk.ts',
@@ -27,10 +30,10 @@ const standIns: readonly (readonly [RegExp, string])[] = [
 /** Loading these on demand would take real time, in which virtual time would pass. */
 const loadedOnDemand = [
   'actions/access/enforce',
-  'actions/app-backups/cluster-volumes',
+  'actions/data-steps/cluster-volumes',
   'actions/app-backups/end-restore',
   'actions/app-backups/on-node',
-  'actions/app-backups/recover',
+  'actions/recovery/recover',
   'actions/app-backups/rehearse',
   'actions/app-backups/restore-backup',
   'actions/confine/deployments',
