@@ -16,7 +16,7 @@ export type Verdict = {
 
 type Acted = Ran & { readonly act: Act };
 
-/** Three nodes need a few messages more. What depends on so little time may end either way, also on one node. */
+/** In a cluster, a stop waits about 300 ms for the other nodes. What depends on so little time may end either way. */
 const tieShiftsMs = [-60, 60, -20, 20, -150, 150, -300, 300];
 const settleMsMax = 3 * longStopMs;
 /** Without a container that is stopping. */
