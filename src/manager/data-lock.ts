@@ -1,10 +1,9 @@
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import { derived } from '../base/derived.ts';
-import { recordOf, recordsOf } from '../cluster/state/records.ts';
+import { withoutLogins } from '../base/shown-url.ts';
+import { type StoredClaim, storedClaims } from '../cluster/decide/locations/restoring.ts';
 import { get, servicesOfProject, type View, volumesOfProject } from '../cluster/state/view.ts';
-import { hasProject, importRecords } from '../model/backups/docker-import.ts';
-import { restoreRecords } from '../model/backups/records.ts';
 import type { DataGroup } from '../model/data/data-hold.ts';
 import { type DataOperation, meetingOf, operationTexts } from '../model/data/operations.ts';
 import type { Records } from './records.ts';
@@ -17,6 +16,8 @@ export type Claim = {
   readonly importId?: string | undefined;
   readonly volumes?: readonly string[];
   readonly group?: Pick<DataGroup, 'volumeIds' | 'slots'>;
+  /** Instead of data: the place of the backups that it reads or removes. */
+  readonly repository?: string;
 };
 
 export type DataLock = Disposable & {
@@ -91,15 +92,10 @@ type Rival = {
 /** The operations that have to end before this one begins. Errors: CLUSTER_DATA_BUSY. */
 export function rivalsOf(parts: Parts, claim: Claim, own?: AbortController): Rival[] {
   const { records, clock } = parts;
-  const { operation, project = '' } = claim;
-  const phase = recordOf(records.read(), restoreRecords, project)?.value.phase;
-  // Nobody waits for a restore that has lost its command, because that may wait for a lost node.
-  if (phase !== undefined && restoreOf(parts, project) === undefined)
-    if (meetingOf(operation, phase === 'changing' ? 'restore' : 'download') !== 'runs')
-      throw busy(`${project} is being restored`);
-  for (const { value } of recordsOf(records.read(), importRecords))
-    if (value.phase !== 'moved' && value.id !== claim.importId && hasProject(value, project))
-      throw busy(`${project} is being moved between Docker and Flotilla`);
+  const { operation } = claim;
+  // Nobody waits for an operation that has lost its command, because that may wait for a lost node.
+  const stored = storedRival(parts, claim);
+  if (stored !== undefined) throw busy(stored.reason);
   const subjects = new Set(subjectsOf(records.read(), claim));
   return [...holdersOf(records)].flatMap(([cancel, other]) => {
     const subject = other.subjects.find((one) => subjects.has(one));
@@ -114,8 +110,32 @@ export function rivalsOf(parts: Parts, claim: Claim, own?: AbortController): Riv
   });
 }
 
+/** Whether an operation that nothing can make fail, such as a standby copy, would begin at once. */
+export function isFree(parts: Parts, claim: Claim): boolean {
+  return storedRival(parts, claim) === undefined && rivalsOf(parts, claim).length === 0;
+}
+
+function storedRival(parts: Parts, claim: Claim): StoredClaim | undefined {
+  // A promotion may be the only way to the data of a node that a restore waits for, so `planPromotion` decides.
+  if (claim.operation === 'promotion') return undefined;
+  const view = parts.records.read();
+  return storedClaims(view).find((stored) => {
+    const { operation, project, importId } = stored;
+    // The holder of the lock stands for a restore whose command is alive.
+    if (importId === undefined ? restoreOf(parts, project) : importId === claim.importId) return false;
+    if (meetingOf(claim.operation, operation) === 'runs') return false;
+    // A download that has lost its command never touches the volumes.
+    const taken = operation === 'download' ? [project] : subjectsOf(view, stored);
+    return subjectsOf(view, claim).some((one) => taken.includes(one));
+  });
+}
+
 /** `shop`, `volume shop_db`, and `service shop_web` for anonymous volumes. */
-function subjectsOf(view: View, { operation, project = '', volumes = [], group }: Claim): string[] {
+function subjectsOf(
+  view: View,
+  { operation, project = '', volumes = [], group, repository }: Claim,
+): string[] {
+  if (repository !== undefined) return [`repository ${withoutLogins(repository)}`];
   if (operation === 'deployment') return [project];
   const services = servicesOfProject(view, project);
   const ids = [

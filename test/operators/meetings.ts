@@ -1,4 +1,6 @@
 import { lockData, rivalsOf } from '../../src/manager/data-lock.ts';
+import { importRecords } from '../../src/model/backups/docker-import.ts';
+import { restoreRecords } from '../../src/model/backups/records.ts';
 import { type DataOperation, meetingOf, operationTexts } from '../../src/model/data/operations.ts';
 import { repository } from './fake-restic.ts';
 import { deploy, flotilla, type Operator } from './operator.ts';
@@ -27,13 +29,23 @@ const commands: Record<string, [DataOperation, (operator: Operator) => Promise<s
   'compose up': ['deployment', deploy],
 };
 
+const onData = Object.keys(operationTexts).filter((one) => !['reading', 'removal'].includes(one));
+
 export const meetingCases = Object.fromEntries([
   ...Object.keys(commands).flatMap((name) =>
-    Object.keys(operationTexts).map((first) => [
+    onData.map((first) => [
       `${name} meets a ${first}`,
       { hasStandby: true, step: (operator: Operator) => meet(operator, first, name) },
     ]),
   ),
+  // Only these outlast their commands.
+  ...Object.keys(commands).flatMap((name) =>
+    ['restore', 'import'].map((first) => [
+      `${name} meets a dead ${first}`,
+      { hasStandby: true, step: (operator: Operator) => meetDead(operator, first, name) },
+    ]),
+  ),
+  ['the removal of old backups waits for a restore', { hasStandby: false, step: removeDuringRestore }],
   ['a backup begins again after a deployment', { hasStandby: false, step: deployDuringBackup }],
   ['a restore cancels a real backup', { hasStandby: false, step: restoreDuringBackup }],
 ]);
@@ -64,6 +76,48 @@ async function meet(operator: Operator, first: DataOperation, name: string): Pro
   const expected =
     name === 'volume backup' && first === 'deployment' ? 'runs' : meetingOf(second, first);
   if (seen !== expected) world.fail('stuck', `it ${seen}, but the table says that it ${expected}`);
+}
+
+/** The record can't be ended, because it waits for a node that is down. */
+async function meetDead(operator: Operator, first: string, name: string): Promise<void> {
+  const { world, oracle, cluster } = operator;
+  oracle.giveUp(() => true);
+  oracle.allowReruns();
+  await flotilla(operator, 'compose -p app backup --init');
+  const { queries, records } = partsOf(operator);
+  const away = await cluster.join('worker');
+  await world.pass(5_000);
+  const nodeId = queries.node(away.name).id;
+  away.cutPower();
+  await world.pass(10_000);
+  const staged = [{ nodeId, place: { kind: 'volume', name: 'other' }, inode: '7' }];
+  const applications = [{ name: 'app', project: 'app', running: [], volumes: [] }];
+  const docker = { socketPath: '', containers: [], services: [], networkIds: [] };
+  const [collection, record] =
+    first === 'restore'
+      ? [restoreRecords, { suffix: 'x', phase: 'changing', staged, formerRevisionId: '', former: {} }]
+      : [importRecords, { id: 'app', phase: 'returning', nodeId, applications, docker }];
+  void records.edit((table) => table.put(collection, 'app', { ...record, created: [] }));
+  await world.pass(5_000);
+  if ((await commands[name][1](operator)) === 'ok') world.fail('stuck', 'it runs');
+  void records.edit((table) => table.remove(collection, 'app'));
+  await world.pass(5_000);
+  await flotilla(operator, `node rm --force ${away.name}`);
+  await flotilla(operator, 'compose -p app start');
+}
+
+async function removeDuringRestore(operator: Operator): Promise<void> {
+  const { world } = operator;
+  await flotilla(operator, "backup schedule all --cron '0 3 1 6 *' --keep 1 --application app --init");
+  await flotilla(operator, 'backup run all');
+  const parts = partsOf(operator);
+  const place = parts.queries.applicationScheduleOf('app').source.repository.RESTIC_REPOSITORY;
+  using lock = await lockData(parts, { operation: 'reading', repository: place });
+  await flotilla(operator, 'backup run all', { interruptMs: heldMs });
+  if (repository.removed.length > 0) world.fail('backup', 'a backup was removed while it was read');
+  lock[Symbol.dispose]();
+  await world.pass(heldMs);
+  if (repository.removed.length === 0) world.fail('backup', 'no backup was removed afterwards');
 }
 
 async function nextCopy(operator: Operator): Promise<string> {

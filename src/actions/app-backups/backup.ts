@@ -124,7 +124,9 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
     saved.map(([, one]) => one),
   );
   if (series !== undefined)
-    await tidySeries(command, series, () => removeOld(command, { archive, series }, snapshot.id));
+    await tidySeries(command, { ...series, repository: archive.variables }, () =>
+      removeOld(command, { archive, series }, snapshot.id),
+    );
   if (!isPartial) return text;
   throw new AppError({
     code: 'DAEMON_NODE_UNREACHABLE',

@@ -12,7 +12,7 @@ import type { ManagerContext } from '../context.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
 import { survey } from '../problems/survey.ts';
 import { loginsOfApplication } from '../revisions/logins.ts';
-import type { Command } from '../data-steps/command.ts';
+import { type Command, lockRepository } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { noteBackup } from '../data-steps/pause.ts';
 import { clusterVolumes } from '../data-steps/cluster-volumes.ts';
@@ -39,6 +39,7 @@ export async function rehearseRestore(
   const { context } = command;
   const quiet = { ...command, report: () => undefined };
   const project = `${from.slice(0, 30)}-rehearsal-${randomHexId(context.random).slice(0, 6)}`;
+  using reading = await lockRepository(command, 'reading', repository);
   const source = await sourceOf(quiet, { project, from, repository, isIsolated: true }, caller);
   await requireImages(command, from, source.backup);
   await requireRoom(context, { from, backup: source.backup }, caller);
@@ -50,6 +51,7 @@ export async function rehearseRestore(
     { ...source, backup: { ...beside(context, from, source.backup), variables: {} } },
     caller,
   );
+  reading[Symbol.dispose]();
   if (check !== undefined) {
     const task = context.queries
       .tasks(project)

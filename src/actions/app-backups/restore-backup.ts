@@ -11,7 +11,7 @@ import { fileFacts, readPieces } from '../../os/files.ts';
 import type { Caller } from '../caller.ts';
 import { imagesOn } from '../images/node-images.ts';
 import { checkProjectName } from '../projects/project-name.ts';
-import type { Command } from '../data-steps/command.ts';
+import { type Command, lockRepository } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { noteBackup } from '../data-steps/pause.ts';
 import { chooseBackup } from './choose.ts';
@@ -45,6 +45,12 @@ export async function restoreApplication(
   checkProjectName(from);
   if (wanted.isToCancel === true) return restoreOf(context, project)?.abort();
   if (wanted.isToGiveUp === true) return giveUpRestore(command, project);
+  const { variables } = archiveOf(command, {
+    project: from,
+    given: wanted.repository,
+    user: caller.user,
+  });
+  using _reading = await lockRepository(command, 'reading', variables);
   const source = await sourceOf(command, wanted, caller);
   const isDataOnly = source.isDataOnly === true;
   requireUndoable(command, project, source.backup);

@@ -38,14 +38,17 @@ export async function backUpStore(
     if (series !== undefined) {
       const report = (event: ChangeEvent): void =>
         event.kind === 'warning' ? warn(event.message) : undefined;
-      await tidySeries({ context, signal: caller.signal, report }, series, async () =>
-        forgetOld(context, repository, {
-          series,
-          installation,
-          newestId: snapshot,
-          snapshots: await listSnapshots(repository, storeTag),
-          partsOf: asOnePart(repository, 'the store'),
-        }),
+      await tidySeries(
+        { context, signal: caller.signal, report },
+        { ...series, repository: repository.variables },
+        async () =>
+          forgetOld(context, repository, {
+            series,
+            installation,
+            newestId: snapshot,
+            snapshots: await listSnapshots(repository, storeTag),
+            partsOf: asOnePart(repository, 'the store'),
+          }),
       );
     }
     return { snapshot, clusterId, revision, sizeBytes, warnings };

@@ -32,16 +32,33 @@ export async function locked<T>(
   claim: Claim,
   work: (command: Command, lock: DataLock) => Promise<T>,
 ): Promise<T> {
-  const { context, signal, report } = command;
+  using lock = await lockFor(command, claim);
+  return await work({ ...command, signal: AbortSignal.any([command.signal, lock.cancelled]) }, lock);
+}
+
+/** No old backups are removed from a repository while a restore reads it. */
+export function lockRepository(
+  command: Pick<Command, 'context' | 'signal' | 'report'>,
+  operation: 'reading' | 'removal',
+  variables: Readonly<Record<string, string>>,
+): Promise<DataLock> {
+  const repository = (variables['RESTIC_REPOSITORY'] ?? '').replace(/^local:|\/+$/g, '');
+  return lockFor(command, { operation, repository });
+}
+
+async function lockFor(
+  { context, signal, report }: Pick<Command, 'context' | 'signal' | 'report'>,
+  claim: Claim,
+): Promise<DataLock> {
   const event = { kind: 'progress', id: 'Other operation' } as const;
   let hasWaited = false;
   const onWait = (details: string): void => {
     hasWaited = true;
     report({ ...event, status: 'working', text: 'Waiting', details });
   };
-  using lock = await lockData(context, claim, { signal, onWait });
+  const lock = await lockData(context, claim, { signal, onWait });
   if (hasWaited) report({ ...event, status: 'done', text: 'Ended' });
-  return await work({ ...command, signal: AbortSignal.any([signal, lock.cancelled]) }, lock);
+  return lock;
 }
 
 /** Runs `work` with a hold, which ends whatever happens. `cleanUp` follows a failure, once the containers may start. */

@@ -10,7 +10,7 @@ import type { Repository } from '../../os/programs/restic-process.ts';
 import { forget, sizeOf, type Snapshot } from '../../os/programs/restic.ts';
 import { warn } from './backup-steps.ts';
 import type { Context } from '../context.ts';
-import type { Command } from './command.ts';
+import { type Command, lockRepository } from './command.ts';
 
 type Run = {
   readonly series: { readonly name: string; readonly keep: number };
@@ -80,9 +80,10 @@ export function asRemovalFailure(error: unknown): Tidied {
 /** Stores what `tidy` finds. The new backup counts even if no old one can be removed. */
 export async function tidySeries(
   { context, signal, report }: Pick<Command, 'context' | 'signal' | 'report'>,
-  { name }: Run['series'],
+  { name, repository }: Run['series'] & { readonly repository: Repository['variables'] },
   tidy: () => Promise<Tidied>,
 ): Promise<void> {
+  using _lock = await lockRepository({ context, signal, report }, 'removal', repository);
   const { losses, removalFailure } = await tidy().catch(asRemovalFailure);
   signal.throwIfAborted();
   const backups = await context.schedules.backups();

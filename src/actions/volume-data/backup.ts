@@ -65,7 +65,7 @@ async function save(command: Command, name: string, wanted: Backup): Promise<str
   const { repository, series } = given;
   if (series === undefined) return snapshot + size;
   if (!isMounted(command, volume)) warn(command, `no service mounts volume ${name}`);
-  await tidySeries(command, series, () =>
+  await tidySeries(command, { ...series, repository }, () =>
     askRestic(command, node, { kind: 'forget', name, repository, series, newestId: snapshot }),
   );
   return snapshot + size;

@@ -18,6 +18,7 @@ import {
   holding,
   install,
   locked,
+  lockRepository,
   never,
   restarted,
   stopFor,
@@ -62,7 +63,7 @@ export type Target = {
 };
 
 /** `volume restore` */
-export function restore(
+export async function restore(
   command: Command,
   name: string,
   { node, from = name, ...given }: Restore,
@@ -88,7 +89,8 @@ export function restore(
   };
   const open = (own: Command, to: Node): Promise<unknown> =>
     askRestic(own, to, { kind: 'open', repository: given.repository, isToCreate: false });
-  return restoreVolumeFrom(command, { name, node }, { open, fetch, command: given.command });
+  using _reading = await lockRepository(command, 'reading', given.repository);
+  await restoreVolumeFrom(command, { name, node }, { open, fetch, command: given.command });
 }
 
 /** A copy of another volume only gives its host name to the like-named services that mount the copy. */

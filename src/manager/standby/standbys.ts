@@ -17,7 +17,7 @@ import { allOf, get, type View } from '../../cluster/state/view.ts';
 import { restoreRecords } from '../../model/backups/records.ts';
 import type { LeftVolume } from '../../model/data/data-hold.ts';
 import type { TaskObject } from '../../model/task-object.ts';
-import { type Claim, lockData, rivalsOf } from '../data-lock.ts';
+import { type Claim, isFree, lockData } from '../data-lock.ts';
 import type { Controller, Due } from '../runner.ts';
 import type { ScheduleParts } from '../schedules/parts.ts';
 import type { StandbyNodes } from './parts.ts';
@@ -115,7 +115,7 @@ function controllerOf(parts: Omit<RoundParts, 'signal'>): Controller<Due & { rea
     hasRoom: ({ job }, running) =>
       job?.claim === undefined ||
       (!running.some((one) => one.job?.id === job.id) &&
-        rivalsOf(parts, job.claim).length === 0 &&
+        isFree(parts, job.claim) &&
         (job.nodeId === '' || running.filter((one) => one.job).length < roundsAtOnceMax)),
     run: async ({ job }, given) => {
       if (job === undefined) return checkMs;

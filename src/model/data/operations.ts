@@ -1,4 +1,7 @@
-/** A restore is a `download` until it begins to change the data. A `copy` is one round of a standby copy. */
+/**
+ * A restore is a `download` until it begins to change the data. A `copy` is one round of a standby copy. A `reading`
+ * by a restore and the `removal` of old backups concern a repository.
+ */
 export type DataOperation =
   | 'backup'
   | 'download'
@@ -6,7 +9,9 @@ export type DataOperation =
   | 'move'
   | 'promotion'
   | 'copy'
-  | 'deployment';
+  | 'deployment'
+  | 'reading'
+  | 'removal';
 
 /** What an operation does that finds another one at work on the same data. */
 export type Meeting = 'runs' | 'waits' | 'cancels' | 'fails';
@@ -52,6 +57,8 @@ const meetings: Record<DataOperation, Partial<Record<DataOperation, Meeting>>> =
   },
   copy: { restore: 'waits', promotion: 'waits', copy: 'waits' },
   deployment: { restore: 'fails' },
+  reading: { removal: 'waits' },
+  removal: { reading: 'waits' },
 };
 
 export function meetingOf(arriving: DataOperation, atWork: DataOperation): Meeting {
@@ -67,4 +74,6 @@ export const operationTexts: Readonly<Record<DataOperation, string>> = {
   promotion: 'promoted',
   copy: 'copied',
   deployment: 'deployed',
+  reading: 'read by a restore',
+  removal: 'cleared of old backups',
 };

@@ -40,6 +40,37 @@ export function isRestoredWhileStopped(view: View, projectName: string): boolean
   );
 }
 
+/** A restore or an import with a record in the store. It has its data whether or not its command is alive. */
+export type StoredClaim = {
+  readonly operation: 'download' | 'restore';
+  readonly project: string;
+  /** Only for an import from Docker. */
+  readonly importId?: string;
+  /** The volumes that it fills, which the application may not have yet. */
+  readonly volumes: readonly string[];
+  readonly reason: string;
+};
+
+/** The one source of "this data is busy" in the store, for the lock and for the deciders. */
+export function storedClaims(view: View): StoredClaim[] {
+  const restores = recordsOf(view, restoreRecords).map(({ key: project, value }): StoredClaim => ({
+    operation: value.phase === 'changing' ? 'restore' : 'download',
+    project,
+    volumes: value.staged.flatMap(({ place }) => (place.kind === 'volume' ? place.name : [])),
+    reason: `${project} is being restored`,
+  }));
+  const imports = recordsOf(view, importRecords).flatMap(({ value: { id, phase, applications } }) =>
+    (phase === 'moved' ? [] : applications).map(({ project, volumes }): StoredClaim => ({
+      operation: 'restore',
+      project,
+      importId: id,
+      volumes: volumes.map((one) => one.name),
+      reason: `${project} is being moved between Docker and Flotilla`,
+    })),
+  );
+  return [...restores, ...imports];
+}
+
 /**
  * While a restore changes an application, its volumes may be empty or half loaded, and only their own node can put the
  * former files back. So they don't move, and don't replace their standby copy.
@@ -48,11 +79,12 @@ export function restoreObstacle(
   view: View,
   group: Pick<DataGroup, 'volumeIds' | 'serviceIds'>,
 ): { readonly reason: string; readonly hint: string } | null {
-  const owners = [...volumesOf(view, group), ...servicesOf(view, group)].map((one) => one.projectName);
-  const restore = recordsOf(view, restoreRecords).find(
-    ({ key, value }) => value.phase === 'changing' && owners.includes(key),
+  const claims = storedClaims(view).filter((one) => one.operation === 'restore');
+  if (claims.length === 0) return null;
+  const volumes = volumesOf(view, group);
+  const owners = [...volumes, ...servicesOf(view, group)].map((one) => one.projectName);
+  const claim = claims.find(
+    (one) => owners.includes(one.project) || volumes.some(({ name }) => one.volumes.includes(name)),
   );
-  return restore === undefined
-    ? null
-    : { reason: `${restore.key} is being restored`, hint: 'wait until the restore has ended' };
+  return claim === undefined ? null : { reason: claim.reason, hint: 'wait until the restore has ended' };
 }
