@@ -12,7 +12,13 @@ const { signal } = new AbortController();
 const repository = { variables: {}, cacheDir: '', clock: realClock, signal, warn: () => undefined };
 
 test.for([
-  ['ciphertext verification failed', 'damage'],
+  ['ciphertext verification failed Fatal: repository contains errors', 'damage'],
+  ['Fatal: LoadIndex returned errors', 'damage'],
+  ['it was killed by SIGKILL, perhaps for lack of memory', 'outage'],
+  ['fatal error: runtime: out of memory', 'outage'],
+  ['signal interrupt received, cleaning up', 'outage'],
+  ['Fatal: unable to create temporary directory: read-only file system', 'outage'],
+  ['open data/1f: too many open files Fatal: repository contains errors', 'outage'],
   ['the repository keeps failing: Load(<data/1f>, 9, 0) returned error: unexpected EOF', 'damage'],
   ['the repository keeps failing: unexpected HTTP response (503): 503 Service Unavailable', 'outage'],
   ['read: connection reset by peer Fatal: repository contains errors', 'outage'],

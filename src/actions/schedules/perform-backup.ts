@@ -143,7 +143,7 @@ async function checkRepository(
       .readBack;
   } catch (error) {
     if (!isAppError(error) || signal.aborted) throw error;
-    const message = `the repository was not read back, so the next run does that: ${error.message}`;
+    const message = `the repository could not be checked, so the next run does that: ${error.message}`;
     command.report({ kind: 'warning', code: error.code, message });
     return last;
   }

@@ -10,7 +10,7 @@ export type Pipe = {
   readonly write: (chunk: Uint8Array) => Backpressure;
 };
 
-export type ProgramEnd = { readonly code: number; readonly stderr: string };
+export type ProgramEnd = { readonly code: number; readonly stderr: string; readonly killedBy?: string };
 
 type ProgramOptions = Pipe & {
   readonly environment?: Readonly<Record<string, string>>;
@@ -76,7 +76,7 @@ export async function runPiped(argv: readonly string[], options: ProgramOptions)
   };
   signal.addEventListener('abort', stop);
   feed().catch((error: unknown) => failed.abort(error));
-  const { code } = await child.ended.finally(() => signal.removeEventListener('abort', stop));
+  const { code, signal: killedBy } = await child.ended.finally(() => signal.removeEventListener('abort', stop));
   signal.throwIfAborted();
-  return { code, stderr: messages.trim() };
+  return { code, stderr: messages.trim(), ...(killedBy !== null && { killedBy }) };
 }

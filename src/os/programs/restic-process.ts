@@ -6,7 +6,7 @@ import { isRecord, parseJson } from '../../base/record.ts';
 import { closeFd } from '../fd-ops.ts';
 import { memoryFile } from '../memory-file.ts';
 import { transferredBytes } from '../process-tree.ts';
-import { type Pipe, runPiped } from './program-pipe.ts';
+import { type Pipe, type ProgramEnd, runPiped } from './program-pipe.ts';
 
 export type Repository = {
   /** The repository, its password, the keys of its storage, and proxies. They never become arguments. */
@@ -77,8 +77,8 @@ export async function restic(
         else giveUp(`the repository keeps failing: ${reason}`);
       },
     });
-    const { code, stderr } = await Promise.race([running, abandoned.promise]);
-    if (code !== 0) throw resticFailure(repository, `restic ${argv[0] ?? ''}: ${reasonIn(stderr)}`);
+    const end = await Promise.race([running, abandoned.promise]);
+    if (end.code !== 0) throw resticFailure(repository, `restic ${argv[0] ?? ''}: ${reasonOf(end)}`);
     return Buffer.concat(chunks).toString('utf8');
   } finally {
     watch.stop();
@@ -122,6 +122,11 @@ function stallWatch(clock: Clock, onStall: () => void): StallWatch {
   };
 }
 
+function reasonOf({ code, stderr, killedBy }: ProgramEnd): string {
+  if (killedBy === undefined) return reasonIn(stderr) || `it has ended with ${code}`;
+  return `it was killed by ${killedBy}${killedBy === 'SIGKILL' ? ', perhaps for lack of memory' : ''}`;
+}
+
 /** The end of restic's messages, without stack traces and JSON. */
 export function reasonIn(stderr: string): string {
   const lines = stderr.split('\n').flatMap((line) => {
@@ -146,11 +151,18 @@ export function resticFailure(repository: Repository, text: string): AppError {
   });
 }
 
-/** Whether restic has failed for a reason that says nothing about the data in the repository. */
-export function isOutage({ message }: AppError): boolean {
-  return outage.test(message);
+/** Whether `restic check` has found errors in the repository, and neither an outage nor its machine explains them. */
+export function isDamage({ message }: AppError): boolean {
+  return verdict.test(message) && !outage.test(message) && !shortage.test(message);
 }
 
+/** Restic's last words about a damaged repository. For a file that is missing or cut off, it retries instead. */
+const verdict = new RegExp(
+  'repository contains errors|LoadIndex returned errors|' +
+    'Load\\(<(?:data|index|snapshot)/.*(?:EOF|not exist|no such file|not found|too short|range|\\(4(?:04|16)\\))',
+  'i',
+);
+const shortage = /cannot allocate memory|out of memory|too many open files|context canceled/i;
 /** These may pass, too. But restic also repeats the request for a file that is missing or cut off. */
 const temporary = /keeps failing|unexpected EOF/i;
 /** The network, a busy server, a lock or a full disk. */

@@ -1,7 +1,7 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { listOf, number, object, optional, parseJsonText, type Shape, text } from '../../base/shape.ts';
 import type { Pipe } from './program-pipe.ts';
-import { isOutage, type Repository, restic, resticFailure } from './restic-process.ts';
+import { isDamage, type Repository, restic, resticFailure } from './restic-process.ts';
 
 /** Restic's commands, for 0.14 and later. Errors of all functions: ENGINE_VOLUME_BACKUP. */
 
@@ -103,9 +103,9 @@ export async function storedBytes(repository: Repository): Promise<number> {
 export async function findDamage(repository: Repository, share: string): Promise<string | null> {
   const check = (...flags: string[]): Promise<string> =>
     restic(repository, ['check', '--quiet', `--read-data-subset=${share}`, ...flags]);
-  // Restic's exit code is the same for damage and for an outage. So a failure only counts if the repository answers.
+  // Restic's exit code is the same for damage and for an outage. So its verdict only counts if the repository answers.
   const damageOf = async (error: unknown): Promise<string> => {
-    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || isOutage(error)) throw error;
+    if (!isAppError(error, 'ENGINE_VOLUME_BACKUP') || !isDamage(error)) throw error;
     await awaitWritable(repository);
     return error.message;
   };
