@@ -5,7 +5,7 @@ import { keptUntilMs } from '../model/data/data-hold.ts';
 import { receiverRecords } from '../model/problems/notifications.ts';
 import { hasRecordOf } from '../model/record.ts';
 import { backupRecords } from '../model/schedules/schedules.ts';
-import { standbyLabel } from '../model/standby/policy.ts';
+import { standbyKey, standbyLabel } from '../model/standby/policy.ts';
 import { standbyRecords } from '../model/standby/standby.ts';
 import { asManager, type Context } from './context.ts';
 import type { Dispatch } from './dispatch.ts';
@@ -60,7 +60,8 @@ export function dutiesOf(
     standbys: {
       isNeeded: (objects) =>
         hasRecordOf(objects, standbyRecords) ||
-        objects.some((one) => one.kind === 'volume' && standbyLabel in one.labels),
+        objects.some((one) => one.kind === 'volume' && standbyLabel in one.labels) ||
+        objects.some((one) => one.kind === 'service' && standbyKey in one.spec),
       load: async () => [(await schedules.standbys()).controller(standbyNodes(context))],
     },
   };

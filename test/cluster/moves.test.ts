@@ -184,11 +184,27 @@ describe('a move', () => {
     expect(running()).toEqual(['shop-db-1 node3']);
   });
 
+  test('takes a path outside the project along if that is named, and needs nodes that copy paths', () => {
+    const db = {
+      volumes: [volume('data'), { type: 'bind', source: '/srv/db', target: '/db' } as const],
+    };
+    expect(() => plan(setUp({ db }, plain, '0.4.0').world, '/srv/db')).toThrow('copies no paths');
+    const { world, running } = setUp({ db }, plain, '0.5.0');
+    const move = plan(world, '/srv/db');
+    expect(move.data.map(dataText).sort()).toEqual(['/srv/db of shop_db', 'volume shop_data']);
+    const hold = stop(world, move);
+    world.decide((view) => decideMove(view, { move, left: [] }, world.idGenerator));
+    world.decide((view) => decideRelease(view, (one) => one.id === hold.id));
+    world.settle();
+    expect(running()).toEqual(['shop-db-1 node3']);
+    expect(dataOnNode(world.view, findNode(world.view, 'node2'))).toEqual([]);
+  });
+
   test.for<[string, Partial<Service>, string]>([
     [
       'a bind mount',
       { volumes: [volume('data'), { type: 'bind', source: '/srv/db', target: '/db' }] },
-      'bind mounts are not moved',
+      'which does not move with it',
     ],
     ['a device', { volumes: [volume('data'), volume('disk')] }, 'mounts /dev/sdb of its node'],
     [

@@ -131,7 +131,9 @@ export function taskNamed(
   given: string,
   isCandidate: (task: TaskObject) => boolean = () => true,
 ): TaskObject | null {
-  return tasksNamed(queries.tasks(null).filter(isCandidate), withoutSlash(given))[0] ?? null;
+  const named = tasksNamed(queries.tasks(null).filter(isCandidate), withoutSlash(given));
+  // A container on a lost node has the name of the one that has replaced it.
+  return named.find((task) => !isNodeDown(queries, task)) ?? named[0] ?? null;
 }
 
 /** `inspect` shows a name as `/NAME`, and tools pass it on like that. */

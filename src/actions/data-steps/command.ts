@@ -1,7 +1,7 @@
 import { AppError } from '../../base/app-error.ts';
 import { type Claim, type DataLock, lockData } from '../../manager/data-lock.ts';
 import type { Hold, Holds } from '../../manager/holds.ts';
-import { copyLabels, keptAdvice, keptName } from '../../model/data/data-hold.ts';
+import { copyLabels, keptAdvice, keptName, type LeftVolume } from '../../model/data/data-hold.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -9,6 +9,7 @@ import type { ManagerContext } from '../context.ts';
 import type { Node } from '../node.ts';
 import { takeStep } from './steps.ts';
 import { Owners } from '../access/owners.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
 
 /** A move, a backup or a restore, which the leader conducts. */
 export type Command = {
@@ -143,6 +144,12 @@ export async function install(
     { signal: never },
   );
   if (isReplaced !== true) return;
+  if (isPathVolume(name))
+    return command.report({
+      kind: 'warning',
+      code: 'ENGINE_VOLUME_COPY',
+      message: `${node.hostname} had other files in ${name}. They are now in ${asideName}`,
+    });
   await recordAside(command, { name: asideName, of: name, nodeId: node.id }, labels);
   reportCopy(command, node, asideName);
 }
@@ -162,6 +169,17 @@ export function recordAside(
     ...(writers.length > 0 && { [copyLabels.writers]: writers.join() }),
   };
   return context.resources.createVolume({ ...volume, labels, ownerName });
+}
+
+/** What the former node keeps after a move or a promotion. */
+export function reportLeft(
+  command: Command,
+  node: Pick<Node, 'hostname'>,
+  { name, copyName }: LeftVolume,
+): void {
+  if (!isPathVolume(name)) return reportCopy(command, node, copyName);
+  const details = `on ${node.hostname} with the former files, which no container uses. Delete them when you like`;
+  command.report({ kind: 'progress', id: `Path ${name}`, status: 'done', text: 'Kept', details });
 }
 
 export function reportCopy(

@@ -1,10 +1,18 @@
 import { AppError } from '../../base/app-error.ts';
 import type { Engine } from '../../engine/engine.ts';
 import { type ContainerInfo, isUp } from '../../model/container.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
+import { containersWithPath } from '../../engine/volume/path-volumes.ts';
 
-export function runningUsers({ containers, volumes }: Engine, name: string): ContainerInfo[] {
-  const users = new Set(volumes.usersOf(name));
-  return containers.list().filter((one) => users.has(one.name) && isUp(one));
+/** The names of the containers with a volume or a path. */
+export function usersOf(engine: Engine, name: string): readonly string[] {
+  if (!isPathVolume(name)) return engine.volumes.usersOf(name);
+  return containersWithPath(engine, name).flatMap((id) => engine.containers.get(id)?.name ?? []);
+}
+
+export function runningUsers(engine: Engine, name: string): ContainerInfo[] {
+  const users = new Set(usersOf(engine, name));
+  return engine.containers.list().filter((one) => users.has(one.name) && isUp(one));
 }
 
 /**
@@ -27,7 +35,7 @@ export async function whileStopped<T>(
     );
   const unsubscribe = engine.containers.onEvent(({ kind, containerId }) => {
     const user = kind === 'starting' ? engine.containers.get(containerId)?.name : undefined;
-    if (user !== undefined && engine.volumes.usersOf(name).includes(user)) refuse(user);
+    if (user !== undefined && usersOf(engine, name).includes(user)) refuse(user);
   });
   try {
     for (const one of runningUsers(engine, name)) refuse(one.name);

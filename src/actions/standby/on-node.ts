@@ -20,6 +20,16 @@ import type { Serve } from '../node.ts';
 import { volumesOfGroup } from '../volume-data/on-node.ts';
 import { servingStep } from '../data-steps/steps.ts';
 import { toldStatuses } from './statuses.ts';
+import {
+  containersWithPath,
+  pathVolume,
+  placeToRead,
+  steadyPlaceOf,
+  wrapFile,
+} from '../../engine/volume/path-volumes.ts';
+import type { VolumeInfo } from '../../model/container.ts';
+import { isPathVolume, singleFileLabel } from '../../model/data/path-volume.ts';
+import { filesOf, type StillCopy } from '../../os/standby/still-copy.ts';
 
 type Step<Kind> = Extract<StandbyStep, { readonly kind: Kind }>;
 
@@ -97,18 +107,29 @@ async function snapshot(
   if (missing !== undefined) throw changed(`${facts.hostname} has no files of volume ${missing}`);
   const names = found.map((one) => one.name);
   taken.delete(step.id);
-  const { timeMs, pauseMs } = await takeStillCopy(engine, {
+  using held = new DisposableStack();
+  const { timeMs, pauseMs, dirs } = await takeStillCopy(engine, {
     id,
-    sources: found.map((one) => one.mountpoint),
-    writers: () => writersOf(engine, names),
+    sources: found.map(({ name, mountpoint }) =>
+      isPathVolume(name) ? steadyPlaceOf(name, 'standby', held) : mountpoint,
+    ),
+    writers: () => [
+      ...new Set([
+        ...writersOf(engine, names),
+        ...names.filter(isPathVolume).flatMap((one) => containersWithPath(engine, one)),
+      ]),
+    ],
     pauseMsMax: step.pauseMsMax,
     signal,
   });
   const volumes = [];
-  for (const { name, labels, createdMs, mountpoint } of found) {
-    if ((await engine.volumes.get(name))?.createdMs !== createdMs)
+  for (const [index, volume] of found.entries()) {
+    const { name, labels, createdMs } = volume;
+    if ((await volumeNamed(engine, name))?.createdMs !== createdMs)
       throw changed(`volume ${name} was replaced during the copy`);
-    const files = await changedFiles(stillCopyOf(engine, id, mountpoint), step, signal);
+    const copy = copyToSend(engine, id, volume);
+    if (singleFileLabel in labels) await wrapFile(dirs[index] ?? '', filesOf(copy), signal);
+    const files = await changedFiles(copy, step, signal);
     volumes.push({ volume: { name, labels, createdMs }, ...files });
   }
   taken.set(step.id, step.generation);
@@ -120,11 +141,21 @@ async function send(
   step: Step<'send'>,
   { pipe, signal }: { readonly pipe: Pipe; readonly signal: AbortSignal },
 ): Promise<void> {
-  const volume = await engine.volumes.get(step.name);
+  const volume = await volumeNamed(engine, step.name);
   if (volume === null || stateOf(engine).taken.get(step.id) !== step.generation)
     throw changed(`the still copy of volume ${step.name} is gone`);
-  const { dir } = stillCopyOf(engine, stillIdOf(step), volume.mountpoint);
+  const { dir } = copyToSend(engine, stillIdOf(step), volume);
   await sendTree({ dir, configPath: join(dir, 'rsyncd.conf') }, pipe, signal);
+}
+
+async function volumeNamed(engine: Engine, name: string): Promise<VolumeInfo | null> {
+  return isPathVolume(name) ? pathVolume(name) : engine.volumes.get(name);
+}
+
+/** A single file gets a second still copy, which is a directory. */
+function copyToSend(engine: Engine, id: string, { name, labels, mountpoint }: VolumeInfo): StillCopy {
+  const source = isPathVolume(name) ? placeToRead(name, 'standby') : mountpoint;
+  return stillCopyOf(engine, id, singleFileLabel in labels ? `${source}/` : source);
 }
 
 function stillIdOf({ id }: Pick<StandbyStep, 'id'>): string {

@@ -20,13 +20,14 @@ import {
   holding,
   install,
   never,
-  reportCopy,
+  reportLeft,
   restarted,
   stopFor,
 } from '../data-steps/command.ts';
 import { takeStep as takeVolumeStep } from '../data-steps/steps.ts';
 import { takeStep } from './copy.ts';
 import { Owners } from '../access/owners.ts';
+import { storedNameOf } from '../../model/data/path-volume.ts';
 
 type Promotion = ReturnType<Standbys['plan']>;
 type Promoting = Command & {
@@ -129,8 +130,7 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
   const step = { id: volume.id, generation: copy.generation };
   const copied = copy.volumes.filter(
     ({ name, labels }) =>
-      group.volumeIds.some((id) => context.queries.get('volume', id)?.name === name) ||
-      group.slots.includes(labels[slotLabel] ?? ''),
+      promotion.names.includes(name) || group.slots.includes(labels[slotLabel] ?? ''),
   );
   const left = copied.map(({ name, createdMs, labels }) => ({
     name,
@@ -172,7 +172,7 @@ async function takeOver(promoting: Promoting, hold: Hold | null): ReturnType<Sto
     text: 'Continue',
     details: lostWritesText({ copiedMs: copy.timeMs, lostMs }),
   });
-  if (from !== null) for (const one of left) reportCopy(promoting, from, one.copyName);
+  if (from !== null) for (const one of left) reportLeft(promoting, from, one);
   return stored;
 }
 
@@ -216,7 +216,7 @@ export async function keepAsVolumes(command: Command, id: string, copy: StandbyC
   const node = context.node(copy.nodeId);
   const own = { id: randomHexId(context.random) };
   for (const { name: of, ...original } of copy.volumes) {
-    const name = copyNameOf(command, own, { name: of, verb: 'standby' });
+    const name = copyNameOf(command, own, { name: storedNameOf(of), verb: 'standby' });
     const labels = { [copyLabels.of]: of };
     const step = {
       kind: 'stage',

@@ -18,12 +18,13 @@ import {
   install,
   locked,
   never,
-  reportCopy,
+  reportLeft,
   restarted,
   stopFor,
 } from '../data-steps/command.ts';
 import { copyImages } from './copy-images.ts';
 import { joinSteps, takeStep } from '../data-steps/steps.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
 
 /** `volume move`: nothing is copied unless all of it can move. */
 export async function moveNamed(command: Command, name: string, reference: string): Promise<void> {
@@ -70,7 +71,7 @@ export async function moveAll(command: Command, reference: string): Promise<void
       code: 'CLUSTER_MOVE_REFUSED',
       message: `data stays on ${node.hostname}: ${left.map(dataText).join(', ')}`,
       hint: left.some((one) => one.kind === 'path')
-        ? 'bind mounts are not moved: see "Bind mounts" in docs/data.md'
+        ? 'a path outside a project only moves if you name it: flotilla volume move PATH NODE'
         : 'the warnings say why',
     });
 }
@@ -157,7 +158,7 @@ async function moveLocked(command: Command, planned: DataMove): Promise<void> {
           text: 'Moved',
           details: `from ${from.hostname} to ${to.hostname}`,
         });
-        for (const one of left) reportCopy(command, from, one.copyName);
+        for (const one of left) reportLeft(command, from, one);
         warnOfSchedules(moving, volumes);
         await restarted(command, stopped, revision);
       },
@@ -207,7 +208,7 @@ async function handOver(
 }
 
 function namesOf({ data }: DataMove): string[] {
-  return data.filter((one) => one.kind === 'volume').map((one) => one.name);
+  return data.filter((one) => one.kind !== 'anonymous').map((one) => one.name);
 }
 
 async function volumesOn({ from, signal }: Moving, planned: DataMove): Promise<readonly Volume[]> {
@@ -241,7 +242,7 @@ async function survey(
         `has a volume ${name} of its own, which ${users.join(', ')} mounts`,
         'remove that container first',
       );
-    if (!volumes.some((one) => one.name === name))
+    if (!isPathVolume(name) && !volumes.some((one) => one.name === name))
       throw refuse(`has files for volume ${name}, and ${from.hostname} has none`, 'see docs/data.md');
   }
   const { freeBytes = 0, roomBytes = freeBytes } = there;

@@ -8,7 +8,9 @@ import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
 import { takeResticStep } from './restic-steps.ts';
 import { servingStep, warningsTo } from '../data-steps/steps.ts';
-import { whileStopped } from '../data-steps/volume-users.ts';
+import { usersOf, whileStopped } from '../data-steps/volume-users.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
+import { pathVolume } from '../../engine/volume/path-volumes.ts';
 
 /** A node's part in a move, a backup or a restore. */
 export function serveStep(context: Context, step: VolumeStep): Serve {
@@ -51,7 +53,8 @@ async function perform(
       await transfers.discard(step);
       return {};
     case 'remove':
-      await engine.volumes.remove(step.name);
+      // A path is also a directory of the user's. The next move sets its files aside.
+      if (!isPathVolume(step.name)) await engine.volumes.remove(step.name);
       return {};
     default:
       return takeResticStep(context, step, { signal, warn: warningsTo(pipe) });
@@ -64,7 +67,12 @@ export async function volumesOfGroup(
   { names, slots }: { readonly names: readonly string[]; readonly slots: readonly string[] },
 ): Promise<VolumeInfo[]> {
   const all = await volumes.list();
-  const found = [...all.filter((one) => names.includes(one.name)), ...volumesOfSlots(all, slots)];
+  const paths = names.filter(isPathVolume).flatMap((name) => pathVolume(name) ?? []);
+  const found = [
+    ...all.filter((one) => names.includes(one.name)),
+    ...paths,
+    ...volumesOfSlots(all, slots),
+  ];
   const mounted = found.find((one) => Object.keys(one.options).length > 0);
   if (mounted !== undefined)
     throw new AppError({
@@ -92,7 +100,7 @@ async function survey(
       name,
       labels,
       createdMs,
-      users: volumes.usersOf(name),
+      users: usersOf(context.engine, name),
     })),
   };
 }

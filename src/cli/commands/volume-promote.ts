@@ -1,3 +1,4 @@
+import { volumeNameOf } from '../../model/data/path-volume.ts';
 import { planPromotion, promoteVolume } from '../../api/standby.ts';
 import { AppError } from '../../base/app-error.ts';
 import { ageText, silentWriterText, type StandbyStatus } from '../../model/standby/standby.ts';
@@ -15,7 +16,8 @@ export const volumePromoteCommand: Definition = defineCommand('volume promote', 
     .option('-y, --yes', 'Do not ask for confirmation'),
 );
 
-async function runPromote({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
+async function runPromote({ args: [given = ''], options }: Parsed, context: CliContext): Promise<void> {
+  const name = volumeNameOf(given, context.cwd);
   const daemon = await context.daemon();
   const { standby, nowMs, warning } = await daemon.call(planPromotion, { name });
   await context.err.write(`${consequences(standby, nowMs, warning).join('\n')}\n`);

@@ -39,7 +39,7 @@ import { lentRoutesOf } from './updates/lent-routes.ts';
 import { isGrowing, sparing } from './updates/spared-slots.ts';
 import { stableText } from './stable-text.ts';
 import { checkShared, withSharing } from './locations/shared-storage.ts';
-import { withStandby } from './standby/declare.ts';
+import { checkPathStandby, withStandby } from './standby/declare.ts';
 import { checkCanaries } from './stacks/stack-canaries.ts';
 import { checkNetworks, checkPorts, checkPreferLocal, checkReloads } from './stack-checks.ts';
 import { resolveFiles } from './stacks/stack-files.ts';
@@ -176,6 +176,7 @@ export function decideStack(
     ...checkTriggers(chosen),
     ...checkCanaries(chosen),
     ...checkShared(deployment.project),
+    ...checkPathStandby(deployment),
     ...checkPathChanges(view, deployment),
     ...[networks, volumes, secrets, configs].flatMap((one) => one.diagnostics),
   ];

@@ -10,6 +10,7 @@ import {
 } from '../../os/programs/rsync.ts';
 import { withinRoom } from './room.ts';
 import { checkVolumeName } from './volume-files.ts';
+import { storedNameOf } from '../../model/data/path-volume.ts';
 
 type Part = { readonly generation: number; readonly name: string };
 
@@ -40,13 +41,14 @@ export class Generations {
   async receive(
     {
       generation,
-      name,
+      name: given,
       base,
       pass,
     }: Part & { readonly base: number | null; readonly pass: GenerationPass },
     pipe: Pipe,
     signal: AbortSignal,
   ): Promise<void> {
+    const name = storedNameOf(given);
     checkVolumeName(name);
     const dir = join(this.dir, `${generation}.part`, name);
     const baseDir = join(this.dir, String(base), name);
@@ -71,9 +73,13 @@ export class Generations {
    * restore of an older store, the generation that it names is gone, and the last one takes its place.
    */
   async link({ generation, name }: Part, target: string, signal: AbortSignal): Promise<void> {
-    checkVolumeName(name);
+    checkVolumeName(storedNameOf(name));
     const all = await this.#complete();
-    const source = join(this.dir, String(all.includes(generation) ? generation : all.at(-1)), name);
+    const source = join(
+      this.dir,
+      String(all.includes(generation) ? generation : all.at(-1)),
+      storedNameOf(name),
+    );
     if (!(await pathExists(source)))
       throw new AppError({
         code: 'ENGINE_STANDBY_MISSING',

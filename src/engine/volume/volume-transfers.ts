@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import {
   ensureDir,
+  fileFacts,
   freeBytes,
   listDir,
   pathExists,
@@ -24,6 +25,9 @@ import { measureTrees, type TreeSize } from '../../os/tree-size.ts';
 import type { KeyedLock } from '../container/keyed-lock.ts';
 import { lastReserveOf, roomIn, withinRoom } from './room.ts';
 import { checkVolumeName, type StoredVolume, type VolumeFiles } from './volume-files.ts';
+import { isPathVolume, storedNameOf } from '../../model/data/path-volume.ts';
+import { resolveHostPath } from '../../os/paths/own-dir.ts';
+import { installPath, steadyPlaceOf, wrapFile } from './path-volumes.ts';
 
 /** The files that a move or a restore brings for a volume. `id` is that of the command. */
 export type Incoming = { readonly name: string; readonly id: string };
@@ -90,7 +94,13 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
     survey: async (names, hostname) => {
       requireProgram('rsync', hostname);
       await ensureDir(root, 0o711);
-      const sizes = [...(await measureTrees(names.map(files.dataOf))).values()];
+      const sizes = [
+        ...(
+          await measureTrees(
+            names.map((name) => (isPathVolume(name) ? resolveHostPath(name) : files.dataOf(name))),
+          )
+        ).values(),
+      ];
       return {
         // The times of the files are only reported for a single volume.
         ...(sizes.length === 1 ? sizes[0] : {}),
@@ -101,8 +111,15 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
       };
     },
     send: async (name, pipe, signal) => {
-      checkVolumeName(name);
-      await sendTree({ dir: files.dataOf(name), configPath: join(root, '.rsyncd.conf') }, pipe, signal);
+      const configPath = join(root, '.rsyncd.conf');
+      checkVolumeName(storedNameOf(name));
+      using held = new DisposableStack();
+      const dir = isPathVolume(name) ? steadyPlaceOf(name, 'moving', held) : files.dataOf(name);
+      if ((await fileFacts(dir))?.kind !== 'file')
+        return await sendTree({ dir, configPath }, pipe, signal);
+      const wrapped = join(root, '.incoming', storedNameOf(name), 'sent');
+      await wrapFile(dir, wrapped, signal);
+      await sendTree({ dir: wrapped, configPath }, pipe, signal).finally(() => removeTree(wrapped));
     },
     receive: async (incoming, pipe, signal) => {
       const dir = join(await begin(incoming), '_data');
@@ -143,9 +160,9 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
 }
 
 function dirOf(root: string, { name, id }: Incoming): string {
-  checkVolumeName(name);
+  checkVolumeName(storedNameOf(name));
   checkVolumeName(id);
-  return join(root, '.incoming', name, id);
+  return join(root, '.incoming', storedNameOf(name), id);
 }
 
 async function install(
@@ -154,12 +171,18 @@ async function install(
 ): Promise<boolean> {
   const { name, labels } = incoming;
   const dir = dirOf(root, incoming);
-  checkVolumeName(aside.name);
-  const existing = await files.read(name);
   if (!(await pathExists(join(dir, '_data'))))
     throw refusal(
       `the copy of volume ${name} is gone, because the daemon of its new node was restarted`,
     );
+  if (isPathVolume(name))
+    return installPath(join(dir, '_data'), {
+      name,
+      labels,
+      suffix: aside.name.slice(name.length),
+    }).finally(() => removeTree(join(dir, '..')));
+  checkVolumeName(aside.name);
+  const existing = await files.read(name);
   if (Object.keys(existing?.options ?? {}).length > 0)
     throw refusal(`the new node has a volume ${name} with driver options`);
   const stored: StoredVolume = {

@@ -3,6 +3,7 @@ import { volumesOf } from '../../cluster/decide/locations/groups.ts';
 import { tasksOfGroup } from '../../cluster/decide/locations/move.ts';
 import {
   endangeredVolumes,
+  forgottenPaths,
   originalsOf,
   type Standby,
   standbysOf,
@@ -96,6 +97,7 @@ export async function removeCopies(parts: RoundParts, id: string): Promise<void>
   );
   await keepParts(parts, id, [
     ...endangeredVolumes(view, record),
+    ...forgottenPaths(view, record),
     ...setAside.map(({ labels }) => ({ name: labels[copyLabels.of] ?? '' })),
   ]);
   // If `x-standby` returns meanwhile, the record must not name a copy that is gone.

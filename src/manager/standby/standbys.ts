@@ -22,6 +22,7 @@ import type { Controller, Due } from '../runner.ts';
 import type { ScheduleParts } from '../schedules/parts.ts';
 import type { StandbyNodes } from './parts.ts';
 import { makeCopy, noteFailure, releaseCopy, removeCopies, type RoundParts } from './round.ts';
+import { standbyKey } from '../../model/standby/policy.ts';
 
 /** The leader's part in standby copies. */
 export type Standbys = {
@@ -92,8 +93,11 @@ function controllerOf(parts: Omit<RoundParts, 'signal'>): Controller<Due & { rea
   return {
     name: 'standby copies',
     concerns: ({ events }) =>
-      events.some(({ object }) => object.kind === 'volume' || object.kind === 'node') ||
-      changesCollection(events, restoreRecords),
+      events.some(
+        ({ object }) =>
+          ['volume', 'node'].includes(object.kind) ||
+          (object.kind === 'service' && standbyKey in object.spec),
+      ) || changesCollection(events, restoreRecords),
     due: (view) => {
       const all = dueJobs(view, {
         nowMs: clock.nowMs(),

@@ -1,4 +1,5 @@
 import type { NodeData } from './data-record.ts';
+import { isPathVolume } from './path-volume.ts';
 
 /** Data on one node that is moved, backed up or restored as a whole, and the services that have to stop for that. */
 export type DataGroup = {
@@ -71,7 +72,7 @@ export function keptName(
   name: string,
   { verb, nowMs, id }: { readonly verb: string; readonly nowMs: number; readonly id: string },
 ): string {
-  return `${name.slice(0, 200)}.${verb}-${new Date(nowMs).toISOString().slice(0, 10)}-${id.slice(-6)}`;
+  return `${isPathVolume(name) ? name : name.slice(0, 200)}.${verb}-${new Date(nowMs).toISOString().slice(0, 10)}-${id.slice(-6)}`;
 }
 
 /** When a removed volume that was set aside is deleted. Other kept volumes stay until the user removes them. */

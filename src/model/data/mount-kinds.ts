@@ -150,7 +150,12 @@ export function isVolatile(path: string): boolean {
 
 /** For a path that can't be looked at: whether it ends as the name of a configuration file or a script does. */
 export function isNameOfFile(path: string): boolean {
-  return /\.(?:env|conf|cfg|cnf|ini|json|toml|xml|ya?ml|properties|sh|sql|js|py|php|html|txt|pem|crt|key)$|file$/.test(
+  return isNameOfSettings(path) || /\.(?:sh|sql|js|py|php|html|txt)$/.test(path);
+}
+
+/** Whether a path ends as the name of a configuration file does. */
+export function isNameOfSettings(path: string): boolean {
+  return /\.(?:env|conf|cfg|cnf|ini|json|toml|xml|ya?ml|properties|pem|crt|key)$|\/[A-Z]\w*file$/.test(
     path,
   );
 }

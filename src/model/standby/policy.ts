@@ -1,6 +1,6 @@
 import { durationMs } from '../../base/duration.ts';
 import { isRecord } from '../../base/record.ts';
-import type { Volume } from '../project.ts';
+import type { Extensions, Volume } from '../project.ts';
 import type { KeyProblem } from '../services/autoscale.ts';
 
 export const standbyKey = 'x-standby';
@@ -44,7 +44,7 @@ export function policyOf({
 }
 
 /** In: a volume without problems. undefined: it has no `x-standby`. */
-export function labelOf(volume: Volume): string | undefined {
+export function labelOf(volume: Extensions): string | undefined {
   const given = volume[standbyKey];
   if (!isRecord(given)) return undefined;
   const all = Object.entries(defaults).map(([key, usual]) => {
@@ -78,6 +78,15 @@ export function standbyProblem(volume: Volume): KeyProblem | null {
       'give the volume a fixed name',
     );
   return null;
+}
+
+/** A mistake in `x-standby` of a service, which is for its paths in the project. */
+export function pathStandbyProblem(service: Extensions): KeyProblem | null {
+  const read = service[standbyKey] === undefined ? undeclaredPolicy : readPolicy(service[standbyKey]);
+  if ('path' in read) return read;
+  return read.failover === 'auto'
+    ? wrong('failover', 'must be manual; only a named volume fails over by itself')
+    : null;
 }
 
 const defaults = { every: '1m', max_pause: '2s', failover: 'manual' } as const;

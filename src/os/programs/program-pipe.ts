@@ -76,7 +76,9 @@ export async function runPiped(argv: readonly string[], options: ProgramOptions)
   };
   signal.addEventListener('abort', stop);
   feed().catch((error: unknown) => failed.abort(error));
-  const { code, signal: killedBy } = await child.ended.finally(() => signal.removeEventListener('abort', stop));
+  const { code, signal: killedBy } = await child.ended.finally(() =>
+    signal.removeEventListener('abort', stop),
+  );
   signal.throwIfAborted();
   return { code, stderr: messages.trim(), ...(killedBy !== null && { killedBy }) };
 }

@@ -96,7 +96,14 @@ function checkStandbyPlaces(model: Dict, report: Report): void {
     isList(volumes) ? volumes.filter(isDict) : [],
   );
   const volumes = Object.values(sectionOf(model, 'volumes')).filter(isDict);
-  for (const container of [...services, ...mounts, ...volumes.filter((one) => !(standbyKey in one))]) {
+  const hasPaths = ({ volumes = null }: Dict): boolean =>
+    isList(volumes) && volumes.some((one) => isDict(one) && one['type'] === 'bind');
+  const places = [
+    ...services.filter((one) => !(standbyKey in one && hasPaths(one))),
+    ...mounts,
+    ...volumes.filter((one) => !(standbyKey in one)),
+  ];
+  for (const container of places) {
     const key = Object.keys(container).find(
       (one) => one.toLowerCase().startsWith('x-sta') && nearestWord(one, [standbyKey]) !== undefined,
     );
@@ -106,7 +113,9 @@ function checkStandbyPlaces(model: Dict, report: Report): void {
       {
         code: 'SPEC_UNKNOWN_KEY',
         message: `\`${key}\` has no effect here`,
-        hint: `to get a standby copy, write \`${standbyKey}\` below a volume in the top-level \`volumes\``,
+        hint:
+          `to get a standby copy, write \`${standbyKey}\` below a volume in the top-level \`volumes\`, ` +
+          'or below a service that writes to a path of the project',
       },
     );
   }

@@ -90,7 +90,7 @@ test.for(ways.flatMap((first) => ways.map((second) => [first, second])))(
       if (first !== 'export') expect(shop.state.plans.at(-1).steps).not.toEqual([]);
       const builds = shop.state.builds.length;
       await deploy[second]();
-      const { unchanged, ...changes } = shop.state.plans.at(-1);
+      const { unchanged, mounts: _, ...changes } = shop.state.plans.at(-1);
       expect(changes).toEqual({ objects: [], services: [], steps: [] });
       expect(unchanged).toContain('web');
       // A push always builds: its checkout may have other sources.

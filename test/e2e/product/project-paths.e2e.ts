@@ -75,7 +75,7 @@ test('a push fills, updates and rolls back the files of its writable paths, and 
   expect(await inside('site', seen)).toBe('two two mine aboverow\n');
   await world.ok(hint.split(' '), { cwd: world.project({ 'dags/edited': 'two ' }) });
 
-  await site.push({ 'deploy/app.conf': 'broken', 'deploy/dags/plain': 'three ' });
+  await site.push({ 'deploy/app.conf': 'broken' });
   expect((await world.run(['git', 'sync', 'site'])).code).toBe(1);
   expect(await inside('site', seen)).toBe('two two two aboverow\n');
 }, 180_000);

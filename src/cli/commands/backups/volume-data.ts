@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { volumeNameOf } from '../../../model/data/path-volume.ts';
 import { backUpVolume, moveVolume, putVolumeBack, restoreVolume } from '../../../api/volume-data.ts';
 import { nanosToMs, parseDuration } from '../../../base/duration.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
@@ -16,15 +17,15 @@ import { backupFlags, repositoryFlags } from './flags.ts';
 export const volumeMoveCommand: Definition = defineCommand('volume move', runMove, (command) =>
   command
     .description(
-      'Move a volume, or the anonymous volumes of a service, to another node, with the services that mount them',
+      'Move a volume, a path, or the data of a service to another node, with the services that mount it',
     )
-    .argument('<volume|service>')
+    .argument('<volume|path|service>')
     .argument('<node>'),
 );
 
 function runMove({ args: [name = '', node = ''] }: Parsed, context: CliContext): Promise<void> {
   return followData(context, 'move', (client, signal) =>
-    client.events(moveVolume, { name, body: { node } }, signal),
+    client.events(moveVolume, { name: volumeNameOf(name, context.cwd), body: { node } }, signal),
   );
 }
 

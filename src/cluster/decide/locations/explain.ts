@@ -1,5 +1,8 @@
 import type { NodeData } from '../../../model/data/data-record.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
+import { isWithin } from '../../../base/absolute-path.ts';
+import { shellWord } from '../../../base/shell-word.ts';
+import { projectPathsOf } from './path-volumes.ts';
 import { volumeIdsOf } from '../../lower/templates.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
 import { failoversOf } from '../standby/groups.ts';
@@ -50,8 +53,12 @@ export function waysOut(view: View, service: ServiceObject): string[] {
     return [
       `deploy it again, so that other nodes get ${file.source}, then: flotilla volume move ${first.name} NODE`,
     ];
-  if (path === undefined)
-    return [`to move its data to a node where it can run: flotilla volume move ${first.name} NODE`];
+  const paths = all.filter((one) => one.kind === 'path');
+  const movable = projectPathsOf(view, service).map((one) => one.name);
+  if (path === undefined || paths.every(({ name }) => movable.some((one) => isWithin(one, name)))) {
+    const name = path === undefined ? first.name : shellWord(movable[0] ?? '');
+    return [`to move its data to a node where it can run: flotilla volume move ${name} NODE`];
+  }
   return [
     `to run it on another node, scale it to 0, copy ${path.name} there unless that node has files in it, then: ` +
       `flotilla node update --forget-data ${path.name} ${path.hostname}`,

@@ -13,6 +13,8 @@ import { asVersionOf } from '../versions.ts';
 import { isLocalVolume } from './mounts.ts';
 import { serviceLabel } from './node-data.ts';
 import { type Location, locationsOf } from './record.ts';
+import { isPathVolume } from '../../../model/data/path-volume.ts';
+import { pathVolumesNamed, projectPathsOf, servicesWithPath, volumeWithId } from './path-volumes.ts';
 
 type Seed = Pick<DataGroup, 'nodeId' | 'volumeIds' | 'serviceIds'>;
 
@@ -24,10 +26,10 @@ export function groupOf(view: View, { nodeId, ...seed }: Seed): DataGroup {
   const volumeIds = new Set<string>();
   const services = new Map<string, ServiceObject>();
   const addVolume = (id: string): void => {
-    const volume = get(view, 'volume', id);
+    const volume = volumeWithId(view, id);
     if (volumeIds.has(id) || volume?.nodeId !== nodeId || !isPresentAndLocal(volume)) return;
     volumeIds.add(id);
-    for (const one of servicesUsing(view, 'volumes', id)) services.set(one.id, one);
+    for (const one of usersOfVolume(view, volume)) services.set(one.id, one);
   };
   for (const one of servicesOf(view, seed)) services.set(one.id, one);
   for (const id of seed.volumeIds) addVolume(id);
@@ -37,6 +39,7 @@ export function groupOf(view: View, { nodeId, ...seed }: Seed): DataGroup {
     for (const one of servicesOf(view, { serviceIds })) services.set(one.id, one);
     const tasks = tasksOfService(view, service.id).filter((task) => !isLeaving(task));
     for (const id of Object.values(service.refs.volumes)) addVolume(id);
+    for (const { id } of projectPathsOf(view, service)) addVolume(id);
     for (const task of tasks)
       for (const { refs } of [service, asVersionOf(service, task)])
         volumeIdsOf(refs, task).forEach(addVolume);
@@ -51,6 +54,15 @@ export function groupOf(view: View, { nodeId, ...seed }: Seed): DataGroup {
     slots: slots.sort(),
     serviceIds: [...services.keys()].sort(),
   };
+}
+
+export function usersOfVolume(
+  view: View,
+  { id, name, projectName }: VolumeObject,
+): readonly ServiceObject[] {
+  return isPathVolume(name)
+    ? servicesWithPath(view, projectName ?? '', name)
+    : servicesUsing(view, 'volumes', id);
 }
 
 /** The IDs of two services for each container on a node that mounts the volumes of another one. */
@@ -70,7 +82,7 @@ function loansOn(view: View, nodeId: string): string[][] {
   });
 }
 
-/** The groups of all volumes on a node, named and anonymous, without old copies. */
+/** The groups of all volumes on a node, named and anonymous, and of its paths in projects, without old copies. */
 export function groupsOnNode(view: View, nodeId: string): DataGroup[] {
   const groups: DataGroup[] = [];
   for (const volume of allOf(view, 'volume'))
@@ -78,23 +90,21 @@ export function groupsOnNode(view: View, nodeId: string): DataGroup[] {
       if (!groups.some((one) => one.volumeIds.includes(volume.id)))
         groups.push(groupOf(view, { nodeId, volumeIds: [volume.id], serviceIds: [] }));
   for (const service of allOf(view, 'service'))
-    if (anonymousOf(view, service).some((one) => one.nodeId === nodeId) && service.desired !== 'removed')
+    if (nodesWithOwnData(view, service).includes(nodeId) && service.desired !== 'removed')
       if (!groups.some((one) => one.serviceIds.includes(service.id)))
         groups.push(groupOf(view, { nodeId, volumeIds: [], serviceIds: [service.id] }));
   return groups;
 }
 
 /**
- * The groups of a volume, or of the anonymous volumes of a service, which may be on several nodes. None for a volume
+ * The groups of a volume, of a path, or of the anonymous volumes and project paths of a service, which may be on several nodes. None for a volume
  * that no node has yet. Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_MOVE_REFUSED.
  */
 export function groupsNamed(view: View, name: string): DataGroup[] {
   const service = allOf(view, 'service').find(
     (one) => serviceLabel(view, { projectName: one.projectName, serviceName: one.name }) === name,
   );
-  const nodeIds = new Set(
-    service === undefined ? [] : anonymousOf(view, service).map((one) => one.nodeId),
-  );
+  const nodeIds = new Set(service === undefined ? [] : nodesWithOwnData(view, service));
   const isVolume = allOf(view, 'volume').some((one) => one.name === name && one.desired === 'present');
   if (service !== undefined && nodeIds.size > 0 && !isVolume)
     return [...nodeIds].map((nodeId) =>
@@ -113,7 +123,15 @@ export function groupsNamed(view: View, name: string): DataGroup[] {
 
 /** Errors: CLUSTER_VOLUME_NOT_FOUND. */
 export function findVolume(view: View, name: string): VolumeObject {
-  const volume = allOf(view, 'volume').find((one) => one.name === name && one.desired === 'present');
+  const [volume, other] = isPathVolume(name)
+    ? pathVolumesNamed(view, name)
+    : allOf(view, 'volume').filter((one) => one.name === name && one.desired === 'present');
+  if (isPathVolume(name) && (volume === undefined || other !== undefined))
+    throw new AppError({
+      code: 'CLUSTER_VOLUME_NOT_FOUND',
+      message: `${name} is not a path that one application writes to, on one node`,
+      hint: 'name the whole path that a service mounts, as `flotilla node inspect --pretty NODE` lists it',
+    });
   if (volume !== undefined) return volume;
   throw new AppError({
     code: 'CLUSTER_VOLUME_NOT_FOUND',
@@ -136,13 +154,20 @@ export function dataOfGroup(view: View, group: DataGroup): NodeData[] {
     .filter(({ id }) => group.slots.some((slot) => slot.startsWith(`${id}/`)))
     .map(({ projectName, name }) => serviceLabel(view, { projectName, serviceName: name }));
   return [
-    ...volumesOf(view, group).map(({ name }): NodeData => ({ kind: 'volume', name, services: [] })),
+    ...volumesOf(view, group).map((one): NodeData => {
+      const { name } = one;
+      if (!isPathVolume(name)) return { kind: 'volume', name, services: [] };
+      const services = usersOfVolume(view, one).map((user) =>
+        serviceLabel(view, { ...user, serviceName: user.name }),
+      );
+      return { kind: 'path', name, services: services.length > 0 ? services : [one.projectName ?? ''] };
+    }),
     ...anonymous.map((name): NodeData => ({ kind: 'anonymous', name, services: [name] })),
   ];
 }
 
 export function volumesOf(view: View, { volumeIds }: Pick<DataGroup, 'volumeIds'>): VolumeObject[] {
-  return volumeIds.flatMap((id) => get(view, 'volume', id) ?? []);
+  return volumeIds.flatMap((id) => volumeWithId(view, id) ?? []);
 }
 
 export function servicesOf(view: View, { serviceIds }: Pick<DataGroup, 'serviceIds'>): ServiceObject[] {
@@ -153,6 +178,12 @@ export function servicesOf(view: View, { serviceIds }: Pick<DataGroup, 'serviceI
 
 export function slotOf({ source, slot }: Pick<Location, 'source' | 'slot'>): string {
   return `${source}/${slot}`;
+}
+
+function nodesWithOwnData(view: View, service: ServiceObject): string[] {
+  return [...anonymousOf(view, service), ...projectPathsOf(view, service)].flatMap(
+    (one) => one.nodeId ?? [],
+  );
 }
 
 function anonymousOf(view: View, { id, projectName }: ServiceObject): Location[] {

@@ -28,6 +28,11 @@ import { locationsOf, recordOf } from './record.ts';
 import { restoreObstacle } from './restoring.ts';
 import { rollbackCommand } from '../updates/update-text.ts';
 import { recordedOwner } from '../../../model/access/ownership.ts';
+import { isPathVolume } from '../../../model/data/path-volume.ts';
+import { isWithin } from '../../../base/absolute-path.ts';
+import { shellWord } from '../../../base/shell-word.ts';
+import { isSystemPath } from '../../../model/data/system-paths.ts';
+import { isBeforeVersion5 } from '../../../model/node-version.ts';
 
 /**
  * The move of a group to a node; without one, to the least busy node that can run its services.
@@ -89,10 +94,43 @@ export function lastingObstacle(view: View, group: DataGroup): Obstacle | null {
       reason: `each node has its own volume ${copied.name}`,
       hint: 'see "Limits" in docs/data.md',
     };
-  return servicesOf(view, group).flatMap((one) => serviceObstacle(view, one, from) ?? [])[0] ?? null;
+  const paths = pathsIn(view, group);
+  const ofOther = (from.data ?? []).find((one) =>
+    paths.some(
+      ({ name, projectName }) =>
+        one.projectName !== projectName && !isSystemPath(one.source) && isOverlapping(one.source, name),
+    ),
+  );
+  if (ofOther !== undefined)
+    return {
+      reason: `another application writes to ${ofOther.source}, too`,
+      hint: `if that has ended: flotilla node update --forget-data ${shellWord(ofOther.source)} ${from.hostname}`,
+    };
+  const obstacles = servicesOf(view, group).flatMap(
+    (one) => serviceObstacle(view, one, { from, paths }) ?? [],
+  );
+  return obstacles[0] ?? pathVersionObstacle(view, group, from);
 }
 
-function serviceObstacle(view: View, service: ServiceObject, from: NodeObject): Obstacle | null {
+function pathsIn(view: View, group: DataGroup): VolumeObject[] {
+  return volumesOf(view, group).filter((one) => isPathVolume(one.name));
+}
+
+function pathVersionObstacle(view: View, group: DataGroup, node: NodeObject): Obstacle | null {
+  return isBeforeVersion5(node) && pathsIn(view, group).length > 0
+    ? {
+        reason: `${node.hostname} has a version before 0.5.0, which copies no paths`,
+        hint: `upgrade ${node.hostname}`,
+      }
+    : null;
+}
+
+/** `paths`: those that move with it. */
+function serviceObstacle(
+  view: View,
+  service: ServiceObject,
+  { from, paths }: { readonly from: NodeObject; readonly paths: readonly VolumeObject[] },
+): Obstacle | null {
   const name = labelOf(view, service);
   if (isGlobal(service))
     return {
@@ -105,14 +143,19 @@ function serviceObstacle(view: View, service: ServiceObject, from: NodeObject): 
       hint: `remove it first: flotilla rm -f ${name}`,
     };
   const written = locationsOf(view, service.projectName).filter(
-    (one) => one.kind === 'path' && one.nodeId === from.id,
+    (one) =>
+      one.kind === 'path' &&
+      one.nodeId === from.id &&
+      !paths.some(({ name }) => isWithin(name, one.source)),
   );
-  const path = boundPaths(service).find((one) =>
-    written.some(({ source }) => isOverlapping(source, one.source)),
+  const path = boundPaths(service).find(
+    (one) =>
+      !paths.some(({ name }) => name === one.source) &&
+      written.some(({ source }) => isOverlapping(source, one.source)),
   );
   if (path !== undefined)
     return {
-      reason: `${name} also needs ${path.source} on ${from.hostname}, and bind mounts are not moved`,
+      reason: `${name} also needs ${path.source} on ${from.hostname}, which does not move with it`,
       hint: 'see "Bind mounts" in docs/data.md',
     };
   return null;
@@ -136,6 +179,8 @@ export function obstacleOn(view: View, group: DataGroup, to: NodeObject): Obstac
       reason: `its availability is ${to.availability}`,
       hint: `flotilla node update --availability active ${to.hostname}`,
     };
+  const outdated = pathVersionObstacle(view, group, to);
+  if (outdated !== null) return outdated;
   const services = servicesOf(view, group);
   for (const service of services) {
     const unmet = unmetConstraint(service.spec.deploy?.placement?.constraints ?? [], to);
@@ -194,18 +239,22 @@ export function leftCopies(
   ids: IdGenerator,
 ): Change[] {
   const moved = { [copyLabels.movedTo]: to.id, [copyLabels.movedMs]: String(view.timeMs) };
-  return left.map(({ name, createdMs, copyName, slot }) => {
-    const labels = {
-      [copyLabels.of]: name,
-      [copyLabels.createdMs]: String(createdMs),
-      ...moved,
-      ...(slot === undefined ? {} : { [copyLabels.slot]: slot }),
-    };
-    const original = volumesOf(view, group).find((one) => one.name === name);
-    const service = get(view, 'service', slot?.split('/')[0] ?? '');
-    const ownerName = original === undefined ? (service?.projectName ?? null) : recordedOwner(original);
-    return put(keptVolume({ id: ids.id(), name: copyName, labels, nodeId: group.nodeId, ownerName }));
-  });
+  // A path stays where it is, because it is also a directory of the user's.
+  return left
+    .filter(({ name }) => !isPathVolume(name))
+    .map(({ name, createdMs, copyName, slot }) => {
+      const labels = {
+        [copyLabels.of]: name,
+        [copyLabels.createdMs]: String(createdMs),
+        ...moved,
+        ...(slot === undefined ? {} : { [copyLabels.slot]: slot }),
+      };
+      const original = volumesOf(view, group).find((one) => one.name === name);
+      const service = get(view, 'service', slot?.split('/')[0] ?? '');
+      const ownerName =
+        original === undefined ? (service?.projectName ?? null) : recordedOwner(original);
+      return put(keptVolume({ id: ids.id(), name: copyName, labels, nodeId: group.nodeId, ownerName }));
+    });
 }
 
 export function keptVolume(
@@ -231,15 +280,25 @@ export function handOver(
   ids: IdGenerator,
 ): Change[] {
   const from = get(view, 'node', group.nodeId);
+  const paths = pathsIn(view, group);
   const isMoved = (one: DataRecord): boolean =>
-    one.kind === 'anonymous' && group.slots.includes(slotOf(one));
-  const records = servicesOf(view, group).flatMap(({ id, projectName }) =>
+    one.kind === 'anonymous'
+      ? group.slots.includes(slotOf(one))
+      : paths.some(
+          ({ name, projectName }) => one.projectName === projectName && isWithin(name, one.source),
+        );
+  const projectNames = new Set(
+    [...servicesOf(view, group), ...paths].map((one) => one.projectName ?? ''),
+  );
+  const records = [...projectNames].flatMap((projectName) =>
     locationsOf(view, projectName)
-      .filter((one) => one.nodeId === group.nodeId && one.source === id && isMoved(one))
+      .filter((one) => one.nodeId === group.nodeId && isMoved(one))
       .map(recordOf),
   );
   return [
-    ...volumesOf(view, group).map((one) => patch<'volume'>(one, { nodeId: to.id })),
+    ...volumesOf(view, group).flatMap((one) =>
+      isPathVolume(one.name) ? [] : patch<'volume'>(one, { nodeId: to.id }),
+    ),
     ...(from === undefined || records.length === 0
       ? []
       : [

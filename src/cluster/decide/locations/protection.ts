@@ -20,6 +20,10 @@ import { standbysOf } from '../standby/groups.ts';
 import { currentData } from './node-data.ts';
 import { locationsOf } from './record.ts';
 import { applicationScheduleOf, backupScheduleOf, leavesOut, usersOf } from './rescue.ts';
+import { isPathVolume } from '../../../model/data/path-volume.ts';
+import { isWithin } from '../../../base/absolute-path.ts';
+import { volumesOf } from './groups.ts';
+import { projectPathsOf } from './path-volumes.ts';
 
 type Risk = Pick<Protection['risks'][number], 'cause' | 'remedy'> & { readonly isLasting?: boolean };
 
@@ -110,8 +114,12 @@ function risksOn(
   const risks = alone.flatMap((service): Risk[] => {
     const { id, name, spec } = service;
     const standby = standbysOf(view).find((one) => one.isDeclared && one.group.serviceIds.includes(id));
+    const copied = standby === undefined ? [] : volumesOf(view, standby.group).map((one) => one.name);
     const ties = data.filter(
-      (one) => (standby === undefined || one.kind === 'path') && usersOf(view, one).includes(service),
+      (one) =>
+        (standby === undefined ||
+          (one.kind === 'path' && !copied.some((path) => isWithin(path, one.name)))) &&
+        usersOf(view, one).includes(service),
     );
     const forData = ties.length > 0 ? ', and keep its data in volumes with x-standby' : '';
     if (
@@ -130,13 +138,17 @@ function risksOn(
       return [
         {
           cause: `${name} waits until you promote ${standby.volume.name}`,
-          remedy: 'set failover: auto in x-standby',
+          remedy: isPathVolume(standby.volume.name)
+            ? 'use a named volume with failover: auto'
+            : 'set failover: auto in x-standby',
         },
       ];
     if (ties.length === 0) return crowdingOf(view, service);
+    const isCopiable = (one: NodeData): boolean =>
+      projectPathsOf(view, service).some((path) => isWithin(path.name, one.name));
     return ties.map((one) => ({
       cause: `${name} waits for ${dataText(one)}`,
-      remedy: `${one.kind === 'volume' ? 'give it' : 'use a named volume with'} x-standby, or use a tmpfs for a cache`,
+      remedy: `${one.kind === 'volume' ? 'give it' : isCopiable(one) ? `give the service ${name}` : 'use a named volume with'} x-standby, or use a tmpfs for a cache`,
       isLasting: true,
     }));
   });

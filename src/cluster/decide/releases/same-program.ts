@@ -1,7 +1,8 @@
+import { isNameOfSettings } from '../../../model/data/mount-kinds.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
 import type { RevisionSource } from '../../../model/revisions/revision-source.ts';
 import { isSamePin } from '../../../model/supply-chain/pinned-image.ts';
-import { isPartKey } from '../../lower/project-files.ts';
+import { isPartKey, mountedPathOf } from '../../lower/project-files.ts';
 import { revisionsOfProject, type View } from '../../state/view.ts';
 import { versionsOf } from '../revisions.ts';
 import { sourceOfRevision } from '../revisions/kept-source.ts';
@@ -11,7 +12,7 @@ type Deployed = { readonly version: ServiceVersion; readonly source: RevisionSou
 
 /**
  * Whether two versions of a service only differ in their settings. The program is the image, and also the command and
- * the mounted files, which may hold a script. A password in the command is a setting.
+ * the mounted files, which may hold a script. A password in the command is a setting, and so is a configuration file.
  */
 export function isSameProgram(a: Deployed, b: Deployed): boolean {
   const [one, two] = [a.version.image, b.version.image];
@@ -41,7 +42,11 @@ function commandOf({ spec }: ServiceVersion): string {
 }
 
 function mountedFilesOf({ refs }: ServiceVersion): string {
-  return stableText(Object.entries(refs.configs).filter(([key]) => isPartKey(key)));
+  return stableText(
+    Object.entries(refs.configs).filter(
+      ([key]) => isPartKey(key) && !isNameOfSettings(mountedPathOf(key)),
+    ),
+  );
 }
 
 /** What a revision was loaded from, without the stored variables. */

@@ -4,6 +4,7 @@ import type { VolumeObject } from '../../../model/objects.ts';
 import type { Project } from '../../../model/project.ts';
 import {
   labelOf,
+  pathStandbyProblem,
   policyOf,
   standbyKey,
   standbyLabel,
@@ -13,6 +14,8 @@ import type { Change } from '../../../model/transaction.ts';
 import { allOf, get, type View } from '../../state/view.ts';
 import { put } from '../draft.ts';
 import { problem } from '../stack-objects.ts';
+import { pathsOf, projectDirOf, readMounts } from '../../../model/data/mount-kinds.ts';
+import type { PreparedDeployment } from '../../../model/deployment.ts';
 
 type Volumes = {
   readonly ids: ReadonlyMap<string, string>;
@@ -59,6 +62,27 @@ export function withStandby(view: View, project: Project, volumes: Volumes): Vol
     if (limit !== null) note(...limit);
   }
   return { ids: volumes.ids, changes, diagnostics };
+}
+
+/** Warnings for `x-standby` of services that gives them no copy. Earlier releases ignored that key. */
+export function checkPathStandby(deployment: PreparedDeployment): Diagnostic[] {
+  const declaring = Object.entries(deployment.project.services).filter(
+    ([, spec]) => spec[standbyKey] !== undefined && pathsOf(spec).length > 0,
+  );
+  const mounts = declaring.length === 0 ? [] : readMounts(deployment.project, projectDirOf(deployment));
+  return declaring.flatMap(([name, spec]) => {
+    const hasData = mounts.some((one) => one.serviceName === name && one.kind === 'project-data');
+    const { message = '', hint = '' } = hasData
+      ? (pathStandbyProblem(spec) ?? {})
+      : {
+          message: 'it has no data in the project',
+          hint: `use a path such as ./data, or a volume with ${standbyKey}`,
+        };
+    if (message === '') return [];
+    const path = `services.${name}`;
+    const text = `service ${name} gets no standby copy: ${message}`;
+    return problem({ severity: 'warning', code: 'CLUSTER_STANDBY_LIMITED', message: text, hint, path });
+  });
 }
 
 /** A message and a hint for a volume whose label has changed. */

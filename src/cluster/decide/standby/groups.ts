@@ -2,11 +2,18 @@ import { derived } from '../../../base/derived.ts';
 import { type DataGroup, isOldCopy } from '../../../model/data/data-hold.ts';
 import type { NodeObject, VolumeObject } from '../../../model/objects.ts';
 import { policyOf, type StandbyPolicy, undeclaredPolicy } from '../../../model/standby/policy.ts';
-import { type StandbyCopy, type StandbyRecord, standbyRecords } from '../../../model/standby/standby.ts';
+import {
+  type CopiedVolume,
+  type StandbyCopy,
+  type StandbyRecord,
+  standbyRecords,
+} from '../../../model/standby/standby.ts';
 import { recordOf, recordsOf } from '../../state/records.ts';
 import { allOf, get, type View } from '../../state/view.ts';
 import { groupOf, volumesOf } from '../locations/groups.ts';
 import { servicesUsing } from '../users.ts';
+import { isPathVolume } from '../../../model/data/path-volume.ts';
+import { declaredPaths, pathVolumesNamed } from '../locations/path-volumes.ts';
 
 /** A volume with `x-standby`, and all that moves together with it. The group is copied and promoted as a whole. */
 export type Standby = {
@@ -32,7 +39,7 @@ function declaredVolumes(view: View): readonly VolumeObject[] {
 export const standbysOf: (view: View) => readonly Standby[] = derived((view: View) => {
   const volumeIds = recordsOf(view, standbyRecords).flatMap(({ key, value }) => (value.copy ? key : []));
   const copied = volumesOf(view, { volumeIds }).filter((one) => one.desired === 'present');
-  const all = [...new Set([...declaredVolumes(view), ...copied])].flatMap(
+  const all = [...new Set([...declaredVolumes(view), ...declaredPaths(view), ...copied])].flatMap(
     (one) => standbyOf(view, one) ?? [],
   );
   const rank = ({ record }: Standby): number => (record.emptied ? 0 : record.copy ? 1 : 2);
@@ -66,9 +73,12 @@ function standbyOf(view: View, volume: VolumeObject): Standby | null {
   return { volume, group, policy, record, isDeclared: true };
 }
 
-/** The named volumes of a copy that nobody has removed since. */
+/** The named volumes and the paths of a copy that nobody has removed since. */
 export function originalsOf(view: View, { copy }: StandbyRecord): VolumeObject[] {
-  return allOf(view, 'volume').filter(
+  const paths = (copy?.volumes ?? []).flatMap(({ name }) =>
+    isPathVolume(name) ? pathVolumesNamed(view, name) : [],
+  );
+  return [...allOf(view, 'volume'), ...paths].filter(
     ({ name, desired, createdMs }) =>
       desired === 'present' &&
       copy?.volumes.some((one) => one.name === name) === true &&
@@ -91,6 +101,12 @@ function unplacedIds(view: View, volume: VolumeObject, { copy }: StandbyRecord):
       (one) => one.nodeId === null && one.desired === 'present' && (one === volume || isCopied(one)),
     )
     .map((one) => one.id);
+}
+
+/** The paths of a copy whose node was given up, or has forgotten them. The copy may have their last files. */
+export function forgottenPaths(view: View, record: StandbyRecord): CopiedVolume[] {
+  const known = originalsOf(view, record).map((one) => one.name);
+  return (record.copy?.volumes ?? []).filter(({ name }) => isPathVolume(name) && !known.includes(name));
 }
 
 export function standbyNamed(view: View, name: string): Standby | undefined {
@@ -123,11 +139,12 @@ export function copiedName(view: View, standby: Standby): string | undefined {
 /** How the services of a project would fail over to a standby copy, by their IDs. */
 export function failoversOf(view: View, projectName: string): Map<string, StandbyPolicy['failover']> {
   if (view.tables.node.size < 2) return new Map();
-  const standbys = declaredVolumes(view)
-    .filter(({ id }) =>
-      servicesUsing(view, 'volumes', id).some((one) => one.projectName === projectName),
-    )
-    .flatMap((one) => standbyOf(view, one) ?? []);
+  const volumes = declaredVolumes(view).filter(({ id }) =>
+    servicesUsing(view, 'volumes', id).some((one) => one.projectName === projectName),
+  );
+  const standbys = [...volumes, ...declaredPaths(view, projectName)].flatMap(
+    (one) => standbyOf(view, one) ?? [],
+  );
   return new Map(
     standbys.flatMap(({ group, policy }) => group.serviceIds.map((id) => [id, policy.failover])),
   );

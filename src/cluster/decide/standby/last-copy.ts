@@ -5,7 +5,7 @@ import type { Change } from '../../../model/transaction.ts';
 import { putRecord } from '../../state/records.ts';
 import { get, type View } from '../../state/view.ts';
 import { findVolume } from '../locations/groups.ts';
-import { originalsOf, type Standby, standbyNamed } from './groups.ts';
+import { forgottenPaths, originalsOf, type Standby, standbyNamed } from './groups.ts';
 import { orphansOf } from './rounds.ts';
 
 /** What a node has now. `sizes`: of each named volume; 0 if the node lacks it. */
@@ -34,7 +34,7 @@ export function judgeCopy(
   const isToPromote =
     copy.sizes !== undefined && copy.nodeId !== group.nodeId && copy.isBeforeRestore !== true;
   if (emptied.length > 0 && isToPromote) return { emptied, toKeep: [] };
-  const orphans = orphansOf(view, copy, now.volumes);
+  const orphans = [...orphansOf(view, copy, now.volumes), ...forgottenPaths(view, record)];
   return {
     emptied: [],
     toKeep: copy.volumes.filter((one) => orphans.includes(one) || emptied.includes(one.name)),

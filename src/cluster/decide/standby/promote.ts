@@ -8,7 +8,7 @@ import { hasEnded, isAlive } from '../../state/node-use.ts';
 import { putRecord } from '../../state/records.ts';
 import { get, type View } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
-import { findVolume, servicesOf } from '../locations/groups.ts';
+import { findVolume, servicesOf, volumesOf } from '../locations/groups.ts';
 import { handOver, leftCopies, obstacleOn, tasksOfGroup } from '../locations/move.ts';
 import { restoreObstacle } from '../locations/restoring.ts';
 import { stoppedMs } from '../locations/sole-writers.ts';
@@ -17,6 +17,8 @@ import { withoutRuns } from './rounds.ts';
 
 export type Promotion = Standby & {
   readonly copy: NonNullable<ReturnType<typeof copyOf>>;
+  /** Those of the group's volumes. */
+  readonly names: readonly string[];
   /** The volume's node stops the containers by itself when it loses contact. */
   readonly isFenced: boolean;
   /** Until then, a fenced container may still write on the lost node. 0 if there is no such container. */
@@ -53,7 +55,8 @@ export function planPromotion(view: View, name: string): Promotion {
   if (obstacle !== null)
     throw refuse(`its copy is on ${copy.node.hostname}, and ${obstacle.reason}`, obstacle.hint);
   const isFenced = standby.policy.failover === 'auto' && unfencedWriter(view, standby) === undefined;
-  return { ...standby, copy, isFenced, writesUntilMs: writesUntilMs(view, standby) };
+  const names = volumesOf(view, standby.group).map((one) => one.name);
+  return { ...standby, copy, names, isFenced, writesUntilMs: writesUntilMs(view, standby) };
 }
 
 function writesUntilMs(view: View, { group }: Standby): number {
