@@ -119,6 +119,12 @@ sim: node_modules  ## Simulate managers with fault injection: SEEDS=n [SEED=firs
 sim-operators: build  ## Simulate what operators do to a cluster: SEEDS=n [SEED=first]; SEEDS=1 SEED=s replays a run with all its output
 	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/main.ts $(SEEDS) $(SEED)
 
+mounts-options = --seeds="$(if $(filter file,$(origin SEEDS)),1,$(SEEDS))" --seed="$(SEED)" --only="$(ONLY)" --steps="$(STEPS)" --files="$(FILES)"
+
+.PHONY: sim-mounts
+sim-mounts: build  ## Play the stories of lab-mounts without containers: [SEEDS=1] [SEED=1] [ONLY=shell,laptop,push,editor] [STEPS=deploy,…] [FILES=dir]
+	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/mounts/main.ts $(mounts-options)
+
 .PHONY: sim-deployments
 sim-deployments: build  ## Play stories of deployments on one node and on three: SEEDS=n [SEED=first]; SEEDS=1 SEED=s shows both plays
 	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/deployments/main.ts $(SEEDS) $(SEED)
@@ -159,8 +165,8 @@ lab-faults: build  ## Cause faults on three simulated machines, and judge status
 	$(recorded) scripts/lab.sh faults --minutes="$(MINUTES)" --faults="$(FAULTS)" --seed="$(SEED)" --only="$(ONLY)" --release="$(RELEASE)"
 
 .PHONY: lab-mounts
-lab-mounts: build  ## Deploy random mounts in four ways, and compare what containers see with one machine: [SEEDS=1] [SEED=1] [ONLY=shell,laptop,push,editor] [RELEASE=commit] (root)
-	$(recorded) scripts/lab.sh mounts/main --seeds="$(if $(filter file,$(origin SEEDS)),1,$(SEEDS))" --seed="$(SEED)" --only="$(ONLY)" --release="$(RELEASE)"
+lab-mounts: build  ## Deploy random mounts in four ways, and compare what containers see with one machine: [SEEDS=1] [SEED=1] [ONLY=shell,laptop,push,editor] [STEPS=deploy,…] [FILES=dir] [RELEASE=commit] (root)
+	$(recorded) scripts/lab.sh mounts/main $(mounts-options) --release="$(RELEASE)"
 
 .PHONY: lab-restarts
 lab-restarts: build  ## Restart five daemons in turn, under load and with busy cores: [ROUNDS=10] [BURNERS=one for each core] (root)

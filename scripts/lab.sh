@@ -1,7 +1,7 @@
 #!/bin/bash
 # lab.sh main NODES | lab.sh demo STORE | lab.sh soak MINUTES SEED | lab.sh limits|standby|networks/main [NAME,…] |
 # lab.sh apps/main [NAME,…] | lab.sh faults [--minutes=N] [--faults=N] [--seed=N] [--only=NAME,…] [--release=COMMIT] |
-# lab.sh mounts/main [--seeds=N] [--seed=N] [--only=WAY,…] [--release=COMMIT] |
+# lab.sh mounts/main [--seeds=N] [--seed=N] [--only=WAY,…] [--steps=NAME,…] [--files=DIR] [--release=COMMIT] |
 # lab.sh restarts ROUNDS [BURNERS] | lab.sh week|routes|kubernetes: simulates the machines of a cluster on this one,
 # with the examples' base images available. FLOTILLA_TEST_MIRROR names a registry that has them already. Needs root.
 set -euo pipefail

@@ -8,5 +8,7 @@ export function absolutePath(path: string, cwd: string): string {
  * NOTE: nothing is within `/` but itself. Stacks from Docker's API have that directory, and own no files.
  */
 export function isWithin(directory: string, path: string): boolean {
-  return path === directory || path.startsWith(`${directory}/`);
+  return (
+    path.startsWith(directory) && (path.length === directory.length || path[directory.length] === '/')
+  );
 }

@@ -18,6 +18,8 @@ export class Cluster {
   readonly daemons: WeakMap<Process, Daemon> = new WeakMap();
   store: SharedStore;
   isSwarm = false;
+  /** Has the directories of the daemons, if their files are real. */
+  dir = '';
   readonly #witness: Witness;
   #machineCount = 0;
 

@@ -22,6 +22,8 @@ type Command = {
   readonly cwd: string;
   readonly line: string;
   readonly msMax: number;
+  /** The command runs on a laptop, which knows the machine by this name. */
+  readonly remoteHost?: string;
   readonly onLine: (line: string) => void;
   readonly onInterrupt?: CliContext['onInterrupt'];
   readonly onError?: (error: AppError) => void;
@@ -36,7 +38,16 @@ const commandsOf = derived<object, Set<() => boolean>>(() => new Set());
  */
 export async function runCommand(
   cluster: Cluster,
-  { machine, cwd, line, msMax, onLine, onError, onInterrupt = () => () => undefined }: Command,
+  {
+    machine,
+    cwd,
+    line,
+    msMax,
+    remoteHost,
+    onLine,
+    onError,
+    onInterrupt = () => () => undefined,
+  }: Command,
 ): Promise<Outcome> {
   const { world, leader } = cluster;
   const own = cluster.daemons.get(machine.process);
@@ -68,6 +79,7 @@ export async function runCommand(
     if (response.warning !== null) onLine(`WARN ${response.warning}`);
     return response;
   });
+  if (remoteHost !== undefined) Object.assign(client, { remoteHost });
   const out: Output = {
     write: (text) => {
       if (!ended.signal.aborted) String(text).trim().split('\n').forEach(onLine);

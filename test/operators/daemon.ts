@@ -103,7 +103,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
       hostResolvConf: 'nameserver 192.0.2.53\n',
       hostsFileOfHost: '127.0.0.1 localhost\n',
     }),
-    dataDir: `/${name}/data`,
+    dataDir: `${cluster.dir}/${name}/data`,
     runDir: `/${name}/run`,
     requestImage: null,
   });
@@ -134,7 +134,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
     membership: cluster.isSwarm ? membership : null,
     daemon: only({
       isIntroduced: () => true,
-      rootDir: `/${name}`,
+      rootDir: `${cluster.dir}/${name}`,
       clientEnv: { FLOTILLA_SOCKET: `/${name}/run/flotilla.sock` },
       git: only({ runner: () => git.runner() }),
     }),

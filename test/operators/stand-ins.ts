@@ -61,9 +61,14 @@ const loadedOnDemand = [
   'manager/standby/standbys',
 ];
 
-/** Call this before anything imports the product. */
-export async function useStandIns(): Promise<void> {
-  const urls = standIns.map(([pattern, path]) => [pattern, import.meta.resolve(path)] as const);
+/** Call this before anything imports the product. `first`: URLs that take precedence; null keeps the real module. */
+export async function useStandIns(
+  first: readonly (readonly [RegExp, string | null])[] = [],
+): Promise<void> {
+  const urls = [
+    ...first,
+    ...standIns.map(([pattern, path]) => [pattern, import.meta.resolve(path)] as const),
+  ];
   const resolved = new Map<string, { readonly url: string; readonly shortCircuit: true }>();
   registerHooks({
     resolve: (specifier, context, next) => {

@@ -72,11 +72,15 @@ export class World {
     const untilMs = this.nowMs + ms;
     let loadedMs = this.nowMs;
     do {
-      await setImmediate();
+      await this.settle();
       if (this.modulesLoaded === null || this.nowMs - loadedMs < loadCheckMs) continue;
       loadedMs = this.nowMs;
       await this.modulesLoaded();
     } while (this.failure === null && !isDone() && this.scheduler.step(untilMs));
+  }
+
+  protected settle(): Promise<void> {
+    return setImmediate();
   }
 
   #add(text: string, isDetail: boolean): void {

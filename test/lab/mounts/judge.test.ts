@@ -3,19 +3,21 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { refusedIn, warnedOf } from './excuses.ts';
+import { filesToSend, permitsIn, warnedOf } from './hints.ts';
 import { layoutOf, type Mount } from './layout.ts';
 import { lookScript, OneMachine, writeScript } from './one-machine.ts';
 
 const mount = (more: Partial<Mount>): Mount => ({
-  ...layoutOf(1, 'shell')[0],
+  ...layoutOf(1, 'shell').mounts[0],
   place: 'project',
   isFile: false,
+  isShallow: false,
   ...more,
 });
 
 test('the layouts have each kind of mount, in each form', () => {
-  const all = Array.from({ length: 300 }, (_, seed) => layoutOf(seed, 'shell')).flat();
+  const layouts = Array.from({ length: 300 }, (_, seed) => layoutOf(seed, 'shell').mounts);
+  const all = layouts.flat();
   const forms = (place: string) =>
     new Set(
       all
@@ -29,41 +31,45 @@ test('the layouts have each kind of mount, in each form', () => {
   expect(all.some((one) => one.isLink)).toBe(true);
   expect(all.some((one) => one.users.length > 1)).toBe(true);
   expect(all.some((one) => /m\d\/m\d/.test(one.source))).toBe(true);
+  expect(all.some((one) => one.source === '.')).toBe(true);
+  expect(layouts.some((mounts) => new Set(mounts.map((one) => one.path)).size < 6)).toBe(true);
 });
 
 test('the model of one machine shows what the scripts show on a real disk', () => {
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-mounts-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const run = (script: string): string =>
-    execFileSync('sh', ['-c', script.replaceAll('/mnt/', `${dir}/`)], {
-      encoding: 'utf8',
-      env: { LC_ALL: 'C' },
-    }).trim();
+    execFileSync('sh', ['-c', script], { encoding: 'utf8', env: { LC_ALL: 'C' } }).trim();
   const mounts = [
-    mount({ name: 'm1', path: '/p/m1' }),
-    mount({ name: 'm1/m2', path: '/p/m1/m2' }),
-    mount({ name: 'm1/m3', path: '/p/m1/m3', isFile: true }),
+    mount({ target: `${dir}/m1`, path: '/p/m1' }),
+    mount({ target: `${dir}/m1`, path: '/p/m1', isShallow: true }),
+    mount({ target: `${dir}/m1/m2`, path: '/p/m1/m2' }),
+    mount({ target: `${dir}/m1/m3`, path: '/p/m1/m3', isFile: true }),
   ];
   const model = new OneMachine();
   mkdirSync(join(dir, 'm1/m2'), { recursive: true });
   writeFileSync(join(dir, 'm1/m3'), '');
   model.set('/p/m1/m3', []);
-  for (const word of ['one', 'two'])
-    for (const written of mounts) {
-      for (const one of mounts) expect(run(lookScript(one))).toBe(model.look(one));
-      run(writeScript(written, word));
-      model.write(written, word);
-    }
+  for (const [index, written] of [...mounts, mounts[0]].entries()) {
+    expect(run(mounts.map(lookScript).join('\n')).split('\n')).toEqual(
+      mounts.map((one) => model.look(one)),
+    );
+    expect(run(writeScript(written, `word${index}`))).toBe('true');
+    model.write(written, `word${index}`);
+  }
 });
 
-test.for([
-  ['WARN X: the backup lacks /srv/elsewhere/m1, which is mounted read-only', ['m1']],
-  ['compose.yaml:3:1: error X: ./m1/m2 exists', ['m2']],
-  ['Path /srv/elsewhere/m1 Fetched', []],
-  ['WARN CLUSTER_TIED_TO_NODE: service a stays with ./m1', []],
-] as const)('`%s` excuses %j', ([output, names]) => {
-  const mounts = [mount({ name: 'm1' }), mount({ name: 'm2' })];
-  expect([...warnedOf(output, mounts), ...refusedIn(output, mounts)].map((one) => one.name)).toEqual(
-    names,
-  );
+test('the user only follows what a warning or a refusal names', () => {
+  const mounts = [mount({ path: '/srv/m1' }), mount({ path: '/srv/m1/m2' })];
+  expect(warnedOf('WARN the backup lacks /srv/m1/m2.\nPath /srv/m1 Fetched', mounts)).toEqual([
+    mounts[1],
+  ]);
+  expect(filesToSend('a.yml:1:1: warning X: ./m1, ./m2/given differ from what n1 has')).toEqual([
+    './m1',
+    './m2/given',
+  ]);
+  expect(permitsIn("hint: flotilla permit add app path=/a 'port=*' && flotilla git sync app")).toEqual([
+    'path=/a',
+    'port=*',
+  ]);
 });

@@ -5,7 +5,7 @@ import { seededRandom } from '../../fakes/seeded-random.ts';
 export const ways = ['shell', 'laptop', 'push', 'editor'] as const;
 export type Way = (typeof ways)[number];
 
-export const services = ['a', 'b', 'c'] as const;
+const services = ['a', 'b', 'c'] as const;
 
 /** The compose file is in a subfolder of its repository, as in a monorepo. */
 export const repositoryDir = '/srv/repo';
@@ -14,8 +14,8 @@ export const projectDir = `${repositoryDir}/deploy`;
 export const systemDir = '/var/tmp';
 
 export type Mount = {
-  /** `m3`. It is mounted at /mnt/m3. */
   readonly name: string;
+  readonly target: string;
   readonly place: 'project' | 'above' | 'elsewhere' | 'system' | 'volume' | 'anonymous';
   /** As the compose file has it. */
   readonly source: string;
@@ -26,10 +26,30 @@ export type Mount = {
   readonly isReadOnly: boolean;
   readonly isLink: boolean;
   readonly users: readonly string[];
+  /** Only the files at its top are judged. */
+  readonly isShallow?: boolean;
+};
+
+export type Layout = {
+  readonly mounts: readonly Mount[];
+  /** Those that keep running. */
+  readonly services: readonly string[];
+  /** A changed `version` replaces all containers. */
+  readonly composeFile: (version: number) => string;
+  /** On a laptop and in a shell: the user commits the files to a repository. */
+  readonly hasGit: boolean;
+  /** The machines form a cluster before the first deployment. */
+  readonly startsAsCluster: boolean;
+  /** A directory with the other files of a public project. */
+  readonly publicDir?: string;
+  /** These have no restart policy, so the user starts them after a reboot. */
+  readonly startedByHand?: readonly string[];
+  /** The user creates these first. */
+  readonly externalVolumes?: readonly string[];
 };
 
 /** Six mounts of three services. A way only gets what its user can make: the editor has no links, for example. */
-export function layoutOf(seed: number, way: Way): Mount[] {
+export function layoutOf(seed: number, way: Way): Layout {
   const random = seededRandom(seed);
   const pick = <T>(...all: T[]): T => all[randomBelow(random, all.length)];
   const mounts: Mount[] = [];
@@ -50,12 +70,26 @@ export function layoutOf(seed: number, way: Way): Mount[] {
     const content = pick<Mount['content']>('missing', 'empty', 'filled', 'filled');
     const isFile = pick(true, false) && content !== 'missing';
     const isReadOnly = pick(true, false);
-    const relation = pick('alone', 'shared', 'nested', 'link');
+    const relation = pick('alone', 'shared', 'nested', 'link', 'again');
     const user = pick(...services);
     const users = relation === 'shared' ? services.filter((one) => one !== user) : [user];
-    const plain = { name, place, isFile, content, isReadOnly, isLink: false, users };
+    const plain = {
+      name,
+      target: `/mnt/${name}`,
+      place,
+      isFile,
+      content,
+      isReadOnly,
+      isLink: false,
+      users,
+    };
     const outer = mounts.find((one) => one.place === place && !one.isFile && !one.isLink);
-    if (place === 'volume' || place === 'anonymous') {
+    const former = mounts.find((one) => one.place === place && one.source.includes('/m'));
+    if (relation === 'again' && former !== undefined)
+      mounts.push({ ...former, name, target: plain.target, isReadOnly: !former.isReadOnly, users });
+    else if (relation === 'again' && place === 'project' && content === 'filled')
+      mounts.push({ ...plain, source: '.', path: projectDir, isFile: false, isShallow: true });
+    else if (place === 'volume' || place === 'anonymous') {
       const source = place === 'volume' ? name : '';
       const path = `/${place}/${name}`;
       mounts.push({
@@ -82,21 +116,31 @@ export function layoutOf(seed: number, way: Way): Mount[] {
       });
     }
   }
-  return mounts;
+  return {
+    mounts,
+    services,
+    composeFile: (version) => composeFile(mounts, version),
+    hasGit: pick(true, false),
+    startsAsCluster: pick(true, false, false),
+  };
 }
 
 const parents = { project: '.', above: '..', elsewhere: '/srv/elsewhere' };
 
-/** A changed `version` replaces all containers. */
-export function composeFile(mounts: readonly Mount[], version: number): string {
+function composeFile(mounts: readonly Mount[], version: number): string {
   const volumesOf = (service: string): string[] =>
     mounts
       .filter((one) => one.users.includes(service))
       .map(
-        ({ name, source, isReadOnly }) =>
-          `${source && `${source}:`}/mnt/${name}${isReadOnly ? ':ro' : ''}`,
+        ({ target, source, isReadOnly }) =>
+          `${source && `${source}:`}${target}${isReadOnly ? ':ro' : ''}`,
       );
-  const common = { image: 'busybox', command: 'sleep 1d', stop_signal: 'KILL', restart: 'always' };
+  const common = {
+    image: 'busybox:latest',
+    command: 'sleep 1d',
+    stop_signal: 'KILL',
+    restart: 'always',
+  };
   const project = {
     name: 'app',
     services: Object.fromEntries(

@@ -1,14 +1,31 @@
 import type { Mount } from './layout.ts';
 
-/** Runs in a container: prints the kind of a mount, and each of its files with its text. */
-export function lookScript({ name }: Mount): string {
-  const list = 'find . -type f | sort | while read -r f; do echo "$f:" $(cat "$f"); done';
-  return `if [ -d /mnt/${name} ]; then echo directory; cd /mnt/${name}; ${list}; else echo file: $(cat /mnt/${name}); fi`;
+/** Begins each line that the judge writes. In most formats, that line is a comment. */
+export const mark = '#~';
+
+/** The files of the judge in a directory. A public project has others, and mounts within mounts, so only these count. */
+export const topFiles = ['given', 'written'];
+
+/** Runs in a container: prints the kind of a mount, and each of its files with the judge's words, on one line. */
+export function lookScript({ target, isShallow }: Mount): string {
+  const words = (file: string): string => `$(sed -n 's/^${mark}//p' "${file}")`;
+  const names = isShallow === true ? topFiles.map((one) => `./${one}`).join(' ') : '.';
+  const list = `find ${names} -type f 2>/dev/null | sort | while read -r f; do echo "$f:" ${words('$f')}; done`;
+  return `if [ -d "${target}" ]; then echo directory $(cd "${target}"; ${list}); else echo file: ${words(target)}; fi`;
 }
 
-/** Runs in a container: adds a word to a mount. */
-export function writeScript({ name, isFile }: Mount, word: string): string {
-  return `echo ${word} >>/mnt/${name}${isFile ? '' : '/written'}`;
+/** Runs in a container: adds a word to a mount, and prints whether it could. */
+export function writeScript({ target, isFile }: Mount, word: string): string {
+  const file = isFile ? target : `${target}/written`;
+  return `(printf '\\n${mark}${word}\\n' >>"${file}") 2>/dev/null && echo true || echo false`;
+}
+
+/** What `lookScript` prints. In: the words of each file, by its name in the mount; the empty name is the mount. */
+export function lookOf(files: ReadonlyMap<string, readonly string[]>): string {
+  const own = files.get('');
+  if (own !== undefined) return ['file:', ...own].join(' ');
+  const names = [...files.keys()].sort();
+  return ['directory', ...names.flatMap((name) => [`./${name}:`, ...files.get(name)])].join(' ');
 }
 
 /** The file that the user puts into a mount, and edits later. */
@@ -21,8 +38,10 @@ export class OneMachine {
   /** The words in each file, by its path. */
   #files = new Map<string, readonly string[]>();
 
-  set(path: string, words: readonly string[]): void {
-    this.#files.set(path, words);
+  /** null removes the file. */
+  set(path: string, words: readonly string[] | null): void {
+    if (words === null) this.#files.delete(path);
+    else this.#files.set(path, words);
   }
 
   write({ path, isFile }: Mount, word: string): void {
@@ -32,15 +51,13 @@ export class OneMachine {
 
   /** `down` leaves an anonymous volume behind, and the next container gets a new one. */
   empty({ path }: Mount): void {
-    this.#files.delete(`${path}/written`);
+    this.set(`${path}/written`, null);
   }
 
-  /** What `lookScript` prints. */
-  look({ path, isFile }: Mount): string {
-    const line = (title: string, file: string): string =>
-      [title, ...(this.#files.get(file) ?? [])].join(' ');
-    if (isFile) return line('file:', path);
-    const below = [...this.#files.keys()].filter((file) => file.startsWith(`${path}/`)).sort();
-    return ['directory', ...below.map((file) => line(`.${file.slice(path.length)}:`, file))].join('\n');
+  look({ path, isShallow }: Mount): string {
+    const within = [...this.#files]
+      .filter(([file]) => `${file}/`.startsWith(`${path}/`))
+      .map(([file, words]) => [file.slice(path.length + 1), words] as const);
+    return lookOf(new Map(within.filter(([name]) => !isShallow || ['', ...topFiles].includes(name))));
   }
 }

@@ -1,182 +1,182 @@
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { eventually } from '../../e2e/product/world.ts';
-import type { Machine } from '../machine.ts';
-import { startSwarm } from '../start-swarm.ts';
-import { refusedIn, warnedOf } from './excuses.ts';
-import { composeFile, type Mount, mountText, services } from './layout.ts';
-import { givenFile, lookScript, OneMachine, writeScript } from './one-machine.ts';
-import { giveOwnDisk, type Outcome, outcomeOf, type Site } from './site.ts';
+import { asksForDeployment, filesToSend, warnedOf, warningsIn } from './hints.ts';
+import { type Layout, type Mount, mountText, projectDir, repositoryDir } from './layout.ts';
+import { givenFile, mark, OneMachine } from './one-machine.ts';
+import { composeNames } from './public-layout.ts';
+import type { Outcome, Site } from './site.ts';
+
+/** `warnings`: those of the first deployment. */
+export type Verdict = { readonly faults: readonly string[]; readonly warnings: readonly string[] };
+
+const done: Outcome = { isOk: true, output: '' };
 
 /**
- * `faults`: a container has seen other files than on one machine. `excused`: a command has warned of that, or
- * refused.
+ * Takes a layout through the life of an application. After each step, every container reads and writes its mounts. No
+ * warning excuses a difference: the user does what it says, and then there must be none.
  */
-export type Verdict = { readonly faults: string[]; readonly excused: string[] };
-
-/** Takes a layout through the life of an application. After each step, every container reads and writes its mounts. */
 export class Story {
   readonly #site: Site;
+  readonly #layout: Layout;
   readonly #expected = new OneMachine();
-  readonly #verdict: Verdict = { faults: [], excused: [] };
-  /** Those in the compose file. The user removes a mount that a deployment refuses. */
-  #mounts: readonly Mount[];
-  /** A mount that has once differed would differ in all later steps. */
-  readonly #differing = new Set<Mount>();
-  /** The mounts that the commands of this step have warned of. */
-  #warnedOf: Mount[] = [];
+  readonly #faults: string[] = [];
+  /** By service. */
+  readonly #processes = new Map<string, string>();
+  /** What a recovery need not bring back. */
+  #unsaved: readonly Mount[] = [];
+  #warnings: readonly string[] = [];
   #version = 0;
-  #manager: Machine;
 
-  constructor(site: Site, mounts: readonly Mount[]) {
+  constructor(site: Site, layout: Layout) {
     this.#site = site;
-    this.#mounts = mounts;
-    this.#manager = site.server;
+    this.#layout = layout;
   }
 
-  async play(): Promise<Verdict> {
+  /** `only`: the names of some steps. */
+  async play(only?: readonly string[]): Promise<Verdict> {
+    const { machines } = this.#site;
     const steps = {
       deploy: () => this.#firstDeployment(),
       edit: () => this.#edit('second'),
       update: () => this.#deploy(),
-      grow: () => this.#grow(),
-      'edit-in-cluster': () => this.#edit('third'),
+      ...(!this.#layout.startsAsCluster && {
+        grow: () => machines.grow().then(() => this.#deploy(this.#version)),
+        'edit-in-cluster': () => this.#edit('third'),
+        'update-in-cluster': () => this.#deploy(),
+      }),
       reboot: () => this.#reboot(),
       'down-and-up': () => this.#downAndUp(),
-      recovery: () => this.#recover(),
+      ...(machines.recover && { recovery: () => this.#recover() }),
     };
     for (const [name, step] of Object.entries(steps)) {
-      this.#warnedOf = [];
+      if (only?.includes(name) === false) continue;
       const { isOk, output } = await step();
-      if (!isOk) {
-        const list =
-          refusedIn(output, this.#mounts).length > 0 ? this.#verdict.excused : this.#verdict.faults;
-        list.push(`${name}: the command failed, which ends the story\n${output.trim()}`);
-        break;
-      }
-      await this.#judge(name);
+      if (isOk) await this.#judge(name);
+      else this.#faults.push(`${name}: the command failed\n${output.trim()}`);
+      if (this.#faults.length > 0) break;
     }
-    return this.#verdict;
-  }
-
-  async #note(running: Promise<Outcome>): Promise<Outcome> {
-    const outcome = await running;
-    if (process.env['VERBOSE']) console.log(outcome.output);
-    this.#warnedOf.push(...warnedOf(outcome.output, this.#mounts));
-    return outcome;
+    return { faults: this.#faults, warnings: this.#warnings };
   }
 
   #give(mount: Mount, words: readonly string[]): void {
-    this.#site.writeFile(givenFile(mount), words.map((word) => `${word}\n`).join(''));
-    this.#expected.set(givenFile(mount), words);
+    const path = givenFile(mount);
+    const file = this.#site.prepare(path);
+    const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
+    const kept = lines.filter((line) => line !== '' && !line.startsWith(mark));
+    this.#site.writeFile(path, [...kept, ...words.map((word) => mark + word), ''].join('\n'));
+    this.#expected.set(path, words);
   }
 
   async #firstDeployment(): Promise<Outcome> {
-    for (const mount of this.#mounts) {
+    const { mounts, publicDir, hasGit, startsAsCluster, externalVolumes = [] } = this.#layout;
+    const site = this.#site;
+    if (publicDir !== undefined) {
+      cpSync(publicDir, site.prepare(projectDir), { recursive: true, verbatimSymlinks: true });
+      for (const name of composeNames) rmSync(site.prepare(join(projectDir, name)), { force: true });
+    }
+    for (const mount of mounts) {
       if (mount.content === 'filled') this.#give(mount, ['first']);
       else if (mount.isFile) this.#give(mount, []);
-      else if (mount.content === 'empty') mkdirSync(this.#site.prepare(mount.path), { recursive: true });
-      if (mount.isLink)
-        symlinkSync(basename(mount.path), this.#site.prepare(mount.path.replace(/-real$/, '')));
+      else if (mount.content === 'empty') mkdirSync(site.prepare(mount.path), { recursive: true });
     }
-    for (;;) {
-      const outcome = await this.#deploy();
-      const refused = refusedIn(outcome.output, this.#mounts);
-      if (outcome.isOk || refused.length === 0) return outcome;
-      this.#verdict.excused.push(...refused.map((one) => `deploy: refused ${mountText(one)}`));
-      this.#mounts = this.#mounts.filter((one) => !refused.includes(one));
-      this.#warnedOf = [];
-    }
+    for (const path of new Set(mounts.flatMap((one) => (one.isLink ? one.path : []))))
+      symlinkSync(basename(path), site.prepare(path.replace(/-real$/, '')));
+    if (hasGit && !site.isIndirect) site.commit();
+    if (startsAsCluster) await site.machines.grow();
+    for (const name of externalVolumes) await site.machines.run(['volume', 'create', name]);
+    const outcome = await this.#deploy();
+    this.#warnings = warningsIn(outcome.output);
+    const needless = site.permits.filter((one) => one.includes('/projects/app'));
+    if (needless.length > 0)
+      this.#faults.push(`deploy: the project's own paths need ${needless.join(' ')}`);
+    return outcome;
   }
 
-  #deploy(version = this.#version + 1): Promise<Outcome> {
+  async #deploy(version = this.#version + 1): Promise<Outcome> {
     this.#version = version;
-    return this.#note(this.#site.deploy(composeFile(this.#mounts, version), this.#mounts));
+    return shown(await this.#site.deploy(this.#layout.composeFile(version)));
   }
 
   /** The user edits no file that a container writes to. */
   async #edit(word: string): Promise<Outcome> {
-    for (const mount of this.#mounts)
-      if (mount.content === 'filled' && (mount.isReadOnly || !mount.isFile)) this.#give(mount, [word]);
-    const sent = this.#site.isIndirect ? await this.#deploy(this.#version) : null;
-    return sent?.isOk === false ? sent : this.#note(this.#site.compose('restart'));
+    const { mounts, hasGit } = this.#layout;
+    const written = new Set(mounts.flatMap((one) => (one.isFile && !one.isReadOnly ? one.path : [])));
+    for (const mount of mounts)
+      if (mount.content === 'filled' && !written.has(mount.path)) this.#give(mount, [word]);
+    if (hasGit || this.#site.isIndirect) this.#addOrRemoveFiles(word === 'second');
+    if (hasGit && !this.#site.isIndirect) this.#site.commit();
+    const sent = this.#site.isIndirect ? await this.#deploy(this.#version) : done;
+    if (!sent.isOk) return sent;
+    const restarted = shown(await this.#site.compose('restart'));
+    if (!restarted.isOk || this.#site.isIndirect) return restarted;
+    // With a repository, only the files that a container has changed need `send`.
+    const files = hasGit ? [] : filesToSend(restarted.output);
+    const forced = files.length > 0 ? shown(await this.#site.compose('send', ...files)) : done;
+    return forced.isOk && asksForDeployment(restarted.output) ? this.#deploy(this.#version) : forced;
   }
 
-  async #grow(): Promise<Outcome> {
-    await startSwarm([this.#site.server, ...this.#site.added]);
-    return this.#deploy();
+  /** In each directory of the project. */
+  #addOrRemoveFiles(isAdding: boolean): void {
+    for (const { place, isFile, content, path } of this.#layout.mounts) {
+      if (place !== 'project' || isFile || content !== 'filled') continue;
+      const file = `${path}/more/added`;
+      if (isAdding) this.#site.writeFile(file, `${mark}added\n`);
+      else this.#site.removeFile(file);
+      this.#expected.set(file, isAdding ? ['added'] : null);
+    }
   }
 
   async #reboot(): Promise<Outcome> {
-    const machines = [this.#site.server, ...this.#site.added];
-    for (const machine of machines) await machine.powerOff();
-    for (const machine of machines) {
-      await machine.powerOn();
-      giveOwnDisk(machine);
-    }
-    await Promise.all(machines.map((machine) => machine.run(['info'])));
-    return { isOk: true, output: '' };
+    const { startedByHand = [] } = this.#layout;
+    await this.#site.machines.reboot();
+    return startedByHand.length === 0
+      ? done
+      : shown(await this.#site.compose('start', ...startedByHand));
   }
 
   async #downAndUp(): Promise<Outcome> {
-    const down = await this.#note(this.#site.compose('down'));
-    for (const mount of this.#mounts) if (mount.place === 'anonymous') this.#expected.empty(mount);
+    const down = shown(await this.#site.compose('down'));
+    for (const mount of this.#layout.mounts)
+      if (mount.place === 'anonymous') this.#expected.empty(mount);
     return down.isOk ? this.#deploy() : down;
   }
 
-  /** All servers are lost after a backup, and an empty machine restores it. */
+  /** A backup may lack a directory of the system, and files outside the project that are only read. It says so. */
   async #recover(): Promise<Outcome> {
-    const { server, added, spare } = this.#site;
-    const env = { RESTIC_REPOSITORY: join(spare.dir, 'restic'), RESTIC_PASSWORD: 'horse' };
-    const run = (machine: Machine, ...args: string[]): Promise<Outcome> =>
-      this.#note(
-        machine.run(['compose', '-p', 'app', ...args], { env, timeoutMs: 300_000 }).then(outcomeOf),
-      );
-    const backup = await run(server, 'backup', '--init');
-    if (!backup.isOk) return backup;
-    for (const machine of [server, ...added]) await machine.powerOff();
-    this.#manager = spare;
-    return run(spare, 'restore');
+    const outcome = shown(await this.#site.machines.recover());
+    const isOutside = ({ path }: Mount): boolean =>
+      !path.startsWith(this.#site.way === 'push' ? repositoryDir : projectDir);
+    this.#unsaved = warnedOf(outcome.output, this.#layout.mounts).filter(
+      (one) => one.place === 'system' || (one.isReadOnly && isOutside(one)),
+    );
+    return outcome;
   }
 
   async #judge(step: string): Promise<void> {
-    for (const service of services) await this.#untilRunning(service);
-    const pairs = this.#mounts.flatMap((mount) => mount.users.map((service) => ({ mount, service })));
-    for (const { mount, service } of pairs) {
+    const fault = (text: string): void => void this.#faults.push(`${step}: ${text}`);
+    for (const service of this.#layout.services) {
+      const mounts = this.#layout.mounts.filter(
+        (one) => one.users.includes(service) && !this.#unsaved.includes(one),
+      );
       const word = `${step}-${service}`;
-      const { isOk } = await this.#exec(service, writeScript(mount, word));
-      if (!mount.isReadOnly) this.#expected.write(mount, word);
-      if (isOk === mount.isReadOnly)
-        this.#differs(step, mount, `${service} ${isOk ? 'can' : "can't"} write to it`);
+      const visit = await this.#site.machines.visit(service, mounts, word);
+      if (visit === null) return fault(`${service} doesn't run`);
+      if (step === 'grow' && visit.process !== this.#processes.get(service))
+        fault(`${service} was restarted, although nothing has changed`);
+      this.#processes.set(service, visit.process);
+      for (const [index, mount] of mounts.entries()) {
+        const expected = this.#expected.look(mount);
+        if (visit.seen[index] !== expected)
+          fault(`${mountText(mount)}: ${service} sees "${visit.seen[index]}" instead of "${expected}"`);
+        if (visit.couldWrite[index] === mount.isReadOnly)
+          fault(`${mountText(mount)}: ${service} ${mount.isReadOnly ? 'can' : "can't"} write to it`);
+      }
+      for (const mount of mounts) if (!mount.isReadOnly) this.#expected.write(mount, word);
     }
-    for (const { mount, service } of pairs) {
-      const seen = (await this.#exec(service, lookScript(mount))).output.trim();
-      const expected = this.#expected.look(mount);
-      if (seen !== expected)
-        this.#differs(
-          step,
-          mount,
-          `${service} sees ${JSON.stringify(seen)} instead of ${JSON.stringify(expected)}`,
-        );
-    }
   }
+}
 
-  #differs(step: string, mount: Mount, how: string): void {
-    if (this.#differing.has(mount)) return;
-    this.#differing.add(mount);
-    const list = this.#warnedOf.includes(mount) ? this.#verdict.excused : this.#verdict.faults;
-    list.push(`${step}: ${mountText(mount)}: ${how}`);
-  }
-
-  #untilRunning(service: string): Promise<Outcome> {
-    return eventually(
-      () => this.#exec(service, 'true'),
-      ({ isOk }) => isOk,
-      90_000,
-    );
-  }
-
-  async #exec(service: string, script: string): Promise<Outcome> {
-    return outcomeOf(await this.#manager.run(['exec', `app-${service}-1`, 'sh', '-c', script]));
-  }
+function shown(outcome: Outcome): Outcome {
+  if (process.env['VERBOSE']) console.log(outcome.output);
+  return outcome;
 }

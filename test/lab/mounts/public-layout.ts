@@ -1,0 +1,87 @@
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import { isWithin } from '../../../src/base/absolute-path.ts';
+import { loadProject } from '../../../src/deploy/load-project.ts';
+import type { Mount as FileMount } from '../../../src/model/project.ts';
+import { type Layout, type Mount, projectDir } from './layout.ts';
+
+export const composeNames = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
+
+/**
+ * The layout of somebody's project. Its compose file keeps all keys, but each image, command and health check gives way
+ * to a probe. Mounts of the host itself stay in the file, and the judge neither reads nor writes them.
+ */
+export async function publicLayoutOf(given: string, startsAsCluster: boolean): Promise<Layout> {
+  const dir = realpathSync(given);
+  const name = composeNames.find((one) => existsSync(join(dir, one)));
+  if (name === undefined) throw new Error(`${dir} has no compose file`);
+  const loading = loadProject({ cwd: dir, env: {}, file: [name], projectName: 'app' }, { services: [] });
+  let step = await loading.next();
+  while (step.done !== true) step = await loading.next();
+  const { services, volumes = {} } = step.value.deployment.project;
+  const awaited = (condition: string): string[] =>
+    Object.values(services).flatMap(({ depends_on: needs = {} }) =>
+      Object.keys(needs).filter((one) => needs[one].condition === condition),
+    );
+  const finishing = awaited('service_completed_successfully');
+  const running = Object.keys(services).filter((one) => !finishing.includes(one));
+  const file = parse(readFileSync(join(dir, name), 'utf8'), { merge: true, maxAliasCount: -1 });
+  const probe = (service: string, version: number): object => {
+    const { build: _build, pull_policy: _policy, ...keys } = file.services[service] ?? {};
+    const hasCheck = keys.healthcheck !== undefined || awaited('service_healthy').includes(service);
+    // A signal only ends the first process of a container if that handles it.
+    const waiting = `trap exit TERM INT QUIT; sleep 1d & wait # ${version}`;
+    return {
+      ...keys,
+      image: 'busybox:latest',
+      entrypoint: [],
+      command: finishing.includes(service) ? ['true'] : ['sh', '-c', waiting],
+      ...(hasCheck && { healthcheck: { test: ['CMD', 'true'], interval: '5s' } }),
+    };
+  };
+  return {
+    mounts: running.flatMap((service) =>
+      (services[service].volumes ?? []).flatMap((one) => judged(one, { service, dir })),
+    ),
+    services: running,
+    composeFile: (version) => {
+      const probes = Object.keys(file.services).map((one) => [one, probe(one, version)]);
+      return JSON.stringify({ ...file, services: Object.fromEntries(probes) }, null, 2);
+    },
+    hasGit: true,
+    startsAsCluster,
+    publicDir: dir,
+    startedByHand: running.filter(
+      (one) => !['always', 'unless-stopped'].includes(services[one].restart),
+    ),
+    externalVolumes: Object.values(volumes).flatMap((one) => (one.external === true ? one.name : [])),
+  };
+}
+
+function judged(
+  { type, source = '', target = '', read_only: isReadOnly = false }: FileMount,
+  { service, dir }: Record<'service' | 'dir', string>,
+): Mount[] {
+  const common = {
+    name: target,
+    source,
+    target,
+    isReadOnly,
+    isLink: false,
+    isShallow: true,
+    users: [service],
+  };
+  const absent = { ...common, isFile: false, content: 'missing' } as const;
+  if (type === 'volume' && source !== '')
+    return [{ ...absent, place: 'volume', path: `/volume/${source}` }];
+  if (type === 'volume')
+    return [{ ...absent, place: 'anonymous', path: `/anonymous/${service}${target}` }];
+  if (type !== 'bind') return [];
+  if (!isWithin(dir, source))
+    return isWithin('/srv', source) ? [{ ...absent, place: 'elsewhere', path: source }] : [];
+  const found = statSync(source, { throwIfNoEntry: false });
+  const path = projectDir + (found === undefined ? source : realpathSync(source)).slice(dir.length);
+  const mount = { ...absent, place: 'project', source: `.${source.slice(dir.length)}`, path } as const;
+  return [found === undefined ? mount : { ...mount, isFile: found.isFile(), content: 'filled' }];
+}
