@@ -2,6 +2,7 @@ import { setImmediate, setTimeout } from 'node:timers/promises';
 import * as receiving from '../../../src/agent/receive-files.ts';
 import { isWithin } from '../../../src/base/absolute-path.ts';
 import * as packing from '../../../src/os/packed-files.ts';
+import { FilledPath } from '../../../src/os/paths/filled-path.ts';
 import * as ownDirs from '../../../src/os/paths/own-dir.ts';
 import { machinesByName } from '../directories.ts';
 import { hostPaths } from '../memory-files.ts';
@@ -14,6 +15,9 @@ import { World } from '../world.ts';
  * server if `isClientOnServer`. Any other path lies in the machine's directory in `dir/disks`.
  */
 export const disks = { dir: '', isClientOnServer: false };
+
+// No simulated power cut loses a file, and this would wait for all writes of this host.
+FilledPath.prototype.sync = async () => undefined;
 
 export function pathOn(machineName: string, path: string): string {
   const isSeenAsItIs =

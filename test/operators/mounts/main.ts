@@ -8,7 +8,8 @@ await useStandIns([
   [/\/src\/(agent|actions)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/, onDisks],
   [/\/src\/agent\/project-files\.ts \S+\/packed-files\.ts$/, onDisks],
   [/\/src\/actions\/git\/\S+ \S+\/(remote|source-process)\.ts$/, ofPush],
-  [/\/src\/(agent\/(project|receive)-files|deploy\/\S+)\.ts /, null],
+  [/\/src\/(agent\/project-files|deploy\/\S+)\.ts /, null],
+  [/\/receive-files\.ts \S+\/sync-files\.ts$/, null],
   [/\/path-entries\.ts$/, null],
 ]);
 const { judgeAll } = await import('../../lab/mounts/judge.ts');
