@@ -163,7 +163,36 @@ export const listClusterVolumes = operation({
   response: message(listOf(clusterVolume)),
 });
 
-const staged = { place, suffix: textLike('a suffix', /^[\w-]+$/) };
+export type KeptPath = ValueOf<typeof keptPath>;
+const keptPath = named(
+  'KeptPath',
+  'The files that a restore has replaced in `path`. `name`: where they are. `sizeBytes`: null if their node has not ' +
+    'answered.',
+  object({ name: text, path: text, node: text, sizeBytes: nullable(number) }),
+);
+
+export const listKeptPaths = operation({
+  method: 'GET',
+  path: '/v1/kept-paths',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary:
+    'List the former files of restored bind mounts. They are put back like a kept volume, by their `name`',
+  response: message(listOf(keptPath)),
+});
+
+export const removeKeptPath = operation({
+  method: 'POST',
+  path: '/v1/kept-paths/remove',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary: 'Delete the former files of a restored bind mount',
+  body: message(object({ name: text })),
+  response: message(object({})),
+});
+
+const suffix = textLike('a suffix', /^[\w-]+$/);
+const staged = { place, suffix };
 const inContainer = { command: text, container: optional(text) };
 
 export type BackupStep = ValueOf<typeof backupStep>;
@@ -190,6 +219,24 @@ const backupStep = named(
       /** The mount has `x-backup: true`, so even a path of the system is replaced. */
       isClaimed: optional(flag),
     }),
+    /** The checks of `fetch`. With a snapshot, also that of the space. */
+    inspect: object({
+      kind: oneOf('inspect'),
+      place,
+      isClaimed: optional(flag),
+      repository: optional(repository),
+      snapshot: optional(text),
+    }),
+    'fetch-kept': object({ kind: oneOf('fetch-kept'), ...staged, formerSuffix: suffix }),
+    'measure-kept': object({ kind: oneOf('measure-kept'), ...staged }),
+    'write-project': object({
+      kind: oneOf('write-project'),
+      configFiles: listOf(text),
+      files: mapOf(text),
+      copies: mapOf(object({ digest: text, archive: text })),
+    }),
+    /** These paths had files on a lost node, so containers wait until they have some here. */
+    await: object({ kind: oneOf('await'), project: text, paths: listOf(text) }),
     swap: object({
       kind: oneOf('swap'),
       ...staged,
@@ -222,6 +269,14 @@ export const backupStepResult = object({
   kept: optional(text),
   /** The place belongs to the system, so the files have gone beside it. */
   isSpared: optional(flag),
+  isMissing: optional(flag),
+  /** The path is a mount point or has one, so its files are fetched while its containers are stopped. */
+  isFixed: optional(flag),
+  /** Of the containers that mount the path, or something in it. */
+  containerIds: optional(listOf(text)),
+  written: optional(listOf(text)),
+  /** The awaited paths that have files already. */
+  present: optional(listOf(text)),
   sizes: optional(mapOf(number)),
   readBack: optional(readBack),
 });

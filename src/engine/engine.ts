@@ -79,6 +79,10 @@ export type KnownPaths = {
   readonly noteStart: (owner: string, paths: readonly UsedPath[]) => void;
   /** For a container that an earlier version may have started. It doesn't touch the paths. */
   readonly noteRunning: (owner: string, paths: readonly UsedPath[]) => void;
+  /** These paths had files on a lost node. Returns those that have files here. */
+  readonly noteLost: (owner: string, paths: readonly string[]) => string[];
+  /** A restore has brought this path, so nothing in it is awaited, even if it is empty. */
+  readonly noteRestored: (path: string) => void;
   /** Lets containers start without the files of a path. Returns whether one has waited for them. */
   readonly giveUp: (path: string) => boolean;
 };

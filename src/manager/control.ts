@@ -14,7 +14,11 @@ import {
   type StopOptions,
 } from '../cluster/decide/commands.ts';
 import { type IdGenerator, patch, put } from '../cluster/decide/draft.ts';
-import { volumesSetAside, withAnonymousSetAside } from '../cluster/decide/locations/set-aside.ts';
+import {
+  replacedAfterDown,
+  volumesSetAside,
+  withAnonymousSetAside,
+} from '../cluster/decide/locations/set-aside.ts';
 import {
   decideRemoveNode,
   decideUpdateNode,
@@ -38,7 +42,7 @@ import { serviceRollback } from '../cluster/decide/service-change.ts';
 import { withPut } from '../cluster/decide/docker-clients/service-put.ts';
 import { decideStack, type StackDecision } from '../cluster/decide/stack.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
-import { setAsideText } from '../model/data/data-hold.ts';
+import { keptAdvice, setAsideText } from '../model/data/data-hold.ts';
 import type { PreparedDeployment } from '../model/deployment.ts';
 import type { ContainerUpdate } from '../model/services/updated-spec.ts';
 import type { Change } from '../model/transaction.ts';
@@ -321,16 +325,21 @@ function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerat
   const after = applyChanges(view, { ...view, changes }).view;
   const maintenance = maintenanceAfterDown(after, options);
   const kept = [...volumesSetAside(view, changes, ids), ...anonymous];
+  const replaced = replacedAfterDown(view, options);
   const warnings: Warning[] = [
     ...left,
     ...heldBack(after, options),
     ...maintenance.warnings,
     ...kept.map((one): Warning => ({ code: 'CLUSTER_VOLUME_KEPT', message: setAsideText(one) })),
+    ...replaced.left.map((name): Warning => ({
+      code: 'CLUSTER_VOLUME_KEPT',
+      message: `volume ${name} has former files, and stays. ${keptAdvice(name)}`,
+    })),
   ];
   const { projectName } = options;
   const isEmpty = changes.length === 0 && servicesOfProject(view, projectName).length === 0;
   return {
-    ...withServices([...changes, ...maintenance.changes, ...kept.map(put)]),
+    ...withServices([...changes, ...maintenance.changes, ...replaced.changes, ...kept.map(put)]),
     warnings: isEmpty && warnings.length === 0 ? [nothingToRemoveWarning(projectName)] : warnings,
   };
 }

@@ -1,7 +1,7 @@
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import { waitUntil } from '../base/wait-until.ts';
-import { Draft } from '../cluster/decide/draft.ts';
+import { Draft, patch } from '../cluster/decide/draft.ts';
 import { isLeaving } from '../cluster/decide/facts.ts';
 import { findVolume, groupsNamed, groupsOnNode, hasCopies } from '../cluster/decide/locations/groups.ts';
 import {
@@ -55,8 +55,13 @@ export type Holds = {
   readonly hostnameTags: (volumeId: string) => readonly string[];
   /** Replaces the containers that have other names. */
   readonly setHostnames: (names: readonly KeptHostname[]) => Promise<void>;
-  /** Lets services wait for lost volumes again, and removes new ones. `change` edits records in the same entry. */
-  readonly undoVolumes: (restore: RestoreRecord, change: (table: RecordTable) => void) => Promise<void>;
+  /** This node has the files of the project from now on. */
+  readonly setProjectNode: (projectName: string, nodeId: string) => Promise<void>;
+  /** Lets services wait for lost data again, and removes new ones. `change` edits records in the same entry. */
+  readonly undoVolumes: (
+    restore: RestoreRecord & { readonly project: string },
+    change: (table: RecordTable) => void,
+  ) => Promise<void>;
 };
 
 /** Errors of all calls but `release`: CLUSTER_HOLD_LOST. */
@@ -113,11 +118,20 @@ export function createHolds(parts: Parts): Holds {
     setHostnames: async (names) => {
       await planner.submit((view) => ({ changes: decideHostnames(view, names), result: null }));
     },
-    undoVolumes: async ({ lostVolumeIds = [], newVolumes = [] }, change) => {
+    setProjectNode: async (projectName, nodeId) => {
+      await planner.submit((view) => {
+        const project = get(view, 'project', projectName);
+        return {
+          changes: project === undefined ? [] : [patch<'project'>(project, { nodeId })],
+          result: null,
+        };
+      });
+    },
+    undoVolumes: async ({ project, lostVolumeIds = [], newVolumes = [] }, change) => {
       await planner.submit((view, idGenerator) => ({
         changes: [
           ...editing(change)(view, idGenerator).changes,
-          ...decideLostAgain(view, lostVolumeIds),
+          ...decideLostAgain(view, project, lostVolumeIds),
           ...decideUnmade(view, newVolumes),
         ],
         result: null,

@@ -4,6 +4,8 @@ import { type DataKind, dataOf, findData } from '../cluster/decide/data.ts';
 import { runningImage } from '../cluster/decide/docker-clients/kept-copies.ts';
 import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
+import { lostDataOf } from '../cluster/decide/locations/lost-data.ts';
+import { type ReadOnlyPath, readOnlyPathsOf } from '../cluster/decide/locations/read-only-paths.ts';
 import { pathsInPlace } from '../cluster/lower/project-files.ts';
 import { claimsAfter, type ServiceClaims } from '../cluster/decide/locations/claims.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
@@ -23,6 +25,7 @@ import {
 } from '../cluster/decide/locations/rescue.ts';
 import { findNode, removalCommand, returnedNode } from '../cluster/decide/nodes.ts';
 import { standbyStatuses } from '../cluster/decide/standby/status.ts';
+import { awaitsRestore } from '../model/data/data-hold.ts';
 import type { StandbyStatus } from '../model/standby/standby.ts';
 import { applyChanges } from '../cluster/state/apply.ts';
 import { servicesUsing, userNames } from '../cluster/decide/users.ts';
@@ -120,6 +123,9 @@ export type Queries = {
   readonly commonWrites: (service: ServiceObject) => readonly string[];
   readonly scheduledRepositoryOf: (volumeName: string) => ReturnType<typeof scheduledRepositoryOf>;
   readonly applicationScheduleOf: (projectName: string) => ReturnType<typeof applicationScheduleOf>;
+  /** Whether a service waits for data that was lost with its node. */
+  readonly awaitsRestore: (service: ServiceObject) => boolean;
+  readonly readOnlyPaths: (projectName: string) => readonly ReadOnlyPath[];
   /** Errors: those of `applicationData`. */
   readonly applicationData: (projectName: string) => ReturnType<typeof applicationData>;
   /** The volumes that get standby copies. */
@@ -267,6 +273,10 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     commonWrites: (service) => commonWrites(service, (id) => get(store.view(), 'volume', id)?.name),
     scheduledRepositoryOf: (volumeName) => scheduledRepositoryOf(store.view(), volumeName),
     applicationScheduleOf: (projectName) => applicationScheduleOf(store.view(), projectName),
+    awaitsRestore: (service) =>
+      lostDataOf(store.view(), service).length > 0 ||
+      Object.values(service.refs.volumes).some((id) => awaitsRestore(get(store.view(), 'volume', id))),
+    readOnlyPaths: (projectName) => readOnlyPathsOf(store.view(), projectName),
     applicationData: (projectName) => applicationData(store.view(), projectName),
     standbys: (nowMs) => standbyStatuses(store.view(), nowMs),
     rescues: (node) => rescuesOf(store.view(), node),

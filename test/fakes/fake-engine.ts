@@ -417,6 +417,8 @@ export function fakeEngine(options: {
       check: () => null,
       noteStart: () => undefined,
       noteRunning: () => undefined,
+      noteLost: () => [],
+      noteRestored: () => undefined,
       giveUp: () => false,
     },
     info: () => ({

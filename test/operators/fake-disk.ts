@@ -59,6 +59,15 @@ export async function pathExists(path: string): Promise<boolean> {
 
 export function setOwnerAndMode(): void {}
 
+/** The files of projects are the operator's, and no machine loses them. */
+export async function writeProject(): Promise<object> {
+  return {};
+}
+
+export function packFiles(): null {
+  return null;
+}
+
 export async function* readPieces(): AsyncGenerator<Uint8Array> {}
 
 export { ensureDir as writeFileDurable, renamePath as renameDurable, syncDir as syncTree };

@@ -1,4 +1,6 @@
+import { recordsOf } from '../../src/cluster/state/records.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
+import { lostDataRecords } from '../../src/model/backups/records.ts';
 import { awaitsRestore } from '../../src/model/data/data-hold.ts';
 import { repository } from './fake-restic.ts';
 import { untilBack } from './faults.ts';
@@ -42,5 +44,10 @@ export async function settleLostVolumes(operator: Operator): Promise<boolean> {
         );
     await flotilla(operator, `volume rm ${name}`);
   }
+  for (const { value } of recordsOf(cluster.store.log.view(), lostDataRecords))
+    for (const name of new Set(value.map((one) => one.name))) {
+      await untilBack(operator, 0);
+      await flotilla(operator, `node update --forget-data ${name} self`);
+    }
   return isRestored;
 }

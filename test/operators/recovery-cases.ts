@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { backUp, restore } from './backups.ts';
+import { repository } from './fake-restic.ts';
 import { turnOn } from './faults.ts';
 import { flotilla } from './operator.ts';
 import { machineWith } from './volume-backups.ts';
@@ -40,6 +41,82 @@ export const recoveryCases = wikiCases({
       },
     ]),
   ),
+  ...Object.fromEntries(
+    ['/srv/pgdata:/db', '/db'].flatMap((mount) =>
+      [20, 150, 600].map((interruptMs) => [
+        `${mount} is awaited after a recovery that is interrupted after ${interruptMs} ms`,
+        async ({ operator, world, up, run, schedule }) => {
+          await up({ pg: { ...db, volumes: [mount] } }, {});
+          await schedule();
+          await run('backup run n');
+          await backUp(operator);
+          await restore(operator, undefined, async () => {
+            await world.pass(20_000);
+            await flotilla(operator, 'backup recover -y', { interruptMs });
+            await world.pass(10_000);
+            if (!/paused/.test(await run('backup ls'))) return;
+            world.count('interrupted recoveries');
+            await run('status', /flotilla backup recover/);
+            await flotilla(operator, 'compose -p wiki start', { interruptMs: 10_000 });
+            assert.doesNotMatch(await run('compose -p wiki ps', /^/), /Up /);
+            await run('backup recover -y');
+          });
+          await world.pass(5_000);
+          await run('status', /wiki +ok +1\/1/);
+        },
+      ]),
+    ),
+  ),
+  'a lost path with a backup is awaited until it is given up': async ({
+    operator,
+    world,
+    up,
+    run,
+    schedule,
+  }) => {
+    await up({ pg: { ...db, volumes: ['/srv/pgdata:/db'], ...on('node.role==worker') } }, {});
+    await schedule();
+    await run('backup run n');
+    const [node] = /\bn[23]\b/.exec(await run('service ps wiki_pg'));
+    const lost = [...operator.cluster.machines].find((one) => one.name === node);
+    lost.cutPower();
+    await world.pass(15_000);
+    operator.oracle.giveUp(() => true);
+    await run(`node rm --force ${node}`, /Services wait for \/srv\/pgdata/);
+    await world.pass(5_000);
+    await run('why wiki_pg', /compose -p wiki restore; or.*--forget-data \/srv\/pgdata self/);
+    await run('node update --forget-data /srv/pgdata self');
+    await world.pass(10_000);
+    await run('compose -p wiki ps', /Up /);
+  },
+  '`down -v` removes the replaced volumes of a copy, and names those of others': async ({
+    up,
+    run,
+    write,
+  }) => {
+    await up({ db });
+    await write('wiki_db', 'a');
+    await run('compose -p wiki backup --init');
+    for (const project of ['copy', 'copy', 'wiki'])
+      await run(`compose -p ${project} restore --from wiki`);
+    await run('volume ls --kept', /copy_db\.replaced/);
+    await run('compose -p copy down -v');
+    await run('compose -p wiki down -v', /wiki_db\.replaced\S+ has former files, and stays/);
+    assert.doesNotMatch(await run('volume ls --kept'), /copy_db/);
+  },
+  'a restore warns that the password has changed since the backup': async ({ up, run }) => {
+    await up({ db: { ...db, environment: { DB_PASSWORD: 'old' } } });
+    await run('compose -p wiki backup --init');
+    await up({ db: { ...db, environment: { DB_PASSWORD: 'new' } } });
+    await run('compose -p wiki restore --dry-run', /had a different DB_PASSWORD in the backup/);
+  },
+  'a dry run names the damage of the repository': async ({ up, run, schedule }) => {
+    await up({ db });
+    await schedule();
+    repository.damage = 'a block is missing';
+    await run('backup run n', /^failed/);
+    await run('compose -p wiki restore --dry-run', /repository is damaged.*a block is missing/);
+  },
   'a node that has survived is not given up while it reboots': async ({
     operator,
     world,

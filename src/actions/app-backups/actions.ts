@@ -2,11 +2,14 @@ import {
   backUpProject,
   backUpStoreToRepository,
   listClusterVolumes,
+  listKeptPaths,
   listProjectBackups,
+  removeKeptPath,
   restoreProject,
   takeBackupStep,
 } from '../../api/app-backups.ts';
 import { type Action, action, managerAction } from '../action.ts';
+import { unattended } from '../data-steps/command.ts';
 import { conduct } from '../data-steps/conduct.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 
@@ -35,6 +38,13 @@ export const appBackupActions: readonly Action[] = [
   managerAction(listClusterVolumes, async (context, _, caller) =>
     (await import('../data-steps/cluster-volumes.ts')).clusterVolumes(context, caller),
   ),
+  managerAction(listKeptPaths, async (context, _, { signal }) =>
+    (await import('./kept-paths.ts')).listKept({ context, signal, report: () => undefined }),
+  ),
+  managerAction(removeKeptPath, async (context, { body }, { signal }) => {
+    await (await import('./kept-paths.ts')).removeKept(await unattended(context, signal), body.name);
+    return {};
+  }),
   action(takeBackupStep, async (context, { body }) =>
     (await import('./on-node.ts')).serveStep(context, body),
   ),

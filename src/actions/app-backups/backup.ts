@@ -25,6 +25,7 @@ import { type Command, holding, locked, requireReady } from '../data-steps/comma
 import { backupFailure } from '../data-steps/container-command.ts';
 import { tidySeries } from '../data-steps/old-snapshots.ts';
 import { checkPause, noteBackup, saveWithPause } from '../data-steps/pause.ts';
+import { withCheckedPaths } from './checks.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
 import { removeOld } from './retention.ts';
 import { saveImages } from './save-images.ts';
@@ -167,7 +168,7 @@ export async function openFor(
         kind === 'anonymous' ? `the anonymous volumes of ${owner?.serviceName}` : `${kind} ${name}`;
       return `${what} on ${command.nodeOf(nodeId).hostname}, which is down`;
     }),
-    ...data.lost.map((name) => `volume ${name}, which was lost with its node`),
+    ...data.lost.map((what) => `${what}, which was lost with its node`),
   ];
   const nodeIds = reached.map((one) => one.nodeId);
   await openRepository(archive.repository, wanted.isToCreate === true);
@@ -176,7 +177,12 @@ export async function openFor(
     id: await repositoryIdOf(archive.repository),
     nodeIds,
   });
-  return { archive, data: { ...data, pieces: reached }, missing };
+  const place = archive.variables['RESTIC_REPOSITORY'] ?? '';
+  return {
+    archive,
+    data: await withCheckedPaths(command, { ...data, pieces: reached }, place),
+    missing,
+  };
 }
 
 function dataNodesOf(
@@ -207,7 +213,7 @@ async function saveOn(
   const owners = pieces.flatMap(({ kind, owner }) =>
     kind === 'anonymous' ? (owner?.serviceName ?? []) : [],
   );
-  const hasPaths = pieces.some((one) => one.kind === 'path');
+  const hasPaths = pieces.some((one) => one.kind === 'path' && one.isReadOnly !== true);
   const group = {
     nodeId: node.id,
     volumeIds: pieces.flatMap((one) => (one.dump === undefined ? (one.volumeId ?? []) : [])),

@@ -1,11 +1,15 @@
 import { posix } from 'node:path';
 import { isWithin } from '../../base/absolute-path.ts';
+import { isAppError } from '../../base/app-error.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { partIn } from '../../model/backups/data-alone.ts';
 import type { Manifest, Part } from '../../model/backups/manifest.ts';
 import { partText } from '../../model/backups/manifest.ts';
+import { withoutReadOnlyParts, withReadOnlyParts } from '../../model/backups/read-only-parts.ts';
+import { upkeepRecords } from '../../model/backups/records.ts';
 import { underName } from '../../model/backups/rehearsal.ts';
-import { pathOf } from '../../model/data/mount-kinds.ts';
+import { ownPathOf } from '../../model/confine/own-paths.ts';
+import { pathOf, pathsOf, projectDirOf } from '../../model/data/mount-kinds.ts';
 import {
   chooseSnapshot,
   factOf,
@@ -15,6 +19,7 @@ import {
   snapshotText,
 } from '../../model/data/snapshots.ts';
 import type { Service } from '../../model/project.ts';
+import { backupRecords } from '../../model/schedules/schedules.ts';
 import { listSnapshots } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
 import { confined } from '../projects/deployment/accept.ts';
@@ -32,6 +37,7 @@ type Wanted = {
   readonly snapshot?: string | undefined;
   readonly isDataOnly?: boolean;
   readonly isIsolated?: boolean | undefined;
+  readonly isRehearsal?: boolean | undefined;
   readonly caller: Caller;
 };
 
@@ -39,7 +45,7 @@ type Wanted = {
 export async function chooseBackup(
   command: Command,
   archive: Archive,
-  { project, from, snapshot: id, caller, isDataOnly = false, isIsolated }: Wanted,
+  { project, from, snapshot: id, caller, isDataOnly = false, isIsolated, isRehearsal }: Wanted,
 ): Promise<{ readonly backup: Manifest; readonly text: string; readonly savedMs: number }> {
   const all = await archive.list();
   const manifests = all.filter(isManifest);
@@ -70,7 +76,11 @@ export async function chooseBackup(
   const text = snapshotText(found.snapshot);
   for (const one of found.warnings) warn(command, one);
   if (id === undefined) warnOfLoss(command, { kind: 'application', name: from });
-  const saved = await readManifest(archive, found.snapshot);
+  warnOfDamage(command, archive);
+  const whole = await readManifest(archive, found.snapshot);
+  // Read-only paths belong to the revision. A deployer gets its copies of them, which need no permit.
+  const saved =
+    isDataOnly || isLimited(caller.user) ? withoutReadOnlyParts(whole) : withReadOnlyParts(whole);
   for (const one of saved.missing ?? []) warn(command, `the backup is partial: it lacks ${one}`);
   // NOTE: only snapshots of this application are read, whatever the manifest says.
   const own = all.filter((one) => factOf(one, 'set') === saved.id);
@@ -81,17 +91,20 @@ export async function chooseBackup(
       `backup ${text} is damaged: its snapshot ${missing ?? ''} is missing`,
       `choose another one: ${hint}`,
     );
-  const copy = isDataOnly || project === from ? null : underName(saved, project, { isIsolated });
-  const backup =
+  const copy =
+    isDataOnly || project === from ? null : underName(saved, project, { isIsolated, isRehearsal });
+  const given =
     copy?.backup ?? (isDataOnly ? dataAlone(command, saved, project) : inPlace(command, saved));
   const taken = copy?.backup.parts.find((one) => isOfOther(command, one, project));
   if (taken !== undefined)
     throw backupFailure(`volume ${taken.name} belongs to another application`, 'choose another name');
   if (project !== from) await confineCopy(command, saved, { project, user: caller.user });
-  const { isConfined } = await confined(command.context, backup.deployment, caller);
-  if (isConfined === true) confineData(command, backup);
+  const accepted = await confined(command.context, given.deployment, caller);
+  const backup = inDirectoryOf(given, accepted);
+  if (accepted.isConfined === true) confineData(command, backup);
   // NOTE: only after the checks above, because these tell whether two passwords are equal.
   if (isDataOnly) warnOfPasswords(command, saved, backup);
+  else if (project === from) warnOfPasswords(command, saved, presentOf(command, project) ?? saved);
   if (copy !== null) {
     requireFreeName(command, backup, from);
     warnOfCopy(command, copy.dropped, { project, from, isIsolated });
@@ -99,8 +112,50 @@ export async function chooseBackup(
   return { backup, text, savedMs: Date.parse(found.snapshot.time) };
 }
 
+function warnOfDamage(command: Command, { variables }: Archive): void {
+  const { queries } = command.context;
+  for (const { key, value } of queries.records(backupRecords)) {
+    const { source } = value.plan;
+    const damage = queries.record(upkeepRecords, key)?.value.readBack?.damage;
+    const place = source.kind === 'store' ? null : source.repository['RESTIC_REPOSITORY'];
+    if (damage !== undefined && place === variables['RESTIC_REPOSITORY'])
+      return warn(
+        command,
+        `the repository is damaged, so the restore may fail (see flotilla status): ${damage}`,
+      );
+  }
+}
+
+/** An application's own directory may be another one on this cluster. Its paths then move with the deployment. */
+function inDirectoryOf(backup: Manifest, deployment: Manifest['deployment']): Manifest {
+  const from = projectDirOf(backup.deployment);
+  const to = projectDirOf(deployment);
+  if (deployment.workingDir === backup.deployment.workingDir) return backup;
+  const mounted = Object.values(deployment.project.services).flatMap(pathsOf);
+  const hasMoved = ({ kind, name }: Part): boolean =>
+    kind === 'path' && isWithin(from, name) && !mounted.includes(name);
+  const parts = backup.parts.map((one) =>
+    hasMoved(one) ? { ...one, name: ownPathOf(one.name, from, to) } : one,
+  );
+  return { ...backup, deployment, parts };
+}
+
+/** null: the application is not deployed, or is one that no backup can have. */
+function presentOf({ context }: Command, project: string): Pick<Manifest, 'deployment'> | null {
+  try {
+    return context.queries.applicationData(project);
+  } catch (error) {
+    if (isAppError(error)) return null;
+    throw error;
+  }
+}
+
 /** The images of databases only read their password variables while the volume is empty. */
-function warnOfPasswords(command: Command, saved: Manifest, { deployment }: Manifest): void {
+function warnOfPasswords(
+  command: Command,
+  saved: Manifest,
+  { deployment }: Pick<Manifest, 'deployment'>,
+): void {
   for (const [name, { volumes = [] }] of Object.entries(deployment.project.services)) {
     if (!Object.hasOwn(saved.deployment.project.services, name)) continue;
     const [former, present] = [settingsOf(saved.deployment, name), settingsOf(deployment, name)];

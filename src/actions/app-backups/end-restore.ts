@@ -1,4 +1,6 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
+import { sha256Hex } from '../../base/sha256.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { changesCollection } from '../../cluster/state/records.ts';
 import type { ControlResponse } from '../../manager/control.ts';
 import { restoreOf } from '../../manager/data-lock.ts';
@@ -6,6 +8,7 @@ import type { Hold } from '../../manager/holds.ts';
 import type { Controller } from '../../manager/runner.ts';
 import {
   asideOf,
+  keptPathRecords,
   type RestoreRecord,
   restoreRecords,
   type Staged,
@@ -16,9 +19,9 @@ import { type Command, never, reportCopy, requireReady, unattended } from '../da
 import { noteRestored } from '../data-steps/pause.ts';
 import { changeRecord, recordOf, waitsForNode } from './restore-record.ts';
 import { ask } from '../data-steps/backup-steps.ts';
-import type { DataGroup } from '../../model/data/data-hold.ts';
+import { type DataGroup, keptAdvice } from '../../model/data/data-hold.ts';
 
-type Swap = Staged & {
+export type Swap = Staged & {
   readonly inode: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly isForDump?: boolean;
@@ -73,7 +76,7 @@ export async function endRestore(given: Command, project: string): Promise<Contr
     if (record.phase === 'changing') {
       await undo(command, project, record);
       // NOTE: in one entry, because a lost volume gets a node as long as the record says `changing`.
-      await command.holds.undoVolumes(record, (table) =>
+      await command.holds.undoVolumes({ ...record, project }, (table) =>
         changeRecord(table, { project, suffix: record.suffix }, () => leftovers),
       );
     } else await note(leftovers);
@@ -149,51 +152,71 @@ async function undo(
 }
 
 /** Exchanges the files of all places while no container with any of them runs, also none of another application. */
-export async function swapAll(
+export function swapAll(
   command: Command,
   {
     project,
-    suffix,
-    isUndo,
+    ...exchange
   }: { readonly project: string; readonly suffix: string; readonly isUndo: boolean },
   swaps: readonly Swap[],
 ): Promise<void> {
-  const { context, holds, signal } = command;
+  return whileStill(command, project, swaps, async (holds) => {
+    await swapPlaces(command, exchange, swaps);
+    if (!exchange.isUndo) for (const hold of holds) await hold.fill();
+  });
+}
+
+/** Runs `work` while the containers with these places are stopped. */
+export async function whileStill<T>(
+  command: Command,
+  project: string,
+  places: readonly Staged[],
+  work: (holds: readonly Hold[]) => Promise<T>,
+): Promise<T> {
+  const { holds, signal } = command;
   const taken: Hold[] = [];
   try {
-    for (const group of groupsToHold(command, project, swaps)) {
+    for (const group of groupsToHold(command, project, places)) {
       requireReady(command, group.nodeId, project);
       taken.push(await holds.take({ ...group, purpose: 'restored', isStopping: false }));
     }
     for (const hold of taken) await hold.stop(signal);
-    for (const { nodeId, ...swap } of swaps) {
-      signal.throwIfAborted();
-      const event = {
-        kind: 'progress',
-        id: `${swap.place.kind === 'path' ? 'Path' : 'Volume'} ${swap.place.name}`,
-      } as const;
-      command.report({ ...event, status: 'working', text: isUndo ? 'Putting back' : 'Replacing' });
-      // NOTE: not cancelled with the command, whose undoing could then overtake it.
-      const { isSpared } = await ask({ ...command, signal: never }, context.node(nodeId), {
-        kind: 'swap',
-        ...swap,
-        suffix,
-        isUndo,
-      });
-      const text = isUndo ? 'Put back' : 'Replaced';
-      command.report({ ...event, status: 'done', text: isSpared === true ? 'Unchanged' : text });
-    }
-    if (!isUndo) for (const hold of taken) await hold.fill();
+    return await work(taken);
   } finally {
     for (const hold of taken) await hold.release();
   }
 }
 
-/** For each node with one of these places: its volumes among them, and all services of the application. */
+export async function swapPlaces(
+  command: Command,
+  { suffix, isUndo }: { readonly suffix: string; readonly isUndo: boolean },
+  swaps: readonly Swap[],
+): Promise<void> {
+  const { context, signal } = command;
+  for (const { nodeId, sharers: _, ...swap } of swaps) {
+    signal.throwIfAborted();
+    const event = {
+      kind: 'progress',
+      id: `${swap.place.kind === 'path' ? 'Path' : 'Volume'} ${swap.place.name}`,
+    } as const;
+    command.report({ ...event, status: 'working', text: isUndo ? 'Putting back' : 'Replacing' });
+    // NOTE: not cancelled with the command, whose undoing could then overtake it.
+    const { isSpared } = await ask({ ...command, signal: never }, context.node(nodeId), {
+      kind: 'swap',
+      ...swap,
+      suffix,
+      isUndo,
+    });
+    const text = isUndo ? 'Put back' : 'Replaced';
+    command.report({ ...event, status: 'done', text: isSpared === true ? 'Unchanged' : text });
+  }
+}
+
+/** For each node with one of these places: its volumes, the application's services, and others with its paths. */
 export function groupsToHold(
   { context: { queries } }: Command,
   project: string,
-  places: readonly Pick<Swap, 'nodeId' | 'place'>[],
+  places: readonly Staged[],
 ): DataGroup[] {
   const serviceIds = queries.services(project).map((one) => one.id);
   return Array.from(
@@ -204,7 +227,8 @@ export function groupsToHold(
       const volumeIds = queries
         .all('volume')
         .flatMap((one) => (names.includes(one.name) && (one.nodeId ?? nodeId) === nodeId ? one.id : []));
-      return { nodeId, volumeIds, slots: [], serviceIds };
+      const sharers = own.flatMap((one) => one.sharers ?? []);
+      return { nodeId, volumeIds, slots: [], serviceIds: [...serviceIds, ...sharers] };
     },
   );
 }
@@ -227,10 +251,13 @@ async function finish(
         .catch(ignoreRefusal);
     if (inode !== undefined) await noteRestored(command, node, { name: place.name, backupMs });
   } else if (kept !== undefined) {
+    const record = { name: kept, path: place.name, suffix, nodeId, project };
+    const key = sha256Hex(`${nodeId} ${kept}`).slice(0, 32);
+    await context.records.edit((table) => table.put(keptPathRecords, key, record));
+    const isRenamed = kept.endsWith(`.${suffix}`);
     const details =
-      `on ${node.hostname} with the former files. To get them back, stop ${project} and exchange the two paths. ` +
-      'Delete them when you no longer need them. ' +
-      `A shell in ${place.name} has to enter that path again`;
+      `on ${node.hostname} with the former files. ${keptAdvice(shellWord(kept))}` +
+      (isRenamed ? `. A shell in ${place.name} has to enter that path again` : '');
     report({ kind: 'progress', id: `Path ${kept}`, status: 'done', text: 'Kept', details });
   }
 }

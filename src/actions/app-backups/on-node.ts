@@ -3,12 +3,21 @@ import type { Pipe } from '../../os/programs/program-pipe.ts';
 import { repositoryIdOf } from '../../os/programs/restic.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
+import { fetchFormerPath, measureFormerPath } from '../data-steps/path-steps.ts';
+import { writeProject } from '../data-steps/project-steps.ts';
 import { repositoryOn } from '../data-steps/repository.ts';
 import type { Serve } from '../node.ts';
 import { backupFailure, runCheck } from '../data-steps/container-command.ts';
 import { servingStep, warningsTo } from '../data-steps/steps.ts';
 import { readBack } from './read-back.ts';
-import { fetchPart, finishPart, loadPart, swapPart } from '../data-steps/restore-steps.ts';
+import {
+  fetchPart,
+  finishPart,
+  inspectPart,
+  installAside,
+  loadPart,
+  swapPart,
+} from '../data-steps/restore-steps.ts';
 import { saveDump, saveFiles } from '../data-steps/save-steps.ts';
 
 export function serveStep(context: Context, step: BackupStep): Serve {
@@ -38,6 +47,18 @@ async function perform(
       await runCheck({ ...call, engine: context.engine, container, command: step.command });
       return {};
     }
+    case 'inspect':
+      return inspectPart(context, step, call);
+    case 'fetch-kept': {
+      const mark = await fetchFormerPath(context, step);
+      return mark === null ? installAside(context, step) : { inode: mark };
+    }
+    case 'measure-kept':
+      return measureFormerPath(step);
+    case 'write-project':
+      return writeProject(context, step);
+    case 'await':
+      return { present: context.engine.knownPaths.noteLost(step.project, step.paths) };
     case 'swap':
       return swapPart(context, step, signal);
     case 'load':

@@ -1,6 +1,5 @@
 import { isRecord } from '../../base/record.ts';
 import { humanSize } from '../../base/units.ts';
-import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { type Manifest, partText } from '../../model/backups/manifest.ts';
 import { copyLabels, isSetAside, keptAdvice } from '../../model/data/data-hold.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
@@ -11,6 +10,7 @@ import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import type { RestoreSource } from './restore.ts';
 import { warn } from '../data-steps/backup-steps.ts';
+import { claimedFor } from './targets.ts';
 
 /** The saved variables of production that the application has with another value. */
 export function differingVariables({ context }: Command, { deployment, variables }: Manifest): string[] {
@@ -36,15 +36,6 @@ export function variablesToAdd(
       Object.entries(variables['production'] ?? {}).filter(([name]) => !Object.hasOwn(present, name)),
     ),
   };
-}
-
-/**
- * The paths of the system that a restore may replace. The deployed compose file decides that. The backup's file only
- * counts if nothing is deployed.
- */
-export function claimedFor({ context }: Command, { deployment: { project } }: Manifest): string[] {
-  const deployed = context.queries.services(project.name).map((one) => one.spec);
-  return claimedPaths(deployed.length > 0 ? deployed : Object.values(project.services));
 }
 
 /** In: `COMMAND` or `VOLUME=COMMAND`. Errors: ENGINE_VOLUME_BACKUP. */

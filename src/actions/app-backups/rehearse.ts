@@ -16,7 +16,7 @@ import { type Command, lockRepository } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { noteBackup } from '../data-steps/pause.ts';
 import { clusterVolumes } from '../data-steps/cluster-volumes.ts';
-import { sourceOf } from './restore-backup.ts';
+import { checkRestore, sourceOf } from './restore-backup.ts';
 import { restoreFrom } from './restore.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 
@@ -40,7 +40,14 @@ export async function rehearseRestore(
   const quiet = { ...command, report: () => undefined };
   const project = `${from.slice(0, 30)}-rehearsal-${randomHexId(context.random).slice(0, 6)}`;
   using reading = await lockRepository(command, 'reading', repository);
-  const source = await sourceOf(quiet, { project, from, repository, isIsolated: true }, caller);
+  // The copy has volumes in the place of paths, so it can't show what the real restore would refuse.
+  const real = await sourceOf(quiet, { project: from, repository }, caller);
+  await checkRestore(quiet, real, { caller, repository });
+  const source = await sourceOf(
+    quiet,
+    { project, from, repository, isIsolated: true, isRehearsal: true },
+    caller,
+  );
   await requireImages(command, from, source.backup);
   await requireRoom(context, { from, backup: source.backup }, caller);
   await context.records.edit((table) =>

@@ -14,22 +14,18 @@ import { checkProjectName } from '../projects/project-name.ts';
 import { type Command, lockRepository } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { noteBackup } from '../data-steps/pause.ts';
+import { checkPlaces } from './checks.ts';
 import { chooseBackup } from './choose.ts';
 import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication } from './copies.ts';
-import {
-  claimedFor,
-  differingVariables,
-  reportPlan,
-  variablesToAdd,
-  warnOfNewerFiles,
-  withLoads,
-} from './plan.ts';
-import { requireUndoable } from './preconditions.ts';
+import { differingVariables, reportPlan, variablesToAdd, warnOfNewerFiles, withLoads } from './plan.ts';
+import { awaitEarlier, requireUndoable } from './preconditions.ts';
+import { restoreProjectFiles } from './project-files.ts';
 import { type Archive, archiveOf } from './repository.ts';
 import { giveUpRestore } from './restore-record.ts';
 import { fetchEntry } from '../data-steps/restore-steps.ts';
-import { restoreFrom, type RestoreSource, type Restoring } from './restore.ts';
+import { restoreFrom, type RestoreSource, type Restoring, tryDeployment } from './restore.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
+import { claimedFor } from './targets.ts';
 
 type Wanted = ValueOf<typeof restoreProject.body.shape> & { readonly project: string };
 
@@ -56,7 +52,15 @@ export async function restoreApplication(
   requireUndoable(command, project, source.backup);
   if (from === project) warnOfNewerFiles(command, source);
   reportPlan(command, source);
-  if (wanted.isDryRun === true) return;
+  if (wanted.isDryRun === true)
+    return await checkRestore(command, source, { caller, repository: variables });
+  await awaitEarlier(command, project);
+  await checkPlaces(command, source, { caller });
+  if (from === project && !isDataOnly && !isLimited(caller.user))
+    await restoreProjectFiles(command, source.backup, {
+      callerNodeId: caller.nodeId,
+      isRecovery: wanted.close !== undefined,
+    });
   if (from !== project && !isDataOnly)
     await context.records.edit((table) =>
       table.put(copyRecords, project, { from, isIsolated: source.isIsolated }),
@@ -79,10 +83,27 @@ export async function restoreApplication(
     warn(command, `${project} has no backup schedule (to create one: flotilla backup schedule --help)`);
 }
 
+/** Throws what the restore would throw before it changes anything, as far as that can be known without fetching. */
+export async function checkRestore(
+  command: Command,
+  source: RestoreSource,
+  { caller, repository }: { readonly caller: Caller; readonly repository: Archive['variables'] },
+): Promise<void> {
+  requireUndoable(command, source.backup.deployment.project.name, source.backup);
+  await checkPlaces(command, source, { caller, repository });
+  await tryDeployment(command, source, caller).catch((error: unknown) => {
+    if (!isAppError(error)) throw error;
+    // The restore first loads the images of the backup, and creates what is external.
+    const isLasting = ({ code }: { readonly code: string }): boolean =>
+      !/_NOT_FOUND$|^ENGINE_(PULL|IMAGE|REGISTRY)_/.test(code);
+    if ((error.reasons.length > 0 ? error.reasons : [error]).some(isLasting)) throw error;
+  });
+}
+
 /** Chooses the backup, and what of it is restored. This changes nothing. */
 export async function sourceOf(
   command: Command,
-  wanted: Wanted,
+  wanted: Wanted & { readonly isRehearsal?: boolean },
   caller: Caller,
 ): Promise<RestoreSource & { readonly isIsolated: boolean }> {
   const { context } = command;
@@ -165,11 +186,14 @@ function claimOn(
   });
 }
 
-/** They get no names, which may belong to other images by now. Other nodes copy them from the leader. */
+/** An image only gets its name if that is free, so that `up` finds it. Other nodes copy it from the leader. */
 async function loadImages(
-  { context, backup, caller, suffix, signal, report }: Restoring,
+  { context, backup, backupMs, caller, suffix, signal, report }: Restoring,
   archive: Archive,
 ): Promise<void> {
+  // A copy would leave its names behind, and a deployer may not choose any.
+  const isNamed =
+    backupMs !== undefined && !isLimited(caller.user) && backup.deployment.isConfined !== true;
   const here = imagesOn(context.node(null));
   const transfers = await context.engine.volumes.transfers();
   for (const [serviceName, { id, snapshot }] of Object.entries(backup.images)) {
@@ -181,11 +205,14 @@ async function loadImages(
       continue;
     const event = { kind: 'progress', id: `Image of ${serviceName}` } as const;
     report({ ...event, status: 'working', text: 'Loading' });
+    const { image: name } = backup.deployment.project.services[serviceName] ?? {};
+    const isFree = name !== undefined && isNamed && (await here.find(name, [], signal)).id === null;
+    const names = isFree && !name.includes('@') ? [name] : [];
     const incoming = { name: `image.${suffix}`, id: suffix };
     const load = async (dir: string): Promise<void> => {
       const path = await fetchEntry(context, { snapshot, content: 'file', dir }, archive.repository);
       const pieces = readPieces(path, { offset: 0, sizeBytes: (await fileFacts(path))?.sizeBytes ?? 0 });
-      for await (const _ of here.load(pieces, { id, names: [] }, signal));
+      for await (const _ of here.load(pieces, { id, names }, signal));
     };
     await transfers.receiveBy(incoming, load, signal).finally(() => transfers.discard(incoming));
     report({ ...event, status: 'done', text: 'Loaded' });

@@ -1,3 +1,4 @@
+import { randomHexId } from '../../base/ids.ts';
 import { restoreOf } from '../../manager/data-lock.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups/records.ts';
@@ -5,6 +6,11 @@ import type { ManagerContext } from '../context.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { warn } from '../data-steps/backup-steps.ts';
+
+/** Names the files that one restore fetches and replaces. */
+export function newSuffix({ clock, random }: ManagerContext): string {
+  return `replaced-${new Date(clock.nowMs()).toISOString().slice(0, 10)}-${randomHexId(random).slice(0, 6)}`;
+}
 
 /** Errors: ENGINE_VOLUME_BACKUP, unless `now` is still the record of the restore with this suffix. */
 export function recordOf(now: RestoreRecord | null | undefined, suffix: string): RestoreRecord {

@@ -1,17 +1,24 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
-import { randomHexId } from '../../base/ids.ts';
 import type { DataLock } from '../../manager/data-lock.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { writtenBy } from '../../model/backups/data-alone.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
-import { asideOf, type RestoreRecord, restoreRecords } from '../../model/backups/records.ts';
+import { readOnlyParts } from '../../model/backups/read-only-parts.ts';
+import {
+  asideOf,
+  lostDataRecords,
+  type RestoreRecord,
+  restoreRecords,
+  type Staged,
+} from '../../model/backups/records.ts';
 import { usedKeys } from '../../model/confine/needs.ts';
 import { awaitsRestore } from '../../model/data/data-hold.ts';
 import type { SlotHostname } from '../../model/data/hostnames.ts';
-import type { ServiceObject } from '../../model/objects.ts';
+import type { PreparedDeployment } from '../../model/deployment.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import type { Caller } from '../caller.ts';
+import type { GivenDeployment } from '../projects/deployment/accept.ts';
 import { tryRestore } from '../projects/deployment/dry-run.ts';
 import { upForRestore } from '../projects/deployment/up.ts';
 import { follow } from '../projects/follow-change.ts';
@@ -20,11 +27,12 @@ import { restoreVariables } from '../revisions/variables.ts';
 import { type Command, locked, recordAside, requireReady } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { containerOf } from './backup.ts';
-import { endAfterFailure, endRestore, groupsToHold, swapAll } from './end-restore.ts';
+import { inspectPlace } from './checks.ts';
+import { endAfterFailure, endRestore, groupsToHold, swapAll, whileStill } from './end-restore.ts';
 import { awaitEarlier, awaitRelease, awaitRuns, requireUndoable } from './preconditions.ts';
-import { changeRecord } from './restore-record.ts';
+import { changeRecord, newSuffix } from './restore-record.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
-import { type Target, targetOf } from './targets.ts';
+import { claimedFor, type Target, targetOf } from './targets.ts';
 import { absentVolumes } from '../data-steps/cluster-volumes.ts';
 
 /** Where an application and its data come from. */
@@ -57,7 +65,7 @@ export type Restoring = Command &
     readonly note: (change: (now: RestoreRecord) => Partial<RestoreRecord>) => Promise<void>;
   };
 
-type Fetched = Target & { readonly part: Part; readonly inode: string };
+type Fetched = Target & Pick<Staged, 'sharers'> & { readonly part: Part; readonly inode: string };
 
 /** How long a service may take until it accepts its dump, and the restored application until it is healthy. */
 const healthyMsMax = 10 * 60_000;
@@ -81,8 +89,7 @@ export async function restoreFrom(
     { operation: 'download', project, importId },
     async (own, lock) => {
       const { cancelled } = lock;
-      const date = new Date(context.clock.nowMs()).toISOString().slice(0, 10);
-      const suffix = `replaced-${date}-${randomHexId(context.random).slice(0, 6)}`;
+      const suffix = newSuffix(context);
       const note: Restoring['note'] = (change) =>
         context.records.edit((table) => changeRecord(table, { project, suffix }, change));
       const record = {
@@ -127,43 +134,20 @@ export async function restoreFrom(
 }
 
 async function replace(restoring: Restoring): Promise<void> {
-  const {
-    context,
-    project,
-    caller,
-    backup,
-    savedMs: chosenMs,
-    signal,
-    note,
-    isDataOnly = false,
-  } = restoring;
+  const { context, project, backup, signal, note, isDataOnly = false } = restoring;
   const { queries, control } = context;
   const early = await fetchAll(restoring, { isDeployed: false, known: [] });
+  // Containers look for the files of the project on the node that deploys it.
+  const readOnly = readOnlyParts(backup);
+  const nodeId = early.find(({ part }) => readOnly.includes(part))?.nodeId ?? restoring.caller.nodeId;
+  const caller = { ...restoring.caller, nodeId };
   await restoring.loadImages(restoring);
   await createExternal(restoring);
-  const deployment = {
-    ...backup.deployment,
-    // They must not take their names from later images: after an undo, `up` would deploy them on the newer data.
-    images: Object.fromEntries(
-      Object.entries(backup.images).map(([name, { id, digest, architecture }]) => [
-        name,
-        { id, digest, chosenMs, ...(architecture === undefined ? {} : { architecture }) },
-      ]),
-    ),
-    options: { ...backup.deployment.options, noStart: true, removeOrphans: true },
-    kept: null,
-  };
+  const deployment = deploymentOf(restoring);
   await awaitRelease(restoring, project);
   await awaitRuns(restoring, groupsToHold(restoring, project, early));
-  const isWaiting = ({ refs }: ServiceObject): boolean =>
-    Object.values(refs.volumes).some((id) => awaitsRestore(queries.get('volume', id)));
   // What a deployment would reject is found while the application still runs.
-  try {
-    if (!isDataOnly) await tryRestore(context, caller, deployment);
-  } catch (error) {
-    // A service with a lost volume only gets a node once the record says `changing`.
-    if (!isAppError(error, 'CLUSTER_NO_NODE') || !queries.services(project).some(isWaiting)) throw error;
-  }
+  await tryDeployment(restoring, restoring, caller);
   const named = backup.parts.flatMap(({ kind, name }) => (kind === 'volume' ? name : []));
   await restoring.lock.become({
     operation: 'restore',
@@ -198,7 +182,7 @@ async function replace(restoring: Restoring): Promise<void> {
       services.map((one) => [
         one.name,
         // An undo must not start a service on the empty volume that this restore gives it.
-        { replicas: one.replicas, isRunning: one.desired === 'running' && !isWaiting(one) },
+        { replicas: one.replicas, isRunning: one.desired === 'running' && !queries.awaitsRestore(one) },
       ]),
     ),
   }));
@@ -212,6 +196,7 @@ async function replace(restoring: Restoring): Promise<void> {
     staged: staged.map((one) => ({
       ...one,
       inode: fetched.find((other) => isSameTarget(one, other))?.inode,
+      sharers: fetched.find((other) => isSameTarget(one, other))?.sharers,
     })),
   }));
   const swaps = fetched.map(({ part, ...one }) => ({ ...one, isForDump: part.dump !== undefined }));
@@ -222,8 +207,45 @@ async function replace(restoring: Restoring): Promise<void> {
   await (await context.schedules.standbys()).markOutdated(volumes);
   await context.records.edit((table) => {
     changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
+    if (table.get(lostDataRecords, project) !== null) table.remove(lostDataRecords, project);
     restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
   });
+}
+
+function deploymentOf({
+  backup,
+  savedMs: chosenMs,
+}: RestoreSource): GivenDeployment & Pick<PreparedDeployment, 'images'> {
+  return {
+    ...backup.deployment,
+    // They must not take their names from later images: after an undo, `up` would deploy them on the newer data.
+    images: Object.fromEntries(
+      Object.entries(backup.images).map(([name, { id, digest, architecture }]) => [
+        name,
+        { id, digest, chosenMs, ...(architecture === undefined ? {} : { architecture }) },
+      ]),
+    ),
+    options: { ...backup.deployment.options, noStart: true, removeOrphans: true },
+    kept: null,
+  };
+}
+
+/** Throws what the deployment of the backup would throw. */
+export async function tryDeployment(
+  { context }: Command,
+  source: RestoreSource,
+  caller: Caller,
+): Promise<void> {
+  const { queries } = context;
+  try {
+    if (source.isDataOnly !== true) await tryRestore(context, caller, deploymentOf(source));
+  } catch (error) {
+    // A service with lost data only gets a node once the record says `changing`.
+    const isWaiting = queries
+      .services(source.backup.deployment.project.name)
+      .some(queries.awaitsRestore);
+    if (!isAppError(error, 'CLUSTER_NO_NODE') || !isWaiting) throw error;
+  }
 }
 
 /** A container whose data stays as it is also keeps its host name. */
@@ -262,7 +284,16 @@ async function fetchAll(
     if (target === null) continue;
     if (!fetched.some((one) => isSameTarget(one, target))) {
       const had = known.find((one) => one.part === part && isSameTarget(one, target));
-      fetched.push({ ...target, part, inode: had?.inode ?? (await fetchOne(restoring, part, target)) });
+      const { sharers, isFixed } = await usersOfPath(restoring, target);
+      // The files for a mount point wait inside it, where a running container could change them.
+      if (isFixed && !isDeployed) continue;
+      const fetch = (): Promise<string> => fetchOne(restoring, part, target);
+      const inode =
+        had?.inode ??
+        (await (isFixed
+          ? whileStill(restoring, restoring.project, [{ ...target, sharers }], fetch)
+          : fetch()));
+      fetched.push({ ...target, part, inode, sharers });
     } else if (isDeployed)
       warn(
         restoring,
@@ -271,6 +302,18 @@ async function fetchAll(
       );
   }
   return fetched;
+}
+
+async function usersOfPath(
+  restoring: Restoring,
+  target: Target,
+): Promise<Pick<Staged, 'sharers'> & { readonly isFixed: boolean }> {
+  const { project, backup } = restoring;
+  if (target.place.kind !== 'path') return { isFixed: false };
+  requireReady(restoring, target.nodeId, project);
+  const isClaimed = claimedFor(restoring, backup).includes(target.place.name);
+  const found = await inspectPlace(restoring, { ...target, project }, { isClaimed });
+  return { isFixed: found?.isFixed === true, sharers: found?.sharers.map((one) => one.serviceId) };
 }
 
 async function fetchOne(restoring: Restoring, part: Part, target: Target): Promise<string> {

@@ -1,4 +1,5 @@
 import { type Part, partText } from '../../model/backups/manifest.ts';
+import { withoutReadOnlyParts } from '../../model/backups/read-only-parts.ts';
 import type { SizedPart } from '../../model/backups/retention.ts';
 import { factOf } from '../../model/data/snapshots.ts';
 import { keepAll } from '../../model/schedules/schedules.ts';
@@ -24,7 +25,8 @@ export async function removeOld(
     installation: archive.installation,
     newestId,
     snapshots: own.filter(isManifest),
-    partsOf: async (one) => (await readManifest(archive, one)).parts.map((part) => sizedPart(part, own)),
+    partsOf: async (one) =>
+      withoutReadOnlyParts(await readManifest(archive, one)).parts.map((part) => sizedPart(part, own)),
     isPruned: own.every(isManifest),
   });
   if (tidied.removalFailure !== undefined || series.keep === keepAll) return tidied;

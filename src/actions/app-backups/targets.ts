@@ -6,8 +6,9 @@ import {
   targetLabel,
   volumesOfSlots,
 } from '../../engine/volume/local-volumes.ts';
+import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { importFailure, taskOf } from '../../model/backups/docker-import.ts';
-import { type Part, partText } from '../../model/backups/manifest.ts';
+import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import type { Place } from '../../model/backups/records.ts';
 import type { Caller } from '../caller.ts';
 import type { Command } from '../data-steps/command.ts';
@@ -76,4 +77,13 @@ export async function targetOf(
   if (found === undefined && !isDeployed) return null;
   const place = { kind: 'volume', name: found?.name ?? sha256Hex(`${suffix} ${slot} ${name}`) } as const;
   return { nodeId, place, labels: { [anonymousLabel]: '', [slotLabel]: slot, [targetLabel]: name } };
+}
+
+/**
+ * The paths of the system that a restore may replace. The deployed compose file decides that. The backup's file only
+ * counts if nothing is deployed.
+ */
+export function claimedFor({ context }: Command, { deployment: { project } }: Manifest): string[] {
+  const deployed = context.queries.services(project.name).map((one) => one.spec);
+  return claimedPaths(deployed.length > 0 ? deployed : Object.values(project.services));
 }

@@ -10,9 +10,11 @@ import { listTasks, type TaskSummary } from '../../api/tasks.ts';
 import { listVolumes } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { createPacer, slicesOf } from '../../base/pacer.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { StoreStatus } from '../../manager/store/store.ts';
 import { releaseManager } from '../../membership/role.ts';
+import { lostDataRecords } from '../../model/backups/records.ts';
 import { awaitsRestore } from '../../model/data/data-hold.ts';
 import { dataText } from '../../model/data/data-record.ts';
 import type { NodeObject } from '../../model/objects.ts';
@@ -195,16 +197,28 @@ function lossWarning(
   const what = rescues.map(({ data, source }) => `${dataText(data)} from ${source}`).join(' and ');
   const commands = [...new Set(rescues.map((one) => one.command))].join('; ');
   const lost = queries.all('volume').flatMap((one) => (awaitsRestore(one) ? one.name : []));
-  const awaited = rescues.flatMap(({ data }) => (lost.includes(data.name) ? data.name : []));
+  const awaited = rescues.flatMap(({ data }) =>
+    data.kind === 'volume' && lost.includes(data.name) ? data.name : [],
+  );
+  const marks = queries.records(lostDataRecords).flatMap(({ value }) => value.map((one) => one.name));
+  const marked = rescues.flatMap(({ data }) =>
+    data.kind !== 'volume' && marks.includes(data.name) ? data : [],
+  );
+  const awaitedCount = awaited.length + marked.length;
   return [
     `CLUSTER_DATA_LOST: ${hostname} had data that can be restored. Restore ${what}: ${commands}`,
     ...awaited.map(
       (name) =>
         `Services wait for volume ${name}; to start them without its data: flotilla volume rm ${name}`,
     ),
-    ...(awaited.length === rescues.length
+    ...marked.map(
+      (data) =>
+        `Services wait for ${dataText(data)}; to start them without that data: ` +
+        `flotilla node update --forget-data ${shellWord(data.name)} self`,
+    ),
+    ...(awaitedCount === rescues.length
       ? []
-      : [`${awaited.length === 0 ? 'Its' : 'Other'} services now start without their data`]),
+      : [`${awaitedCount === 0 ? 'Its' : 'Other'} services now start without their data`]),
   ].join('. ');
 }
 

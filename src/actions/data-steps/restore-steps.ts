@@ -14,17 +14,20 @@ import {
   freeBytes,
   listDir,
   removeTree,
-  renameDurable,
   renamePath,
   syncDir,
   writeFileDurable,
 } from '../../os/files.ts';
+import { packFiles } from '../../os/packed-files.ts';
+import { removeExposedTree } from '../../os/paths/entry-exchange.ts';
+import { ownDirOf } from '../../os/paths/own-dir.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { leastSpaceFor, restoreFiles } from '../../os/programs/restic.ts';
-import { syncTree } from '../../os/programs/rsync.ts';
 import { setOwnerAndMode } from '../../os/sync-files.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runLoad, strictly } from './container-command.ts';
+import { fetchPath, finishEntries, inspectPath, isMarkOfEntries, swapEntries } from './path-steps.ts';
+import { repositoryOn } from './repository.ts';
 import { whileStopped } from './volume-users.ts';
 import { requireOwnParent } from './own-paths.ts';
 import { isEmptyEntry, pathToReplace, removeUnusedStandIn, spareSystemPath } from './system-paths.ts';
@@ -50,7 +53,9 @@ export async function fetchPart(
   if (place.kind === 'path') {
     requireOwnParent(context, place.name);
     await spareSystemPath(step, repository.warn);
-    await fetchPath(step, (dir) => fetchEntry(context, { ...step, dir }, repository), signal);
+    const fetchTo = (dir: string): Promise<string> => fetchEntry(context, { ...step, dir }, repository);
+    const mark = await fetchPath(context, step, { ...repository, fetchTo });
+    if (mark !== null) return { inode: mark };
   } else {
     const transfers = await context.engine.volumes.transfers();
     const incoming = { name: asideOf(place, suffix), id: suffix };
@@ -60,6 +65,20 @@ export async function fetchPart(
       await transfers.receiveBy(incoming, (dir) => ensureDir(join(dir, '_data'), 0o755), signal);
   }
   return installAside(context, step);
+}
+
+/** Runs the checks of `fetchPart`, and changes nothing. */
+export async function inspectPart(
+  context: Context,
+  step: Step<'inspect'>,
+  call: Call,
+): Promise<BackupStepResult> {
+  const { place, repository, snapshot } = step;
+  const { dir, ...found } =
+    place.kind === 'path' ? await inspectPath(context, step) : { dir: context.engine.info().dataRoot };
+  if (repository !== undefined && snapshot !== undefined)
+    await requireSpace(context, { snapshot, dir }, repositoryOn(context, repository, call));
+  return found;
 }
 
 /** Makes the files that a node has received for a volume the volume beside it. Returns the inode of any part. */
@@ -95,22 +114,12 @@ export async function receivePart(
 
 /** Writes the one entry of a snapshot to `dir`, without filling the disk. Returns its path. */
 export async function fetchEntry(
-  { facts }: Context,
+  context: Context,
   { snapshot, content, dir }: Saved & { readonly dir: string },
   repository: Repository,
 ): Promise<string> {
   await ensureDir(dir);
-  const [leastBytes, availableBytes] = [
-    await leastSpaceFor(repository, { id: snapshot }),
-    await freeBytes(dir),
-  ];
-  const reserveBytes = lastReserveOf(availableBytes);
-  if (leastBytes + reserveBytes > availableBytes)
-    throw backupFailure(
-      `${facts.hostname} has ${humanSize(availableBytes)} free, and the snapshot needs ${humanSize(leastBytes)}, ` +
-        `plus a reserve of ${humanSize(reserveBytes)}`,
-      'nothing was changed; on that node: flotilla system prune',
-    );
+  const reserveBytes = await requireSpace(context, { snapshot, dir }, repository);
   await withinRoom({ dir, reserveBytes }, repository.signal, (signal) =>
     restoreFiles({ ...repository, signal }, snapshot, dir),
   );
@@ -122,24 +131,24 @@ export async function fetchEntry(
   return join(dir, name);
 }
 
-async function fetchPath(
-  { place, suffix }: Staging,
-  fetchTo: (dir: string) => Promise<string>,
-  signal: AbortSignal,
-): Promise<void> {
-  const path = await pathToReplace(place.name, suffix);
-  const aside = asideOf({ kind: 'path', name: path }, suffix);
-  await ensureDir(dirname(path), 0o755);
-  const [own, parent] = [await identityOf(path), await identityOf(dirname(path))];
-  if (own !== null && own.device !== parent?.device)
+/** Returns the space that has to stay free. */
+async function requireSpace(
+  { facts }: Context,
+  { snapshot, dir }: { readonly snapshot: string; readonly dir: string },
+  repository: Repository,
+): Promise<number> {
+  const [leastBytes, availableBytes] = [
+    await leastSpaceFor(repository, { id: snapshot }),
+    await freeBytes(dir),
+  ];
+  const reserveBytes = lastReserveOf(availableBytes);
+  if (leastBytes + reserveBytes > availableBytes)
     throw backupFailure(
-      `${place.name} is a mount point, so it can't be replaced in one step`,
-      'unmount it, or restore the application under another name and copy the files',
+      `${facts.hostname} has ${humanSize(availableBytes)} free, and the snapshot needs ${humanSize(leastBytes)}, ` +
+        `plus a reserve of ${humanSize(reserveBytes)}`,
+      'nothing was changed; on that node: flotilla system prune',
     );
-  const entry = await fetchTo(`${aside}.part`);
-  await syncTree(`${aside}.part`, signal);
-  await renameDurable(entry, aside);
-  await removeTree(`${aside}.part`);
+  return reserveBytes;
 }
 
 export async function swapPart(
@@ -149,6 +158,8 @@ export async function swapPart(
 ): Promise<BackupStepResult> {
   const { engine } = context;
   const { place, inode, isUndo, labels = {} } = step;
+  if (!isUndo && place.kind === 'path') engine.knownPaths.noteRestored(place.name);
+  if (isMarkOfEntries(inode)) return swapEntries(context, step).then(() => ({}));
   if (!isUndo && place.kind === 'volume' && (await engine.volumes.get(place.name)) === null)
     await engine.volumes.create({ name: place.name, driver: 'local', labels, options: {} });
   const { path, aside } = await pathsOf(context, step);
@@ -216,14 +227,33 @@ export async function finishPart(context: Context, step: Step<'finish'>): Promis
     if (inode !== undefined && (await identityOf(path ?? ''))?.inode === inode)
       await transfers.renew(place.name);
   } else {
+    const kept = await finishEntries(step);
+    if (kept !== null) return { kept };
     await removeTree(`${name}.part`);
     await removeUnusedStandIn(place.name, suffix);
   }
   if (aside === null || (await fileFacts(aside)) === null) return {};
   const isFormer = inode !== undefined && (await identityOf(aside))?.inode !== inode;
-  if (isFormer && !(await isEmptyEntry(aside))) return { kept: name };
-  await (place.kind === 'volume' ? volumes.remove(name) : removeTree(aside));
+  // NOTE: containers of a deployer can put links and pipes into its own directory while the daemon works there.
+  const isPlainPath = place.kind === 'path' && ownDirOf(aside) === null;
+  if (isFormer && !(await isEmptyEntry(aside)) && !(isPlainPath && isSame(aside, path)))
+    return { kept: name };
+  if (place.kind === 'volume') await volumes.remove(name);
+  else await (isPlainPath ? removeTree(aside) : removeExposedTree(aside));
   return {};
+}
+
+const comparedBytesMax = 8 * 1024 * 1024;
+
+/** Most configuration has not changed since the backup, and a second copy of it would only be in the way. */
+function isSame(former: string, restored: string | null): boolean {
+  try {
+    const digest = packFiles(former, comparedBytesMax)?.digest;
+    return digest !== undefined && digest === packFiles(restored ?? '', comparedBytesMax)?.digest;
+  } catch {
+    // A container is changing the files.
+    return false;
+  }
 }
 
 /** null: there is no such volume. */

@@ -17,17 +17,28 @@ import {
  * replace the stand-in instead. The node decides this, because only the node knows its links and its users.
  */
 
-/** Creates the stand-in if the path needs one. */
-export async function spareSystemPath(
-  { place, suffix, content, isClaimed }: Extract<BackupStep, { readonly kind: 'fetch' }>,
-  warn: (message: string) => void,
-): Promise<void> {
+type Fetch = Extract<BackupStep, { readonly kind: 'fetch' }>;
+
+export async function isSpared({
+  place,
+  isClaimed,
+}: Pick<Fetch, 'place' | 'isClaimed'>): Promise<boolean> {
   const path = await resolveLinks(place.name);
-  if (isClaimed === true || !(await pathExists(path))) return;
+  const kind = (await fileFacts(path))?.kind;
+  if (isClaimed === true || kind === undefined) return false;
   const homes = await homesOfUsers();
-  if (![place.name, path].some((one) => isSystemPath(one, homes))) return;
+  if (![place.name, path].some((one) => isSystemPath(one, homes))) return false;
   // A new machine has an empty /mnt, for example, and nothing is lost there. Programs use an empty /tmp all the same.
-  if (content === 'dir' && !path.endsWith('/tmp') && (await isEmptyEntry(path))) return;
+  return (
+    kind !== 'dir' || path.endsWith('/tmp') || (await listDir(path)).some((one) => one !== 'lost+found')
+  );
+}
+
+/** Creates the stand-in if the path needs one. */
+export async function spareSystemPath(step: Fetch, warn: (message: string) => void): Promise<void> {
+  if (!(await isSpared(step))) return;
+  const { place, suffix, content } = step;
+  const path = await resolveLinks(place.name);
   const standIn = standInOf(path, suffix);
   await (content === 'dir' ? ensureDir(standIn, 0o700) : writeFileDurable(standIn, ''));
   warn(

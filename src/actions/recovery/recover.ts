@@ -12,6 +12,7 @@ import { restore } from '../volume-data/restore.ts';
 import { awaitEarlier, waitWhile } from '../app-backups/preconditions.ts';
 import { restoreApplication } from '../app-backups/restore-backup.ts';
 import { warn } from '../data-steps/backup-steps.ts';
+import { recoverReadOnlyFiles } from './read-only-files.ts';
 
 const recoveriesOf = derived((_records: Records) => new Set<Command>());
 
@@ -36,7 +37,9 @@ async function recoverPaused(command: Command, caller: Caller): Promise<void> {
       'no backup schedule waits for its data',
       'this command follows flotilla store restore',
     );
-  await giveUp(command, await lostNodes(command));
+  const lost = await lostNodes(command);
+  await recoverReadOnlyFiles(command, { lost, nodeId: caller.nodeId });
+  await giveUp(command, lost);
   const failed: string[] = [];
   // The backup of an application also brings the volumes that have schedules of their own.
   const order = paused.toSorted(

@@ -2,7 +2,6 @@ import {
   backUpVolume,
   moveNodeData,
   moveVolume,
-  putVolumeBack,
   restoreVolume,
   takeVolumeStep,
 } from '../../api/volume-data.ts';
@@ -32,9 +31,6 @@ export const volumeDataActions: readonly Action[] = [
         repository: repositoryToRestore(context.queries, body.from ?? name, body.repository),
       }),
     ),
-  ),
-  managerAction(putVolumeBack, (context, { name }, caller) =>
-    conduct(context, caller, async (command) => (await import('./put-back.ts')).putBack(command, name)),
   ),
   action(takeVolumeStep, async (context, { body }) =>
     (await import('./on-node.ts')).serveStep(context, body),

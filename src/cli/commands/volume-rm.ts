@@ -1,5 +1,7 @@
+import { removeKeptPath } from '../../api/app-backups.ts';
 import { removeVolume } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { isKeptPath } from '../../model/data/data-hold.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -15,7 +17,9 @@ async function runVolumeRm({ args: names, options }: Parsed, context: CliContext
   const client = await context.daemon();
   await eachName(context, names, async (name) => {
     try {
-      await client.call(removeVolume, { name });
+      await (isKeptPath(name)
+        ? client.call(removeKeptPath, { body: { name } })
+        : client.call(removeVolume, { name }));
     } catch (error) {
       if (options['force'] !== true || !isAppError(error, 'DAEMON_VOLUME_NOT_FOUND')) throw error;
     }

@@ -10,6 +10,7 @@ import { hasEnded } from '../state/node-use.ts';
 import { perNodes } from '../state/per-nodes.ts';
 import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
 import { afterLoss } from './ended-tasks.ts';
+import { decideLostData, decideLostDataGivenUp } from './locations/lost-data.ts';
 import {
   isAwaited,
   nodesToRecover,
@@ -107,7 +108,10 @@ export function decideUpdateNode(
       });
     delete labels[name];
   }
-  const { forgottenData = [] } = update;
+  const { changes: givenUp, rest: forgottenData } = decideLostDataGivenUp(
+    view,
+    update.forgottenData ?? [],
+  );
   const next = {
     availability: update.availability ?? node.availability,
     role: update.role ?? node.role,
@@ -116,11 +120,11 @@ export function decideUpdateNode(
     ...(update.role === 'manager' && node.role === 'worker' ? { memberId: newId } : {}),
   };
   const isSame =
-    forgottenData.length === 0 &&
+    forgottenData.length + givenUp.length === 0 &&
     next.availability === node.availability &&
     next.role === node.role &&
     JSON.stringify(labels) === JSON.stringify(node.labels);
-  return isSame ? [] : [patch<'node'>(node, next)];
+  return isSame ? [] : [...givenUp, patch<'node'>(node, next)];
 }
 
 function managersBeside(view: View, node: NodeObject): NodeObject[] {
@@ -137,8 +141,8 @@ export type RemovalOptions = {
 
 /**
  * Removes a node from the cluster, with all of its tasks. If its machine has joined again, that node takes over its
- * data. Otherwise, that is considered lost: services start elsewhere without it, unless a restore can bring back their
- * volume. Containers of `run` are not started elsewhere.
+ * data. Otherwise, that is considered lost: services start elsewhere without it, unless a restore can bring it
+ * back. Containers of `run` are not started elsewhere.
  * Errors: CLUSTER_NODE_NOT_FOUND; CLUSTER_NODE_NEEDED, unless forced, if it is up, is a manager, or has data or
  * containers of `run`; even if forced, if its services would start empty although a standby copy is ready.
  */
@@ -167,7 +171,9 @@ export function decideRemoveNode(
   const isReplaced = ({ id, name, desired }: VolumeObject): boolean =>
     desired === 'removed' &&
     allOf(view, 'volume').some((one) => one.id !== id && one.name === name && one.desired === 'present');
-  const awaited = rescuesOf(view, node).flatMap((one) => (isAwaited(one) ? one.data.name : []));
+  const awaited = rescuesOf(view, node).flatMap((one) =>
+    isAwaited(one) && one.data.kind === 'volume' ? one.data.name : [],
+  );
   const lossOf = (one: VolumeObject): Partial<VolumeObject> => {
     const isLost = nextNodeOf(one) === null && awaited.includes(one.name);
     return isLost === (one.isLost === true) ? {} : { isLost };
@@ -185,7 +191,7 @@ export function decideRemoveNode(
         ? remove(one)
         : patch<'volume'>(one, { nodeId: nextNodeOf(one), ...lossOf(one) }),
     ),
-    ...(heir === null ? [] : inheritData(view, node, heir)),
+    ...(heir === null ? decideLostData(view, node) : inheritData(view, node, heir)),
     remove(node),
   ];
 }

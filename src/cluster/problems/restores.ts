@@ -2,7 +2,8 @@ import { copyRecords, restoreRecords } from '../../model/backups/records.ts';
 import { importRecords, namesOf, nextSteps } from '../../model/backups/docker-import.ts';
 import { giveUpRestore } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
-import { nodesToRecover, recoveryAdvice } from '../decide/locations/rescue.ts';
+import { backupRecords } from '../../model/schedules/schedules.ts';
+import { isRecoveryDue, nodesToRecover, recoveryAdvice } from '../decide/locations/rescue.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf, get, revisionsOfProject, type View } from '../state/view.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
@@ -104,15 +105,25 @@ export function* unfinishedImports({ view }: Facts): Iterable<Finding> {
 /** After the loss of all machines, one problem stands for the lost nodes, the paused schedules and their effects. */
 export function withRecovery({ view }: Facts, all: readonly Finding[]): readonly Finding[] {
   const hostnames = nodesToRecover(view).map((one) => one.hostname);
-  if (hostnames.length === 0) return all;
+  if (!isRecoveryDue(view)) return all;
   const lost = new Set<string | undefined>(hostnames.map(lostNodeId));
+  const paused = recordsOf(view, backupRecords).flatMap(({ key, value }) =>
+    value.pausedMs === undefined ? [] : key,
+  );
   const recovery: Finding = {
     kind: 'backup-paused',
     severity: 'critical',
     title: 'Data not restored',
     subject: { type: 'cluster', name: 'data' },
-    cause: `the store was restored, so backups are paused, and no former node has connected: ${hostnames.join(', ')}`,
-    fix: recoveryAdvice,
+    ...(hostnames.length > 0
+      ? {
+          cause: `the store was restored, so backups are paused, and no former node has connected: ${hostnames.join(', ')}`,
+          fix: recoveryAdvice,
+        }
+      : {
+          cause: `the recovery has not completed, so these schedules are still paused: ${paused.join(', ')}`,
+          fix: 'run `flotilla backup recover`; for data that you have restored by hand: `flotilla backup resume NAME`',
+        }),
   };
   // An application keeps the problems of its services, because its own status has to show them.
   const rest = all.flatMap((one) => {

@@ -20,13 +20,16 @@ type Options = {
 };
 
 const pathsMax = 5_000;
+/** In the place of a mount point: the files were on a lost node. */
+const lostMark = 'lost';
 
 /**
  * Remembers the file system on which an application had each of its paths, so that no empty directory takes the place
- * of its files. A path is missing in two cases:
+ * of its files. A path is missing in three cases:
  *
  * - Its file system is not mounted. Only a command can start the container then, and only on other files at that path.
  * - It no longer exists, and nobody has given a command since. After a command, it was deleted on purpose.
+ * - It had files on a node that a recovery has replaced, and has none here.
  */
 export function openKnownPaths(options: Options): KnownPaths {
   const { file, log, mounts = listMounts, scratchTrees = ['/tmp', '/var/tmp'] } = options;
@@ -55,6 +58,7 @@ export function openKnownPaths(options: Options): KnownPaths {
     isUnattended: boolean,
   ): MissingPath | null {
     const former = mountPoints.get(key) ?? '/';
+    if (former === lostMark) return (entriesOf(path) ?? 0) === 0 ? { path, mountPoint: null } : null;
     const isMounted = (): boolean => former === '/' || realMounts().some((one) => one.target === former);
     if (!isMounted()) {
       const entries = entriesOf(path);
@@ -97,6 +101,14 @@ export function openKnownPaths(options: Options): KnownPaths {
       for (const { path } of paths)
         if (!mountPoints.has(`${owner} ${path}`))
           remember(`${owner} ${path}`, mountOf(path)?.target ?? '/');
+    },
+    noteLost: (owner, paths) => {
+      for (const path of paths) remember(`${owner} ${path}`, lostMark);
+      return paths.filter((path) => (entriesOf(path) ?? 0) > 0);
+    },
+    noteRestored: (path) => {
+      for (const [key, mark] of mountPoints)
+        if (mark === lostMark && isWithin(path, key.slice(key.indexOf(' ') + 1))) remember(key, '/');
     },
     giveUp: (path) => {
       const keys = [...awaited].flatMap(([key, one]) => (one === path ? key : []));

@@ -34,8 +34,13 @@ export type Staged = ValueOf<typeof staged>;
 const staged = object({
   nodeId: text,
   place,
-  /** Of the restored files, which tells whether they have been exchanged. Absent: that has not been tried. */
+  /**
+   * Of the restored files, which tells whether they have been exchanged; for a mount point, a digest of its mounts.
+   * Absent: the exchange has not been tried.
+   */
   inode: optional(text),
+  /** The services of other applications that mount the path. They stop for the exchange, too. */
+  sharers: optional(listOf(text)),
 });
 
 export type RestoreRecord = ValueOf<typeof restoreRecord>;
@@ -67,6 +72,26 @@ const restoreRecord = object({
 
 /** By application: a restore that has not ended. If its command is gone, the leader undoes or finishes it. */
 export const restoreRecords = collection('restores', restoreRecord);
+
+/** A path, or the anonymous volumes of a slot. `name`: for people. `source`: as in a `DataRecord`. */
+export type LostData = ValueOf<typeof lostData>;
+const lostData = object({
+  kind: oneOf('path', 'anonymous'),
+  name: text,
+  source: text,
+  serviceName: text,
+  slot: integer,
+});
+
+/** By application: what was lost with a node, and is in a backup. Its services wait until it is restored. */
+export const lostDataRecords = collection('lost-data', listOf(lostData));
+
+export type KeptPathRecord = ValueOf<typeof keptPathRecords.shape>;
+/** The files that the restore with this suffix has replaced in `path`. `name`: where they are. */
+export const keptPathRecords = collection(
+  'kept-paths',
+  object({ name: text, path: text, suffix: text, nodeId: text, project: text }),
+);
 
 /**
  * By `volume/NAME` or `application/NAME`: the last backup. By `restored/NAME`: the backup that a volume was restored

@@ -12,6 +12,8 @@ type Renaming = {
   /** The paths in the backup, with the key of the volume that each becomes. */
   readonly paths: readonly { readonly path: string; readonly key: string; readonly isFile: boolean }[];
   readonly dropped: Set<string>;
+  /** Whether the copy may read a path that the backup lacks. */
+  readonly mayRead: (mount: Mount) => boolean;
 };
 
 /**
@@ -21,7 +23,10 @@ type Renaming = {
 export function underName(
   backup: Manifest,
   name: string,
-  { isIsolated = false }: { readonly isIsolated?: boolean | undefined } = {},
+  {
+    isIsolated = false,
+    isRehearsal = false,
+  }: { readonly isIsolated?: boolean | undefined; readonly isRehearsal?: boolean | undefined } = {},
 ): { readonly backup: Manifest; readonly dropped: readonly string[] } {
   const { loadedFrom: _source, commit: _commit, project, ...deployment } = backup.deployment;
   const prefix = `${project.name}_`;
@@ -33,7 +38,12 @@ export function underName(
     key: `restored-path-${index + 1}`,
     isFile: one.isFile === true,
   }));
-  const renaming = { rename, paths, dropped: new Set<string>() };
+  // A rehearsal has to pass on an empty machine, so it gets nothing from the original's host.
+  const mayRead = (mount: Mount): boolean =>
+    !isRehearsal ||
+    readAlone(mount).kind === 'everywhere' ||
+    deployment.files?.[mount.source ?? ''] !== undefined;
+  const renaming = { rename, paths, mayRead, dropped: new Set<string>() };
   const nameOf = (key: string, one: { readonly name?: string }): string =>
     rename(one.name ?? prefix + key);
   const services = mapValues(project.services, (key, one) => ({
@@ -155,7 +165,7 @@ const sharedKeys: readonly string[] = [
 const proxyLabel = /^(?:traefik\.|caddy(?:$|[._]))/;
 
 /** null: the copy has to do without it. */
-function ownMount(mount: Mount, { paths }: Renaming): Mount | null {
+function ownMount(mount: Mount, { paths, mayRead }: Renaming): Mount | null {
   const source = pathOf(mount);
   if (source === null) return mount;
   const { target = '', read_only: isReadOnly = false } = mount;
@@ -169,7 +179,7 @@ function ownMount(mount: Mount, { paths }: Renaming): Mount | null {
   const mayBeSocket =
     source.endsWith('.sock') ||
     (readAlone({ type: 'bind', source }).kind === 'host' && isVolatile(source));
-  return isReadOnly && !mayBeSocket ? mount : null;
+  return isReadOnly && !mayBeSocket && mayRead(mount) ? mount : null;
 }
 
 function mapValues<From, To>(

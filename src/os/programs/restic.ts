@@ -1,5 +1,6 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { listOf, number, object, optional, parseJsonText, type Shape, text } from '../../base/shape.ts';
+import { stagingPrefix } from '../paths/entry-exchange.ts';
 import type { Pipe } from './program-pipe.ts';
 import { isDamage, type Repository, restic, resticFailure } from './restic-process.ts';
 
@@ -66,7 +67,9 @@ export async function backUp(
   const argv = ['backup', '--json', '--quiet', `--host=${host}`, `--tag=${tags.join(',')}`];
   const printed =
     'dir' in source
-      ? await restic(repository, [...argv, source.name], { cwd: source.dir })
+      ? await restic(repository, [...argv, `--exclude=${stagingPrefix}replaced-*`, source.name], {
+          cwd: source.dir,
+        })
       : await restic(repository, [...argv, '--stdin', `--stdin-filename=${source.name}`], source);
   const id = /"snapshot_id":"(\w+)"/.exec(printed)?.[1];
   if (id === undefined) throw resticFailure(repository, 'restic has made no snapshot');

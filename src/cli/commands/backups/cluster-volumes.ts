@@ -1,7 +1,8 @@
-import { type ClusterVolume, listClusterVolumes } from '../../../api/app-backups.ts';
+import { type ClusterVolume, listClusterVolumes, listKeptPaths } from '../../../api/app-backups.ts';
+import { isAppError } from '../../../base/app-error.ts';
 import { humanSize } from '../../../base/units.ts';
 import { matchesVolume } from '../../../docker/volumes/volumes.ts';
-import { isOldCopy, isSetAside } from '../../../model/data/data-hold.ts';
+import { copyLabels, isOldCopy, isSetAside } from '../../../model/data/data-hold.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 import { spanText } from '../../print/human.ts';
@@ -18,14 +19,17 @@ const columns = {
 
 const keptColumns = { Name: 'VOLUME NAME', Node: 'NODE', Size: 'SIZE', Deleted: 'DELETED' };
 
+const unanswered = ['DAEMON_NOT_PERMITTED', 'DAEMON_NODE_OUTDATED'];
+
 /** `volume ls --all-nodes` and `--kept` */
 export async function listOnAllNodes(
   context: CliContext,
   filters: Parameters<typeof matchesVolume>[1],
   options: Parsed['options'],
 ): Promise<void> {
-  const all = await (await context.daemon()).call(listClusterVolumes, {});
   const isKept = options['kept'] === true;
+  const volumes = await (await context.daemon()).call(listClusterVolumes, {});
+  const all = [...volumes, ...(isKept ? await keptPaths(context) : [])];
   const listed = all.filter(
     (one) => matchesVolume(one, filters) && (isKept ? isOldCopy(one) : !isSetAside(one)),
   );
@@ -40,6 +44,16 @@ export async function listOnAllNodes(
   await context.out.write(
     listText(options, { columns: isKept ? keptColumns : columns, rows, labels, key: 'Name' }),
   );
+}
+
+/** Only admins see them, and a leader of version 0.4.0 keeps no record of them. */
+async function keptPaths(context: CliContext): Promise<ClusterVolume[]> {
+  const all = await (await context.daemon()).call(listKeptPaths, {}).catch((error: unknown) => {
+    if (isAppError(error) && unanswered.includes(error.code)) return [];
+    throw error;
+  });
+  const unknown = { projectName: null, isInUse: false, lastBackupMs: null, standby: null };
+  return all.map(({ path, ...one }) => ({ ...one, ...unknown, labels: { [copyLabels.of]: path } }));
 }
 
 function rowOf(

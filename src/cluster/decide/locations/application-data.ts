@@ -23,8 +23,10 @@ import { isGlobal } from '../neighbours.ts';
 import { versionsOf } from '../revisions.ts';
 import { definitionOf, storedRevision } from '../revisions/stored-revision.ts';
 import { hasCopies, slotOf } from './groups.ts';
+import { lostDataTexts } from './lost-data.ts';
 import { isDeclaredShared, isLocalVolume, writtenPaths } from './mounts.ts';
 import { isVolatile, pathOf } from '../../../model/data/mount-kinds.ts';
+import { readOnlyPathsOf } from './read-only-paths.ts';
 import { locationsOf } from './record.ts';
 import { isVolumeLeftOut } from './rescue.ts';
 
@@ -33,12 +35,15 @@ export type DataPiece = Pick<Part, 'kind' | 'name' | 'owner' | 'key'> & {
   readonly nodeId: string;
   readonly volumeId?: string;
   readonly dump?: Dump | undefined;
+  readonly isReadOnly?: boolean;
 };
 
 export type ApplicationData = SavedApplication & {
   readonly revision: number;
   readonly pieces: readonly DataPiece[];
-  /** The volumes that were lost with their nodes, and wait for a restore. */
+  /** The paths that services only read. A backup saves those that it finds on the disk. */
+  readonly readOnly: readonly DataPiece[];
+  /** What was lost with its node, and waits for a restore: `volume shop_db`, `/srv/db`. */
   readonly lost: readonly string[];
   /** What the application uses, and a backup won't have. */
   readonly lacks: readonly string[];
@@ -103,6 +108,8 @@ export function applicationData(view: View, projectName: string): ApplicationDat
       ),
     ...otherPieces(view, projectName, services),
   ];
+  // A deployer's files are deployed as copies.
+  const readOnly = stored.isConfined ? [] : readOnlyPieces(view, projectName, pieces);
   return {
     revision: revision.number,
     deployment: {
@@ -141,7 +148,11 @@ export function applicationData(view: View, projectName: string): ApplicationDat
     ),
     external: { secret: external('secret'), config: external('config') },
     pieces,
-    lost: volumes.flatMap(({ volume }) => (awaitsRestore(volume) ? volume.name : [])),
+    readOnly,
+    lost: [
+      ...volumes.flatMap(({ volume }) => (awaitsRestore(volume) ? `volume ${volume.name}` : [])),
+      ...lostDataTexts(view, projectName),
+    ],
     lacks: [
       ...unmounted.flatMap((one) =>
         isPlain(one) ? [] : `volume ${one.name}, which mounts other storage`,
@@ -151,7 +162,7 @@ export function applicationData(view: View, projectName: string): ApplicationDat
       ),
       ...lacksOf(project, [
         ...Object.keys(files),
-        ...pieces.flatMap((one) => (one.kind === 'path' ? one.name : [])),
+        ...[...pieces, ...readOnly].flatMap((one) => (one.kind === 'path' ? one.name : [])),
       ]),
     ],
   };
@@ -234,6 +245,25 @@ function otherPieces(view: View, projectName: string, services: readonly Service
     outer.nodeId === inner.nodeId &&
     (outer.name === inner.name ? isEarlier : isWithin(outer.name, inner.name));
   return all.filter((one, index) => !all.some((other, at) => covers(other, one, at < index)));
+}
+
+/** A restore replaces such a path as a whole, so the data inside it has to be on the same node. */
+function readOnlyPieces(view: View, projectName: string, data: readonly DataPiece[]): DataPiece[] {
+  const all = readOnlyPathsOf(view, projectName).filter(
+    ({ path, nodeId, isSaved }) =>
+      isSaved &&
+      !data.some((one) => one.kind === 'path' && one.nodeId !== nodeId && isWithin(path, one.name)),
+  );
+  return all
+    .filter(
+      (one) =>
+        !all.some(
+          (outer) => outer !== one && outer.nodeId === one.nodeId && isWithin(outer.path, one.path),
+        ),
+    )
+    .flatMap(({ path, nodeId, owner }) =>
+      nodeId === null ? [] : { kind: 'path', name: path, nodeId, owner, isReadOnly: true },
+    );
 }
 
 function lacksOf({ services }: Project, savedPaths: readonly string[]): string[] {

@@ -6,13 +6,21 @@ import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { volumeIdsOf } from '../../lower/templates.ts';
 import { hasEnded, isAlive } from '../../state/node-use.ts';
-import { allOf, get, tasksOfNode, tasksOfService, type View } from '../../state/view.ts';
+import {
+  allOf,
+  get,
+  servicesOfProject,
+  tasksOfNode,
+  tasksOfService,
+  type View,
+} from '../../state/view.ts';
 import { patch, put } from '../draft.ts';
 import { isCurrent, isLeaving, isQuiet, projectGraph } from '../facts.ts';
 import { isPaused } from '../update.ts';
 import { servicesUsing } from '../users.ts';
 import { asVersionOf } from '../versions.ts';
 import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
+import { lostDataOf } from './lost-data.ts';
 
 /** Holds keep containers stopped while a command copies their data. When a hold ends, the gate starts them again. */
 
@@ -136,14 +144,22 @@ export function decideUnmade(view: View, names: readonly string[]): Change[] {
     .map((one) => patch<'volume'>(one, { desired: 'removed' }));
 }
 
-/** A restore that was undone has left these volumes empty. Their services get new tasks, which wait for a node. */
-export function decideLostAgain(view: View, volumeIds: readonly string[]): Change[] {
+/** A restore that was undone has left lost data empty. Their services get new tasks, which wait for a node. */
+export function decideLostAgain(
+  view: View,
+  projectName: string,
+  volumeIds: readonly string[],
+): Change[] {
   const volumes = allOf(view, 'volume').filter(
     (one) => volumeIds.includes(one.id) && one.desired === 'present' && one.nodeId !== null,
   );
   const users = new Set(volumes.flatMap((one) => servicesUsing(view, 'volumes', one.id)));
-  const placed = [...users]
-    .flatMap((one) => (one.run === undefined ? tasksOfService(view, one.id) : []))
+  const waiting = (service: ServiceObject): TaskObject[] =>
+    tasksOfService(view, service.id).filter(
+      ({ slot }) => users.has(service) || lostDataOf(view, service, slot).length > 0,
+    );
+  const placed = [...new Set([...users, ...servicesOfProject(view, projectName)])]
+    .flatMap((one) => (one.run === undefined ? waiting(one) : []))
     .filter((task) => task.nodeId !== null && !isLeaving(task));
   return [
     ...volumes.map((one) => patch<'volume'>(one, { nodeId: null, isLost: true })),

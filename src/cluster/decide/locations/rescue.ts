@@ -61,17 +61,24 @@ export function nodesToRecover(view: View): NodeObject[] {
   const former = (allOf(view, 'cluster')[0]?.restore?.nodeIds ?? []).flatMap(
     (id) => get(view, 'node', id) ?? [],
   );
+  return isRecoveryDue(view) ? former : [];
+}
+
+/** Whether `backup recover` has work left. It removes the former nodes first, so they may be gone. */
+export function isRecoveryDue(view: View): boolean {
+  const ids = allOf(view, 'cluster')[0]?.restore?.nodeIds ?? [];
+  const former = ids.flatMap((id) => get(view, 'node', id) ?? []);
   const isWaiting = recordsOf(view, backupRecords).some(
     ({ value }) => value.pausedMs !== undefined && 'name' in value.plan.source,
   );
-  return isWaiting && former.every((one) => one.isAwaited === true && one.role === 'worker')
-    ? former
-    : [];
+  return (
+    ids.length > 0 && isWaiting && former.every((one) => one.isAwaited === true && one.role === 'worker')
+  );
 }
 
 /** Whether services wait for this rescue once the node is removed. A dump needs its service on an empty volume. */
-export function isAwaited({ data, standby, needsContainer }: Rescue): boolean {
-  return data.kind === 'volume' && standby === undefined && !needsContainer;
+export function isAwaited({ standby, needsContainer }: Rescue): boolean {
+  return standby === undefined && !needsContainer;
 }
 
 /** Keeps services and jobs off a lost volume. Containers of `run`, and `compose restore`, are there to fill it. */
@@ -82,11 +89,15 @@ export function lossTies(view: View, service: ServiceObject, { id, name }: Volum
   )
     return [];
   const data = { kind: 'volume', name, services: [] } as const;
-  const rescue = fromBackup(view, data) ?? fromApplication(view, '', data);
   const reason =
-    `its volume ${name} was lost with its node; restore it: ${rescue?.command ?? `flotilla volume restore ${name}`}; ` +
+    `its volume ${name} was lost with its node; restore it: ${restoreCommandOf(view, data) ?? `flotilla volume restore ${name}`}; ` +
     `or, to start with an empty volume: flotilla volume rm ${name}`;
   return [{ nodeIds: [], reason }];
+}
+
+/** For data whose node has been removed. */
+export function restoreCommandOf(view: View, data: NodeData): string | undefined {
+  return (fromBackup(view, data) ?? fromApplication(view, '', data))?.command;
 }
 
 /** `name`: of a volume, or of a service with anonymous volumes. */
@@ -202,7 +213,8 @@ function lastBackupOf(
   { kind, name }: NodeData,
 ): { readonly isDump?: boolean | undefined } | undefined {
   const last = recordOf(view, lastBackupRecords, key)?.value;
-  if (last === undefined || kind !== 'volume' || !Object.hasOwn(last.origins, name)) return undefined;
+  if (kind !== 'volume') return key.startsWith('application/') ? last : undefined;
+  if (last === undefined || !Object.hasOwn(last.origins, name)) return undefined;
   return allOf(view, 'volume').some((one) => one.name === name && one.createdMs <= last.timeMs)
     ? last
     : undefined;

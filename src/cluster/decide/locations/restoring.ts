@@ -1,5 +1,5 @@
 import { hasProject, importRecords } from '../../../model/backups/docker-import.ts';
-import { restoreRecords } from '../../../model/backups/records.ts';
+import { lostDataRecords, restoreRecords } from '../../../model/backups/records.ts';
 import type { DataGroup } from '../../../model/data/data-hold.ts';
 import { recordOf, recordsOf } from '../../state/records.ts';
 import { get, servicesOfProject, type View } from '../../state/view.ts';
@@ -28,12 +28,12 @@ export function importNodeOf(view: View, projectName: string): string | undefine
   )?.value.nodeId;
 }
 
-/** Whether only its record tells the scheduler that lost volumes need nodes, because a restore has nothing to stop. */
+/** Whether only its record tells the scheduler that lost data needs nodes, because a restore has nothing to stop. */
 export function isRestoredWhileStopped(view: View, projectName: string): boolean {
   const { phase, lostVolumeIds = [] } = recordOf(view, restoreRecords, projectName)?.value ?? {};
   return (
     phase === 'changing' &&
-    lostVolumeIds.length > 0 &&
+    (lostVolumeIds.length > 0 || recordOf(view, lostDataRecords, projectName) !== null) &&
     servicesOfProject(view, projectName).every(
       (one) => one.desired !== 'running' || one.run !== undefined,
     )

@@ -1,11 +1,14 @@
-import { copyLabels, isOldCopy, keptName } from '../../../model/data/data-hold.ts';
+import { copyRecords } from '../../../model/backups/records.ts';
+import { copyLabels, isOldCopy, isSetAside, keptName } from '../../../model/data/data-hold.ts';
 import { isBeforeVersion4 } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { allOf, get, type View } from '../../state/view.ts';
+import { recordOf } from '../../state/records.ts';
+import { allOf, get, type View, volumesOfProject } from '../../state/view.ts';
 import type { DownOptions } from '../commands.ts';
 import { type IdGenerator, patch } from '../draft.ts';
 import { standbyNamed, standbysOf } from '../standby/groups.ts';
+import { servicesUsing } from '../users.ts';
 import { slotOf } from './groups.ts';
 import { keptVolume } from './move.ts';
 import { type Location, locationsOf } from './record.ts';
@@ -51,6 +54,27 @@ export function volumesSetAside(
         : keptRecord(view, { name, labels, nodeId: node.id, ownerName: recordedOwner(volume) }, ids),
     );
   });
+}
+
+/** What `down -v` does with the files that restores have replaced: those of a copy go, and the others are named. */
+export function replacedAfterDown(
+  view: View,
+  { projectName, removeVolumes, services }: DownOptions,
+): { readonly changes: readonly Change[]; readonly left: readonly string[] } {
+  if (!removeVolumes || services.length > 0) return { changes: [], left: [] };
+  const names = volumesOfProject(view, projectName).map((one) => one.name);
+  const replaced = allOf(view, 'volume').filter(
+    (one) =>
+      isOldCopy(one) &&
+      !isSetAside(one) &&
+      one.desired === 'present' &&
+      (one.ownerName === projectName || names.includes(one.labels[copyLabels.of] ?? '')) &&
+      servicesUsing(view, 'volumes', one.id).length === 0,
+  );
+  const copy = recordOf(view, copyRecords, projectName)?.value;
+  return copy === undefined || copy.hasOwnFile === true
+    ? { changes: [], left: replaced.map((one) => one.name) }
+    : { changes: replaced.map((one) => patch<'volume'>(one, { desired: 'removed' })), left: [] };
 }
 
 /** The slots of an application whose anonymous volumes have a backup schedule or a standby copy. */

@@ -9,8 +9,10 @@ import { noUse, useOf } from '../../state/node-use.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
 import { fixedPort } from '../allocate-ports.ts';
 import { isPlacedByRule } from '../locations/home.ts';
+import { lostDataTies } from '../locations/lost-data.ts';
 import { boundPaths } from '../locations/mounts.ts';
 import { missingTies } from '../locations/moved-since.ts';
+import { recoveryTies } from '../locations/read-only-paths.ts';
 import { oldVolumesOf } from '../node-bindings.ts';
 import { lacksKey, recentKeyOf } from '../node-versions.ts';
 import { patch } from '../draft.ts';
@@ -336,6 +338,8 @@ class Pass {
       ...this.#containerTies(service),
       ...this.#data.tiesOf(service)(slot ?? 1).required,
       ...this.#volumes.tiesOf(service, slot ?? 1),
+      ...recoveryTies(this.#view, service),
+      ...lostDataTies(this.#view, service, slot ?? 1),
     ];
   }
 

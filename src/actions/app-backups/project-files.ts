@@ -1,0 +1,108 @@
+import { isWithin } from '../../base/absolute-path.ts';
+import { cleanPath } from '../../base/clean-path.ts';
+import { counted } from '../../base/units.ts';
+import type { Manifest } from '../../model/backups/manifest.ts';
+import { projectDirOf, readMounts, sourcesOf } from '../../model/data/mount-kinds.ts';
+import type { Deployment } from '../../model/deployment.ts';
+import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { ask, warn } from '../data-steps/backup-steps.ts';
+import type { Command } from '../data-steps/command.ts';
+import { isAppError } from '../../base/app-error.ts';
+
+type Wanted = {
+  readonly loadedFrom?: Deployment['loadedFrom'] | null;
+  readonly isConfined?: boolean | undefined;
+  readonly commit?: string | undefined;
+  readonly nodeId: string;
+  /** The paths that a restore is about to bring. */
+  readonly restored?: readonly string[];
+};
+
+/**
+ * Writes the compose files and the copies of read-only files that a revision has, where its directory has lost them.
+ * A push has no such directory, and a deployer must not choose where root writes. Returns the written paths.
+ */
+export async function writeProjectFiles(
+  command: Command,
+  { loadedFrom: source, isConfined, commit, nodeId, restored = [] }: Wanted,
+): Promise<readonly string[]> {
+  const { context, report } = command;
+  if (source == null || isConfined === true || commit !== undefined) return [];
+  if (isBeforeVersion5(context.queries.get('node', nodeId))) return [];
+  const dir = projectDirOf(source);
+  const isWanted = (path: string): boolean =>
+    dir.length > 1 &&
+    path === cleanPath(path) &&
+    isWithin(dir, path) &&
+    !restored.some((one) => isWithin(one, path));
+  const files = Object.entries(source.files).flatMap(([path, content]) =>
+    content !== null && isWanted(path) ? [[path, content] as const] : [],
+  );
+  const copies = Object.entries(source.copies).filter(([path]) => isWanted(path));
+  if (files.length + copies.length === 0) return [];
+  const node = context.node(nodeId);
+  try {
+    const { written = [] } = await ask(command, node, {
+      kind: 'write-project',
+      configFiles: source.configFiles,
+      files: Object.fromEntries(files),
+      copies: Object.fromEntries(copies),
+    });
+    const details = `on ${node.hostname} (${counted(written.length, 'path')})`;
+    if (written.length > 0)
+      report({ kind: 'progress', id: `Project ${dir}`, status: 'done', text: 'Written', details });
+    return written;
+  } catch (error) {
+    if (!isAppError(error) || command.signal.aborted) throw error;
+    warn(command, `the files of the project could not be written to ${dir}: ${error.message}`);
+    return [];
+  }
+}
+
+/** Lets containers wait for paths that had files. Returns those that none of these nodes has. */
+export async function awaitPaths(
+  command: Command,
+  {
+    project,
+    paths,
+    nodeIds,
+  }: {
+    readonly project: string;
+    readonly paths: readonly string[];
+    readonly nodeIds: readonly string[];
+  },
+): Promise<string[]> {
+  const { queries, node } = command.context;
+  const missing = new Set(paths);
+  for (const id of paths.length === 0 ? [] : nodeIds) {
+    if (isBeforeVersion5(queries.get('node', id))) continue;
+    const { present = [] } = await ask(command, node(id), { kind: 'await', project, paths });
+    for (const path of present) missing.delete(path);
+  }
+  return [...missing];
+}
+
+/** Without a mount in it, the project's directory may have been on a laptop, so only a recovery writes it then. */
+export async function restoreProjectFiles(
+  command: Command,
+  { deployment, parts }: Manifest,
+  { callerNodeId, isRecovery }: { readonly callerNodeId: string; readonly isRecovery: boolean },
+): Promise<void> {
+  const { queries } = command.context;
+  const { project, files = {}, loadedFrom, isConfined } = deployment;
+  const dir = projectDirOf(deployment);
+  const restored = parts.flatMap((one) => (one.kind === 'path' ? one.name : []));
+  const inPlace = sourcesOf(readMounts(project, dir), 'source').filter(
+    (one) => files[one] === undefined,
+  );
+  const mounted = [...restored, ...inPlace, ...Object.keys(loadedFrom?.copies ?? {})];
+  if (!isRecovery && !mounted.some((one) => isWithin(dir, one))) return;
+  const home = queries.get('node', queries.get('project', project.name)?.nodeId ?? '');
+  const nodeId = home?.status === 'ready' ? home.id : callerNodeId;
+  await writeProjectFiles(command, { ...deployment, nodeId, restored });
+  // A recovery has seen to these already, and a deployed application runs on the files that it has.
+  if (isRecovery || isConfined === true || queries.services(project.name).length > 0) return;
+  const paths = inPlace.filter((path) => !restored.some((one) => isWithin(one, path)));
+  for (const path of await awaitPaths(command, { project: project.name, paths, nodeIds: [nodeId] }))
+    warn(command, `the backup lacks ${path}, so its containers wait until you put it back`);
+}
