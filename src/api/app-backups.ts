@@ -14,7 +14,7 @@ import {
   type ValueOf,
   variants,
 } from '../base/shape.ts';
-import { place, readBack } from '../model/backups/records.ts';
+import { gap, place, readBack } from '../model/backups/records.ts';
 import { connection, events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
 import { repository, series } from './volume-data.ts';
@@ -248,6 +248,7 @@ const backupStep = named(
     load: object({ kind: oneOf('load'), ...staged, ...inContainer }),
     finish: object({ kind: oneOf('finish'), ...staged, inode: optional(text) }),
     run: object({ kind: oneOf('run'), containerId: text, command: text }),
+    survey: object({ kind: oneOf('survey'), containerIds: listOf(text), paths: listOf(text) }),
     measure: object({ kind: oneOf('measure') }),
     check: object({ kind: oneOf('check'), repository, last: optional(readBack), nowMs: number }),
   }),
@@ -262,6 +263,8 @@ export const backupStepResult = object({
     listOf(object({ place, snapshot: text, sizeBytes: number, origin: text, isFile: flag })),
   ),
   pauseMs: optional(number),
+  gaps: optional(listOf(gap)),
+  absentPaths: optional(listOf(text)),
   /** Why no still copy was possible. Nothing has been saved then. */
   obstacle: optional(text),
   inode: optional(text),

@@ -1,3 +1,5 @@
+import { backupKey } from '../model/backups/backup-key.ts';
+import { isWrittenData, pathOf } from '../model/data/mount-kinds.ts';
 import type { Client } from '../api/client.ts';
 import { runService } from '../api/runs.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
@@ -131,6 +133,10 @@ function overridden(
   // What the caller asks for takes precedence over the file.
   const { volumes = [], cap_add: granted = [], cap_drop: dropped = [] } = added;
   const targets = volumes.map((one) => one.target);
+  // A path on the command line is no data of the application.
+  const own = volumes.map((one) =>
+    isWrittenData(one) && pathOf(one) !== null ? { ...one, [backupKey]: false } : one,
+  );
   return {
     ...service,
     ...networksOf(service, options.hasAliases === true ? options.service : null),
@@ -142,7 +148,7 @@ function overridden(
     environment: { ...service.environment, ...added.environment },
     labels: { ...service.labels, ...added.labels },
     ports: [...(options.hasServicePorts === true ? ports : []), ...(added.ports ?? [])],
-    volumes: [...(service.volumes ?? []).filter((one) => !targets.includes(one.target)), ...volumes],
+    volumes: [...(service.volumes ?? []).filter((one) => !targets.includes(one.target)), ...own],
     cap_add: [...(service.cap_add ?? []), ...granted].filter((one) => !dropped.includes(one)),
     cap_drop: [...(service.cap_drop ?? []).filter((one) => !granted.includes(one)), ...dropped],
     ...(options.deployment?.noDeps === true ? { depends_on: {} } : {}),

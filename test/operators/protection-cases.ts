@@ -29,6 +29,33 @@ export const protectionCases = wikiCases({
     await has('wiki_old', 'a');
     await run('volume ls --all-nodes', /wiki_old +wiki /);
   },
+  'status lists what the last backup lacks, and what it has warned of': async ({
+    operator,
+    up,
+    run,
+    schedule,
+  }) => {
+    await up({ db });
+    await schedule();
+    await run('backup run n');
+    await run('status wiki', /scheduled backup: none\n.*Last proved/);
+    await up({ db, app: { ...db, volumes: ['/cache', '/srv/app.db:/opt/app.db'] } });
+    await run('status wiki', /scheduled backup: .srv.app.db of wiki_app, anonymous volumes of wiki_app/);
+    await up({ db, app: { ...db, volumes: ['/cache'] } });
+    for (const { engine } of operator.cluster.machines)
+      Object.assign(engine, {
+        writtenBytes: async (ids) => new Map(ids.map((id) => [id, 30e6])),
+        async *fileChanges(id) {
+          if (engine.containers.get(id).name === 'wiki-app-1')
+            yield { kind: 'added', path: '/uploads/a' };
+        },
+      });
+    await run('backup run n', /^ok[^]*lacks 30MB that wiki-app-1/);
+    await run(
+      'status wiki',
+      /scheduled backup: 30MB that wiki-app-1 .*uploads[^]*mount a volume for data/,
+    );
+  },
   'all images are saved, whichever node has them': async ({ operator, up, run }) => {
     const { registry, leader } = operator.cluster;
     for (const name of ['idle', 'gone', 'arm'])

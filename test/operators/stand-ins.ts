@@ -15,7 +15,7 @@ const standIns: readonly (readonly [RegExp, string])[] = [
     './memory-files.ts',
   ],
   [
-    /\/(save-steps|restore-steps|path-steps|system-paths|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
+    /\/(save-steps|survey|restore-steps|path-steps|system-paths|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
     './fake-disk.ts',
   ],
   [/\/project-steps\.ts$/, './fake-disk.ts'],

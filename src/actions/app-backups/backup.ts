@@ -11,7 +11,7 @@ import { isLimited, type Principal } from '../../model/access/user.ts';
 import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
-import type { Place } from '../../model/backups/records.ts';
+import type { LastBackup, Place } from '../../model/backups/records.ts';
 import { isWrittenData, pathOf } from '../../model/data/mount-kinds.ts';
 import { manifestTag, partialTag, tagsOf } from '../../model/data/snapshots.ts';
 import { variableSets } from '../../model/revisions/variables.ts';
@@ -23,12 +23,14 @@ import { presentRevisionOf } from '../projects/sources.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import { type Command, holding, locked, requireReady } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
+import { noting, type NotingCommand } from '../data-steps/findings.ts';
 import { tidySeries } from '../data-steps/old-snapshots.ts';
 import { checkPause, noteBackup, saveWithPause } from '../data-steps/pause.ts';
 import { withCheckedPaths } from './checks.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
 import { removeOld } from './retention.ts';
 import { saveImages } from './save-images.ts';
+import { surveyNodes } from './survey.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 
 type Wanted = ValueOf<typeof backUpProject.body.shape> & {
@@ -37,7 +39,7 @@ type Wanted = ValueOf<typeof backUpProject.body.shape> & {
 };
 type Data = ReturnType<Queries['applicationData']>;
 type Piece = Data['pieces'][number];
-type Saving = Command & {
+type Saving = NotingCommand & {
   readonly archive: Archive;
   readonly wanted: Wanted;
   readonly tags: readonly string[];
@@ -53,7 +55,7 @@ export async function backUpApplication(command: Command, wanted: Wanted): Promi
     const made = await locked(command, { operation: 'backup', project }, (own) => {
       const before = revisionId();
       // A deployment may also end a dump, by replacing its container.
-      return save(own, wanted).catch((error: unknown) =>
+      return save(noting(own), wanted).catch((error: unknown) =>
         own.signal.aborted || attempts === attemptsMax || revisionId() === before
           ? Promise.reject(error)
           : null,
@@ -64,7 +66,7 @@ export async function backUpApplication(command: Command, wanted: Wanted): Promi
   }
 }
 
-async function save(command: Command, wanted: Wanted): Promise<string> {
+async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
   const { context, report } = command;
   const { project, series } = wanted;
   const { archive, data, missing } = await openFor(command, wanted);
@@ -73,9 +75,11 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
   const saving = { ...command, archive, wanted, tags };
   for (const one of data.lacks) warn(command, `the backup lacks ${one}`);
   warnOfSystemPaths(command, data);
+  const survey = await surveyNodes(command, project, data.pieces);
+  command.noteGaps(survey.gaps);
   const images = await saveImages(saving, data, wanted.hasAllImages === true);
   const saved: (readonly [Part, Saved])[] = [];
-  for (const [nodeId, pieces] of Map.groupBy(data.pieces, (one) => one.nodeId))
+  for (const [nodeId, pieces] of Map.groupBy(survey.pieces, (one) => one.nodeId))
     saved.push(...(await saveOn(saving, context.node(nodeId), pieces)));
   if (context.queries.applicationData(project).revision !== data.revision)
     throw backupFailure(
@@ -123,6 +127,7 @@ async function save(command: Command, wanted: Wanted): Promise<string> {
     command,
     `${isPartial ? 'partial' : 'application'}/${project}`,
     saved.map(([, one]) => one),
+    { ...command.findings(), content: contentOf([...survey.pieces, ...survey.absent], images) },
   );
   if (series !== undefined)
     await tidySeries(command, { ...series, repository: archive.variables }, () =>
@@ -182,6 +187,18 @@ export async function openFor(
     archive,
     data: await withCheckedPaths(command, { ...data, pieces: reached }, place),
     missing,
+  };
+}
+
+/** A path that is gone, or is a socket, counts too: it has nothing to save. */
+function contentOf(pieces: readonly Piece[], images: Manifest['images']): LastBackup['content'] {
+  const services = pieces.flatMap((one) =>
+    one.kind === 'anonymous' ? (one.owner?.serviceName ?? []) : [],
+  );
+  return {
+    paths: [...new Set(pieces.flatMap((one) => (one.kind === 'path' ? one.name : [])))],
+    services: [...new Set(services)],
+    images: Object.values(images).flatMap((one) => (one.snapshot === undefined ? [] : one.id)),
   };
 }
 

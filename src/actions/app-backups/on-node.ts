@@ -9,6 +9,7 @@ import { repositoryOn } from '../data-steps/repository.ts';
 import type { Serve } from '../node.ts';
 import { backupFailure, runCheck } from '../data-steps/container-command.ts';
 import { servingStep, warningsTo } from '../data-steps/steps.ts';
+import { survey } from './survey.ts';
 import { readBack } from './read-back.ts';
 import {
   fetchPart,
@@ -59,6 +60,8 @@ async function perform(
       return writeProject(context, step);
     case 'await':
       return { present: context.engine.knownPaths.noteLost(step.project, step.paths) };
+    case 'survey':
+      return survey(context.engine, step);
     case 'swap':
       return swapPart(context, step, signal);
     case 'load':

@@ -3,12 +3,13 @@ import { listVolumes } from '../../api/volumes.ts';
 import { type AppError, isAppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import type { Hold } from '../../manager/holds.ts';
-import { lastBackupRecords } from '../../model/backups/records.ts';
+import { type LastBackup, lastBackupRecords } from '../../model/backups/records.ts';
 import { originOf } from '../../model/data/snapshots.ts';
 import { ask, warn } from './backup-steps.ts';
 import type { Node } from '../node.ts';
 import { type Command, restarted, stopFor } from './command.ts';
 import { backupFailure } from './container-command.ts';
+import type { NotingCommand } from './findings.ts';
 
 /** How the containers stand still for a backup. `id`: the name of its progress. */
 export type Pausing = {
@@ -25,7 +26,7 @@ const pauseMsMax = 24 * 60 * 60_000;
 
 /** Saves files from a still copy. If there can't be one, their containers stop for the upload. Ends the hold. */
 export async function saveWithPause(
-  command: Command,
+  command: NotingCommand,
   pausing: Pausing,
   step: Extract<BackupStep, { readonly kind: 'save' }>,
 ): Promise<readonly Saved[]> {
@@ -45,9 +46,11 @@ export async function saveWithPause(
       saved,
       pauseMs = 0,
       obstacle,
+      gaps = [],
     } = await ask(command, node, { ...step, pauseMsMax: Math.min(maxPauseMs, frozenMsMax) });
     if (saved !== undefined) {
       await hold.release();
+      command.noteGaps(gaps);
       command.report({
         kind: 'progress',
         id,
@@ -121,7 +124,7 @@ export async function noteBackup(
   { context: { records, clock } }: Command,
   key: string,
   saved: readonly Pick<Saved, 'place' | 'origin'>[],
-  { timeMs = clock.nowMs(), isDump }: { readonly timeMs?: number; readonly isDump?: boolean } = {},
+  { timeMs = clock.nowMs(), isDump, ...more }: Partial<Omit<LastBackup, 'origins'>> = {},
 ): Promise<void> {
   const origins = saved.flatMap(({ place, origin }) =>
     place.kind === 'volume' ? [[place.name, origin]] : [],
@@ -132,6 +135,7 @@ export async function noteBackup(
         timeMs,
         ...(isDump === true && { isDump }),
         origins: Object.fromEntries(origins),
+        ...more,
       }),
     )
     .catch((error: unknown) =>

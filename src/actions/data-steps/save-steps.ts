@@ -18,6 +18,7 @@ import { backUp } from '../../os/programs/restic.ts';
 import { measureTrees } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runDump } from './container-command.ts';
+import { flushRedis } from './flush-redis.ts';
 import { whileStopped } from './volume-users.ts';
 import { steadyPath } from './own-paths.ts';
 
@@ -66,6 +67,7 @@ export async function saveFiles(
   const writers = (): string[] => [
     ...new Set([...writersOf(engine, names), ...pathWriters(engine, sources)]),
   ];
+  const gaps = await flushRedis(context, writers(), repository.signal);
   try {
     const copy = await takeCopy(context, {
       id,
@@ -75,7 +77,7 @@ export async function saveFiles(
       signal: repository.signal,
     });
     if (typeof copy === 'string') return { obstacle: copy };
-    return { saved: await upload(copy.dirs, repository.signal), pauseMs: copy.pauseMs };
+    return { saved: await upload(copy.dirs, repository.signal), pauseMs: copy.pauseMs, gaps };
   } finally {
     await dropStillCopy(engine, id);
   }

@@ -22,16 +22,19 @@ import {
   saveWithPause,
   whileHeld,
 } from '../data-steps/pause.ts';
+import { noting, type NotingCommand } from '../data-steps/findings.ts';
 
 type Backup = ValueOf<typeof backUpVolume.body.shape>;
 
 /** `volume backup`. Returns the snapshot with its size, as a text. */
 export function backUp(command: Command, name: string, wanted: Backup): Promise<string> {
-  return locked(command, { operation: 'backup', volumes: [name] }, (own) => save(own, name, wanted));
+  return locked(command, { operation: 'backup', volumes: [name] }, (own) =>
+    save(noting(own), name, wanted),
+  );
 }
 
 /** The containers only pause once the repository has accepted the password and a lock. */
-async function save(command: Command, name: string, wanted: Backup): Promise<string> {
+async function save(command: NotingCommand, name: string, wanted: Backup): Promise<string> {
   const { signal, report } = command;
   const { isToCreate: _, isToStop, maxPauseMs, ...given } = wanted;
   const { volume, node } = await openFor(command, name, wanted);
@@ -61,6 +64,7 @@ async function save(command: Command, name: string, wanted: Backup): Promise<str
   });
   await noteBackup(command, `volume/${name}`, await asSaved(command, node, name), {
     isDump: given.command !== undefined,
+    ...command.findings(),
   });
   const { repository, series } = given;
   if (series === undefined) return snapshot + size;
@@ -73,7 +77,7 @@ async function save(command: Command, name: string, wanted: Backup): Promise<str
 
 /** Makes the snapshot, and ends the hold. */
 async function takeSnapshot(
-  command: Command,
+  command: NotingCommand,
   pausing: Pausing,
   step: Extract<VolumeStep, { readonly kind: 'backup' }>,
 ): Promise<Pick<VolumeStepResult, 'snapshot' | 'sizeBytes'>> {

@@ -38,9 +38,14 @@ export function statusText(status: ClusterStatus, nowMs: number): string {
   ].join('\n');
 }
 
-function protectionLines({ unsaved, provedMs, risks }: Protection, nowMs: number): string[] {
+function protectionLines(
+  { unsaved, warnings = [], provedMs, risks }: Protection,
+  nowMs: number,
+): string[] {
   return [
     `Data without a scheduled backup: ${unsaved.join(', ') || 'none'}`,
+    ...(warnings.length === 0 ? [] : ['Warnings of the last backup:']),
+    ...warnings.map((one) => `    ${one}`),
     `Last proved restore: ${provedMs === null ? 'never' : `${spanOf(nowMs - provedMs)} ago`}`,
     `Nodes that it can't do without:${risks.length === 0 ? ' none' : ''}`,
     ...risks.map((one) => `    ${riskText(one)}`),

@@ -1,13 +1,25 @@
-import { flag, listOf, named, nullable, number, object, text, type ValueOf } from '../../base/shape.ts';
+import {
+  flag,
+  listOf,
+  named,
+  nullable,
+  number,
+  object,
+  optional,
+  text,
+  type ValueOf,
+} from '../../base/shape.ts';
 
 export type Protection = ValueOf<typeof protectionShape>;
 export const protectionShape = named(
   'Protection',
-  'Advice for an application. `unsaved`: its data that no schedule has backed up. `provedMs`: when a restore of it ' +
+  'Advice for an application. `unsaved`: its data that the last backups of its schedules lack. ' +
+    '`warnings`: what these backups have warned of. `provedMs`: when a restore of it ' +
     'last became healthy. `risks`: why the loss of a node would take a service down. `defeatsFailover`: that ' +
     'happens although a standby copy takes over from this node.',
   object({
     unsaved: listOf(text),
+    warnings: optional(listOf(text)),
     provedMs: nullable(number),
     risks: listOf(object({ node: text, cause: text, remedy: text, defeatsFailover: flag })),
   }),

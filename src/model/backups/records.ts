@@ -93,6 +93,11 @@ export const keptPathRecords = collection(
   object({ name: text, path: text, suffix: text, nodeId: text, project: text }),
 );
 
+/** Data that a backup lacks, and what to do about that. */
+export type Gap = ValueOf<typeof gap>;
+export const gap = object({ data: text, advice: text });
+
+export type LastBackup = ValueOf<typeof lastBackupRecords.shape>;
 /**
  * By `volume/NAME` or `application/NAME`: the last backup. By `restored/NAME`: the backup that a volume was restored
  * from. By `partial/NAME`: the last partial backup. By `proved/NAME`: when a restore of the application last
@@ -100,7 +105,16 @@ export const keptPathRecords = collection(
  */
 export const lastBackupRecords = collection(
   'last-backups',
-  object({ timeMs: number, origins: mapOf(text), isDump: optional(flag) }),
+  object({
+    timeMs: number,
+    origins: mapOf(text),
+    isDump: optional(flag),
+    /** What else it has: paths, the services with anonymous volumes, and IDs of images. Absent before 0.5.0. */
+    content: optional(object({ paths: listOf(text), services: listOf(text), images: listOf(text) })),
+    /** The `data` of its gaps. */
+    lacks: optional(listOf(text)),
+    warnings: optional(listOf(text)),
+  }),
 );
 
 /** A backup, by its snapshot or file, that has much more data than the newest one of its schedule. */

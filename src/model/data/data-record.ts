@@ -20,6 +20,8 @@ export type DataRecord = {
   /** The task that had it first, and when that one was created. */
   readonly taskId: string;
   readonly sinceMs: number;
+  /** Of a path: its mount had `x-backup: false`. Only `compose run` records false, and only since 0.5.0. */
+  readonly isLeftOut?: boolean;
 };
 
 /** Data on a node, as shown to people. */

@@ -1,3 +1,4 @@
+import { isLogOfMountedFile, isScratchPath, logAdvice } from '../../../model/data/own-files.ts';
 import type { DockerImport } from '../../../api/docker-import.ts';
 import type { Reporting } from '../../../deploy/events.ts';
 import type { Details } from '../../../docker/import/describe.ts';
@@ -119,9 +120,7 @@ async function* notesOn(
   const given = [...configs, ...secrets].map(({ source = '', target = source }) =>
     target.replace(/^\/?/, '/'),
   );
-  const lost = (changes.get(id) ?? []).filter(
-    (one) => !/^\/(run|tmp)(\/|$)/.test(one) && !given.includes(one),
-  );
+  const lost = (changes.get(id) ?? []).filter((one) => !isScratchPath(one) && !given.includes(one));
   const more = lost.length > shownPathsMax ? `, and more (docker diff ${name})` : '';
   if (lost.length > 0)
     yield {
@@ -131,6 +130,9 @@ async function* notesOn(
           `${lost.slice(0, shownPathsMax).join(', ')}${more}`,
       ),
     };
+  const targets = mounts.map((one) => one.target);
+  for (const path of (changes.get(id) ?? []).filter((one) => isLogOfMountedFile(one, targets)))
+    yield { kind: 'warning', message: plainLine(`${name} may lose rows: ${logAdvice(path)}`) };
   if (paths.some(isDockersSocket))
     yield {
       kind: 'warning',

@@ -1,4 +1,4 @@
-import { isWithin } from '../../../base/absolute-path.ts';
+import { ownFiles } from '../../../model/data/own-files.ts';
 import { isAppError } from '../../../base/app-error.ts';
 import type { Details } from '../../../docker/import/describe.ts';
 import type { Container, Inventory } from '../../../docker/import/inventory.ts';
@@ -110,12 +110,11 @@ export async function readDetails(
     const paths = (await list(docker, `/containers/${id}/changes`, slowMsMax)).map(
       (one) => one.text('Path') ?? '',
     );
-    const parents = new Set(paths.map((one) => one.slice(0, one.lastIndexOf('/'))));
-    const isOwn = (path: string): boolean =>
-      !parents.has(path) &&
-      !path.endsWith('/docker-init') &&
-      !mounts.some(({ target }) => isWithin(target, path));
-    changes.set(id, paths.filter(isOwn).sort());
+    const targets = mounts.map((one) => one.target);
+    changes.set(
+      id,
+      ownFiles(paths, targets).filter((one) => !one.endsWith('/docker-init')),
+    );
   }
   return { ...inventory, changes };
 }

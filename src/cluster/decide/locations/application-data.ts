@@ -27,6 +27,7 @@ import { lostDataTexts } from './lost-data.ts';
 import { isDeclaredShared, isLocalVolume, writtenPaths } from './mounts.ts';
 import { isVolatile, pathOf } from '../../../model/data/mount-kinds.ts';
 import { readOnlyPathsOf } from './read-only-paths.ts';
+import { idlePathsOf } from './idle-paths.ts';
 import { locationsOf } from './record.ts';
 import { isVolumeLeftOut } from './rescue.ts';
 
@@ -36,6 +37,8 @@ export type DataPiece = Pick<Part, 'kind' | 'name' | 'owner' | 'key'> & {
   readonly volumeId?: string;
   readonly dump?: Dump | undefined;
   readonly isReadOnly?: boolean;
+  /** A path of a service that is not deployed. It may have been deleted. */
+  readonly isIdle?: boolean;
 };
 
 export type ApplicationData = SavedApplication & {
@@ -231,14 +234,17 @@ function otherPieces(view: View, projectName: string, services: readonly Service
         `move it out of ${outer}, or give \`${backupKey}: false\` to both mounts or to neither`,
       );
   }
+  const idle = idlePathsOf(view, projectName);
   const all = locationsOf(view, projectName)
     .filter((one) => one.kind === 'anonymous' || (one.kind === 'path' && written.includes(one.source)))
+    .concat(idle)
     .toSorted((a, b) => Number(a.slot === 0) - Number(b.slot === 0) || a.slot - b.slot)
     .map(({ kind, nodeId, serviceName, slot, source }): DataPiece => ({
       kind,
       nodeId,
       name: kind === 'path' ? source : slotOf({ source, slot }),
       owner: { serviceName, slot },
+      ...(idle.some((one) => one.source === source) && { isIdle: true }),
     }));
   const covers = (outer: DataPiece, inner: DataPiece, isEarlier: boolean): boolean =>
     outer.kind === 'path' &&

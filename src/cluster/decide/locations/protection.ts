@@ -19,11 +19,12 @@ import { otherNodeFor } from '../schedule/schedule.ts';
 import { standbysOf } from '../standby/groups.ts';
 import { currentData } from './node-data.ts';
 import { locationsOf } from './record.ts';
-import { applicationScheduleOf, backupScheduleOf, leavesOut, usersOf } from './rescue.ts';
 import { isPathVolume } from '../../../model/data/path-volume.ts';
 import { isWithin } from '../../../base/absolute-path.ts';
 import { volumesOf } from './groups.ts';
 import { projectPathsOf } from './path-volumes.ts';
+import { usersOf } from './rescue.ts';
+import { unsavedOf } from './unsaved.ts';
 
 type Risk = Pick<Protection['risks'][number], 'cause' | 'remedy'> & { readonly isLasting?: boolean };
 
@@ -42,7 +43,6 @@ export function protectionOf(view: View, projectName: string): Protection {
       ),
     ]),
   );
-  const unsaved = [...data.values()].flat().filter((one) => !isSaved(view, projectName, one));
   const risks = nodes.flatMap((node) => {
     const hasStandby = standbysOf(view).some(
       ({ volume, isDeclared }) =>
@@ -61,12 +61,7 @@ export function protectionOf(view: View, projectName: string): Protection {
     );
   });
   const provedMs = provedMsOf(view, projectName, [...data.values()].flat());
-  const first =
-    recordOf(view, lastBackupRecords, `application/${projectName}`) === null
-      ? applicationScheduleOf(view, projectName)
-      : undefined;
-  const note = first === undefined ? '' : ` (schedule ${first.name} has made none yet)`;
-  return { unsaved: [...new Set(unsaved.map((one) => dataText(one) + note))], provedMs, risks };
+  return { ...unsavedOf(view, projectName, [...data.values()].flat()), provedMs, risks };
 }
 
 /** A restore proves nothing about a later application with the same name, which has other services and data. */
@@ -80,20 +75,6 @@ function provedMsOf(view: View, projectName: string, data: readonly NodeData[]):
     ...locationsOf(view, projectName).flatMap((one) => (has(one.source) ? one.sinceMs : [])),
   ];
   return beginnings.some((beganMs) => beganMs <= provedMs) ? provedMs : null;
-}
-
-function isSaved(view: View, projectName: string, data: NodeData): boolean {
-  const { kind, name } = data;
-  const has = (key: string): boolean => {
-    const last = recordOf(view, lastBackupRecords, key)?.value;
-    return last !== undefined && (kind !== 'volume' || Object.hasOwn(last.origins, name));
-  };
-  if (backupScheduleOf(view, name) !== undefined && has(`volume/${name}`)) return true;
-  return (
-    applicationScheduleOf(view, projectName) !== undefined &&
-    has(`application/${projectName}`) &&
-    !usersOf(view, data).some((one) => leavesOut(view, one, data))
-  );
 }
 
 /** `alone`: the services that only run on this node. */

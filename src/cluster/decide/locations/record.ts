@@ -1,6 +1,8 @@
 import { compareText } from '../../../base/compare-text.ts';
 import { derived } from '../../../base/derived.ts';
 import { volumesSourcesOf, writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
+import { isLeftOut } from '../../../model/backups/backup-key.ts';
+import { pathOf } from '../../../model/data/mount-kinds.ts';
 import type { DataRecord } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { isStandalone } from '../../../model/standalone.ts';
@@ -152,8 +154,14 @@ export function writtenBy(view: View, service: ServiceObject, task: TaskObject):
       : [],
   );
   const paths = [spec, ...lenders.map((one) => one.spec)].flatMap((one) => writtenPaths(one));
-  const written: Pick<DataRecord, 'kind' | 'source' | 'target'>[] = [
-    ...paths.map(({ source, target }) => ({ kind: 'path' as const, source, target })),
+  const leftOut = (spec.volumes ?? []).filter(isLeftOut).map(pathOf);
+  const written: Pick<DataRecord, 'kind' | 'source' | 'target' | 'isLeftOut'>[] = [
+    ...paths.map(({ source, target }) => ({
+      kind: 'path' as const,
+      source,
+      target,
+      ...((isOneOff || leftOut.includes(source)) && { isLeftOut: leftOut.includes(source) }),
+    })),
     ...copies
       .filter((id) => isLocalVolume(get(view, 'volume', id) ?? { options: {}, labels: {} }))
       .map((source) => ({ kind: 'volume' as const, source, target: '' })),

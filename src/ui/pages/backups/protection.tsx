@@ -8,12 +8,17 @@ import { Section } from '../../parts/page.tsx';
 export function Protection({ project }: { readonly project: string }): ReactNode {
   const protection = useQuery(getStatus, { project }, { everyMs: 15_000 }).data?.protection;
   if (protection === undefined) return null;
-  const { unsaved, provedMs, risks } = protection;
+  const { unsaved, warnings = [], provedMs, risks } = protection;
   return (
     <Section title="Protection">
       <p>
         <strong>Data without a scheduled backup:</strong> {unsaved.join(', ') || 'none'}
       </p>
+      {warnings.length > 0 && (
+        <p>
+          <strong>Warnings of the last backup:</strong> {warnings.join('; ')}
+        </p>
+      )}
       <p>
         <strong>Last proved restore:</strong> {provedMs === null ? 'never' : <Ago timeMs={provedMs} />}
       </p>
