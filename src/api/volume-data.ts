@@ -52,10 +52,11 @@ export const repository = named(
 /** A shell command in a running container with the volume; `container` is needed if there are several. */
 const inContainer = { command: optional(text), container: optional(text) };
 
-/** The snapshot gets the tag `schedule=NAME`, and only the last `keep` ones of the volume with that tag are kept. */
+/** The snapshot gets the tag `schedule=NAME`, and older ones of the volume with that tag are removed. */
 export const series = object({
   name: textLike('a name', /^[a-zA-Z0-9][a-zA-Z0-9_.-]*$/),
   keep: integerFrom(1, 10_000),
+  skipsWeekly: optional(flag),
 });
 
 /** Whose snapshots these are; a leader of 0.2.0 doesn't say. */
@@ -72,7 +73,7 @@ export const backUpVolume = operation({
     "With `command`, they keep running, and the command's " +
     'output is saved instead. `isToCreate`: creates the repository if there is none. ' +
     '`series`: tags the snapshot with a name, and then removes all but the last `keep` snapshots with that tag ' +
-    'that this installation has made of this volume. ' +
+    'that this installation has made of this volume; without `skipsWeekly`, one for each of four weeks stays too. ' +
     '`maxPauseMs`: the backup fails, and the containers start, when they have been stopped for this long',
   parameters: { name: text },
   body: message(

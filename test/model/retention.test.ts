@@ -104,3 +104,41 @@ test.for([1, 23, 24, 36, 168])(
     expect(total).toBeLessThanOrEqual(30);
   },
 );
+
+const dayMs = 86_400_000;
+
+/** Runs a schedule once a day, and returns the days of the backups that are left, and all losses. */
+function daily(days: number, partOf: (day: number) => SizedBackup['parts'][number], options = {}) {
+  let stored: SizedBackup[] = [];
+  const alarms = new Set<string>();
+  for (let day = 0; day < days; day += 1) {
+    // The first day is a Monday.
+    stored.push({ id: `${day}.`, timeMs: Date.UTC(2026, 0, 5 + day), parts: [partOf(day)] });
+    const { expired, losses } = decideRetention(stored, { keep: 2, newestId: `${day}.`, ...options });
+    stored = stored.filter((one) => !expired.includes(one.id));
+    for (const one of losses) alarms.add(one.backup);
+  }
+  return { left: stored.map((one) => Number(one.id)), alarms: [...alarms].map(Number) };
+}
+
+test('a schedule also keeps the last backups of four weeks, and until then its first one', () => {
+  expect(daily(5, () => db(100)).left).toEqual([0, 3, 4]);
+  expect(daily(60, () => db(100)).left).toEqual([34, 41, 48, 55, 58, 59]);
+  expect(daily(60, () => db(100), { skipsWeekly: true }).left).toEqual([58, 59]);
+});
+
+test('the gaps between weekly backups raise no alarm for logs, and end none for a database', () => {
+  const days = (oldest: number, newest: number) =>
+    written((oldest * dayMs) / 1e6, (newest * dayMs) / 1e6);
+  expect(daily(60, (day) => days(day - 3, day), { keep: 7 }).alarms).toEqual([]);
+  const { left, alarms } = daily(60, (day) => days(day < 14 ? -1 : 13.5, day));
+  expect([left[0], alarms]).toEqual([13, [13]]);
+});
+
+test('the last backup from before a recovery is compared, and never removed', () => {
+  const former = { id: 'a', parts: [db(40e6)], isInherited: true };
+  const after = (size: number) =>
+    decideRetention([former, { id: 'b', parts: [db(size)] }], { keep: 1, newestId: 'b' });
+  expect(after(40e6)).toMatchObject({ expired: [], losses: [] });
+  expect(after(1e6)).toMatchObject({ expired: [], losses: [{ backup: 'a' }] });
+});

@@ -5,7 +5,12 @@ import {
   shellArgv,
   strictly,
 } from '../../src/actions/data-steps/container-command.ts';
-import { chooseSnapshot, ofSchedule, tagsOf } from '../../src/model/data/snapshots.ts';
+import {
+  chooseSnapshot,
+  inheritedSnapshot,
+  ofSchedule,
+  tagsOf,
+} from '../../src/model/data/snapshots.ts';
 import { reasonIn, resticFailure } from '../../src/os/programs/restic-process.ts';
 
 const nowMs = Date.parse('2026-03-02T00:00:00Z');
@@ -124,4 +129,14 @@ test.for([
   ['the repository keeps failing: Stat(<config/>) returned error: Access Denied', false],
 ])('whether "%s" is temporary', ([text, expected]) => {
   expect(resticFailure({ variables: {} }, text).isTemporary).toBe(expected);
+});
+
+test('a restored store inherits the last snapshot that its schedule had made before its own first one', () => {
+  const all = ['A', 'A', 'B', 'A.2', 'A', 'A.2'].map((installation, at) => ({
+    id: String(at),
+    time: '',
+    tags: tagsOf({ schedule: 'data', installation }),
+  }));
+  expect(inheritedSnapshot(all, { schedule: 'data', installation: 'A.2' })).toBe(all[1]);
+  expect(inheritedSnapshot(all, { schedule: 'data', installation: 'B' })).toBeUndefined();
 });

@@ -5,28 +5,30 @@ import { factOf } from '../../model/data/snapshots.ts';
 import { keepAll } from '../../model/schedules/schedules.ts';
 import { forget, type Snapshot } from '../../os/programs/restic.ts';
 import type { Command } from '../data-steps/command.ts';
-import { asRemovalFailure, contentOf, forgetOld, type Tidied } from '../data-steps/old-snapshots.ts';
+import {
+  asRemovalFailure,
+  contentOf,
+  forgetOld,
+  type Run,
+  type Tidied,
+} from '../data-steps/old-snapshots.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 
 /** Removes the parts of this installation's unfinished backups, and the backups that a schedule no longer keeps. */
 export async function removeOld(
   { context }: Command,
-  {
-    archive,
-    series,
-  }: { readonly archive: Archive; readonly series: { readonly name: string; readonly keep: number } },
+  { archive, series }: { readonly archive: Archive; readonly series: Run['series'] },
   newestId: string,
 ): Promise<Tidied> {
-  const own = (await archive.list()).filter(
-    (one) => factOf(one, 'installation') === archive.installation,
-  );
+  const all = await archive.list();
+  const own = all.filter((one) => factOf(one, 'installation') === archive.installation);
   const { expired, ...tidied } = await forgetOld(context, archive.repository, {
     series,
     installation: archive.installation,
     newestId,
-    snapshots: own.filter(isManifest),
+    snapshots: all.filter(isManifest),
     partsOf: async (one) =>
-      withoutReadOnlyParts(await readManifest(archive, one)).parts.map((part) => sizedPart(part, own)),
+      withoutReadOnlyParts(await readManifest(archive, one)).parts.map((part) => sizedPart(part, all)),
     isPruned: own.every(isManifest),
   });
   if (tidied.removalFailure !== undefined || series.keep === keepAll) return tidied;

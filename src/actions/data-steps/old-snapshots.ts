@@ -3,8 +3,8 @@ import { derived } from '../../base/derived.ts';
 import { counted } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { SuspectedLoss } from '../../model/backups/records.ts';
-import { decideRetention, type SizedPart } from '../../model/backups/retention.ts';
-import { factOf, ofSchedule, partialTag } from '../../model/data/snapshots.ts';
+import { decideRetention, type SizedBackup, type SizedPart } from '../../model/backups/retention.ts';
+import { factOf, inheritedSnapshot, ofSchedule, partialTag } from '../../model/data/snapshots.ts';
 import { keepAll } from '../../model/schedules/schedules.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { forget, sizeOf, type Snapshot } from '../../os/programs/restic.ts';
@@ -12,8 +12,12 @@ import { warn } from './backup-steps.ts';
 import type { Context } from '../context.ts';
 import { type Command, lockRepository } from './command.ts';
 
-type Run = {
-  readonly series: { readonly name: string; readonly keep: number };
+export type Run = {
+  readonly series: {
+    readonly name: string;
+    readonly keep: number;
+    readonly skipsWeekly?: boolean | undefined;
+  };
   readonly installation?: string | undefined;
   readonly newestId?: string | undefined;
   /** Of one volume, of the store, or the manifests of one application; oldest first. */
@@ -39,7 +43,7 @@ export async function forgetOld(
   { engine }: Context,
   repository: Repository,
   {
-    series: { name: schedule, keep },
+    series: { name: schedule, keep, skipsWeekly },
     installation,
     newestId = '',
     snapshots,
@@ -47,15 +51,32 @@ export async function forgetOld(
     isPruned = true,
   }: Run,
 ): Promise<Tidied & { readonly expired: readonly string[] }> {
-  const all = new Map<string, readonly SizedPart[]>();
-  for (const one of ofSchedule(snapshots, { schedule, installation }).slice(
+  const own = ofSchedule(snapshots, { schedule, installation }).slice(
     keep === keepAll ? -comparedMax : 0,
-  ))
-    all.set(one.id, measured(engine).get(schedule)?.get(one.id) ?? (await partsOf(one)));
-  measured(engine).set(schedule, all);
-  const partial = snapshots.flatMap(({ id, tags }) => (tags.includes(partialTag) ? id : []));
-  const backups = Array.from(all, ([id, parts]) => ({ id, parts, isPartial: partial.includes(id) }));
-  const { expired, kept, losses } = decideRetention(backups, { keep, newestId });
+  );
+  const inherited = inheritedSnapshot(snapshots, { schedule, installation });
+  const backups: SizedBackup[] = [];
+  for (const one of inherited === undefined ? own : [inherited, ...own]) {
+    const { id, time, tags } = one;
+    const isInherited = one === inherited;
+    const parts =
+      measured(engine).get(schedule)?.get(id) ??
+      (await partsOf(one).catch((error: unknown) => {
+        if (!isInherited || !isAppError(error)) throw error;
+        repository.warn(`the last backup from before the recovery can't be compared: ${error.message}`);
+        return null;
+      }));
+    if (parts !== null)
+      backups.push({
+        id,
+        parts,
+        timeMs: Date.parse(time),
+        isPartial: tags.includes(partialTag),
+        isInherited,
+      });
+  }
+  measured(engine).set(schedule, new Map(backups.map(({ id, parts }) => [id, parts])));
+  const { expired, kept, losses } = decideRetention(backups, { keep, newestId, skipsWeekly });
   for (const [reason, ids] of kept) {
     const shortIds = ids.map((id) => id.slice(0, 8)).join(' ');
     // A command to paste must not remove the only backups of lost data.

@@ -25,12 +25,15 @@ import { backUp } from '../volume-data/backup.ts';
 import { type Command, unattended } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 
+/** What follows the schedule's name in the name of a file. */
+const stampPattern = /^-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)\d{5}Z\.backup$/;
+
 /** One run of a schedule: the backup, the removal of old ones, and the check of the repository. */
 export async function performBackup(
   context: ManagerContext & { readonly dispatch: Dispatch },
   {
     name,
-    plan: { source, keep, skipsReadBack = false },
+    plan: { source, keep, skipsReadBack = false, skipsWeekly = false },
   }: { readonly name: string; readonly plan: BackupPlan },
   signal: AbortSignal,
 ): Promise<string> {
@@ -43,16 +46,16 @@ export async function performBackup(
     (operation, { body, ...parameters }: { readonly body?: unknown }) =>
       dispatch(operation, async () => ({ parameters, body }), caller),
   );
+  const series = { name, keep, ...(skipsWeekly && { skipsWeekly }) };
   if (source.kind === 'store') {
     const stamp = new Date(clock.nowMs()).toISOString().replaceAll(/[-:.]/g, '');
     const file = `${name}-${stamp}.backup`;
     const made = await here.call(backupStore, { body: { path: `${source.dir}/${file}` } }, signal);
     const { path } = made;
-    const losses = await removeOldFiles(source.dir, { name, keep, made, warn });
+    const losses = await removeOldFiles(source.dir, { ...series, made, warn });
     await (await schedules.backups()).noteLosses(name, losses);
     return [`${path} on ${facts.hostname}`, ...notes].join('; ');
   }
-  const series = { name, keep };
   const command: Command = {
     ...(await unattended(context, signal)),
     report: (event) => (event.kind === 'warning' ? warn(event.message) : undefined),
@@ -155,25 +158,32 @@ async function removeOldFiles(
   {
     name,
     keep,
+    skipsWeekly,
     made,
     warn,
   }: {
     readonly name: string;
     readonly keep: number;
+    readonly skipsWeekly?: boolean;
     readonly made: Pick<BackupReport, 'path' | 'clusterId'>;
     readonly warn: (warning: string) => void;
   },
 ): Promise<readonly SuspectedLoss[]> {
   const files = (await listDir(dir))
-    .filter((one) => one.startsWith(name) && /^-\d{8}T\d{9}Z\.backup$/.test(one.slice(name.length)))
+    .filter((one) => one.startsWith(name) && stampPattern.test(one.slice(name.length)))
     .filter((one) => isBackupOf(`${dir}/${one}`, made.clusterId));
   const all: SizedBackup[] = [];
   for (const id of files.sort())
     all.push({
       id,
+      timeMs: Date.parse(id.slice(name.length).replace(stampPattern, '$1-$2-$3T$4:$5:00Z')),
       parts: [{ name: 'the store', sizeBytes: (await fileFacts(`${dir}/${id}`))?.sizeBytes ?? 0 }],
     });
-  const { expired, kept, losses } = decideRetention(all, { keep, newestId: basename(made.path) });
+  const { expired, kept, losses } = decideRetention(all, {
+    keep,
+    skipsWeekly,
+    newestId: basename(made.path),
+  });
   for (const [reason, ids] of kept) warn(`kept ${counted(ids.length, 'older file')}, because ${reason}`);
   for (const id of expired) await removeFile(`${dir}/${id}`);
   return losses;

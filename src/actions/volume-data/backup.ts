@@ -3,7 +3,7 @@ import { AppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { humanSize } from '../../base/units.ts';
 import type { DataGroup } from '../../model/data/data-hold.ts';
-import { isOfEarlierRelease } from '../../model/node-version.ts';
+import { isBeforeVersion5, isOfEarlierRelease } from '../../model/node-version.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { installationOf, tagsOf } from '../../model/data/snapshots.ts';
 import { warn } from '../data-steps/backup-steps.ts';
@@ -36,8 +36,9 @@ export function backUp(command: Command, name: string, wanted: Backup): Promise<
 /** The containers only pause once the repository has accepted the password and a lock. */
 async function save(command: NotingCommand, name: string, wanted: Backup): Promise<string> {
   const { signal, report } = command;
-  const { isToCreate: _, isToStop, maxPauseMs, ...given } = wanted;
   const { volume, node } = await openFor(command, name, wanted);
+  const isOld = isBeforeVersion5(command.context.queries.get('node', node.id));
+  const { isToCreate: _, isToStop, maxPauseMs, ...given } = isOld ? withFormerSeries(wanted) : wanted;
   const id = `Volume ${name}`;
   const { snapshot = '', sizeBytes } = await holding(
     command,
@@ -73,6 +74,11 @@ async function save(command: NotingCommand, name: string, wanted: Backup): Promi
     askRestic(command, node, { kind: 'forget', name, repository, series, newestId: snapshot }),
   );
   return snapshot + size;
+}
+
+/** An older node keeps no weekly backups, and refuses the key that says so. */
+function withFormerSeries({ series, ...rest }: Backup): Backup {
+  return series === undefined ? rest : { ...rest, series: { name: series.name, keep: series.keep } };
 }
 
 /** Makes the snapshot, and ends the hold. */

@@ -45,7 +45,15 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
 }
 
 /** The flags that repeat a schedule. Its shell commands are left to the user, because they may contain passwords. */
-function flagsOf({ cron, timezone, keep, skipsMissed, skipsReadBack, source }: BackupPlan): string {
+function flagsOf({
+  cron,
+  timezone,
+  keep,
+  skipsMissed,
+  skipsReadBack,
+  skipsWeekly,
+  source,
+}: BackupPlan): string {
   const volume = source.kind === 'volume' ? source : undefined;
   const application = source.kind === 'application' ? source : undefined;
   const { name = true, isToStop, maxPauseMs } = volume ?? application ?? {};
@@ -57,6 +65,7 @@ function flagsOf({ cron, timezone, keep, skipsMissed, skipsReadBack, source }: B
     [source.kind]: name,
     'skip-missed': skipsMissed,
     'skip-read-back': skipsReadBack,
+    'skip-weekly': skipsWeekly,
     stop: isToStop,
     'max-pause': maxPauseMs && `${maxPauseMs / 1000}s`,
     dump: volume?.command && 'COMMAND',

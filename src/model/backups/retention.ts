@@ -7,6 +7,9 @@ export type SizedBackup = {
   readonly id: string;
   readonly parts: readonly SizedPart[];
   readonly isPartial?: boolean;
+  readonly timeMs?: number;
+  /** The last backup from before a recovery. It is compared, but belongs to another installation, and stays. */
+  readonly isInherited?: boolean;
 };
 
 export type SizedPart = DataSize & {
@@ -39,6 +42,11 @@ type Neighbours = {
 const smallPartBytes = 1024 * 1024;
 /** The losses have to fit into one message between nodes, and into one record. */
 const lossesMax = 20;
+const weeksKept = 4;
+const hourMs = 60 * 60_000;
+const weekMs = 7 * 24 * hourMs;
+/** A Monday. */
+const firstWeekMs = Date.UTC(1970, 0, 5);
 
 /**
  * Which backups a schedule removes after a run. A backup stays if it may have data that the newest one lacks.
@@ -46,7 +54,11 @@ const lossesMax = 20;
  */
 export function decideRetention(
   all: readonly SizedBackup[],
-  { keep, newestId }: { readonly keep: number; readonly newestId: string },
+  {
+    keep,
+    newestId,
+    skipsWeekly = false,
+  }: { readonly keep: number; readonly newestId: string; readonly skipsWeekly?: boolean | undefined },
 ): Retention {
   const newest = all.findLast(({ id }) => id.startsWith(newestId));
   const expired: string[] = [];
@@ -55,19 +67,61 @@ export function decideRetention(
   if (newest === undefined) return { expired, kept, losses };
   const older = all.filter((one) => one !== newest).toReversed();
   let completeCount = newest.isPartial === true ? 0 : 1;
-  for (const [index, { id, parts, isPartial = false }] of older.entries()) {
+  const weekly = skipsWeekly ? [] : weeklyAmong(older, newest);
+  for (const [index, backup] of older.entries()) {
+    const { id, parts, isPartial = false, isInherited = false } = backup;
     const neighbours = { before: older[index + 1], next: older[index - 1] ?? newest, newest };
     const [loss, ...more] = parts.flatMap((one) => lossOf(one, neighbours) ?? []);
-    if (loss !== undefined && losses.length < lossesMax)
+    const isSparse = !skipsWeekly && index >= keep - 1 && isBeforeGap(backup, neighbours);
+    const isAlarming = parts.some(
+      (one) => lossOf(one, neighbours) !== null && !(isSparse && isRotating(one, neighbours)),
+    );
+    if (loss !== undefined && isAlarming && losses.length < lossesMax)
       losses.push({ backup: id, ...(more.length === 0 ? loss : { cause: loss.cause }) });
+    if (isInherited) continue;
     if (!isPartial) completeCount += 1;
     // A partial backup pushes out no complete one.
     if (isPartial ? index < keep - 1 : completeCount <= keep || newest.isPartial === true) continue;
     const [reason = loss?.cause] = parts.flatMap((one) => reasonToKeep(one, parts, newest) ?? []);
-    if (reason === undefined) expired.push(id);
-    else kept.set(reason, [...(kept.get(reason) ?? []), id]);
+    if (reason !== undefined) kept.set(reason, [...(kept.get(reason) ?? []), id]);
+    else if (!weekly.includes(backup)) expired.push(id);
   }
   return { expired, kept, losses };
+}
+
+/**
+ * No size tells that a database was emptied, so the last complete backup of each of four weeks stays. A young schedule
+ * has no such weeks, and keeps its first backup instead, unless that was only a trial. In: newest first.
+ */
+function weeklyAmong(
+  older: readonly SizedBackup[],
+  { timeMs: nowMs = NaN }: SizedBackup,
+): SizedBackup[] {
+  const weeksAgo = ({ timeMs = NaN }: SizedBackup): number => weekOf(nowMs) - weekOf(timeMs);
+  const recent = older.filter(
+    (one) => one.isPartial !== true && one.isInherited !== true && weeksAgo(one) <= weeksKept,
+  );
+  const lasts = [...Map.groupBy(recent, weeksAgo)].flatMap(([weeks, own]) =>
+    weeks > 0 ? own.slice(0, 1) : [],
+  );
+  return [...lasts, ...recent.slice(-1).filter(({ timeMs = NaN }) => nowMs - timeMs >= hourMs)];
+}
+
+function weekOf(timeMs: number): number {
+  return Math.floor((timeMs - firstWeekMs) / weekMs);
+}
+
+/** Whether the backups that followed this one may have been removed, because it is a weekly one, or the first. */
+function isBeforeGap({ timeMs = NaN }: SizedBackup, { before, next }: Neighbours): boolean {
+  const nextMs = next.timeMs ?? NaN;
+  return before === undefined ? nextMs - timeMs >= hourMs : weekOf(nextMs) > weekOf(timeMs);
+}
+
+/** Over a week, logs replace all their files too. But unlike a database that has started over, they go on doing so. */
+function isRotating(part: SizedPart, { next, newest }: Neighbours): boolean {
+  const now = samePartIn(newest, part) ?? part;
+  const nextOldestMs = samePartIn(next, part)?.modified?.oldestMs ?? Infinity;
+  return !isHalved(part, now) && (now.modified?.oldestMs ?? 0) > nextOldestMs;
 }
 
 function reasonToKeep(part: SizedPart, parts: readonly SizedPart[], newest: SizedBackup): string | null {

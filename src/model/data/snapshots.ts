@@ -160,5 +160,23 @@ export function ofSchedule<T extends Tagged>(
   );
 }
 
+/** The last complete snapshot that a schedule had made before its store was restored. In: oldest first. */
+export function inheritedSnapshot<T extends Tagged>(
+  all: readonly T[],
+  { schedule, installation }: Pick<SnapshotFacts, 'schedule' | 'installation'>,
+): T | undefined {
+  if (installation === clusterOf(installation)) return undefined;
+  // The former installation may still be running.
+  const [first] = ofSchedule(all, { schedule, installation });
+  return all
+    .slice(0, first === undefined ? 0 : all.indexOf(first))
+    .findLast(
+      (one) =>
+        factOf(one, 'schedule') === schedule &&
+        isRelated(one, installation) &&
+        !one.tags.includes(partialTag),
+    );
+}
+
 /** The tag of a snapshot with a command's output, and the name of its file; other snapshots have the tag `files`. */
 export const dumpTag = 'dump';

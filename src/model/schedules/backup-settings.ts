@@ -7,6 +7,7 @@ export const backupSettings: Settings = Object.fromEntries([
   ['timezone', 'timezone'],
   ['skip-missed', 'skipsMissed'],
   ['skip-read-back', 'skipsReadBack'],
+  ['skip-weekly', 'skipsWeekly'],
   ['rehearse', 'source.rehearsal'],
   ['check', 'source.rehearsal.check'],
   ['all-images', 'source.hasAllImages'],

@@ -84,6 +84,7 @@ export const backupPlan = named(
   'What is backed up, where to and when. `keep`: how many backups of this schedule are kept. `repository`: the ' +
     'variables of restic. `command`, `container`, `maxPauseMs`, `isToStop`: as for the backup of a volume. ' +
     'With a `keep` of 10000, nothing is removed. `skipsReadBack`: the repository is not checked. ' +
+    '`skipsWeekly`: no backup is kept for each of the last four weeks. ' +
     '`rehearsal`: each backup is restored into an isolated copy, in which `check` runs. ' +
     'The kind `store` writes files, and `store-snapshot` uses a repository.',
   object({
@@ -92,6 +93,7 @@ export const backupPlan = named(
     keep: integer,
     skipsMissed: optional(flag),
     skipsReadBack: optional(flag),
+    skipsWeekly: optional(flag),
     source: variants('kind', {
       store: object({ kind: oneOf('store'), dir: text }),
       volume: object({

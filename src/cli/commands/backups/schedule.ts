@@ -26,6 +26,7 @@ export const scheduleCommand: Definition = defineCommand('backup schedule', runS
         .option('--cron <expression>', 'Minute, hour, day of the month, month and day of the week')
         .option('--timezone <name>', 'Time zone of --cron (default: UTC)')
         .option('--keep <count>', 'Number of backups to keep, or "all" (default: 7)')
+        .option('--skip-weekly', "Don't also keep one backup for each of the last four weeks")
         .option('--skip-read-back', "Don't read a share of the repository back after a backup")
         .option('--skip-missed', 'Make no backup for times at which no manager was running')
         .option('-p, --application <name>', 'Back up this application with restic')
@@ -65,6 +66,7 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     keep: keep ?? (isKeepReset ? undefined : present?.keep) ?? keepUsual,
     ...(options['skipMissed'] === true && { skipsMissed: true }),
     ...(options['skipReadBack'] === true && { skipsReadBack: true }),
+    ...(options['skipWeekly'] === true && { skipsWeekly: true }),
     source,
   };
   const body = { plan, isToCreate: options['init'] === true };

@@ -258,6 +258,7 @@ function readOnlyPieces(view: View, projectName: string, data: readonly DataPiec
   const all = readOnlyPathsOf(view, projectName).filter(
     ({ path, nodeId, isSaved }) =>
       isSaved &&
+      !data.some((one) => one.isIdle === true && one.nodeId === nodeId && isWithin(one.name, path)) &&
       !data.some((one) => one.kind === 'path' && one.nodeId !== nodeId && isWithin(path, one.name)),
   );
   return all
