@@ -127,6 +127,8 @@ export class Machine {
     const transfers = fakeTransfers(this);
     return {
       ...engine,
+      writtenBytes: (ids) => engine.writtenBytes(ids),
+      fileChanges: (id) => engine.fileChanges(id),
       volumes: { ...engine.volumes, transfers: async () => transfers },
       images: { ...images, pull: slow(images.pull, [50, 400]) },
       containers: {
