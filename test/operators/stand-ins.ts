@@ -8,6 +8,7 @@ const standIns: readonly (readonly [RegExp, string])[] = [
   [/\/src\/agent\/\S+ \.\.\/os\/(sync-)?files\.ts$/, './memory-files.ts'],
   [/\/src\/cli\/await-run\.ts node:timers\/promises$/, './memory-files.ts'],
   [/\/path-entries\.ts$/, './memory-files.ts'],
+  [/\/src\/(agent|actions)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/, './fake-host-paths.ts'],
   [/\/src\/actions\/\S*(volumes|-steps)\.ts \S+\/os\/tree-size\.ts$/, './memory-files.ts'],
   [/\/src\/deploy\/read-project\.ts \.\.\/os\/plain-file\.ts$/, './memory-files.ts'],
   [
@@ -84,4 +85,5 @@ export async function useStandIns(
     },
   });
   for (const path of loadedOnDemand) await import(`../../src/${path}.ts`);
+  await import('./fake-host-paths.ts');
 }
