@@ -2,6 +2,7 @@ import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import { derived } from '../base/derived.ts';
 import { withoutLogins } from '../base/shown-url.ts';
+import { pathVolumesOf, volumeWithId } from '../cluster/decide/locations/path-volumes.ts';
 import { type StoredClaim, storedClaims } from '../cluster/decide/locations/restoring.ts';
 import { get, servicesOfProject, type View, volumesOfProject } from '../cluster/state/view.ts';
 import type { DataGroup } from '../model/data/data-hold.ts';
@@ -148,8 +149,13 @@ function subjectsOf(
   return [
     ...(project === ''
       ? []
-      : [project, ...volumesOfProject(view, project).map(({ name }) => `volume ${name}`)]),
-    ...[...volumes, ...ids.flatMap((id) => get(view, 'volume', id)?.name ?? [])].map(
+      : [
+          project,
+          ...[...volumesOfProject(view, project), ...pathVolumesOf(view, project)].map(
+            ({ name }) => `volume ${name}`,
+          ),
+        ]),
+    ...[...volumes, ...ids.flatMap((id) => volumeWithId(view, id)?.name ?? [])].map(
       (name) => `volume ${name}`,
     ),
     ...[...services, ...owners].map(({ projectName, name }) => `service ${projectName}_${name}`),

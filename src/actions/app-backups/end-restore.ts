@@ -1,5 +1,4 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
-import { sha256Hex } from '../../base/sha256.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { changesCollection } from '../../cluster/state/records.ts';
 import type { ControlResponse } from '../../manager/control.ts';
@@ -8,14 +7,20 @@ import type { Hold } from '../../manager/holds.ts';
 import type { Controller } from '../../manager/runner.ts';
 import {
   asideOf,
-  keptPathRecords,
   type RestoreRecord,
   restoreRecords,
   type Staged,
 } from '../../model/backups/records.ts';
 import type { ManagerContext } from '../context.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
-import { type Command, never, reportCopy, requireReady, unattended } from '../data-steps/command.ts';
+import {
+  type Command,
+  never,
+  recordKeptPath,
+  reportCopy,
+  requireReady,
+  unattended,
+} from '../data-steps/command.ts';
 import { noteRestored } from '../data-steps/pause.ts';
 import { changeRecord, recordOf, waitsForNode } from './restore-record.ts';
 import { ask } from '../data-steps/backup-steps.ts';
@@ -251,9 +256,7 @@ async function finish(
         .catch(ignoreRefusal);
     if (inode !== undefined) await noteRestored(command, node, { name: place.name, backupMs });
   } else if (kept !== undefined) {
-    const record = { name: kept, path: place.name, suffix, nodeId, project };
-    const key = sha256Hex(`${nodeId} ${kept}`).slice(0, 32);
-    await context.records.edit((table) => table.put(keptPathRecords, key, record));
+    await recordKeptPath(command, { name: kept, path: place.name, suffix, nodeId, project });
     const isRenamed = kept.endsWith(`.${suffix}`);
     const details =
       `on ${node.hostname} with the former files. ${keptAdvice(shellWord(kept))}` +

@@ -1,5 +1,6 @@
 import type { KeptPath } from '../../api/app-backups.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import {
   type KeptPathRecord,
   keptPathRecords,
@@ -100,6 +101,7 @@ export async function putBackKept(command: Command, name: string): Promise<void>
       }
       await note({ phase: 'changing', staged: swaps });
       await swapPlaces(own, { suffix, isUndo: false }, swaps);
+      await (await context.schedules.standbys()).markOutdated(all.map((one) => one.path));
       await note({ phase: 'done' });
     }).catch(async (error: unknown) => {
       warn(command, await endAfterFailure(command, project));
@@ -114,6 +116,14 @@ async function placesOf(command: Command, kept: readonly KeptPathRecord[]): Prom
   const places: Staged[] = [];
   for (const { nodeId, path, project } of kept) {
     requireReady(command, nodeId, project);
+    const holders = command.context.queries
+      .all('node')
+      .filter(({ data = [] }) => data.some((one) => one.source === path));
+    if (holders.length > 0 && !holders.some((one) => one.id === nodeId))
+      throw backupFailure(
+        `${path} has moved to ${holders[0]?.hostname}, so no container would get these files`,
+        `flotilla volume move ${shellWord(path)} ${command.nodeOf(nodeId).hostname}`,
+      );
     const target = { nodeId, place: { kind: 'path', name: path } } as const;
     const found = await inspectPlace(command, { ...target, project }, { isClaimed: true });
     if (found === null)

@@ -203,8 +203,9 @@ async function replace(restoring: Restoring): Promise<void> {
   await swapAll(restoring, { project, suffix: restoring.suffix, isUndo: false }, swaps);
   for (const one of fetched) await loadDump(restoring, one);
   signal.throwIfAborted();
-  const volumes = fetched.flatMap(({ place }) => (place.kind === 'volume' ? place.name : []));
-  await (await context.schedules.standbys()).markOutdated(volumes);
+  await (
+    await context.schedules.standbys()
+  ).markOutdated([...fetched.map(({ place }) => place.name), ...writtenBy(deployment.project).paths]);
   await context.records.edit((table) => {
     changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
     if (table.get(lostDataRecords, project) !== null) table.remove(lostDataRecords, project);

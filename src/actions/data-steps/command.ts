@@ -1,6 +1,8 @@
 import { AppError } from '../../base/app-error.ts';
+import { sha256Hex } from '../../base/sha256.ts';
 import { type Claim, type DataLock, lockData } from '../../manager/data-lock.ts';
 import type { Hold, Holds } from '../../manager/holds.ts';
+import { type KeptPathRecord, keptPathRecords } from '../../model/backups/records.ts';
 import { copyLabels, keptAdvice, keptName, type LeftVolume } from '../../model/data/data-hold.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
@@ -144,14 +146,25 @@ export async function install(
     { signal: never },
   );
   if (isReplaced !== true) return;
-  if (isPathVolume(name))
+  if (isPathVolume(name)) {
+    const records = command.context.queries.all('node').flatMap(({ data = [] }) => data);
+    const project = records.find((one) => one.source === name)?.projectName ?? '';
+    const suffix = asideName.slice(name.length + 1);
+    await recordKeptPath(command, { name: asideName, path: name, suffix, nodeId: node.id, project });
     return command.report({
       kind: 'warning',
       code: 'ENGINE_VOLUME_COPY',
       message: `${node.hostname} had other files in ${name}. They are now in ${asideName}`,
     });
+  }
   await recordAside(command, { name: asideName, of: name, nodeId: node.id }, labels);
   reportCopy(command, node, asideName);
+}
+
+/** With a record, `volume ls --kept`, `put-back` and `rm` know the former files of a path. */
+export function recordKeptPath({ context }: Command, kept: KeptPathRecord): Promise<void> {
+  const key = sha256Hex(`${kept.nodeId} ${kept.name}`).slice(0, 32);
+  return context.records.edit((table) => table.put(keptPathRecords, key, kept));
 }
 
 /** With a record, no cleanup removes the files that lie beside a volume. */

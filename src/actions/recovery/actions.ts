@@ -1,6 +1,6 @@
 import { recoverApplications } from '../../api/app-backups.ts';
 import { putVolumeBack } from '../../api/volume-data.ts';
-import { isKeptPath } from '../../model/data/data-hold.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
 import { type Action, managerAction } from '../action.ts';
 import { conduct } from '../data-steps/conduct.ts';
 
@@ -11,7 +11,7 @@ export const recoveryActions: readonly Action[] = [
   ),
   managerAction(putVolumeBack, (context, { name }, caller) =>
     conduct(context, caller, async (command) =>
-      isKeptPath(name)
+      isPathVolume(name)
         ? (await import('../app-backups/kept-paths.ts')).putBackKept(command, name)
         : (await import('../volume-data/put-back.ts')).putBack(command, name),
     ),

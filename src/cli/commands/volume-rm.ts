@@ -1,7 +1,7 @@
 import { removeKeptPath } from '../../api/app-backups.ts';
 import { removeVolume } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
-import { isKeptPath } from '../../model/data/data-hold.ts';
+import { isPathVolume, volumeNameOf } from '../../model/data/path-volume.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -16,9 +16,10 @@ export const volumeRmCommand: Definition = defineCommand('volume rm', runVolumeR
 async function runVolumeRm({ args: names, options }: Parsed, context: CliContext): Promise<void> {
   const client = await context.daemon();
   await eachName(context, names, async (name) => {
+    const path = volumeNameOf(name, context.cwd);
     try {
-      await (isKeptPath(name)
-        ? client.call(removeKeptPath, { body: { name } })
+      await (isPathVolume(path)
+        ? client.call(removeKeptPath, { body: { name: path } })
         : client.call(removeVolume, { name }));
     } catch (error) {
       if (options['force'] !== true || !isAppError(error, 'DAEMON_VOLUME_NOT_FOUND')) throw error;

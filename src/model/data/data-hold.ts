@@ -86,11 +86,6 @@ export function keptUntilMs({
   return copyLabels.removedId in labels ? createdMs + 7 * 24 * 60 * 60_000 : undefined;
 }
 
-/** The former files of a bind mount go by their own path, which no volume can have as its name. */
-export function isKeptPath(name: string): boolean {
-  return name.startsWith('/');
-}
-
 export function keptAdvice(name: string): string {
   return `To get them back: flotilla volume put-back ${name}; to delete them: flotilla volume rm ${name}`;
 }

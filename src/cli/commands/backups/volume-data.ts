@@ -38,7 +38,7 @@ export const volumePutBackCommand: Definition = defineCommand('volume put-back',
 async function runPutBack({ args }: Parsed, context: CliContext): Promise<void> {
   for (const name of args)
     await followData(context, 'put-back', (client, signal) =>
-      client.events(putVolumeBack, { name }, signal),
+      client.events(putVolumeBack, { name: volumeNameOf(name, context.cwd) }, signal),
     );
 }
 
