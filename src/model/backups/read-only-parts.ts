@@ -1,4 +1,5 @@
 import { isWithin } from '../../base/absolute-path.ts';
+import { pathsOf } from '../data/mount-kinds.ts';
 import { writtenBy } from './data-alone.ts';
 import type { Manifest, Part } from './manifest.ts';
 
@@ -9,7 +10,10 @@ import type { Manifest, Part } from './manifest.ts';
 
 export function readOnlyParts({ deployment, parts }: Pick<Manifest, 'deployment' | 'parts'>): Part[] {
   const { paths } = writtenBy(deployment.project);
-  return parts.filter(({ kind, name }) => kind === 'path' && !paths.includes(name));
+  const mounted = Object.values(deployment.project.services).flatMap(pathsOf);
+  return parts.filter(
+    ({ kind, name }) => kind === 'path' && mounted.includes(name) && !paths.includes(name),
+  );
 }
 
 export function withoutReadOnlyParts(backup: Manifest): Manifest {

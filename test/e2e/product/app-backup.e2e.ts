@@ -193,8 +193,8 @@ test('a schedule keeps its last backups, and a failed one does not count', { tim
   await write(first, 'fourth');
   await first.ok(['backup', 'run', 'nightly']);
   expect(await backups(first)).toHaveLength(4);
-  // Each has its manifest, an image and four parts.
-  expect(readdirSync(join(repository, 'snapshots'))).toHaveLength(4 * 6);
+  // Each has its manifest, an image and five parts.
+  expect(readdirSync(join(repository, 'snapshots'))).toHaveLength(4 * 7);
 });
 
 test('a deployer only reaches its own application and permitted places', { timeout }, async () => {

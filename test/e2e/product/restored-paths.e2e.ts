@@ -9,11 +9,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { startGitServer } from '../git-server.ts';
 import { needDebian } from '../programs.ts';
 import { makeWorld, type World } from './world.ts';
 
-// The tests build on each other. This file has its own mounts.
+// The second test builds on the first. This file has its own mounts.
 vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 });
 let first: World, second: World, disk: string, site: string, edge: string;
 
@@ -31,7 +32,7 @@ function mountDisk(path: string): void {
 }
 
 beforeAll(async () => {
-  await needDebian('restic=restic', 'rsync=rsync');
+  await needDebian('git=git', 'restic=restic', 'rsync=rsync');
   [first, second] = [await makeWorld(), await makeWorld()];
   for (const world of [first, second]) {
     world.setEnv('RESTIC_REPOSITORY', join(first.dir, 'repository'));
@@ -119,4 +120,22 @@ test('a recovery brings back what services only read, and nothing starts empty',
   await ok(second, 'compose -p site up -d', site);
   expect(await ok(second, 'exec site-web-1 cat /up/c')).toBe('saved\n');
   for (const name of ['site', 'edge', 'tls']) await ok(second, `compose -p ${name} down`);
+});
+
+test('a pushed application is restored on another machine without a permit for its own directory', async () => {
+  const server = await startGitServer(join(first.dir, 'git'));
+  onTestFinished(() => server.close());
+  const repository = await server.repository('pushed');
+  await repository.push({
+    'compose.yaml': service('"./data:/data", "./conf:/conf:ro"'),
+    'conf/a': 'read',
+  });
+  await ok(first, `git add pushed ${repository.url} --poll 0`);
+  await ok(first, 'git logs -f pushed');
+  await ok(first, "exec pushed-web-1 sh -c 'echo row >/data/row'");
+  await ok(first, 'compose -p pushed backup --init');
+  await ok(second, 'compose -p pushed restore');
+  expect(await ok(second, 'exec pushed-web-1 cat /data/row /conf/a')).toBe('row\nread');
+  await ok(first, 'git rm pushed');
+  for (const world of [first, second]) await ok(world, 'compose -p pushed down');
 });
