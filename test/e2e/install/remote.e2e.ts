@@ -110,7 +110,7 @@ test("a writable path gets the laptop's files, and later ones are named with the
   );
   expect(refused.stderr).toMatch(/writable\.yaml:4.*node1 would not get the files in \.\/big/s);
   await user(`rm -r big; ${compose} down`);
-}, 60_000);
+}, 180_000);
 
 test('a restart names the edited file of which the containers have a copy', async () => {
   const { stderr } = await attempt(

@@ -36,6 +36,8 @@ export async function publicLayoutOf(given: string, startsAsCluster: boolean): P
       ...keys,
       image: 'busybox:latest',
       entrypoint: [],
+      // Names of users come with the image.
+      ...(/^[a-z]/.test(keys.user ?? '') && !keys.user.startsWith('root') && { user: '1000' }),
       command: finishing.includes(service) ? ['true'] : ['sh', '-c', waiting],
       ...(hasCheck && { healthcheck: { test: ['CMD', 'true'], interval: '5s' } }),
     };
