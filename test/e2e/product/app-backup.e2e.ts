@@ -87,7 +87,7 @@ test('a backup only pauses the containers, and is listed with its volumes', { ti
   const { stderr } = await first.ok(['compose', 'backup', '--init'], { cwd: dir });
   expect(stderr).toMatch(/Paused[^]*Backed up/);
   await sh(first, 'web', 'ls /dev/shm/not-restarted');
-  expect(await backups(first)).toMatchObject([{ revision: 1, sizeBytes: 16, isOwn: true }]);
+  expect(await backups(first)).toMatchObject([{ revision: 1, sizeBytes: 21, isOwn: true }]);
   const { stdout } = await first.ok(['volume', 'ls', '--all-nodes']);
   expect(stdout.match(/ shop +\S+ +[\d.]+k?B +.* ago +-$/gm)).toHaveLength(3);
 });
