@@ -24,7 +24,7 @@ import {
 } from './held.ts';
 import { Inbox } from './inbox.ts';
 import { NodeIngress } from './ingress.ts';
-import { LeavingVolumes } from './leaving-volumes.ts';
+import { keptRecordOf, LeavingVolumes } from './leaving-volumes.ts';
 import { AgentMemory } from './memory.ts';
 import { Reporter } from './report.ts';
 import { OtherNodes } from './other-nodes.ts';
@@ -150,6 +150,7 @@ export class Agent {
     const shared = {
       deviceOf: (name: string) =>
         boundDevice(this.#objects.volumes.find((one) => one.name === name)?.options),
+      keptAs: (name: string) => keptRecordOf(name, this.#objects.volumes),
       hostname: options.facts.hostname,
       memory,
       resources: this.#resources,

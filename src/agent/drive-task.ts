@@ -17,6 +17,7 @@ import { isRetried, Retry } from './retry.ts';
 import { RoutedPorts } from './routed-ports.ts';
 import { startWithSecrets } from './start-with-secrets.ts';
 import { nextStep, type Step, type TaskMemory } from './step.ts';
+import { setAside } from './leaving-volumes.ts';
 import { stepError } from './step-error.ts';
 import { begunStopOf, shortenStop, stopContainer } from './stop-container.ts';
 import { exitCodeOf, taskStatusOf } from './task-status.ts';
@@ -436,11 +437,23 @@ export class TaskDriver {
     await this.#hooks.removeSteps();
     const { task, service } = this.#assigned;
     const { projectName, serviceName, slot } = task;
-    await this.#parts.engine.containers.remove(this.#id(), {
+    const { engine, keptAs, log } = this.#parts;
+    const mounts =
+      task.removeVolumes && engine.containers.get(this.#id()) !== null
+        ? engine.containers.mounts(this.#id())
+        : [];
+    const kept = mounts.flatMap((one) =>
+      one.kind === 'volume' && keptAs(one.volumeName) ? one.volumeName : [],
+    );
+    await engine.containers.remove(this.#id(), {
       force: true,
-      volumes: task.removeVolumes,
+      volumes: task.removeVolumes && kept.length === 0,
       ...(service.keepsLog === true ? { keepsLogAs: { projectName, serviceName, slot } } : {}),
     });
+    for (const name of kept)
+      await setAside(engine.volumes, name, keptAs(name)).catch((error: unknown) =>
+        log.warn('agent.volume-stays', { volume: name, error: String(error) }),
+      );
   }
 
   #begin(state: TaskState): void {

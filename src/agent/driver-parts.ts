@@ -1,3 +1,4 @@
+import type { VolumeObject } from '../model/objects.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
@@ -13,6 +14,8 @@ export type DriverParts = {
   readonly hostname: string;
   /** The path of the node that a volume is bound to, if any. */
   readonly deviceOf: (volumeName: string) => string | undefined;
+  /** The record under which the leader wants an anonymous volume kept, if it does. */
+  readonly keptAs: (volumeName: string) => VolumeObject | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly random: Random;

@@ -45,7 +45,7 @@ export class LeavingVolumes {
     this.#removing.add(volume.id);
     try {
       await renameLeftVolume(volumes, volume);
-      await setAside(volumes, volume, all);
+      await setAside(volumes, volume.name, keptRecordOf(volume.id, all));
       await volumes.remove(volume.name);
       reporter.reportVolumeRemoved(volume.id);
     } catch (error) {
@@ -71,15 +71,19 @@ export async function renameLeftVolume(volumes: Volumes, { name, labels }: Volum
     await volumes.rename({ name: former, createdMs: Number(createdMs) }, { name, labels });
 }
 
-/** Renames a removed volume if the leader wants it kept. It has several such records if it was revived before. */
-async function setAside(
-  volumes: Volumes,
-  { id, name }: VolumeObject,
-  all: readonly VolumeObject[],
-): Promise<void> {
-  const [kept] = all
+/** The record under which a removed volume is to be kept. It has several if it was revived before. */
+export function keptRecordOf(id: string, all: readonly VolumeObject[]): VolumeObject | undefined {
+  return all
     .filter((one) => one.desired === 'present' && one.labels[copyLabels.removedId] === id)
-    .sort((a, b) => b.createdMs - a.createdMs);
+    .sort((a, b) => b.createdMs - a.createdMs)[0];
+}
+
+/** Renames a removed volume if the leader wants it kept. */
+export async function setAside(
+  volumes: Volumes,
+  name: string,
+  kept: VolumeObject | undefined,
+): Promise<void> {
   if (kept === undefined || (await volumes.get(kept.name)) !== null) return;
   const found = await volumes.get(name);
   if (found !== null) await volumes.rename(found, { name: kept.name, labels: kept.labels });

@@ -16,6 +16,7 @@ import {
 import { type IdGenerator, patch, put } from '../cluster/decide/draft.ts';
 import {
   replacedAfterDown,
+  type Dropping,
   volumesSetAside,
   withAnonymousSetAside,
 } from '../cluster/decide/locations/set-aside.ts';
@@ -92,6 +93,7 @@ export type Control = {
   readonly deploy: (
     deployment: PreparedDeployment,
     checked?: CheckedDeployment,
+    anonymousVolumes?: Dropping['anonymousVolumes'],
   ) => Promise<ControlResponse>;
   /** Restores a revision of the application; null for the one before the current. `restored`: its number. */
   readonly rollback: (options: Rollback) => Promise<ControlResponse & { readonly restored: number }>;
@@ -117,7 +119,7 @@ export type Control = {
     readonly replicas: Readonly<Record<string, number>>;
   }) => Promise<ControlResponse>;
   readonly remove: (
-    options: StopOptions & { readonly isStopping: boolean; readonly removeVolumes: boolean },
+    options: StopOptions & Dropping & { readonly isStopping: boolean; readonly removeVolumes: boolean },
   ) => Promise<ControlResponse>;
   /**
    * Removes one container; if its service still needs it, another one replaces it. A stopped service is
@@ -125,7 +127,10 @@ export type Control = {
    */
   readonly removeTask: (
     taskId: string,
-    options: { readonly volumes: boolean; readonly stopGraceMs: number | null },
+    options: Pick<Dropping, 'anonymousVolumes'> & {
+      readonly volumes: boolean;
+      readonly stopGraceMs: number | null;
+    },
   ) => Promise<void>;
   /** Errors: those of cluster/decide/nodes.ts. */
   readonly updateNode: (reference: string, update: NodeUpdate) => Promise<void>;
@@ -199,12 +204,16 @@ export function createControl(options: {
       refuseStoppedOwners(view, decision.changes);
       return { view, decision };
     },
-    deploy: (deployment, checked) =>
+    deploy: (deployment, checked, anonymousVolumes = []) =>
       change((view, idGenerator) => {
         const { changes, ...rest } = accepted(
           checked?.view === view ? checked.decision : decideUp(view, deployment, idGenerator),
         );
-        return { ...rest, changes: withPut(view, deployment, changes, options.clock.nowMs()) };
+        const decision = { ...rest, changes: withPut(view, deployment, changes, options.clock.nowMs()) };
+        const dropping = { projectName: deployment.project.name, anonymousVolumes };
+        return anonymousVolumes.length === 0
+          ? decision
+          : keeping(view, { ...dropping, decision }, idGenerator);
       }),
     rollback: async (one) => {
       const { result, revision } = await planner.submit((view, idGenerator) => {
@@ -252,13 +261,18 @@ export function createControl(options: {
     remove: (one) =>
       changeServices(one, (view) => {
         const { changes, running } = decideRemove(view, one);
-        return { ...withServices(changes), warnings: running.map(keptWarning) };
+        const decision = { ...withServices(changes), warnings: running.map(keptWarning) };
+        return keeping(view, { ...one, decision }, planner.idGenerator);
       }),
     removeTask: async (taskId, one) => {
-      await planner.submit((view, idGenerator) => ({
-        changes: decideRemoveTask(view, taskId, one, idGenerator),
-        result: null,
-      }));
+      await planner.submit((view, idGenerator) => {
+        const decision = withServices(decideRemoveTask(view, taskId, one, idGenerator));
+        const projectName = get(view, 'task', taskId)?.projectName ?? '';
+        return {
+          changes: keeping(view, { ...one, projectName, decision }, idGenerator).changes,
+          result: null,
+        };
+      });
     },
     updateNode: async (reference, update) => {
       await planner.submit((view, idGenerator) => ({
@@ -330,7 +344,7 @@ function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerat
     ...left,
     ...heldBack(after, options),
     ...maintenance.warnings,
-    ...kept.map((one): Warning => ({ code: 'CLUSTER_VOLUME_KEPT', message: setAsideText(one) })),
+    ...kept.map(setAsideWarning),
     ...replaced.left.map((name): Warning => ({
       code: 'CLUSTER_VOLUME_KEPT',
       message: `volume ${name} has former files, and stays. ${keptAdvice(name)}`,
@@ -342,6 +356,21 @@ function decideDownWithWarnings(view: View, options: DownOptions, ids: IdGenerat
     ...withServices([...changes, ...maintenance.changes, ...replaced.changes, ...kept.map(put)]),
     warnings: isEmpty && warnings.length === 0 ? [nothingToRemoveWarning(projectName)] : warnings,
   };
+}
+
+/** The decision, with the protected anonymous volumes that it drops set aside. */
+function keeping(
+  view: View,
+  { decision, ...dropping }: Dropping & { readonly decision: Decision },
+  ids: IdGenerator,
+): Decision {
+  const { changes, kept } = withAnonymousSetAside(view, { ...dropping, changes: decision.changes }, ids);
+  const warnings = [...(decision.warnings ?? []), ...kept.map(setAsideWarning)];
+  return { ...decision, changes: [...changes, ...kept.map(put)], warnings };
+}
+
+function setAsideWarning(kept: Parameters<typeof setAsideText>[0]): Warning {
+  return { code: 'CLUSTER_VOLUME_KEPT', message: setAsideText(kept) };
 }
 
 function orphansWarning(names: readonly string[]): Warning {

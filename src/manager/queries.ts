@@ -14,6 +14,7 @@ import { nodeOfRun } from '../cluster/decide/locations/run-node.ts';
 import { isToSetAside, slotsToSetAside } from '../cluster/decide/locations/set-aside.ts';
 import { nodeBindingOf } from '../cluster/decide/node-bindings.ts';
 import { heartbeatMsOf } from '../cluster/decide/node-health.ts';
+import { hostnamesOfProject } from '../cluster/decide/locations/hostnames.ts';
 import { isKeptVolume, ownerOfAnonymous } from '../cluster/decide/locations/kept-volumes.ts';
 import { commonWrites } from '../cluster/decide/locations/several-writers.ts';
 import { applicationData } from '../cluster/decide/locations/application-data.ts';
@@ -118,6 +119,8 @@ export type Queries = {
   readonly mountRows: (projectName: string) => ReturnType<typeof mountRowsOf>;
   readonly isKeptVolume: (volume: NodeVolume) => boolean;
   readonly isToSetAside: (volume: VolumeObject) => boolean;
+  /** The names of the services whose containers have had data, also before a `down`. */
+  readonly servicesWithFormerData: (projectName: string) => string[];
   readonly slotsToSetAside: (projectName: string) => ReturnType<typeof slotsToSetAside>;
   readonly ownerOfAnonymous: (volume: NodeVolume) => string | null;
   readonly commonWrites: (service: ServiceObject) => readonly string[];
@@ -268,6 +271,8 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     mountRows: (projectName) => mountRowsOf(store.view(), projectName),
     isKeptVolume: (volume) => isKeptVolume(store.view(), volume),
     isToSetAside: (volume) => isToSetAside(store.view(), volume),
+    servicesWithFormerData: (projectName) =>
+      hostnamesOfProject(store.view(), projectName).map((one) => one.serviceName),
     slotsToSetAside: (projectName) => slotsToSetAside(store.view(), projectName),
     ownerOfAnonymous: (volume) => ownerOfAnonymous(store.view(), volume),
     commonWrites: (service) => commonWrites(service, (id) => get(store.view(), 'volume', id)?.name),

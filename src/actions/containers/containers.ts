@@ -10,6 +10,7 @@ import { isUp } from '../../model/container.ts';
 import { type Action, action } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import { asManager, type Context, notManager } from '../context.ts';
+import { protectedVolumesOf } from '../projects/anonymous-data.ts';
 import { rejectedInfo, rejectedTask } from './rejected-containers.ts';
 import {
   findAnywhere,
@@ -54,7 +55,13 @@ export const containerActions: readonly Action[] = [
     const { manager } = context;
     const { names, force = false, volumes = false } = body;
     if (manager === null) return { removed: [] };
-    const how = { names, isForced: force, volumes, signal, removeServices: manager.control.remove };
+    const removeServices: typeof manager.control.remove = async (one) => {
+      const anonymousVolumes = await protectedVolumesOf(asManager(context), one.projectName);
+      const response = await manager.control.remove({ ...one, anonymousVolumes });
+      for (const { code, message } of response.warnings) warn(`${code}: ${message}`);
+      return response;
+    };
+    const how = { names, isForced: force, volumes, signal, removeServices };
     const ids = names.flatMap((one) =>
       isHere(context.engine, one) ? findContainer(context.engine, one).id : [],
     );
@@ -105,7 +112,12 @@ async function remove(
     await engine.containers.remove(container.id, { force: isForced, volumes });
     return { replacedBy: null };
   }
-  await asManager(context).control.removeTask(task.id, { volumes, stopGraceMs: isForced ? 0 : null });
+  const managing = asManager(context);
+  await managing.control.removeTask(task.id, {
+    volumes,
+    stopGraceMs: isForced ? 0 : null,
+    anonymousVolumes: await protectedVolumesOf(managing, task.projectName),
+  });
   // NOTE: it was left behind when this machine left the cluster, and belongs to its former node, which removes nothing.
   if (container.nodeId === null && task.nodeId !== null && task.nodeId !== nodeId)
     await engine.containers.remove(container.id, { force: isForced, volumes });

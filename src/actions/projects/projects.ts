@@ -11,6 +11,7 @@ import {
   startProject,
   stopProject,
 } from '../../api/projects.ts';
+import { protectedVolumesOf } from './anonymous-data.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { type Action, managerAction } from '../action.ts';
@@ -139,9 +140,10 @@ export const projectActions: readonly Action[] = [
           selection.projectName,
           'removed',
           null,
-          ({ control }) =>
+          async ({ control }) =>
             control.remove({
               ...selection,
+              anonymousVolumes: await protectedVolumesOf(context, selection.projectName),
               stopGraceMs: null,
               isStopping: body.stop === true,
               removeVolumes: body.volumes === true,
@@ -191,11 +193,7 @@ async function* down(
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const services = body.services ?? [];
   const named = [...imagesOf(context, projectName, services), ...(body.knownImages ?? [])];
-  const slots = body.volumes === true ? context.queries.slotsToSetAside(projectName) : [];
-  const anonymousVolumes =
-    slots.length === 0
-      ? []
-      : await (await import('../data-steps/cluster-volumes.ts')).anonymousVolumesOf(context, slots);
+  const anonymousVolumes = await protectedVolumesOf(context, projectName);
   yield* follow(context, caller, projectName, 'removed', null, ({ control }) =>
     control.down({
       anonymousVolumes,

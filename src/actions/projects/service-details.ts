@@ -10,6 +10,7 @@ import {
 import type { Control } from '../../manager/control.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { FormerVersion, NetworkObject, ServiceObject } from '../../model/objects.ts';
+import { protectedVolumesOf } from './anonymous-data.ts';
 import { stackLabel } from '../../model/services/service-kinds.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { hasTriggers } from '../../model/services/service-kinds.ts';
@@ -65,7 +66,8 @@ export const serviceDetailActions: readonly Action[] = [
       };
     },
   ),
-  managerAction(deleteService, async ({ queries, control }, { project: projectName, service: name }) => {
+  managerAction(deleteService, async (context, { project: projectName, service: name }) => {
+    const { queries, control } = context;
     const present = queries.services(projectName).filter((one) => one.desired !== 'removed');
     if (!present.some((one) => one.name === name)) throw serviceNotFound(projectName, name);
     // Swarm's clients remove the networks of a stack themselves, and fail if those are gone.
@@ -74,6 +76,7 @@ export const serviceDetailActions: readonly Action[] = [
       .flatMap((one) => (stackLabel in one.labels ? one.name : []));
     // Any other service counts as an orphan: it is kept, and so is what it uses.
     await control.down({
+      anonymousVolumes: await protectedVolumesOf(context, projectName),
       projectName,
       services: present.length === 1 ? [] : [name],
       fileServices: [name],

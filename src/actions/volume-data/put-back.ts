@@ -1,9 +1,15 @@
 import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
-import { anonymousLabel, slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
+import {
+  anonymousLabel,
+  ownerLabel,
+  slotLabel,
+  targetLabel,
+} from '../../engine/volume/local-volumes.ts';
 import type { Controller } from '../../manager/runner.ts';
 import { copyLabels, isOldCopy, keptUntilMs } from '../../model/data/data-hold.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import { anonymousVolumesOf } from '../data-steps/cluster-volumes.ts';
+import { abandonedVolumes } from '../projects/anonymous-data.ts';
 import type { ManagerContext } from '../context.ts';
 import { type Command, never, requireReady } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
@@ -15,7 +21,8 @@ import { Owners } from '../access/owners.ts';
 /** `volume put-back`: a restore whose source is a kept volume. That one is only removed once its files are in place. */
 export async function putBack(command: Command, kept: string): Promise<void> {
   const { context, holds, signal } = command;
-  const { labels, nodeId } = holds.volume(kept);
+  const abandoned = await asAbandoned(context, kept);
+  const { labels, nodeId } = abandoned ?? holds.volume(kept);
   if (!isOldCopy({ labels }) || nodeId === null)
     throw backupFailure(`${kept} is not a kept volume`, 'flotilla volume ls --kept');
   requireReady(command, nodeId, `volume ${kept}`);
@@ -46,10 +53,25 @@ export async function putBack(command: Command, kept: string): Promise<void> {
     },
     close: async () => {
       await takeStep(from, { kind: 'remove', name: kept }, { signal: never });
-      await context.resources.removeVolume({ name: kept, nodeId });
+      if (abandoned === undefined) await context.resources.removeVolume({ name: kept, nodeId });
     },
   };
   await restoreVolumeFrom(command, target, source);
+}
+
+/** An anonymous volume that `down` has left has no record, but labels that say the same. */
+async function asAbandoned(
+  context: ManagerContext,
+  name: string,
+): Promise<{ readonly labels: ListedVolume['labels']; readonly nodeId: string } | undefined> {
+  if (!/^[0-9a-f]{64}$/.test(name)) return undefined;
+  const found = (await abandonedVolumes(context)).find((one) => one.name === name);
+  if (found === undefined) return undefined;
+  const { nodeId, owner, target } = found;
+  return {
+    nodeId,
+    labels: { [copyLabels.of]: name, [copyLabels.owner]: owner, [copyLabels.target]: target },
+  };
 }
 
 /** The volume that gets the files of a kept one. `beside`: the volumes of its node. */
@@ -74,7 +96,12 @@ async function targetFor(
         `${kept} has the files of ${path} in container ${number} of ${key}, which does not exist`,
         `in the directory of its compose file, first run: flotilla compose -p ${projectName} create`,
       );
-    const own = { [anonymousLabel]: '', [slotLabel]: found.slot ?? '', [targetLabel]: path };
+    const own = {
+      [ownerLabel]: `${projectName}/${key}/${number}`,
+      [anonymousLabel]: '',
+      [slotLabel]: found.slot ?? '',
+      [targetLabel]: path,
+    };
     return { name: found.name, anonymous: { nodeId: found.nodeId, labels: own } };
   }
   const anonymous = beside.find((one) => one.name === name && slotLabel in one.labels);

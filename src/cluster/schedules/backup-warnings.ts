@@ -41,26 +41,32 @@ export function abandonedSchedules(view: View, changes: readonly Change[]): Diag
 
 /** Warns if a deployment creates an empty volume in place of one whose files are still kept. */
 export function emptySuccessors(view: View, changes: readonly Change[]): Diagnostic[] {
-  const created = changes.flatMap((one) =>
-    one.kind === 'put' &&
-    one.object.kind === 'volume' &&
-    get(view, 'volume', one.object.id) === undefined
-      ? one.object.name
-      : [],
+  const created = new Set(
+    changes.flatMap((one) => {
+      if (one.kind !== 'put') return [];
+      const { object } = one;
+      if (object.kind !== 'volume' && object.kind !== 'service') return [];
+      if (get(view, object.kind, object.id) !== undefined) return [];
+      return object.kind === 'volume' ? object.name : `${object.projectName}/${object.name}`;
+    }),
   );
-  return allOf(view, 'volume')
-    .filter(
-      (one) =>
-        isSetAside(one) &&
-        one.desired === 'present' &&
-        created.includes(one.labels[copyLabels.of] ?? ''),
-    )
-    .map(({ name, labels }) =>
-      problem({
-        severity: 'warning',
-        code: 'CLUSTER_VOLUME_KEPT',
-        message: `volume ${labels[copyLabels.of]} is new, but its removed files are still kept`,
-        hint: `to get them back: flotilla volume put-back ${name}`,
-      }),
-    );
+  return allOf(view, 'volume').flatMap((volume) => {
+    const {
+      [copyLabels.of]: former = '',
+      [copyLabels.target]: target,
+      [copyLabels.owner]: owner = '',
+    } = volume.labels;
+    const [projectName, serviceName] = owner.split('/');
+    const successor = target === undefined ? former : `${projectName}/${serviceName}`;
+    if (!isSetAside(volume) || volume.desired !== 'present' || !created.has(successor)) return [];
+    return problem({
+      severity: 'warning',
+      code: 'CLUSTER_VOLUME_KEPT',
+      message:
+        target === undefined
+          ? `volume ${former} is new, but its removed files are still kept`
+          : `service ${serviceName} starts without the files that it had in the anonymous volume ${target}`,
+      hint: `to get them back: flotilla volume put-back ${volume.name}`,
+    });
+  });
 }

@@ -1,3 +1,4 @@
+import { projectLabel, serviceLabel } from '../../model/services/compose-labels.ts';
 import { AppError } from '../../base/app-error.ts';
 import { isContainerId } from '../../model/services/borrowed.ts';
 import { randomHexId } from '../../base/ids.ts';
@@ -14,7 +15,7 @@ import {
   writeFresh,
   replaceFileSync,
 } from '../../os/sync-files.ts';
-import { anonymousLabel, slotLabel, targetLabel } from '../volume/local-volumes.ts';
+import { anonymousLabel, ownerLabel, slotLabel, targetLabel } from '../volume/local-volumes.ts';
 import { destroyRun } from './clear-run.ts';
 import type { EngineContext } from './engine-context.ts';
 import { newManagedContainer } from './managed-container.ts';
@@ -128,6 +129,10 @@ async function makeParts(
   begin: Registration['begin'],
 ): Promise<void> {
   const slot = container.spec.labels[slotLabel];
+  const { [projectLabel]: project, [serviceLabel]: service } = container.spec.labels;
+  const owner = project !== undefined && {
+    [ownerLabel]: `${project}/${service}/${slot?.split('/')[1]}`,
+  };
   const targets = new Map(
     [
       ...container.spec.mounts.flatMap((one) =>
@@ -140,7 +145,7 @@ async function makeParts(
     const labels =
       slot === undefined
         ? { [anonymousLabel]: '' }
-        : { [anonymousLabel]: '', [slotLabel]: slot, [targetLabel]: targets.get(name) ?? '' };
+        : { [anonymousLabel]: '', [slotLabel]: slot, [targetLabel]: targets.get(name) ?? '', ...owner };
     await context.volumes.create({ name, driver: 'local', labels, options: {} });
   }
   context.failpoint('create:volumes');

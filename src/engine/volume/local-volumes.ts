@@ -60,6 +60,8 @@ export const anonymousLabel = 'com.docker.volume.anonymous';
 export const slotLabel = 'io.flotilla.slot';
 /** On anonymous volumes: where they were mounted. */
 export const targetLabel = 'io.flotilla.target';
+/** On anonymous volumes of services: `PROJECT/SERVICE/SLOT`, which still says whose they were after `down`. */
+export const ownerLabel = 'io.flotilla.slot-owner';
 
 /**
  * Volumes are in dataRoot/volumes/<name>/volume.json and /_data. `_data.new` is a copy in progress,

@@ -65,6 +65,8 @@ export const copyLabels = {
   target: 'io.flotilla.removed-target',
   /** Only after the removal of a volume of which each node had its own files. */
   perNode: 'io.flotilla.removed-per-node',
+  /** Only for an anonymous volume whose service was removed. Nobody has asked to delete it, so it never expires. */
+  lasting: 'io.flotilla.removed-lasting',
 } as const;
 
 /** `shop_db.moved-2026-03-01-k3f9x2` */
@@ -83,7 +85,9 @@ export function keptUntilMs({
   readonly labels: Readonly<Record<string, string>>;
   readonly createdMs: number;
 }): number | undefined {
-  return copyLabels.removedId in labels ? createdMs + 7 * 24 * 60 * 60_000 : undefined;
+  return copyLabels.removedId in labels && !(copyLabels.lasting in labels)
+    ? createdMs + 7 * 24 * 60 * 60_000
+    : undefined;
 }
 
 export function keptAdvice(name: string): string {
@@ -99,6 +103,8 @@ export function setAsideText({
 }): string {
   const { [copyLabels.of]: former, [copyLabels.target]: target, [copyLabels.owner]: owner } = labels;
   const what = target === undefined ? former : `${target} of ${owner?.split('/')[1]}`;
+  if (copyLabels.lasting in labels)
+    return `volume ${what} is anonymous, so the next \`up\` starts without its files. They are kept. ${keptAdvice(name)}`;
   return (
     `volume ${what} had backups or a standby copy, so its files are kept for a week. ` + keptAdvice(name)
   );

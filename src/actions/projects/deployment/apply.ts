@@ -5,6 +5,7 @@ import type { ChangeEvent } from '../../../model/progress.ts';
 import { share } from '../../images/shared-images.ts';
 import { currentGateOf } from '../../policy/admit.ts';
 import type { ImageGate } from '../../policy/gate.ts';
+import { protectedVolumesOf } from '../anonymous-data.ts';
 import { awaitMigrations } from '../releases.ts';
 import { confined } from './accept.ts';
 import { type DeploymentPlan, locate, pinned } from './plan.ts';
@@ -56,9 +57,12 @@ export async function store(admitted: Admitted, lastCheck?: () => void): Promise
   const { context, caller, deployment, checked } = admitted;
   // A permit may have been withdrawn by now.
   await confined(context, admitted.accepted, { ...caller, isPlan: true });
+  const { renewAnonVolumes, removeOrphans } = deployment.options;
+  const dropped =
+    renewAnonVolumes || removeOrphans ? await protectedVolumesOf(context, deployment.project.name) : [];
   lastCheck?.();
   const before = context.queries.workingRevision(deployment.project.name);
-  return { ...admitted, before, response: await context.control.deploy(deployment, checked) };
+  return { ...admitted, before, response: await context.control.deploy(deployment, checked, dropped) };
 }
 
 /** Stores the deployment, and notes that the application uses its images from now on. */

@@ -6,6 +6,7 @@ import type { Caller } from '../../caller.ts';
 import type { ManagerContext } from '../../context.ts';
 import type { Surveyed } from '../../machine-survey/before-up.ts';
 import { admitStart, imageGateOf } from '../../policy/admit.ts';
+import { abandonedWarnings } from '../anonymous-data.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
 import { sameInPlaceOf } from '../files-in-place.ts';
 import { ImageChoice } from '../image-choice.ts';
@@ -102,6 +103,7 @@ async function* surveyMachines(plan: DeploymentPlan): AsyncGenerator<ChangeEvent
   const { surveyBeforeUp } = await import('../../machine-survey/before-up.ts');
   const surveyed = await surveyBeforeUp(plan.context, plan.deployment, optionsOf(plan));
   for (const one of surveyed.warnings) yield { kind: 'warning', ...one };
+  yield* abandonedWarnings(plan.context, plan.deployment.project.name, plan.checked.decision.changes);
   return surveyed;
 }
 

@@ -1,6 +1,6 @@
 import { copyRecords } from '../../../model/backups/records.ts';
 import { copyLabels, isOldCopy, isSetAside, keptName } from '../../../model/data/data-hold.ts';
-import { isBeforeVersion4 } from '../../../model/node-version.ts';
+import { isBeforeVersion4, isBeforeVersion5 } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { recordOf } from '../../state/records.ts';
@@ -14,6 +14,8 @@ import { keptVolume } from './move.ts';
 import { type Location, locationsOf } from './record.ts';
 import { applicationScheduleOf, backupScheduleOf, isVolumeLeftOut } from './rescue.ts';
 import { recordedOwner } from '../../../model/access/ownership.ts';
+
+export type Dropping = Pick<DownOptions, 'projectName' | 'anonymousVolumes'>;
 
 /** A backup schedule or a standby copy shows that a volume matters, so its removal can be undone. */
 export function isToSetAside(view: View, volume: VolumeObject): boolean {
@@ -92,36 +94,55 @@ export function slotsToSetAside(view: View, projectName: string): Location[] {
 }
 
 /**
- * Lets the services that `down -v` removes leave their protected anonymous volumes, and returns the records to which
- * the nodes rename these. The volumes of a node that has not answered keep their names, as after `down`.
+ * Adds the records under which nodes keep the protected anonymous volumes that these changes drop. The volumes of a
+ * node that has not answered keep their names.
  */
 export function withAnonymousSetAside(
   view: View,
-  { changes, projectName, anonymousVolumes = [] }: DownOptions & { readonly changes: readonly Change[] },
+  { changes, projectName, anonymousVolumes = [] }: Dropping & { readonly changes: readonly Change[] },
   ids: IdGenerator,
 ): { readonly changes: readonly Change[]; readonly kept: readonly VolumeObject[] } {
   const slots = Map.groupBy(slotsToSetAside(view, projectName), (one) => one.source);
-  const known = allOf(view, 'volume').map(({ labels }) => labels[copyLabels.removedId]);
+  const renamed = allOf(view, 'volume').flatMap(({ labels }) =>
+    copyLabels.createdMs in labels ? (labels[copyLabels.removedId] ?? []) : [],
+  );
   const kept: VolumeObject[] = [];
-  const spare = (change: Change): Change => {
-    if (change.kind !== 'put' || change.object.kind !== 'service' || !change.object.removeVolumes)
-      return change;
-    const own = slots.get(change.object.id);
-    if (own === undefined) return change;
+  const keep = (own: readonly Location[], how: 'deleted' | 'abandoned' | 'renewed'): void => {
     for (const { name, nodeId, createdMs, slot, target } of anonymousVolumes) {
       const owner = own.find((one) => slotOf(one) === slot);
-      if (owner === undefined || known.includes(name)) continue;
+      if (owner === undefined || renamed.includes(name)) continue;
+      if (kept.some((one) => one.labels[copyLabels.removedId] === name)) continue;
+      if (how === 'renewed' && isBeforeVersion5(get(view, 'node', nodeId) ?? null)) continue;
       const labels = {
         [copyLabels.removedId]: name,
-        [copyLabels.createdMs]: String(createdMs),
         [copyLabels.owner]: `${projectName}/${owner.serviceName}/${owner.slot}`,
         [copyLabels.target]: target,
+        // NOTE: a renewal may fail and leave the volume in use. So its node only renames it instead of deleting it.
+        ...(how !== 'renewed' && { [copyLabels.createdMs]: String(createdMs) }),
+        ...(how === 'abandoned' && { [copyLabels.lasting]: '' }),
       };
       kept.push(keptRecord(view, { name, labels, nodeId, ownerName: projectName }, ids));
     }
-    return patch<'service'>(change.object, { removeVolumes: false });
   };
-  return { changes: changes.map(spare), kept };
+  const spared = changes.map((change): Change => {
+    if (change.kind !== 'put') return change;
+    if (change.object.kind !== 'service') return change;
+    const { id, desired, removeVolumes } = change.object;
+    const own = slots.get(id);
+    if (own === undefined) return change;
+    if (desired !== 'removed') {
+      if (removeVolumes) keep(own, 'renewed');
+      return change;
+    }
+    keep(own, removeVolumes ? 'deleted' : 'abandoned');
+    return patch<'service'>(change.object, { removeVolumes: false });
+  });
+  for (const change of changes) {
+    if (change.kind !== 'put' || change.object.kind !== 'task' || !change.object.removeVolumes) continue;
+    const { serviceId, slot } = change.object;
+    keep(slots.get(serviceId)?.filter((one) => one.slot === slot) ?? [], 'renewed');
+  }
+  return { changes: spared, kept };
 }
 
 function keptRecord(

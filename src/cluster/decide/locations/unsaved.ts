@@ -2,6 +2,7 @@ import { isWithin } from '../../../base/absolute-path.ts';
 import type { Protection } from '../../../model/backups/protection.ts';
 import { type LastBackup, lastBackupRecords } from '../../../model/backups/records.ts';
 import { dataText, type NodeData } from '../../../model/data/data-record.ts';
+import { pathsOf } from '../../../model/data/mount-kinds.ts';
 import { recordOf } from '../../state/records.ts';
 import { servicesOfProject, type View } from '../../state/view.ts';
 import { maskSecrets } from '../revisions/hidden-secrets.ts';
@@ -33,7 +34,10 @@ export function unsavedOf(
     const isInBackup = whole !== undefined && whole.content?.images.includes(image?.id ?? '') !== false;
     return isOnlyHere && !isInBackup ? `the image of ${name}` : [];
   });
-  const missing = [...[...mounted, ...idle].filter((one) => !isSaved(one)).map(dataText), ...images];
+  const mounts = servicesOfProject(view, projectName).flatMap((one) => pathsOf(one.spec));
+  // No later backup is going to save a path that the services have stopped mounting.
+  const inUse = mounted.filter((one) => one.kind !== 'path' || mounts.includes(one.name));
+  const missing = [...[...inUse, ...idle].filter((one) => !isSaved(one)).map(dataText), ...images];
   const note =
     schedule !== undefined && whole === undefined
       ? ` (schedule ${schedule.name} has made none yet)`

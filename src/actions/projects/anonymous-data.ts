@@ -1,0 +1,79 @@
+import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
+import { timeout } from '../../base/clock.ts';
+import { ownerLabel, slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
+import type { AnonymousVolume } from '../../model/data/data-hold.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
+import type { Change } from '../../model/transaction.ts';
+import type { ManagerContext } from '../context.ts';
+
+/** An anonymous volume whose service was removed. `owner`: `PROJECT/SERVICE/SLOT`. */
+export type AbandonedVolume = Pick<ListedVolume, 'name' | 'createdMs'> & {
+  readonly nodeId: string;
+  readonly owner: string;
+  readonly target: string;
+};
+
+const listMsMax = 3_000;
+
+/** For a command that may drop anonymous volumes: those that a schedule or a standby copy covers. */
+export async function protectedVolumesOf(
+  context: ManagerContext,
+  projectName: string,
+): Promise<AnonymousVolume[]> {
+  const slots = context.queries.slotsToSetAside(projectName);
+  return slots.length === 0
+    ? []
+    : (await import('../data-steps/cluster-volumes.ts')).anonymousVolumesOf(context, slots);
+}
+
+/** Those of the nodes that answer, oldest first. */
+export async function abandonedVolumes({
+  queries,
+  node,
+  clock,
+}: ManagerContext): Promise<AbandonedVolume[]> {
+  using late = timeout(clock, listMsMax);
+  const nodes = queries.all('node').filter((one) => one.status === 'ready');
+  const answers = nodes.map(async ({ id: nodeId }) =>
+    (await node(nodeId).call(listVolumes, {}, late)).flatMap(({ name, createdMs, labels, isInUse }) => {
+      const { [ownerLabel]: owner, [targetLabel]: target = '', [slotLabel]: slot = '' } = labels;
+      const isAbandoned = !isInUse && queries.get('service', slot.split('/')[0] ?? '') === null;
+      return owner !== undefined && isAbandoned ? { name, createdMs, nodeId, owner, target } : [];
+    }),
+  );
+  return (await Promise.allSettled(answers))
+    .flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
+    .sort((a, b) => a.createdMs - b.createdMs);
+}
+
+/** As in Docker, a service gets new anonymous volumes after `down`. This names the last ones that it had. */
+export async function* abandonedWarnings(
+  context: ManagerContext,
+  projectName: string,
+  changes: readonly Change[],
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const { queries } = context;
+  const created = changes.flatMap((one) =>
+    one.kind === 'put' && one.object.kind === 'service' && queries.get('service', one.object.id) === null
+      ? [one.object]
+      : [],
+  );
+  const names = created.flatMap((one) => (one.run === undefined ? one.name : []));
+  if (
+    names.length === 0 ||
+    !queries.servicesWithFormerData(projectName).some((one) => names.includes(one))
+  )
+    return;
+  const last = new Map((await abandonedVolumes(context)).map((one) => [one.owner + one.target, one]));
+  for (const { name, owner, target } of last.values()) {
+    const [project, service = ''] = owner.split('/');
+    if (project === projectName && names.includes(service))
+      yield {
+        kind: 'warning',
+        code: 'CLUSTER_VOLUME_KEPT',
+        message:
+          `service ${service} starts without the files that it had in the anonymous volume ${target}. ` +
+          `To get them back before a prune deletes them: flotilla volume put-back ${name}`,
+      };
+  }
+}
