@@ -56,6 +56,33 @@ export const protectionCases = wikiCases({
       /scheduled backup: 30MB that wiki-app-1 .*uploads[^]*mount a volume for data/,
     );
   },
+  'a deployment names the data that a new key or a new image leaves behind': async ({
+    operator,
+    up,
+    run,
+    schedule,
+  }) => {
+    const { registry, leader } = operator.cluster;
+    for (const [version, path] of ['/db', '/other'].entries())
+      publish(registry, {
+        name: 'pg',
+        tag: `${version}`,
+        version,
+        behaviour: 'serves',
+        volumes: [path],
+      });
+    const here = { ...db, ...on(`node.hostname==${leader.machine.name}`) };
+    await up({ db: { ...here, image: 'pg:0' } });
+    await run('pull pg:1');
+    assert.match(await up({ db: { ...here, image: 'pg:1' } }), /volume at \/other instead of \/db/);
+    const renamed = await up({ db: { ...here, image: 'pg:1', volumes: ['rows:/db'] } }, { rows: {} });
+    assert.match(renamed, /its data stays in volume wiki_db/);
+    await schedule();
+    await run('compose -p wiki down');
+    await run('backup run n', /^failed/);
+    await operator.world.pass(5_000);
+    await run('status', /flotilla backup rm n/);
+  },
   'all images are saved, whichever node has them': async ({ operator, up, run }) => {
     const { registry, leader } = operator.cluster;
     for (const name of ['idle', 'gone', 'arm'])

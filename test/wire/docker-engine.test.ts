@@ -80,3 +80,14 @@ test("DOCKER_HOST names the socket, and Flotilla's own is not Docker's", async (
   writeFileSync(`${dir}/docker-read.sock`, '');
   expect(ownerOfSocket(socket)).toBe('flotilla');
 });
+
+test.for([
+  ['redis', true],
+  ['php', false],
+] as const)('two containers of %s with different names on one directory', async ([image, isHarmful]) => {
+  const found = await survey(
+    { containers: [{ ...composed('old', 'cache', { Source: source }), Image: image }] },
+    { writes: [{ projectName: 'app', service: 'kv', image: `${image}:7`, source, target: '/data' }] },
+  );
+  expect(found).toMatchObject([{ isHarmful }]);
+});

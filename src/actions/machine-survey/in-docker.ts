@@ -131,10 +131,21 @@ async function startsAtBoot(
   return textMapIn(config ?? {}, 'RestartPolicy')['Name'] === 'always';
 }
 
-/** Also in a trial under another project name, or with another tag. */
+/** The images whose containers never share a directory. Those of a web server and its worker often do. */
+const database =
+  /^(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona|mongo(?:db)?|redis|valkey|keydb|clickhouse-server|elasticsearch|opensearch|influxdb|couchdb|cassandra|neo4j|rabbitmq|etcd|prometheus)$/;
+
+/** Also in a trial under another project name, or with another tag. A database may also have another name. */
 function isSameService(claim: WriteClaim, { application, container, target }: Writer): boolean {
-  if ((container.service || container.name) !== claim.service) return false;
-  const isSameProgram = programOf(container.image) === programOf(claim.image) && target === claim.target;
+  const program = programOf(claim.image);
+  const isSameProgram = programOf(container.image) === program && target === claim.target;
+  // A directory for dumps or scripts can be shared.
+  if ((container.service || container.name) !== claim.service)
+    return (
+      isSameProgram &&
+      database.test(program) &&
+      /^\/(?:data|var\/lib|bitnami|prometheus)(?:\/|$)|\/data$/.test(target)
+    );
   return application.name === claim.projectName || isSameProgram;
 }
 

@@ -82,7 +82,7 @@ function onLinks({ net }: Context, { subnets }: Claims): Conflict[] {
 }
 
 /** A Docker that is stopped, or closed to this user, has nothing to tell. */
-async function askDocker({ dockerSocket, clock }: Context, claims: Claims): Promise<Conflict[]> {
+async function askDocker({ dockerSocket, clock, engine }: Context, claims: Claims): Promise<Conflict[]> {
   const path =
     claims.projects.length + claims.volumes.length + claims.writes.length === 0
       ? null
@@ -92,7 +92,12 @@ async function askDocker({ dockerSocket, clock }: Context, claims: Claims): Prom
   try {
     // A path of one of its containers may hang, too.
     const over = new Promise<never>((_, reject) => late.addEventListener('abort', reject));
-    return await Promise.race([conflictsInDocker(dockerEngine(path, clock), claims, late), over]);
+    const volumes: string[] = [];
+    for (const name of claims.volumes) if (await engine.volumes.isEmpty(name)) volumes.push(name);
+    return await Promise.race([
+      conflictsInDocker(dockerEngine(path, clock), { ...claims, volumes }, late),
+      over,
+    ]);
   } catch (error) {
     if (!late.aborted && !isAppError(error)) throw error;
     const message = `Docker does not answer at ${path}, so its containers and volumes were not checked`;

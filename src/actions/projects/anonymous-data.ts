@@ -1,7 +1,9 @@
 import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
+import { cleanPath } from '../../base/clean-path.ts';
 import { timeout } from '../../base/clock.ts';
 import { ownerLabel, slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
 import type { AnonymousVolume } from '../../model/data/data-hold.ts';
+import type { PreparedDeployment } from '../../model/deployment.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Change } from '../../model/transaction.ts';
 import type { ManagerContext } from '../context.ts';
@@ -75,5 +77,37 @@ export async function* abandonedWarnings(
           `service ${service} starts without the files that it had in the anonymous volume ${target}. ` +
           `To get them back before a prune deletes them: flotilla volume put-back ${name}`,
       };
+  }
+}
+
+/**
+ * Names the anonymous volume that a new image declares in place of the old one's volume, as PostgreSQL 18 does. It can
+ * only look at the images that this node has.
+ */
+export async function* movedVolumeWarnings(
+  { queries, engine }: ManagerContext,
+  { project, images = {} }: PreparedDeployment,
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const tasks = new Map(queries.tasks(project.name).map((one) => [one.serviceName, one.status.image]));
+  for (const [name, { image, volumes = [], tmpfs = [] }] of Object.entries(project.services)) {
+    const before = tasks.get(name);
+    const reference = images[name]?.id ?? image;
+    if (before?.volumes === undefined || reference === undefined || reference === before.id) continue;
+    const declared = (await engine.images.get(reference))?.config.volumes.map(cleanPath) ?? [];
+    const former = before.volumes.map(cleanPath);
+    const covered = [
+      ...volumes.map((one) => one.target ?? ''),
+      ...tmpfs.map((one) => one.split(':')[0] ?? ''),
+    ];
+    const [left] = former.filter((one) => !declared.includes(one));
+    for (const target of declared)
+      if (left !== undefined && !former.includes(target) && !covered.map(cleanPath).includes(target))
+        yield {
+          kind: 'warning',
+          code: 'CLUSTER_DATA_LEFT_BEHIND',
+          message:
+            `the new image of ${name} has its volume at ${target} instead of ${left}, so the service gets an empty ` +
+            `anonymous volume there. Read the image's notes on upgrades, and mount a volume at ${target}`,
+        };
   }
 }

@@ -2,7 +2,7 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { Change } from '../../model/transaction.ts';
 import { isAlive } from '../state/node-use.ts';
-import { tasksOfService, type View } from '../state/view.ts';
+import { get, tasksOfService, type View } from '../state/view.ts';
 import { isCurrent } from './facts.ts';
 import { hasAnonymousVolumes } from './locations/mounts.ts';
 import { problem } from './stack-objects.ts';
@@ -27,6 +27,29 @@ export function freshVolumeWarnings(view: View, changes: readonly Change[]): Dia
         path: `services.${next.name}.deploy.update_config.order`,
       }),
     ];
+  });
+}
+
+/** A volume under a new key or name is another volume, so the service starts without its data. */
+export function renamedVolumeWarnings(view: View, changes: readonly Change[]): Diagnostic[] {
+  const stored = changes.flatMap((one) => (one.kind === 'put' ? [one.object] : []));
+  return stored.flatMap((next) => {
+    const before = next.kind === 'service' ? get(view, 'service', next.id) : undefined;
+    if (next.kind !== 'service' || before === undefined) return [];
+    return (next.spec.volumes ?? []).flatMap(({ type, source = '', target }) => {
+      const id = next.refs.volumes[source] ?? '';
+      if (type !== 'volume' || id === '' || get(view, 'volume', id) !== undefined) return [];
+      const { source: formerKey = '' } = before.spec.volumes?.find((one) => one.target === target) ?? {};
+      const former = get(view, 'volume', before.refs.volumes[formerKey] ?? '');
+      if (former?.nodeId == null || Object.values(next.refs.volumes).includes(former.id)) return [];
+      return problem({
+        severity: 'warning',
+        code: 'CLUSTER_DATA_LEFT_BEHIND',
+        message: `service ${next.name} gets a new, empty volume at ${target}, and its data stays in volume ${former.name}`,
+        hint: `to use that data, mount ${formerKey} again as it was declared before`,
+        path: `volumes.${source}`,
+      });
+    });
   });
 }
 

@@ -53,7 +53,7 @@ import {
   type StackContext,
 } from './stack-objects.ts';
 import { fileKeysOf, type Ids, imagesOf, refsOf, volumeKeysOf } from './stack-refs.ts';
-import { freshVolumeWarnings, orphanWarning } from './stack-warnings.ts';
+import { freshVolumeWarnings, orphanWarning, renamedVolumeWarnings } from './stack-warnings.ts';
 import { isOnBridge } from '../../model/services/service-kinds.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { checkRouteFiles } from './stacks/stack-route-files.ts';
@@ -219,6 +219,7 @@ export function decideStack(
     ...placementWarnings(view, deployment, changes),
     ...skippedWarnings(view, deployment, changes),
     ...freshVolumeWarnings(view, changes),
+    ...renamedVolumeWarnings(view, changes),
     ...severalWriterWarnings(view, changes, options.scale),
     ...architectureWarnings(view, changes),
     ...emptySuccessors(view, changes),

@@ -21,11 +21,12 @@ import {
   lastResult,
   type Run,
 } from '../../model/schedules/schedules.ts';
+import { subjectOf } from '../../model/schedules/backup-settings.ts';
 import { scopedName } from '../../model/services/names.ts';
 import { isDelayed } from '../schedules/backup-runs.ts';
 import { jobsOfProject } from '../schedules/job-deployment.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
-import { allOf } from '../state/view.ts';
+import { allOf, servicesOfProject } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { releaseOf } from '../decide/releases/release-outcome.ts';
 
@@ -108,7 +109,13 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
       source.kind === 'volume' ? allOf(view, 'volume').find((one) => one.name === source.name) : null;
     const projectName = source.kind === 'application' ? source.name : (volume?.projectName ?? undefined);
     const about = { subject: { type: 'backup', name }, projectName };
-    const fix = advice`remove the cause, and try again: \`${runBackup(name)}\``;
+    const isGone =
+      source.kind === 'application'
+        ? servicesOfProject(view, source.name).length === 0
+        : volume === undefined;
+    const fix = isGone
+      ? `${subjectOf(source)} is gone; bring it back, or remove the schedule, whose backups stay: \`flotilla backup rm ${name}\``
+      : advice`remove the cause, and try again: \`${runBackup(name)}\``;
     const failure =
       pausedBackup(name, value) ??
       (isDelayed(value)

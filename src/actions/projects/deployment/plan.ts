@@ -6,7 +6,7 @@ import type { Caller } from '../../caller.ts';
 import type { ManagerContext } from '../../context.ts';
 import type { Surveyed } from '../../machine-survey/before-up.ts';
 import { admitStart, imageGateOf } from '../../policy/admit.ts';
-import { abandonedWarnings } from '../anonymous-data.ts';
+import { abandonedWarnings, movedVolumeWarnings } from '../anonymous-data.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
 import { sameInPlaceOf } from '../files-in-place.ts';
 import { ImageChoice } from '../image-choice.ts';
@@ -31,7 +31,12 @@ export type Check = (
 ) => AsyncGenerator<ChangeEvent, Surveyed | void> | Promise<void>;
 
 /** The checks before the change, in their order. */
-export const allChecks: readonly Check[] = [checkPolicies, surveyMachines, checkNeeds];
+export const allChecks: readonly Check[] = [
+  checkPolicies,
+  surveyMachines,
+  checkNeeds,
+  checkImageVolumes,
+];
 
 /** For a deployment that brings its own data, or has none. */
 export const checksWithoutData: readonly Check[] = allChecks.filter((one) => one !== surveyMachines);
@@ -114,6 +119,10 @@ function checkNeeds(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
     settled: choice.settled(),
     moved: choice.moved(),
   });
+}
+
+function checkImageVolumes(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
+  return movedVolumeWarnings(plan.context, pinned(plan));
 }
 
 function optionsOf({ caller, checked, isDryRun }: DeploymentPlan): CheckOptions {

@@ -1,3 +1,4 @@
+import { servicesUsing } from '../users.ts';
 import { type Claims, subnetClaims, writeClaims, writeKey } from '../../../model/machine-survey.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
@@ -39,13 +40,22 @@ export function claimsAfter(
       writes: writeClaims(service, (id) => get(next, 'volume', id)),
       subnets: service.run === undefined ? fixedSubnets(next, networkIds) : [],
       volumes: Object.values(service.refs.volumes)
-        .flatMap((id) => (get(view, 'volume', id) === undefined ? (get(next, 'volume', id) ?? []) : []))
+        .flatMap((id) => (isUnused(view, id) ? (get(next, 'volume', id) ?? []) : []))
         .flatMap((one) => (isLocalVolume(one) && one.options['device'] === undefined ? one.name : [])),
       formerKeys: writes.map(writeKey),
       wasRunning: before?.desired === 'running' && before.replicas > 0,
       unlocated: service === before ? [] : unlocatedPaths(view, service, before),
     };
   });
+}
+
+/** The volume is new, or was created by hand and has no service yet. */
+function isUnused(view: View, id: string): boolean {
+  const volume = get(view, 'volume', id);
+  return (
+    volume === undefined ||
+    (volume.projectName === null && servicesUsing(view, 'volumes', id).length === 0)
+  );
 }
 
 function fixedSubnets(view: View, networkIds: readonly string[]): Claims['subnets'] {
