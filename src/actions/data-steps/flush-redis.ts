@@ -49,7 +49,9 @@ export async function flushRedis(
       if (!isAppError(error) || signal.aborted) throw error;
       gaps.push({
         data: `the writes that ${container.name} only has in memory`,
-        advice: `start it with --appendonly yes, or back up with --stop; it could not be asked to save: ${error.message}`,
+        advice:
+          `start it with --appendonly yes, or back up with --stop; ` +
+          `it could not be asked to save: ${error.message}`,
       });
     }
   }

@@ -132,8 +132,10 @@ async function startsAtBoot(
 }
 
 /** The images whose containers never share a directory. Those of a web server and its worker often do. */
-const database =
-  /^(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona|mongo(?:db)?|redis|valkey|keydb|clickhouse-server|elasticsearch|opensearch|influxdb|couchdb|cassandra|neo4j|rabbitmq|etcd|prometheus)$/;
+const database = new RegExp(
+  '^(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona|mongo(?:db)?|redis|valkey|keydb|' +
+    'clickhouse-server|elasticsearch|opensearch|influxdb|couchdb|cassandra|neo4j|rabbitmq|etcd|prometheus)$',
+);
 
 /** Also in a trial under another project name, or with another tag. A database may also have another name. */
 function isSameService(claim: WriteClaim, { application, container, target }: Writer): boolean {

@@ -243,7 +243,9 @@ export function resolveVolumes(context: StackContext, keys: ReadonlySet<string>)
           problem({
             code: 'CLUSTER_VOLUME_NOT_FOUND',
             message: `external volume "${name}" not found`,
-            hint: `${creationHint(project.name, `volume create ${name}`)}; the files of a volume in Docker have to be imported (docs/migrating.md)`,
+            hint:
+              `${creationHint(project.name, `volume create ${name}`)}; ` +
+              `the files of a volume in Docker have to be imported (docs/migrating.md)`,
             path: `volumes.${key}`,
           }),
         );

@@ -45,7 +45,9 @@ export function renamedVolumeWarnings(view: View, changes: readonly Change[]): D
       return problem({
         severity: 'warning',
         code: 'CLUSTER_DATA_LEFT_BEHIND',
-        message: `service ${next.name} gets a new, empty volume at ${target}, and its data stays in volume ${former.name}`,
+        message:
+          `service ${next.name} gets a new, empty volume at ${target}, ` +
+          `and its data stays in volume ${former.name}`,
         hint: `to use that data, mount ${formerKey} again as it was declared before`,
         path: `volumes.${source}`,
       });

@@ -114,7 +114,8 @@ export function* failingBackups(facts: Facts): Iterable<Finding> {
         ? servicesOfProject(view, source.name).length === 0
         : volume === undefined;
     const fix = isGone
-      ? `${subjectOf(source)} is gone; bring it back, or remove the schedule, whose backups stay: \`flotilla backup rm ${name}\``
+      ? `${subjectOf(source)} is gone; bring it back, or remove the schedule, whose backups stay: ` +
+        `\`flotilla backup rm ${name}\``
       : advice`remove the cause, and try again: \`${runBackup(name)}\``;
     const failure =
       pausedBackup(name, value) ??

@@ -104,7 +104,10 @@ export function setAsideText({
   const { [copyLabels.of]: former, [copyLabels.target]: target, [copyLabels.owner]: owner } = labels;
   const what = target === undefined ? former : `${target} of ${owner?.split('/')[1]}`;
   if (copyLabels.lasting in labels)
-    return `volume ${what} is anonymous, so the next \`up\` starts without its files. They are kept. ${keptAdvice(name)}`;
+    return (
+      `volume ${what} is anonymous, so the next \`up\` starts without its files. They are kept. ` +
+      keptAdvice(name)
+    );
   return (
     `volume ${what} had backups or a standby copy, so its files are kept for a week. ` + keptAdvice(name)
   );
