@@ -19,6 +19,7 @@ const standIns: readonly (readonly [RegExp, string])[] = [
     /\/(save-steps|survey|restore-steps|path-steps|system-paths|container-command)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
     './fake-disk.ts',
   ],
+  [/\/src\/actions\/\S+ \S+\/volume\/path-volumes\.ts$/, './fake-host-paths.ts'],
   [/\/project-steps\.ts$/, './fake-disk.ts'],
   [/\/src\/actions\/\S+ \S+\/programs\/restic\.ts$/, './fake-restic.ts'],
   [/\/src\/actions\/\S+ \S+\/(still-copies|room|generations|changed-files)\.ts$/, './fake-copies.ts'],

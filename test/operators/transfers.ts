@@ -1,5 +1,6 @@
 import { AppError } from '../../src/base/app-error.ts';
 import type { Incoming, VolumeTransfers } from '../../src/engine/volume/volume-transfers.ts';
+import { isPathVolume } from '../../src/model/data/path-volume.ts';
 import type { Pipe } from '../../src/os/programs/program-pipe.ts';
 import { removeCopies } from './directories.ts';
 import type { Machine } from './machine.ts';
@@ -33,7 +34,7 @@ async function firstEntries(input: Pipe['input']): Promise<readonly Entry[]> {
 
 /** Copies the entries of volumes instead of files. What has been received ends with the daemon, as it really does. */
 export function fakeTransfers(machine: Machine): VolumeTransfers {
-  const { copies, engine } = machine;
+  const { binds, copies, engine } = machine;
   const { volumes } = engine;
   const root = `${engine.info().dataRoot}/volumes/.incoming`;
   const dirOf = ({ name, id }: Incoming): string => `${root}/${name}/${id}`;
@@ -42,7 +43,9 @@ export function fakeTransfers(machine: Machine): VolumeTransfers {
     survey: async () => ({ sizeBytes: 1, fileCount: 1, ...space }),
     send: async (name, pipe, signal) => {
       await machine.work('sends a volume', signal);
-      await sendEntries([...(await machine.entriesOf(name))], pipe);
+      const entries = isPathVolume(name) ? binds.get(name) : await machine.entriesOf(name);
+      if (entries === undefined) throw failure(`${name} does not exist`);
+      await sendEntries([...entries], pipe);
     },
     receive: async (incoming, pipe, signal) => {
       const entries = await receiveEntries(pipe, signal);
@@ -57,6 +60,12 @@ export function fakeTransfers(machine: Machine): VolumeTransfers {
       await machine.work('installs a volume');
       const entries = copies.get(`${dirOf(incoming)}/_data`);
       if (entries === undefined) throw failure('the copy is gone');
+      if (isPathVolume(name)) {
+        const present = binds.get(name) ?? new Set();
+        if (present.size > 0) binds.set(aside.name, present);
+        binds.set(name, new Set(entries));
+        return present.size > 0;
+      }
       const existing = await volumes.get(name);
       const former = existing === null ? [] : [...(await machine.entriesOf(name))];
       // As on a real disk, the files change places, because stopped containers may still have the volume.

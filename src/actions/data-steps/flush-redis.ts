@@ -1,3 +1,4 @@
+import { shellWord } from '../../base/shell-word.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { timeout } from '../../base/clock.ts';
 import type { Gap } from '../../model/backups/records.ts';
@@ -84,7 +85,7 @@ export function saveCommandFor({
   )
     return null;
   const inShell = (word: string): string =>
-    /^\$(?:\w+|\{\w+\})$/.test(word) ? `"${word}"` : `'${word.replaceAll("'", "'\\''")}'`;
+    /^\$(?:\w+|\{\w+\})$/.test(word) ? `"${word}"` : shellWord(word);
   const port = inShell(valueOf('--port') ?? '6379');
   return `port=${port}; password=${inShell(valueOf('--requirepass') ?? '')}${saveScript}`;
 }

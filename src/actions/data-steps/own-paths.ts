@@ -1,21 +1,9 @@
 import { isWithin } from '../../base/absolute-path.ts';
-import { sha256Hex } from '../../base/sha256.ts';
-import { pinOwnPath, unpin } from '../../engine/volume/pinned-mount.ts';
 import { ownDirOf, resolveHostPath } from '../../os/paths/own-dir.ts';
 import type { Context } from '../context.ts';
 import { backupFailure } from './container-command.ts';
 
-/** Containers can put links into an application's own directory at any time. No backup and no restore follows them. */
-
-/** A name of the path that no container can change, until `held` is disposed of. */
-export function steadyPath(path: string, held: DisposableStack): string {
-  const dir = ownDirOf(path);
-  if (dir === null) return resolveHostPath(path);
-  const pinAt = `${dir}.saving-${sha256Hex(path).slice(0, 16)}`;
-  pinOwnPath(path, pinAt);
-  held.defer(() => unpin(pinAt));
-  return pinAt;
-}
+/** Containers can put links into an application's own directory at any time. No restore follows them. */
 
 /** A restore works beside the path. No container is created meanwhile. Errors: CLUSTER_BACKUP_FAILED. */
 export function requireOwnParent({ engine: { containers } }: Context, path: string): void {

@@ -20,7 +20,7 @@ import type { Context } from '../context.ts';
 import { backupFailure, containerFor, runDump } from './container-command.ts';
 import { flushRedis } from './flush-redis.ts';
 import { whileStopped } from './volume-users.ts';
-import { steadyPath } from './own-paths.ts';
+import { steadyPlaceOf } from '../../engine/volume/path-volumes.ts';
 
 type Step<Kind> = Omit<Extract<BackupStep, { readonly kind: Kind }>, 'kind' | 'repository'>;
 type Source = Pick<Saved, 'place' | 'origin' | 'isFile'> & { readonly path: string };
@@ -157,7 +157,7 @@ async function sourceOf(
     const volume = await volumeOn(context, place.name);
     return [{ place, path: volume.mountpoint, origin: originOf(volume), isFile: false }];
   }
-  const path = steadyPath(place.name, held);
+  const path = steadyPlaceOf(place.name, 'saving', held);
   const kind = (await fileFacts(path))?.kind;
   const hint = 'to leave the mount out, give it `x-backup: false`';
   if (kind === undefined) throw backupFailure(`${context.facts.hostname} has no ${place.name}`, hint);

@@ -1,8 +1,19 @@
+import { isWithin } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { Engine } from '../../engine/engine.ts';
 import { type ContainerInfo, isUp } from '../../model/container.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
-import { containersWithPath } from '../../engine/volume/path-volumes.ts';
+import { isSystemPath } from '../../model/data/system-paths.ts';
+
+/** The IDs of the containers that see files of the path, except monitors that mount a directory of the system. */
+export function containersWithPath({ containers }: Engine, path: string): string[] {
+  const sees = (source: string): boolean =>
+    isWithin(path, source) || (isWithin(source, path) && !isSystemPath(source));
+  return containers
+    .list()
+    .map(({ id }) => id)
+    .filter((id) => containers.mounts(id).some((one) => one.kind === 'bind' && sees(one.source)));
+}
 
 /** The names of the containers with a volume or a path. */
 export function usersOf(engine: Engine, name: string): readonly string[] {

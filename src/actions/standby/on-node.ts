@@ -19,14 +19,9 @@ import type { Context } from '../context.ts';
 import type { Serve } from '../node.ts';
 import { volumesOfGroup } from '../volume-data/on-node.ts';
 import { servingStep } from '../data-steps/steps.ts';
+import { containersWithPath } from '../data-steps/volume-users.ts';
 import { toldStatuses } from './statuses.ts';
-import {
-  containersWithPath,
-  pathVolume,
-  placeToRead,
-  steadyPlaceOf,
-  wrapFile,
-} from '../../engine/volume/path-volumes.ts';
+import { pathVolume, placeToRead, steadyPlaceOf, wrapFile } from '../../engine/volume/path-volumes.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import { isPathVolume, singleFileLabel } from '../../model/data/path-volume.ts';
 import { filesOf, type StillCopy } from '../../os/standby/still-copy.ts';

@@ -1,5 +1,6 @@
 import type { VolumeStepResult } from '../../api/volume-data.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { humanSize } from '../../base/units.ts';
 import { slotLabel } from '../../engine/volume/local-volumes.ts';
 import { lastReserveOf } from '../../engine/volume/room.ts';
@@ -236,13 +237,22 @@ async function survey(
   const there = await takeStep(to, { ...step, slots: [], isSized: false }, { signal });
   const refuse = (reason: string, hint: string): AppError =>
     new AppError({ code: 'CLUSTER_MOVE_REFUSED', message: `${to.hostname} ${reason}`, hint });
+  const missing = step.names.find(
+    (name) => isPathVolume(name) && !volumes.some((one) => one.name === name),
+  );
+  if (missing !== undefined)
+    throw new AppError({
+      code: 'CLUSTER_MOVE_REFUSED',
+      message: `${missing} does not exist on ${from.hostname}`,
+      hint: `mount its disk, or give it up: flotilla node update --forget-data ${shellWord(missing)} ${from.hostname}`,
+    });
   for (const { name, users } of there.volumes ?? []) {
     if (users.length > 0)
       throw refuse(
         `has a volume ${name} of its own, which ${users.join(', ')} mounts`,
         'remove that container first',
       );
-    if (!isPathVolume(name) && !volumes.some((one) => one.name === name))
+    if (!volumes.some((one) => one.name === name))
       throw refuse(`has files for volume ${name}, and ${from.hostname} has none`, 'see docs/data.md');
   }
   const { freeBytes = 0, roomBytes = freeBytes } = there;

@@ -1,16 +1,13 @@
 import { basename, dirname, join } from 'node:path';
-import { isWithin } from '../../base/absolute-path.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import { singleFileLabel, singleFileName, storedNameOf } from '../../model/data/path-volume.ts';
-import { isSystemPath } from '../../model/data/system-paths.ts';
 import { closeFd } from '../../os/fd-ops.ts';
 import { ensureDir, fileFacts, listDir, removeTree, renameDurable } from '../../os/files.ts';
 import { identityOf } from '../../os/exchange.ts';
 import { openHostPath, ownDirOf, resolveHostPath } from '../../os/paths/own-dir.ts';
 import { runCopyScript, syncTree } from '../../os/programs/rsync.ts';
 import { statFileSync } from '../../os/sync-files.ts';
-import type { Engine } from '../engine.ts';
 import { pinOwnPath, unpin } from './pinned-mount.ts';
 
 /** How a path of this machine leaves it and arrives on it, as the volume of model/data/path-volume.ts. */
@@ -27,16 +24,6 @@ export function pathVolume(name: string): VolumeInfo | null {
     options: {},
     createdMs: 0,
   };
-}
-
-/** The IDs of the containers that see files of the path. A monitor that mounts a directory of the system doesn't count. */
-export function containersWithPath({ containers }: Pick<Engine, 'containers'>, path: string): string[] {
-  const sees = (source: string): boolean =>
-    isWithin(path, source) || (isWithin(source, path) && !isSystemPath(source));
-  return containers
-    .list()
-    .map(({ id }) => id)
-    .filter((id) => containers.mounts(id).some((one) => one.kind === 'bind' && sees(one.source)));
 }
 
 /** Where a copy reads the path. Containers can't put a link there until `held` is disposed of. */

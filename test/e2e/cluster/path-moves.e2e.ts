@@ -47,6 +47,10 @@ test('the paths of a project move with all services that mount them, and a later
   manager.shell('mkdir -p /srv/shop/pgdata/wal; touch /srv/shop/app.conf; chown 70 /srv/shop/pgdata');
   await up();
   await write('a');
+  manager.shell('mv /srv/shop/app.conf /srv/shop/elsewhere');
+  const refused = await manager.run(['volume', 'move', '/srv/shop/pgdata', 'node2']);
+  expect(refused.stderr).toContain('/srv/shop/app.conf does not exist on node1');
+  manager.shell('mv /srv/shop/elsewhere /srv/shop/app.conf');
   second.shell('mkdir -p /srv/shop/pgdata; echo other >/srv/shop/pgdata/file');
   const said = await inProject('volume move ./pgdata node2');
   const [, aside = said] = /They are now in (\S+)/.exec(said) ?? [];

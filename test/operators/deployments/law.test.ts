@@ -1,8 +1,16 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 
-test('stories of deployments end in the same way on one node and on three', { timeout: 600_000 }, () => {
-  const args = [`${import.meta.dirname}/main.ts`, '4'];
+function expectToPass(count: number, firstSeed = 1): void {
+  const args = [`${import.meta.dirname}/main.ts`, `${count}`, `${firstSeed}`];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-  expect(stdout.endsWith('4 passed, 0 failed\n'), stdout + stderr).toBe(true);
-});
+  expect(stdout.endsWith(`${count} passed, 0 failed\n`), stdout + stderr).toBe(true);
+}
+
+test('stories of deployments end in the same way on one node and on three', { timeout: 600_000 }, () =>
+  expectToPass(4),
+);
+
+test('an update whose new container waits for a failed migration is paused', { timeout: 600_000 }, () =>
+  expectToPass(1, 70051),
+);

@@ -12,7 +12,9 @@ import { dependencyError, verdictOf } from '../verdict.ts';
 export function reasonOfWait(view: View, service: ServiceObject): string | null {
   if (presentUpdate(service)?.endedMs !== null) return null;
   if (service.desired === 'stopped') return 'the service was stopped';
-  const waiting = sortedTasksInReach(view, service.id).filter((one) => one.desired === 'fetched');
+  const waiting = sortedTasksInReach(view, service.id).filter(
+    ({ desired }) => desired === 'fetched' || desired === 'prepared',
+  );
   if (waiting.length === 0) return null;
   const verdict = verdictOf(projectGraph(view, service.projectName), service);
   if (verdict.kind === 'failed') return dependencyError(verdict).message;
