@@ -43,7 +43,6 @@ export function problemAt(path: string, error: unknown): Diagnostic {
   };
 }
 
-function lineOf({ code, path, message }: Diagnostic): string {
-  const place = path === undefined || message.startsWith(`${path}: `) ? '' : `${path}: `;
-  return `  ${code} ${place}${message}`;
+function lineOf(one: Diagnostic): string {
+  return `  ${one.code} ${one.path === undefined ? '' : `${one.path}: `}${one.message}`;
 }

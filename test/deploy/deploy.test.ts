@@ -7,6 +7,7 @@ import { planProject, upProject } from '../../src/api/deploy.ts';
 import { shareImages } from '../../src/api/image-transfers.ts';
 import { inspectImage, pullImages } from '../../src/api/images.ts';
 import { listNodes } from '../../src/api/nodes.ts';
+import { compareProjectFiles } from '../../src/api/project-files.ts';
 import { readVariables } from '../../src/api/revisions.ts';
 import { runService } from '../../src/api/runs.ts';
 import { inspectAccess, swarmStatus } from '../../src/api/swarm.ts';
@@ -18,6 +19,7 @@ import { ProjectError } from '../../src/deploy/project-error.ts';
 
 const operations = {
   buildImage,
+  compareProjectFiles,
   inspectAccess,
   inspectImage,
   listNodes,
@@ -43,6 +45,7 @@ function daemon(responses = {}) {
     inspectAccess: () => ({ permission: 'admin' }),
     inspectImage: fail('DAEMON_IMAGE_NOT_FOUND'),
     pullImages: fail('ENGINE_PULL_DENIED'),
+    compareProjectFiles: () => [],
     planProject: () => ({ services: [] }),
     sendBuildContext: () => ({ id: 'context' }),
     buildImage: () => [{ kind: 'built', image: 'sha256:1' }],
@@ -315,8 +318,8 @@ describe('the files of a project', () => {
     );
     expect(sent.parts).toEqual([expect.stringMatching(/^H4sI/)]);
     expect(checked).toEqual({ digest: sent.digest, parts: [''] });
-    expect(events.filter((one) => one.kind === 'warning')).toEqual([
-      { kind: 'warning', message: expect.stringContaining('/missing stays on this node') },
+    expect(events.flatMap((one) => one.diagnostics ?? [])).toMatchObject([
+      { severity: 'warning', message: expect.stringContaining('/missing stays on this node') },
     ]);
   });
 

@@ -36,6 +36,7 @@ export const ciSuite: readonly string[] = Object.entries({
     'project-paths',
     'recovery',
     'releases',
+    'restored-paths',
     'revisions',
   ],
   ui: ['cluster', 'repositories', 'tasks'],

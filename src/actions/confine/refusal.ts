@@ -22,7 +22,9 @@ export function refuseMissing(projectName: string, missing: readonly Missing[]):
       ...reasons[last],
       hint: `${reasons[last].hint}\n  to give all ${permits.length} permits: ${permitCommand(projectName, permits)}`,
     };
-  const { message, hint, fact, at } = refusalOf(reasons);
+  // Each message names its path already, so a list of them doesn't repeat it.
+  const listed = last === 0 ? reasons : reasons.map(({ path: _path, ...rest }) => rest);
+  const { message, hint, fact, at } = refusalOf(listed);
   throw new AppError({ code: 'DAEMON_NOT_PERMITTED', message, hint, fact, reasons, ...(at && { at }) });
 }
 

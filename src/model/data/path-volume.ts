@@ -1,6 +1,5 @@
 import { absolutePath } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
-import { sha256Hex } from '../../base/sha256.ts';
 
 /**
  * Moves and standby copies treat a path with data as a volume whose name is that path. It has no object in the store:
@@ -13,11 +12,6 @@ export function isPathVolume(name: string): boolean {
 /** In: what a user has typed, such as `shop_data` or `./pgdata`. No volume's name begins with a dot. */
 export function volumeNameOf(given: string, cwd: string): string {
   return /^[./]/.test(given) ? cleanPath(absolutePath(given, cwd)) : given;
-}
-
-/** The name under which a node keeps files for a volume. */
-export function storedNameOf(name: string): string {
-  return isPathVolume(name) ? `path-${sha256Hex(name).slice(0, 24)}` : name;
 }
 
 /** On a path that is a single file. It travels as a directory with this one entry. */

@@ -1,7 +1,7 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { derived } from '../../../base/derived.ts';
 import { projectDirOf } from '../../../model/data/mount-kinds.ts';
-import { storedNameOf } from '../../../model/data/path-volume.ts';
+import { storedNameOf } from '../../../model/data/stored-name.ts';
 import { isSystemPath } from '../../../model/data/system-paths.ts';
 import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
 import { labelOf, pathStandbyProblem, standbyKey, standbyLabel } from '../../../model/standby/policy.ts';
