@@ -312,15 +312,13 @@ describe('the files of a project', () => {
   test('are packed and sent once on a cluster', async () => {
     const { client, bodies } = daemon(cluster);
     const source = checkout(services, files);
-    const { events } = await collect(deploy(source, {}, client));
+    await collect(deploy(source, {}, client));
     const [checked, sent] = ['planProject', 'upProject'].map(
       (name) => bodies(name)[0].deployment.files[join(source.cwd, 'site')],
     );
     expect(sent.parts).toEqual([expect.stringMatching(/^H4sI/)]);
     expect(checked).toEqual({ digest: sent.digest, parts: [''] });
-    expect(events.flatMap((one) => one.diagnostics ?? [])).toMatchObject([
-      { severity: 'warning', message: expect.stringContaining('/missing stays on this node') },
-    ]);
+    expect(bodies('compareProjectFiles').map((one) => one.path)).toEqual([join(source.cwd, 'missing')]);
   });
 
   test('are not packed on a single node', async () => {
