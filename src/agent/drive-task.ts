@@ -283,6 +283,7 @@ export class TaskDriver {
     this.#paths.require(this.#assigned, this.#memory());
     this.#begin('starting');
     await this.#parts.resources.connect(this.#assigned);
+    this.#data.noteFilled(this.#container());
     const wanted = this.#assigned.task.restartCount;
     // A restart by the policy keeps the count; a start by a command resets it.
     const { fulfilled } = this.#memory();

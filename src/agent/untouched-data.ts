@@ -18,6 +18,8 @@ export class UntouchedData {
   readonly #parts: Pick<DriverParts, 'engine' | 'clock'>;
   /** The end of the last run after which the data was as before. */
   #provenMs: number | null = null;
+  /** When the container had got its project's files, and had not run yet. */
+  #filledMs: number | null = null;
   #mayBeTouched = false;
   #staysDown = false;
   /** An exit must not be reported meanwhile, because the restart policy has not decided yet. */
@@ -25,6 +27,11 @@ export class UntouchedData {
 
   constructor(parts: Pick<DriverParts, 'engine' | 'clock'>) {
     this.#parts = parts;
+  }
+
+  /** Call it before each start, once the files of the project are in place. */
+  noteFilled(container: ContainerInfo | null): void {
+    if (container !== null && !container.startedMs) this.#filledMs ??= this.#parts.clock.nowMs();
   }
 
   /** Call it after an exit, before the restart policy. null: there is nothing to find out. */
@@ -65,7 +72,8 @@ export class UntouchedData {
     const { engine, clock } = this.#parts;
     this.isLooking = true;
     const end = new AbortController();
-    const looks = mounts.map((one) => engine.volumes.isUnchangedSince(one, createdMs, end.signal));
+    const sinceMs = Math.max(createdMs, this.#filledMs ?? 0);
+    const looks = mounts.map((one) => engine.volumes.isUnchangedSince(one, sinceMs, end.signal));
     // Data that can't be read counts as changed, and so does a mount that doesn't answer.
     const late = clock.sleep(lookMsMax, end.signal).then(() => [false]);
     const results = await Promise.race([Promise.all(looks), late]).catch(() => [false]);

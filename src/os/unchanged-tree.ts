@@ -1,5 +1,6 @@
 import { lstat, opendir, realpath, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 
 /** These note every write by this machine's clock, also one through mmap: ext4, XFS, Btrfs, ZFS, F2FS and overlay. */
 const trustedTypes: readonly number[] = [
@@ -8,20 +9,29 @@ const trustedTypes: readonly number[] = [
 /** The kernel takes the times of files from a clock that lags by up to one tick. */
 const tickMs = 10;
 
+/** Waits until `isUnchangedSince` can tell the changes so far from later ones. */
+export function awaitLaterTick(): Promise<void> {
+  return setTimeout(2 * tickMs);
+}
+
 /**
  * Whether nothing in a directory or file was written, added, renamed or removed since a time. It reads change times,
- * which no program can set. false if that can't be proven before the signal. Errors: those of the file system.
+ * which no program can set. An empty root may have got the owner of an image's directory meanwhile.
+ * false if that can't be proven before the signal. Errors: those of the file system.
  */
 export async function isUnchangedSince(
   root: string,
   sinceMs: number,
   signal: AbortSignal,
 ): Promise<boolean> {
+  const top = await realpath(root);
   const trustedDevices = new Set<number>();
   const isUnchanged = async (path: string): Promise<boolean> => {
     const found = await lstat(path);
+    const changedMs =
+      path === top && found.isDirectory() && (await isEmpty(path)) ? found.mtimeMs : found.ctimeMs;
     const hasWholeSeconds = found.ctimeMs % 1000 === 0;
-    if (signal.aborted || found.ctimeMs + tickMs + (hasWholeSeconds ? 1000 : 0) >= sinceMs) return false;
+    if (signal.aborted || changedMs + tickMs + (hasWholeSeconds ? 1000 : 0) >= sinceMs) return false;
     if (!trustedDevices.has(found.dev) && !trustedTypes.includes((await statfs(path)).type))
       return false;
     trustedDevices.add(found.dev);
@@ -30,5 +40,10 @@ export async function isUnchangedSince(
       if (!(await isUnchanged(join(path, name)))) return false;
     return true;
   };
-  return isUnchanged(await realpath(root));
+  return isUnchanged(top);
+}
+
+async function isEmpty(path: string): Promise<boolean> {
+  await using dir = await opendir(path);
+  return (await dir.read()) === null;
 }

@@ -11,6 +11,7 @@ test.for<[string, boolean]>([
   ['mv a/b/file a/b/other', false],
   ['chmod 600 a/b/file', false],
   ['touch a/lock; rm a/lock', false],
+  ['rm -r a link', false],
 ])('after `%s`, a tree is unchanged: %s', async ([script, expected]) => {
   // NOTE: /tmp may be a tmpfs, whose times prove nothing.
   const dir = mkdtempSync('/var/tmp/flotilla-tree-');
