@@ -14,6 +14,7 @@ import { ensureDir, readTextIfThere, writeFileDurable } from '../os/files.ts';
 import { FilledPath } from '../os/paths/filled-path.ts';
 import { listEntries } from '../os/paths/project-entries.ts';
 import { readBytesSync } from '../os/sync-files.ts';
+import { awaitLaterTick } from '../os/unchanged-tree.ts';
 
 export type Sending = {
   readonly projectName: string;
@@ -28,6 +29,8 @@ export type Sending = {
 
 /** By the whole path of each entry, because mounts can be nested. */
 type Receipts = Map<string, Receipt>;
+
+const earlierMax = 10;
 
 /** By the file of the receipts: the end of the last call. */
 const turns = new Map<string, Promise<unknown>>();
@@ -47,14 +50,17 @@ export function receiveFiles(dataDir: string, sending: Sending): Promise<SendRes
 }
 
 /** The same for the files of a push or of the editor, which lie unpacked at `top`. */
-export function receiveUnpacked(
+export async function receiveUnpacked(
   dataDir: string,
   { top, ...place }: Pick<Sending, 'projectName' | 'path'> & { readonly top: string },
 ): Promise<SendResult> {
   const listed = listEntries(top, { bytesMax: Infinity, entriesMax: Infinity }) ?? [];
   const entries = withoutPlaceholders(listed).map((one) => ({ ...one, claim: 'tracked' }) as const);
   const contentOf = ({ name }: SentEntry): Uint8Array | null => readBytesSync(join(top, name));
-  return receiveFiles(dataDir, { ...place, entries, isComplete: true, contentOf });
+  const result = await receiveFiles(dataDir, { ...place, entries, isComplete: true, contentOf });
+  // These changes must not pass for those of the container that starts next.
+  if (result.written.length + result.removed.length > 0) await awaitLaterTick();
+  return result;
 }
 
 async function receive(file: string, sending: Sending): Promise<SendResult> {
@@ -80,8 +86,12 @@ async function receive(file: string, sending: Sending): Promise<SendResult> {
   const due = new Set(planned.written);
   const note = (entry: SentEntry, isUnfinished: boolean): void => {
     const isTracked = entry.claim === 'tracked' && sending.isComplete;
+    const digest = digestOf(entry);
+    const last = receipts.get(join(path, entry.name));
+    const earlier = [last?.digest ?? digest, ...(last?.earlier ?? [])].filter((one) => one !== digest);
     receipts.set(join(path, entry.name), {
-      digest: digestOf(entry),
+      digest,
+      ...(earlier.length > 0 && { earlier: earlier.slice(0, earlierMax) }),
       isTracked,
       ...(isUnfinished && { isUnfinished }),
     });

@@ -155,3 +155,17 @@ test("only an admin's link from before the guard leads out of an application's d
     expect(() => resolveHostPath(join(ownDir, name)), name).toThrow('leads through a link');
   expect(statSync(dirname(ownDir)).mode & 0o077).toBe(0);
 });
+
+test('an earlier version that was put back stays until the project has a new one', async () => {
+  const { top, path, write, send, read } = site();
+  for (const text of ['one', 'two']) {
+    write(top, 'conf', text);
+    await send();
+  }
+  write(path, 'conf', 'one');
+  await send();
+  expect(read('conf')).toBe('one');
+  write(top, 'conf', 'three');
+  expect((await send()).differing).toEqual([]);
+  expect(read('conf')).toBe('three');
+});

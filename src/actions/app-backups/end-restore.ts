@@ -260,7 +260,7 @@ async function finish(
     const isRenamed = kept.endsWith(`.${suffix}`);
     const details =
       `on ${node.hostname} with the former files. ${keptAdvice(shellWord(kept))}` +
-      (isRenamed ? `. A shell in ${place.name} has to enter that path again` : '');
+      (isRenamed ? '. A shell or an editor that has the path open still sees the former files' : '');
     report({ kind: 'progress', id: `Path ${kept}`, status: 'done', text: 'Kept', details });
   }
 }

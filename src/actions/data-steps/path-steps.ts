@@ -131,7 +131,12 @@ export async function measureFormerPath({ place, suffix }: Staging): Promise<Bac
     ...dirs.map((dir) => stagingOf(dir, suffix)),
   ])
     if (await pathExists(one)) present.push(one);
-  return { sizes: Object.fromEntries(await treeSizes(present)) };
+  const sizes = new Map(await treeSizes(present));
+  for (const one of present) {
+    const facts = await fileFacts(one);
+    if (facts?.kind === 'file') sizes.set(one, facts.sizeBytes);
+  }
+  return { sizes: Object.fromEntries(sizes) };
 }
 
 async function replaceableTree(

@@ -42,8 +42,8 @@ export async function history(
   });
   const all = withFailedPushes(revisions, runs);
   await context.out.write(historyText(all, context.nowMs()));
-  const failed = all.find((one) => one.number === null);
-  if (failed !== undefined)
+  const [failed] = all;
+  if (failed?.number === null)
     await context.err.write(
       `To see why a push has made no revision: flotilla git logs ${project} ${failed.run}\n`,
     );

@@ -123,9 +123,9 @@ function differing(findings: readonly Finding[], { loaded: { deployment }, way }
       path: kept[0].path,
       severity: 'warning',
       message:
-        `${firstOf(names)} ${names.length === 1 ? 'differs' : 'differ'} from what ${nodes} has, which stays: ` +
-        'only files under version control are updated, and only if no container has changed them',
-      hint: `to replace a file on the node${way === 'checkout' ? ', run this beside a copy of the compose file' : ''}: ${command}`,
+        `${firstOf(names)} ${names.length === 1 ? 'is' : 'are'} not sent to ${nodes}: a file is only sent if it is ` +
+        "under version control (`git add`), and if the node's copy is still the one that it got last",
+      hint: `to send a file all the same${way === 'checkout' ? ', run this beside a copy of the compose file' : ''}: ${command}`,
     },
   ];
 }

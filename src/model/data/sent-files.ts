@@ -46,6 +46,8 @@ export type Receipt = {
   readonly digest: string;
   readonly isTracked: boolean;
   readonly isUnfinished?: boolean;
+  /** What it got before, newest first. `volume put-back` can bring such a file back, which is no container's work. */
+  readonly earlier?: readonly string[];
 };
 
 /** The digest of an entry on the node, as `digestOf` makes it; null if it has none of that name. */
@@ -91,7 +93,8 @@ export function decideSending(
     const present = node.digestOf(entry.name);
     const receipt = node.receipts.get(entry.name);
     if (present === wanted) continue;
-    const isAsSent = present === (receipt?.digest ?? null);
+    const isOutdated = receipt?.digest !== wanted && receipt?.earlier?.includes(present ?? '') === true;
+    const isAsSent = present === (receipt?.digest ?? null) || isOutdated;
     const isDue = node.isEmpty || receipt?.isUnfinished === true || entry.claim === 'forced';
     if (isDue || (entry.claim === 'tracked' && isAsSent)) written.push(entry.name);
     // What only a container has changed is no news.

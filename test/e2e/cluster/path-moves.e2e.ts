@@ -47,6 +47,9 @@ test('the paths of a project move with all services that mount them, and a later
   manager.shell('mkdir -p /srv/shop/pgdata/wal; touch /srv/shop/app.conf; chown 70 /srv/shop/pgdata');
   await up();
   await write('a');
+  expect((await manager.run(['volume', 'move', './pgdata', 'node2'])).stderr).toContain(
+    'such as /srv/shop/pgdata',
+  );
   manager.shell('mv /srv/shop/app.conf /srv/shop/elsewhere');
   const refused = await manager.run(['volume', 'move', '/srv/shop/pgdata', 'node2']);
   expect(refused.stderr).toContain('/srv/shop/app.conf does not exist on node1');

@@ -20,8 +20,8 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(async () => {
   server?.close();
-  for (const name of ['site', 'needy']) await world.run(['git', 'rm', name]);
-  for (const name of ['site', 'needy', 'typed', 'shop'])
+  for (const name of ['site', 'jobs', 'needy']) await world.run(['git', 'rm', name]);
+  for (const name of ['site', 'jobs', 'needy', 'typed', 'shop'])
     await world.run(['compose', '-p', name, 'down', '-v', '-t', '0']);
 }, 60_000);
 
@@ -71,13 +71,28 @@ test('a push fills, updates and rolls back the files of its writable paths, and 
     'deploy/dags/edited': 'two ',
   });
   const [, hint = ''] =
-    /edited differs[^]*?: flotilla (compose -p site send \S+)/.exec(await ok('git sync site')) ?? [];
+    /edited is not sent[^]*?: flotilla (compose -p site send \S+)/.exec(await ok('git sync site')) ?? [];
   expect(await inside('site', seen)).toBe('two two mine aboverow\n');
   await world.ok(hint.split(' '), { cwd: world.project({ 'dags/edited': 'two ' }) });
 
   await site.push({ 'deploy/app.conf': 'broken' });
   expect((await world.run(['git', 'sync', 'site'])).code).toBe(1);
   expect(await inside('site', seen)).toBe('two two two aboverow\n');
+}, 180_000);
+
+test('a worker that a pushed script makes crash returns to the former script', async () => {
+  const jobs = await server.repository('jobs');
+  const more = { command: 'sh /work.sh', restart: 'always' };
+  await jobs.push({
+    'compose.yaml': fileOf(['./work.sh:/work.sh', '/empty'], more),
+    'work.sh': 'sleep 1d',
+  });
+  await ok(`git add jobs ${jobs.url} --poll 0`);
+  await ok('git logs -f jobs');
+  await jobs.push({ 'work.sh': 'exit 3' });
+  const { code, stdout } = await world.run(['git', 'sync', 'jobs']);
+  expect([code, stdout.includes('stays on the new version')], stdout).toEqual([1, false]);
+  expect(await inside('jobs', 'cat /work.sh')).toBe('sleep 1d');
 }, 180_000);
 
 test('one command gives all the permits that a push needs', async () => {

@@ -27,6 +27,6 @@ export function asksForDeployment(output: string): boolean {
 
 /** The files that a warning names for `compose send`. */
 export function filesToSend(output: string): string[] {
-  const named = /: (\.\S*(?:, \S+)*)(?: and \d+ more)? differs? from what/.exec(output);
+  const named = /: (\.\S*(?:, \S+)*)(?: and \d+ more)? (?:is|are) not sent to/.exec(output);
   return named?.[1].split(', ') ?? [];
 }

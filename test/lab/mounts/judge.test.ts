@@ -64,7 +64,7 @@ test('the user only follows what a warning or a refusal names', () => {
   expect(warnedOf('WARN the backup lacks /srv/m1/m2.\nPath /srv/m1 Fetched', mounts)).toEqual([
     mounts[1],
   ]);
-  expect(filesToSend('a.yml:1:1: warning X: ./m1, ./m2/given differ from what n1 has')).toEqual([
+  expect(filesToSend('a.yml:1:1: warning X: ./m1, ./m2/given are not sent to n1')).toEqual([
     './m1',
     './m2/given',
   ]);

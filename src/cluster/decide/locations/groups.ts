@@ -130,7 +130,7 @@ export function findVolume(view: View, name: string): VolumeObject {
     throw new AppError({
       code: 'CLUSTER_VOLUME_NOT_FOUND',
       message: `${name} is not a path that one application writes to, on one node`,
-      hint: 'name the whole path that a service mounts, as `flotilla node inspect --pretty NODE` lists it',
+      hint: pathHint(view, name),
     });
   if (volume !== undefined) return volume;
   throw new AppError({
@@ -192,4 +192,14 @@ function anonymousOf(view: View, { id, projectName }: ServiceObject): Location[]
 
 function isPresentAndLocal(volume: VolumeObject): boolean {
   return volume.desired === 'present' && isLocalVolume(volume);
+}
+
+/** `status` shows paths relative to their application, which is seldom the directory of the command. */
+function pathHint(view: View, given: string): string {
+  const ending = given.slice(given.lastIndexOf('/'));
+  const paths = allOf(view, 'node').flatMap(({ data = [] }) => data.map((one) => one.source));
+  const similar = [...new Set(paths)].filter((one) => one !== given && one.endsWith(ending));
+  return similar.length > 0
+    ? `name the whole path, such as ${similar.join(' or ')}`
+    : 'name the whole path that a service mounts, as `flotilla node inspect --pretty NODE` lists it';
 }
