@@ -27,7 +27,7 @@ import {
 import { takeStep as takeVolumeStep } from '../data-steps/steps.ts';
 import { takeStep } from './copy.ts';
 import { Owners } from '../access/owners.ts';
-import { storedNameOf } from '../../model/data/stored-name.ts';
+import { storedNameOf } from '../../engine/volume/stored-name.ts';
 
 type Promotion = ReturnType<Standbys['plan']>;
 type Promoting = Command & {

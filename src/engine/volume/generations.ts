@@ -10,7 +10,7 @@ import {
 } from '../../os/programs/rsync.ts';
 import { withinRoom } from './room.ts';
 import { checkVolumeName } from './volume-files.ts';
-import { storedNameOf } from '../../model/data/stored-name.ts';
+import { storedNameOf } from './stored-name.ts';
 
 type Part = { readonly generation: number; readonly name: string };
 

@@ -2,7 +2,7 @@ import { basename, dirname, join } from 'node:path';
 import { AppError } from '../../base/app-error.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import { singleFileLabel, singleFileName } from '../../model/data/path-volume.ts';
-import { storedNameOf } from '../../model/data/stored-name.ts';
+import { storedNameOf } from './stored-name.ts';
 import { closeFd } from '../../os/fd-ops.ts';
 import { ensureDir, fileFacts, listDir, removeTree, renameDurable } from '../../os/files.ts';
 import { identityOf } from '../../os/exchange.ts';

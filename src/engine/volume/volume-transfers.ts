@@ -26,7 +26,7 @@ import type { KeyedLock } from '../container/keyed-lock.ts';
 import { lastReserveOf, roomIn, withinRoom } from './room.ts';
 import { checkVolumeName, type StoredVolume, type VolumeFiles } from './volume-files.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
-import { storedNameOf } from '../../model/data/stored-name.ts';
+import { storedNameOf } from './stored-name.ts';
 import { resolveHostPath } from '../../os/paths/own-dir.ts';
 import { installPath, steadyPlaceOf, wrapFile } from './path-volumes.ts';
 

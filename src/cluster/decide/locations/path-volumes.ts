@@ -1,7 +1,7 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { derived } from '../../../base/derived.ts';
 import { projectDirOf } from '../../../model/data/mount-kinds.ts';
-import { storedNameOf } from '../../../model/data/stored-name.ts';
+import { sha256Hex } from '../../../base/sha256.ts';
 import { isSystemPath } from '../../../model/data/system-paths.ts';
 import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
 import { labelOf, pathStandbyProblem, standbyKey, standbyLabel } from '../../../model/standby/policy.ts';
@@ -27,7 +27,7 @@ export const pathVolumesOf: (view: View, projectName: string) => readonly Volume
       return [
         {
           kind: 'volume',
-          id: `${storedNameOf(name)}.${projectName}`,
+          id: `path-${sha256Hex(name).slice(0, 24)}.${projectName}`,
           ...unstored,
           createdMs: Math.min(...own.map((one) => one.sinceMs)),
           name,

@@ -1,5 +1,5 @@
 import { sha256Hex } from '../../base/sha256.ts';
-import { isPathVolume } from './path-volume.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
 
 /** The name under which a node keeps files for a volume. */
 export function storedNameOf(name: string): string {
