@@ -97,8 +97,8 @@ export function isSameTask(a: AssignedTask, b: AssignedTask): boolean {
 }
 
 /**
- * An agent does not need its own status reports, except that connections don't wait for a task with an error. Objects are frozen, so the same reference means the same
- * value.
+ * An agent does not need its own status reports, except that connections don't wait for a task with an error.
+ * Objects are frozen, so the same reference means the same value.
  */
 function isSameDesired(a: TaskObject, b: TaskObject): boolean {
   return (

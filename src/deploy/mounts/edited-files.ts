@@ -95,7 +95,9 @@ export async function* sendNamedFiles(
       throw new AppError({
         code: 'CLI_REMOTE_MOUNT',
         message: `${given} is in no writable path of ${caller.projectName}`,
-        hint: "`flotilla compose up` deploys the project's files that services only read; a path outside the project's directory is never sent",
+        hint:
+          "`flotilla compose up` deploys the project's files that services only read; " +
+          "a path outside the project's directory is never sent",
       });
     const name = relative(mount, path);
     const entries = entriesWithParents(local, name);

@@ -90,7 +90,7 @@ async function knownFiles(
   return { files, unknown };
 }
 
-/** What a copy has besides the files of the editor. A path that has files stays in place until one of them is edited. */
+/** What a copy has besides the files of the editor. A path that has files stays in place until one is edited. */
 function filesOnDisk(
   loaded: LoadedProject,
   path: string,

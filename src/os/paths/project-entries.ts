@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { run } from '../spawn.ts';
 import { pathExistsSync, statFileSync } from '../sync-files.ts';
 
-/** `name`: relative to the path that was listed, and empty for that path. `digest`: a file's SHA-256, a link's target. */
+/**
+ * `name`: relative to the path that was listed, and empty for that path.
+ * `digest`: a file's SHA-256, or a link's target.
+ */
 export type ProjectEntry = {
   readonly name: string;
   readonly kind: 'file' | 'dir' | 'link';

@@ -6,8 +6,8 @@ import { presentUpdate } from '../update.ts';
 import { dependencyError, verdictOf } from '../verdict.ts';
 
 /**
- * Why an open update can't go on; null if it can. Its deployment has ended then, so people see it as paused. It continues
- * by itself when the reason is gone.
+ * Why an open update can't go on; null if it can. Its deployment has ended then, so people see it as paused.
+ * It continues by itself when the reason is gone.
  */
 export function reasonOfWait(view: View, service: ServiceObject): string | null {
   if (presentUpdate(service)?.endedMs !== null) return null;
