@@ -78,9 +78,7 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ChangeEve
     const isFinal = verdict.kind !== 'open' && isDecided(view, scope.projectName);
     if (isFinal && verdict.kind === 'failed') throwFailures(withOutput(view, verdict.failures));
     if (view.revision > scope.fromRevision) refuseIfEnded(get(view, 'revision', scope.revisionId ?? ''));
-    if (isFinal) return proof.isComplete(view);
-    proof.withdraw();
-    return false;
+    return isFinal ? proof.isComplete(view) : proof.isCompleteAnyway(view);
   };
   const stopWatching = watchSilence(parts, scope, (error) => end.abort(error));
   scope.signal.addEventListener('abort', abort);

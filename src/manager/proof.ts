@@ -3,7 +3,7 @@ import type { Clock } from '../base/clock.ts';
 import { isDecided } from '../cluster/decide/converge.ts';
 import { isLeaving } from '../cluster/decide/facts.ts';
 import { isOutOfReach } from '../cluster/decide/relocate.ts';
-import { servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
+import { get, servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
 import { judgeGoal, type GoalScope, isToRun, provenAtMs } from '../cluster/decide/goals.ts';
 import type { AskNodes } from './responses.ts';
 import type { ClusterStore } from './store/store.ts';
@@ -14,21 +14,27 @@ type Parts = {
   readonly askNodes: AskNodes;
 };
 
+type Scope = GoalScope & { readonly revisionId?: string | undefined };
+
 /**
  * Whether a goal that the stored reports say is reached really is: containers without a health check have run long
  * enough, and then their nodes still respond. A node that has lost power only counts as down seconds later.
  */
 export class Proof {
   readonly #parts: Parts;
-  readonly #scope: GoalScope;
+  readonly #scope: Scope;
   readonly #onComplete: () => void;
   #isGivenUp = false;
   #cancelTimer: () => void = () => undefined;
   /** The nodes that were asked since the goal was reached. */
-  #question: { readonly nodes: string; readonly cancel: () => void; isAnswered: boolean } | null = null;
+  #question: {
+    readonly nodeIds: readonly string[];
+    readonly cancel: () => void;
+    isAnswered: boolean;
+  } | null = null;
 
   /** In: `onComplete`, called if the proof was incomplete, once it is complete or impossible. */
-  constructor(parts: Parts, scope: GoalScope, onComplete: () => void) {
+  constructor(parts: Parts, scope: Scope, onComplete: () => void) {
     this.#parts = parts;
     this.#scope = scope;
     this.#onComplete = onComplete;
@@ -43,8 +49,7 @@ export class Proof {
       return false;
     }
     const nodeIds = nodesOf(view, this.#scope);
-    const nodes = nodeIds.join();
-    if (this.#question?.nodes === nodes) return this.#question.isAnswered;
+    if (this.#question?.nodeIds.join() === nodeIds.join()) return this.#question.isAnswered;
     this.#question?.cancel();
     const cancel = askNodes(nodeIds, (hasResponded) => {
       if (!hasResponded) {
@@ -54,8 +59,22 @@ export class Proof {
       if (this.#question !== null) this.#question.isAnswered = true;
       this.#check();
     });
-    this.#question = { nodes, cancel: cancel ?? (() => undefined), isAnswered: cancel === null };
+    this.#question = { nodeIds, cancel: cancel ?? (() => undefined), isAnswered: cancel === null };
     return cancel === null;
+  }
+
+  /** Like `isComplete`, for a goal that is no longer reached. */
+  isCompleteAnyway(view: View): boolean {
+    if (!this.#hasStoredSuccess(view)) this.withdraw();
+    return this.#question?.isAnswered === true;
+  }
+
+  /** The history has the success while the nodes are still being asked. A crash after that fails no command. */
+  #hasStoredSuccess(view: View): boolean {
+    return (
+      get(view, 'revision', this.#scope.revisionId ?? '')?.deployment?.result === 'succeeded' &&
+      this.#question?.nodeIds.every((id) => get(view, 'node', id)?.status === 'ready') === true
+    );
   }
 
   /** Errors: MANAGER_OUTCOME_UNKNOWN if this manager lost the leadership while it waited for nodes. */
@@ -69,7 +88,6 @@ export class Proof {
     });
   }
 
-  /** The goal is no longer reached, or nobody waits for it. */
   withdraw(): void {
     this.#cancelTimer();
     this.#question?.cancel();
@@ -81,7 +99,8 @@ export class Proof {
     const view = this.#parts.store.view();
     const isReached =
       judgeGoal(view, this.#scope).kind === 'reached' && isDecided(view, this.#scope.projectName);
-    if (isReached && this.isComplete(view)) this.#onComplete();
+    const isAnswered = this.#hasStoredSuccess(view) && this.#question?.isAnswered === true;
+    if (isReached ? this.isComplete(view) : isAnswered) this.#onComplete();
   }
 }
 

@@ -30,7 +30,7 @@ function newRepository() {
 
 test('an application is made from a repository, paused and cancelled, and has its runs and jobs', async () => {
   const job =
-    '{image: busybox, command: [sleep, "${PAUSE:?}"], cap_add: [SYS_NICE], triggers: {schedule: ["0 0 29 2 *"]}}';
+    '{image: busybox, command: [sleep, "${PAUSE:?}"], cap_add: [SYS_NICE, NET_ADMIN], triggers: {schedule: ["0 0 29 2 *"]}}';
   const { url, commit } = newRepository();
   commit('Add the report', { 'compose.yaml': `jobs: {report: ${job}}` });
   await press(page, 'Repositories');
@@ -61,8 +61,10 @@ test('an application is made from a repository, paused and cancelled, and has it
   await submit('Add');
   await row('SYS_NICE').waitFor();
   await look('permits');
+  await press(page, 'Give these permits');
+  await submit('Give and deploy');
+  await row('NET_ADMIN').waitFor();
   await press(page, 'Deployments');
-  await press(page, 'Deploy again');
   await row('#3').getByText('Deployed', { exact: true }).waitFor();
   await press(page, 'Pause');
   await see(page, 'Pushes are not deployed');
@@ -96,8 +98,11 @@ test('an application is made from a repository, paused and cancelled, and has it
   await press(page, 'Cancel the run');
   await runs.getByText('failed', { exact: true }).waitFor();
   await open('Configuration', 'Permits');
-  await press(page, 'Remove permit capability=SYS_NICE');
-  await press(page, 'Remove');
+  for (const name of ['SYS_NICE', 'NET_ADMIN']) {
+    await press(page, `Remove permit capability=${name}`);
+    await press(page, 'Remove');
+    await row(name).waitFor({ state: 'detached' });
+  }
   await see(page, 'No permits');
 }, 240_000);
 

@@ -14,3 +14,7 @@ test('stories of deployments end in the same way on one node and on three', { ti
 test('an update whose new container waits for a failed migration is paused', { timeout: 600_000 }, () =>
   expectToPass(1, 70051),
 );
+
+test('a crash right after the stored success fails no command', { timeout: 600_000 }, () =>
+  expectToPass(1, 70864),
+);
