@@ -19,13 +19,13 @@ test.for([
 });
 
 test.for([
-  ['redis:7', ['docker-entrypoint.sh', 'redis-server'], "port='6379'; password=''"],
+  ['redis:7', ['docker-entrypoint.sh', 'redis-server'], "port=6379; password=''"],
   [
     'valkey/valkey',
     ['entry.sh', '--port', '1', '--requirepass', "a'b c"],
-    "port='1'; password='a'\\''b c'",
+    "port=1; password='a'\\''b c'",
   ],
-  ['own', ['sh', '-c', 'exec redis-server --requirepass "$KEY"'], `port='6379'; password="$KEY"`],
+  ['own', ['sh', '-c', 'exec redis-server --requirepass "$KEY"'], `port=6379; password="$KEY"`],
   ['redis:7', ['redis-server', '--appendonly', 'yes'], undefined],
   ['redis:7', ['sh', '-c', "redis-server --save ''"], undefined],
   ['redis:7', ['redis-server', '/s.conf', '--sentinel'], undefined],

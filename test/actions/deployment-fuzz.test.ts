@@ -321,6 +321,7 @@ async function cluster(): Promise<Cluster> {
     clock,
     manager,
     nodeId: node.nodeId,
+    daemon: { rootDir: join(folder, 'root') },
     refreshHost: async () => undefined,
   };
   const routes = nativeRoutes(fakeNode(parts).dispatch, { via: 'socket', nodeId: node.nodeId });

@@ -6,7 +6,7 @@ import {
 import type { Queries } from '../../src/manager/queries.ts';
 import { service } from '../cluster/world.ts';
 
-const task = { containerName: 'vpn', containerId: 'abc123' };
+const task = { containerName: 'vpn', containerId: 'abc123', nodeId: null };
 const queries = { tasks: () => [task] } as unknown as Queries;
 
 test.for([
@@ -51,6 +51,9 @@ test('a container that `rm` has just removed is missing, although the store stil
 });
 
 test('its successor is the one that the name means', () => {
-  const tasks = [removed, { containerName: 'vpn', containerId: 'new', desired: 'running' }];
+  const tasks = [
+    removed,
+    { containerName: 'vpn', containerId: 'new', desired: 'running', nodeId: null },
+  ];
   expect(withResolvedContainers({ tasks: () => tasks }, joining).network_mode).toBe('container:new');
 });

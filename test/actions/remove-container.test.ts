@@ -60,6 +60,7 @@ async function setup(
     get: (kind: string) =>
       kind === 'task' ? task() : kind === 'node' ? { status: 'down', hostname: 'node2' } : null,
     tasks: () => [task()],
+    slotsToSetAside: () => [],
     onCommit: (listener: () => void) => (listeners.add(listener), () => void listeners.delete(listener)),
   } as unknown as Queries;
   const left = new AbortController();

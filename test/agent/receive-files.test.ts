@@ -14,7 +14,9 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { receiveFiles, receiveUnpacked } from '../../src/agent/receive-files.ts';
 import { randomBelow } from '../../src/base/random.ts';
+import { parseStrict } from '../../src/base/shape.ts';
 import { entriesAt } from '../../src/deploy/mounts/sending.ts';
+import { sentEntry } from '../../src/model/data/sent-files.ts';
 import { guardOwnDir, resolveHostPath } from '../../src/os/paths/own-dir.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 
@@ -168,4 +170,12 @@ test('an earlier version that was put back stays until the project has a new one
   write(top, 'conf', 'three');
   expect((await send()).differing).toEqual([]);
   expect(read('conf')).toBe('three');
+});
+
+test('the name of an entry never leaves its path', () => {
+  const entry = { kind: 'file', digest: '', mode: 0, uid: 0, gid: 0, claim: 'tracked' };
+  const isValid = (name) => 'value' in parseStrict(sentEntry, { ...entry, name }, 'entry');
+  const good = ['', 'a', '.env', '...', '..a/b.', 'a/.b/c'];
+  const bad = ['.', '..', '/a', 'a/', 'a//b', 'a/../b', 'a/.', 'a\0', '..\n/..'];
+  expect([...good, ...bad].filter(isValid)).toEqual(good);
 });

@@ -49,6 +49,7 @@ const reach: Readonly<Record<keyof typeof limits, Reach>> = {
   serviceUpdateTriesMax: command,
   dataFileBytesMax: { at: 'secrets', above: 'largerSecret' },
   projectFilesBytesMax: command,
+  sentEntriesMax: command,
   deployedFilesBytesMax: { at: 'files', above: null },
   deployedFilesUnpackedMax: { at: 'files', above: null },
   deployedPartBytesMax: { at: 'files', above: null },

@@ -13,6 +13,9 @@ import {
 
 /** The rule by which a path of the project on a node gets the project's files. It is dpkg's rule for configuration. */
 
+/** Any name in a directory but `.` and `..`. */
+const entryName = String.raw`(?:\.?[^/\x00.][^/\x00]*|\.\.[^/\x00]+)`;
+
 export type SentEntry = ValueOf<typeof sentEntry>;
 export const sentEntry = named(
   'SentEntry',
@@ -21,7 +24,7 @@ export const sentEntry = named(
   object({
     name: textLike(
       'a relative path without . and ..',
-      /^$|^(?!\.\.?(?:\/|$))[^/\0]+(?:\/(?!\.\.?(?:\/|$))[^/\0]+)*$/,
+      new RegExp(`^(?:${entryName}(?:/${entryName})*)?$`),
     ),
     kind: oneOf('file', 'dir', 'link'),
     digest: text,
