@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Lab, openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
-import { giveOwnDisk } from '../../lab/mounts/site.ts';
 import { startSwarm } from '../../lab/start-swarm.ts';
 import { admit } from '../../lab/admit.ts';
 import { runProcess } from '../../run-process.ts';
@@ -16,7 +15,8 @@ beforeAll(async () => {
   await needDebian('rsync=rsync');
   lab = await openLab({ nodes: 3, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
   [manager, second, third] = lab.machines;
-  for (const machine of lab.machines) giveOwnDisk(machine);
+  for (const one of lab.machines)
+    one.shell(`mkdir -p ${one.dir}/srv && mount --bind ${one.dir}/srv /srv`);
   await startSwarm([manager]);
   for (const machine of [second, third]) await admit(manager, machine, 'worker');
 }, 180_000);
