@@ -132,8 +132,10 @@ export function taskNamed(
   isCandidate: (task: TaskObject) => boolean = () => true,
 ): TaskObject | null {
   const named = tasksNamed(queries.tasks(null).filter(isCandidate), withoutSlash(given));
-  // A container on a lost node has the name of the one that has replaced it.
-  return named.find((task) => !isNodeDown(queries, task)) ?? named[0] ?? null;
+  // A service's container on a lost node has the name of the one that has replaced it.
+  const isReplacement = (task: TaskObject): boolean =>
+    !isNodeDown(queries, task) && queries.get('service', task.serviceId)?.run === undefined;
+  return (named.length > 1 ? named.find(isReplacement) : undefined) ?? named[0] ?? null;
 }
 
 /** `inspect` shows a name as `/NAME`, and tools pass it on like that. */

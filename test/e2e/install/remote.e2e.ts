@@ -103,7 +103,7 @@ test("a writable path gets the laptop's files, and later ones are named with the
   expect((await attempt(`${compose} up -d`)).stderr).toMatch(/Path \.\/plugins +Sent.*1 file to node1/);
   const { stderr } = await attempt(`echo two >plugins/a; ${compose} restart`);
   expect(await user(`${compose} exec -T db cat /data/a`)).toBe('one');
-  await user(/plugins\/a differs[^]*: (flotilla [^)]*)/.exec(stderr)?.[1] ?? 'false');
+  await user(/plugins\/a is not sent[^]*: (flotilla [^)]*)/.exec(stderr)?.[1] ?? 'false');
   expect(await user(`${compose} exec -T db cat /data/a`)).toBe('two');
   const refused = await attempt(
     `mkdir big; head -c 9000000 /dev/urandom >big/a; DATA=./big flotilla compose -p big -f writable.yaml up -d`,
