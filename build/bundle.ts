@@ -75,7 +75,7 @@ const groups = [
   },
   {
     name: 'changes',
-    test: /src\/(?:api\/runs|cli\/(?:registry-logins|run-change|option-key|print\/modes))\.ts$/,
+    test: /src\/(?:api\/runs|model\/data\/mount-kinds|cli\/(?:registry-logins|run-change|option-key|print\/modes))\.ts$/,
   },
   { name: 'run', test: /src\/cli\/commands\/run\.ts$/ },
   // `build` needs these, but not the loader of compose files.

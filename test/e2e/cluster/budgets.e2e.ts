@@ -64,9 +64,9 @@ const budgets = {
   },
   worker: {
     code: {
-      daemon: 2677184,
+      daemon: 2849552,
       'heartbeat-worker': 1018,
-      'name-server': 82644,
+      'name-server': 85025,
       'path-watch': 6244,
       'reachable-state': 1719,
     },
