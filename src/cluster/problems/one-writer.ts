@@ -31,7 +31,9 @@ export function* withheldContainers(facts: Facts): Iterable<Finding> {
           cause:
             `${task.containerName} stays stopped until ${node.hostname} reaches a leader, ` +
             `because ${reasons[reason]}`,
-          fix: 'start the missing managers, or repair the network; if they are lost for good: `flotilla store recover --help`',
+          fix:
+            'start the missing managers, or repair the network; ' +
+            'if they are lost for good: `flotilla store recover --help`',
         };
     }
 }

@@ -117,7 +117,9 @@ export function withRecovery({ view }: Facts, all: readonly Finding[]): readonly
     subject: { type: 'cluster', name: 'data' },
     ...(hostnames.length > 0
       ? {
-          cause: `the store was restored, so backups are paused, and no former node has connected: ${hostnames.join(', ')}`,
+          cause:
+            'the store was restored, so backups are paused, and no former node has connected: ' +
+            hostnames.join(', '),
           fix: recoveryAdvice,
         }
       : {

@@ -97,8 +97,8 @@ export function groupsOnNode(view: View, nodeId: string): DataGroup[] {
 }
 
 /**
- * The groups of a volume, of a path, or of the anonymous volumes and project paths of a service, which may be on several
- * nodes. None for a volume that no node has yet. Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_MOVE_REFUSED.
+ * The groups of a volume, of a path, or of the anonymous volumes and project paths of a service, which may be on
+ * several nodes. None for a volume that no node has yet. Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_MOVE_REFUSED.
  */
 export function groupsNamed(view: View, name: string): DataGroup[] {
   const service = allOf(view, 'service').find(

@@ -89,8 +89,9 @@ export function lossTies(view: View, service: ServiceObject, { id, name }: Volum
   )
     return [];
   const data = { kind: 'volume', name, services: [] } as const;
+  const restore = restoreCommandOf(view, data) ?? `flotilla volume restore ${name}`;
   const reason =
-    `its volume ${name} was lost with its node; restore it: ${restoreCommandOf(view, data) ?? `flotilla volume restore ${name}`}; ` +
+    `its volume ${name} was lost with its node; restore it: ${restore}; ` +
     `or, to start with an empty volume: flotilla volume rm ${name}`;
   return [{ nodeIds: [], reason }];
 }
