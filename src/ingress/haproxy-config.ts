@@ -1,4 +1,5 @@
 import { sha256Hex } from '../base/sha256.ts';
+import { healthPath } from '../model/ingress/health-path.ts';
 import { headerLimits, type IngressSettings, type RoutedService } from '../model/ingress/ingress.ts';
 import { addedHeaderLimits } from '../model/ingress/route-options.ts';
 import { logFormat } from './access-line.ts';
@@ -58,9 +59,6 @@ export type ProxyConfig = {
 };
 
 export const configFile = 'haproxy.cfg';
-
-/** For load balancers: it is answered for any host, and is not logged. Its status is 200, or 503 in a shutdown. */
-const healthPath = '/.well-known/flotilla/health';
 
 const accessLogBytes = 2 * 1024 * 1024;
 
