@@ -36,7 +36,7 @@ import type { ForwardedPort, PortSocket } from '../port-forwarder.ts';
 
 /**
  * The messages between the daemon and the DNS server: one JSON object per line, on a UNIX socket. Only
- * `state` may change between versions: a daemon sends it to a DNS server of its own build only. The others
+ * `state` and `ping` may change between versions: a daemon sends them to a DNS server of its own build only. The others
  * never change, so that a new version can take over from an old one.
  */
 export type Command =
@@ -52,6 +52,7 @@ export type Command =
       readonly put: readonly NameObject[];
       readonly drop: readonly string[];
     }
+  | { readonly kind: 'ping'; readonly id: number }
   /**
    * Start this program, pass it the sockets on its port, and keep answering until it does. Release a7724b7e sends no
    * port, and uses 53.
@@ -344,6 +345,7 @@ export const commandShape: Shape<Command> = variants('kind', {
     put: listOf(nameObject),
     drop: listOf(text),
   }),
+  ping: object({ kind: oneOf('ping'), id: integer }),
   replace: object({ kind: oneOf('replace'), id: integer, argv: listOf(text), port: optional(integer) }),
 });
 

@@ -31,7 +31,7 @@ const answerMsOfAttempts = [15_000, 30_000, 60_000] as const;
 
 /**
  * The daemon's side of the DNS server: starts it with the first network, sends it all changes, replaces a
- * server of another version, and restarts it after a crash. The server keeps running when the daemon exits.
+ * server of another version, and restarts it if it crashes or hangs. It keeps running when the daemon exits.
  */
 export class NameClient {
   readonly #clock: Clock;
@@ -157,6 +157,15 @@ export class NameClient {
       await link.listening;
     }
     await link.update(desired.state, this.#ports());
+    link.watch(() => this.#kill());
+  }
+
+  /** Its connection then closes, which starts the next one. */
+  #kill(): void {
+    this.#log.error('net.names-hang', { message: 'the DNS server does not answer, and is replaced' });
+    killServices(this.#socketPath, this.#clock).catch((error: unknown) =>
+      this.#log.error('net.names', { error: String(error) }),
+    );
   }
 
   /**

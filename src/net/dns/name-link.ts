@@ -17,6 +17,10 @@ export type Hello = Extract<Reply, { readonly kind: 'hello' }>;
 /** On a busy or emulated machine, starting one takes long; queries wait meanwhile. */
 const startMs = 120_000;
 
+const pingMs = 2_000;
+/** Rounds are counted, and not seconds, because the daemon itself may have stalled. */
+const silentRoundsMax = 5;
+
 /** The daemon's connection to a DNS server. It is closed if a response takes too long. */
 export class NameLink {
   /** The version of the server, and the ports that it has. */
@@ -30,6 +34,7 @@ export class NameLink {
   #whyClosed = 'the connection to the DNS server was closed';
   /** NOTE: a socket is destroyed before it reports that, and the owner only tries again after `onClose`. */
   #isClosed = false;
+  #isWatched = false;
   #lastId = 0;
   /** What the server has; null: unknown, or nothing. */
   #sent: KnownNames | null = null;
@@ -87,6 +92,23 @@ export class NameLink {
     this.#sent = null;
     await this.#ask({ kind: 'state', isWhole: before === null, put, drop });
     this.#sent = now;
+  }
+
+  /** Keeps asking a server of this build until the link is closed. An update has its own, longer deadline. */
+  watch(onSilent: () => void): void {
+    if (this.#isWatched) return;
+    this.#isWatched = true;
+    let silentRounds: number | null = null;
+    const round = (): void => {
+      if (this.#isClosed) return;
+      if (silentRounds !== null && (silentRounds += 1) >= silentRoundsMax) return onSilent();
+      this.#clock.after(pingMs, round, true);
+      if (this.#waiting.size > 0) return;
+      silentRounds = 0;
+      const end = (): void => void (silentRounds = null);
+      this.#ask({ kind: 'ping' }).then(end, end);
+    };
+    this.#clock.after(pingMs, round, true);
   }
 
   /** Resolves when new connections reach the successor. */

@@ -93,7 +93,7 @@ async function handleCommand(connection: Socket, command: Command): Promise<void
   }
   try {
     if (command.kind === 'state') await take(command);
-    else await replace(command.argv, command.port ?? 53);
+    else if (command.kind === 'replace') await replace(command.argv, command.port ?? 53);
     sendMessage(connection, { kind: 'done', id: command.id, error: null });
   } catch (error) {
     sendMessage(connection, replyOfError(command.id, error));

@@ -90,18 +90,21 @@ test('DNS keeps working while the daemon is killed and restarted', async () => {
   await kill(daemon);
 });
 
-test('a killed DNS server restarts automatically, with the current state', async () => {
-  const daemon = await startDaemon();
-  const [before] = nameServers();
-  expect(signalIfThere(before, 'SIGKILL')).toBe(true);
-  await expect
-    .poll(async () => [nameServers().length, nameServers()[0] !== before, await ask('db')], {
-      timeout: 15_000,
-    })
-    .toEqual([1, true, answers[2]]);
-  expect(await askAll()).toEqual(answers);
-  await kill(daemon);
-});
+test.for(['SIGKILL', 'SIGSTOP'] as const)(
+  'after %s, a new DNS server has the current state',
+  async (signal) => {
+    const daemon = await startDaemon();
+    const [before] = nameServers();
+    expect(signalIfThere(before, signal)).toBe(true);
+    await expect
+      .poll(async () => [nameServers().length, nameServers()[0] !== before, await ask('db')], {
+        timeout: 40_000,
+      })
+      .toEqual([1, true, answers[2]]);
+    expect(await askAll()).toEqual(answers);
+    await kill(daemon);
+  },
+);
 
 /** A connection to the published port, forwarded by the DNS server. */
 async function openEcho(): Promise<{
