@@ -27,6 +27,7 @@ import type { OwnMembership } from '../membership/membership.ts';
 import { sessionOf } from '../membership/own-session.ts';
 import { keepCertificate, renewalBy } from '../membership/renewal.ts';
 import { stepOut, tellShutdown } from '../membership/step-out.ts';
+import { clusterOfProxy } from './cluster-of-proxy.ts';
 import type { DaemonConfig } from './config.ts';
 import { cleanImages } from './clean-images.ts';
 import { engineOptions, keepRunFilesInMemory } from './engine-options.ts';
@@ -124,6 +125,11 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   const callServer = createApiServer({ log, routes: null });
   const proxy = openProxy(config, log, {
     paths: net.paths,
+    cluster: clusterOfProxy(membership, {
+      paths: net.paths,
+      objects: () => parts.assigned(),
+      silentMs: () => session.silentMs(),
+    }),
     acceptUi: (socket) => web.acceptPublished(socket),
   });
   const session: AgentEnd = sessionOf(manager, membership, {

@@ -41,7 +41,7 @@ export function openNet(
 export function openProxy(
   config: DaemonConfig,
   log: Log,
-  more: Pick<ProxyOptions, 'acceptUi' | 'paths'> = {},
+  more: Pick<ProxyOptions, 'acceptUi' | 'paths' | 'cluster'> = {},
 ): Proxy {
   return proxyOnDemand({
     ...more,

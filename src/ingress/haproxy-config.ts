@@ -1,5 +1,4 @@
 import { sha256Hex } from '../base/sha256.ts';
-import { healthPath } from '../model/ingress/health-path.ts';
 import { headerLimits, type IngressSettings, type RoutedService } from '../model/ingress/ingress.ts';
 import { addedHeaderLimits } from '../model/ingress/route-options.ts';
 import { logFormat } from './access-line.ts';
@@ -16,6 +15,7 @@ import { clientLines } from './client-config.ts';
 import { quoted, section, word } from './config-words.ts';
 import { guardSections } from './guards.ts';
 import { handoverBackendLines, handoverLines } from './handover.ts';
+import { healthFiles, healthGlobalLine, healthLines, type Lease } from './health-config.ts';
 import { maintenanceBackendOf, maintenanceLines, maintenanceReply } from './maintenance.ts';
 import { errorLines, pageFiles, reply } from './pages.ts';
 import { type RouteMaps, routeMaps } from './route-maps.ts';
@@ -43,6 +43,7 @@ export type ProxyHost = {
   readonly user: { readonly uid: number; readonly gid: number };
   readonly threads: number;
   readonly isShuttingDown?: boolean;
+  readonly lease?: Lease;
   /** The IDs of tasks that only answer requests for the files of their version. */
   readonly lingering?: readonly string[];
 };
@@ -59,6 +60,8 @@ export type ProxyConfig = {
 };
 
 export const configFile = 'haproxy.cfg';
+
+const noLease: Lease = { serial: 0, seconds: 0, isCutOff: false, managers: [] };
 
 const accessLogBytes = 2 * 1024 * 1024;
 
@@ -100,6 +103,7 @@ export function buildConfig(
       ...pageFiles(routes.map((one) => one.ownPages)),
       ...waitingFiles(waiting),
       ...versionFiles(versions),
+      ...healthFiles(host.lease ?? noLease),
       [configFile]: [global, ...sections(true)].join('\n'),
     },
     structure,
@@ -131,6 +135,7 @@ function globalLines({ dir, user, threads }: ProxyHost): string[] {
     // Its HTTP client is unused, but would load all of the system's CAs.
     'httpclient.ssl.verify none',
     waitingGlobalLine,
+    healthGlobalLine,
   ];
 }
 
@@ -177,8 +182,7 @@ function frontendLines(
       ];
     }),
     handover.bind,
-    `monitor-uri ${healthPath}`,
-    ...(host.isShuttingDown === true ? ['monitor fail if TRUE', 'option httpclose'] : []),
+    ...healthLines(host.isShuttingDown === true),
     `log-format "${logFormat}"`,
     ...clientLines(settings, handover.scheme),
     `http-request set-var(txn.host) 'req.fhdr(host),regsub("[.]?(:[0-9]+)?$",""),lower'`,

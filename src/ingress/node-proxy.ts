@@ -6,6 +6,7 @@ import { innerAddressOf } from '../os/rootless/inner-address.ts';
 import { AccessLog } from './access-log.ts';
 import { buildConfig, type ProxyConfig, type ProxyHost } from './haproxy-config.ts';
 import { Haproxy } from './haproxy.ts';
+import { HealthWatch } from './health-watch.ts';
 import { ask } from './master-socket.ts';
 import { ProxyFiles } from './proxy-files.ts';
 import type { NewLines, Proxy, ProxyOptions, ProxyStatus } from './proxy.ts';
@@ -31,6 +32,7 @@ export class NodeProxy implements Proxy {
   readonly #accessLog: AccessLog;
   readonly #uiSocket: UiSocket;
   readonly #watch: RouteWatch;
+  readonly #health: HealthWatch;
   readonly #lingering = new Lingering();
   #host: ProxyHost | null = null;
   #state: IngressState = { services: [], tls: null };
@@ -54,6 +56,12 @@ export class NodeProxy implements Proxy {
     this.#uiSocket = new UiSocket(options.dir, options.acceptUi ?? ((socket) => socket.destroy()));
     this.#accessLog = new AccessLog({ ...options, socketPath: this.#haproxy.socketPath });
     this.#watch = new RouteWatch(options.clock, (line) => this.command(line));
+    this.#health = new HealthWatch({
+      ...options,
+      services: () => this.#state.services,
+      tell: async (commands) => ((await this.#haproxy.isRunning()) ? this.#haproxy.tell(commands) : ''),
+      onSilent: () => this.#replace(),
+    });
     options.paths?.onChange(() => {
       if (!this.#isClosed && this.#state.services.length > 0) void this.apply(this.#state);
     });
@@ -96,6 +104,17 @@ export class NodeProxy implements Proxy {
     await this.#queue;
     this.#watch.stop();
     this.#uiSocket.close();
+    await this.#health.close();
+  }
+
+  /** It doesn't wait for its turn, because the work in the queue waits for the proxy that hangs. */
+  #replace(): void {
+    const { log } = this.#options;
+    log.error('ingress.hangs', { message: 'HAProxy does not answer, and is replaced' });
+    void this.#haproxy.kill().then(
+      () => (this.#isClosed ? undefined : this.apply(this.#state)),
+      (error: unknown) => log.error('ingress.not-replaced', { error: String(error) }),
+    );
   }
 
   async #run(): Promise<void> {
@@ -136,6 +155,7 @@ export class NodeProxy implements Proxy {
 
   async #end(): Promise<void> {
     this.#watch.stop();
+    this.#health.stop();
     this.#uiSocket.close();
     await this.#haproxy.kill();
     await this.#forward([]);
@@ -145,6 +165,7 @@ export class NodeProxy implements Proxy {
 
   async #match({ services, tls, isShuttingDown = false }: IngressState): Promise<void> {
     if (!this.#isClosed) this.#watch.start();
+    if (!this.#isClosed) this.#health.start();
     await this.#files.create();
     if (services.some(({ routes }) => routes[0]?.isUi === true)) await this.#uiSocket.open();
     else this.#uiSocket.close();
@@ -157,7 +178,13 @@ export class NodeProxy implements Proxy {
     this.#host ??= await this.#readHost();
     const served = this.#lingering.addTo(reachable, this.#options.clock.monotonicMs());
     const lingering = this.#lingering.taskIds;
-    const config = buildConfig(served, certificates, { ...this.#host, isShuttingDown, lingering });
+    const lease = this.#health.firstLease;
+    const config = buildConfig(served, certificates, {
+      ...this.#host,
+      isShuttingDown,
+      lingering,
+      lease,
+    });
     const text = JSON.stringify([config.structure, config.servers, config.waiting, config.versions]);
     const isRunning = await this.#haproxy.isRunning();
     const isUpdated = isRunning && (await this.#isUpdated());
@@ -201,14 +228,16 @@ export class NodeProxy implements Proxy {
       const error = await portError(this.#options, port);
       if (error !== null) throw error;
     }
-    await this.#haproxy.start(structure);
+    await this.#health.around(() => this.#haproxy.start(structure));
     this.#options.log.info('ingress.started');
   }
 
   /** Even if that fails, the worker that keeps serving must not send requests to containers that are gone. */
   async #reload(config: ProxyConfig): Promise<void> {
     try {
-      await this.#accessLog.around(() => this.#haproxy.reload(config.structure));
+      await this.#health.around(() =>
+        this.#accessLog.around(() => this.#haproxy.reload(config.structure)),
+      );
     } catch (error) {
       await this.#matchServers(config).catch(() => undefined);
       throw error;

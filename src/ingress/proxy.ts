@@ -5,6 +5,8 @@ import type { Log } from '../base/log.ts';
 import type { IngressSettings, IngressState } from '../model/ingress/ingress.ts';
 import type { RouteHistory } from '../model/problems/route-history.ts';
 import type { HostPorts } from '../os/rootless/host-ports.ts';
+import type { Surroundings } from './cut-off.ts';
+import type { Lease } from './health-config.ts';
 
 /** The HTTP proxy of one node. */
 export type Proxy = {
@@ -50,6 +52,10 @@ export type ProxyOptions = {
     readonly isReachable: (ip: string) => boolean;
     readonly onChange: (listener: () => void) => void;
   };
+  /** Missing on a single machine, whose health path has no other node to send visitors to. */
+  readonly cluster?:
+    | { readonly surroundings: () => Surroundings; readonly otherManagers: () => Lease['managers'] }
+    | undefined;
   /** Gets the connections for the published web UI. */
   readonly acceptUi?: (socket: Socket) => void;
   /** Makes the default certificate, which reveals no host of a route. Out: it and its key, as PEM. */

@@ -82,6 +82,13 @@ test('a new daemon adopts the proxy with its certificates, and starts it again i
   }
 });
 
+test('a proxy that hangs is replaced', async () => {
+  const before = await workerPid();
+  process.kill(before, 'SIGSTOP');
+  await expect.poll(() => existsSync(`/proc/${before}/fd/0`), { timeout: 50_000 }).toBe(false);
+  await expect.poll(() => namesOf('https://shop.test'), patiently).toEqual(['b']);
+}, 90_000);
+
 test('a proxy whose program was replaced is reloaded', async () => {
   const [own, program] = [`${dir}/the proxy`, `${dir}/haproxy`];
   const services = [routed('web', plain, [server('a', a)])];
