@@ -52,6 +52,14 @@ async function* withoutFiles(source: ProjectSource, client: Client<unknown>): Re
   const isForeign = revision.isConfined && !(await isDeployer(client));
   const env = isForeign ? yield* withoutShell(revision, source.env) : source.env;
   yield* ambientWarnings(revision, env);
+  if (revision.partlyReturnedTo !== undefined)
+    yield {
+      kind: 'warning',
+      message:
+        `revision ${revision.number} has failed, but some services stay on it, so it is deployed again; ` +
+        `if the previous version can read the data, you can go back first: ` +
+        `flotilla compose -p ${project} rollback ${revision.partlyReturnedTo}`,
+    };
   const hasDirectory = revision.hasDirectory && client.remoteHost === undefined;
   return fromRevision(
     { ...revision, hasDirectory },

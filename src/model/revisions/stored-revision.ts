@@ -31,6 +31,8 @@ export const storedRevision = named(
     isConfined: flag,
     /** Services were changed without their files since. */
     isAmended: flag,
+    /** Its deployment has failed, and only some of the services have returned to the revision with this number. */
+    partlyReturnedTo: optional(integer),
     /** Its directory is on the node that was asked, and the caller may use it. */
     hasDirectory: flag,
     source: nullable(revisionSource),

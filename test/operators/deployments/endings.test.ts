@@ -90,6 +90,19 @@ describe('a failed migration', () => {
     },
   );
 
+  test('returns with the others although it has written to a volume of its own', async () => {
+    const { stage, up } = await shopOf();
+    const more = { migrate: { volumes: ['/state'] } };
+    await up({}, '--atomic', more);
+    const output = await up(badMigration, '--atomic', more);
+    expect(output).toContain('revision 2 is running again');
+    expect(output).not.toContain('stays on the new version');
+    expect(
+      stage.world.trace.filter(({ text }) => /starts shop-migrate-1, version 2/.test(text)),
+    ).toHaveLength(1);
+    expect(findProblemsOf(stage).filter((one) => one.severity === 'critical')).toEqual([]);
+  });
+
   test('pauses the updates that wait for it, and is no revision to return to', async () => {
     const { stage, up, say } = await shopOf();
     await up(badMigration, '--wait');
@@ -159,6 +172,17 @@ describe('a changed variable', () => {
     await say('compose -p shop rollback');
     expect(await apply('key2')).toMatch(/^ok[^]*is not run again/);
     expect(stage.servers()).toEqual(['db:1 key2', 'web:2 key2', 'worker:2 key2']);
+  });
+
+  test('reaches all services after a failure from which only some have returned', async () => {
+    const { stage, up, say, apply } = await shopOf();
+    const more = { worker: { volumes: ['rows:/jobs'] } };
+    expect(await up({ web: { unhealthyAfterMs: 5_000 } }, '--atomic', more)).toContain('worker stays');
+    const output = await apply('key1');
+    expect(output).toMatch(/revision 2 has failed, but some services stay on it/);
+    expect(await say(/go back first: flotilla (.*)/.exec(output)[1])).toMatch(/^ok/);
+    expect(await apply('key1')).toMatch(/^ok/);
+    expect(stage.servers()).toEqual(['db:1 key1', 'web:1 key1', 'worker:1 key1']);
   });
 
   test('is not applied yet while one service has the old value', async () => {

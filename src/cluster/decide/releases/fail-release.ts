@@ -5,13 +5,13 @@ import type { Change } from '../../../model/transaction.ts';
 import { get, type View } from '../../state/view.ts';
 import { type IdGenerator, patch } from '../draft.ts';
 import { mayHaveRun, projectGraph, type ProjectGraph } from '../facts.ts';
-import { noteFailure, versionsOf } from '../revisions.ts';
+import { hasFailed, noteFailure, versionsOf } from '../revisions.ts';
 import { deploymentOf } from '../rollback.ts';
 import { decideStack } from '../stack.ts';
 import { reasonAgainstRollback, sharedDataOpened, writtenData } from '../updates/opened-data.ts';
 import { knownVersions } from '../versions.ts';
 import { changedSince } from './begin-release.ts';
-import { isMigrating } from './one-offs.ts';
+import { isMigrating, oneOffsOf } from './one-offs.ts';
 import { keepsProgramSince } from './same-program.ts';
 
 type Failing = Pick<ReleaseFailure, 'error' | 'serviceName'> & {
@@ -98,8 +98,15 @@ function heldServices(
     const reason = reasonToHold(project, name, { previous, former: versions[name] });
     return reason === null ? [] : [[name, reason] as const];
   });
+  // A return doesn't run a one-off. It only stays for the sake of other services that stay, which wait for its result.
+  const oneOffs = hasFailed(previous) ? [] : oneOffsOf(project, versions);
+  const isOver = (name: string): boolean => {
+    const service = project.services.get(name);
+    return oneOffs.includes(name) && service !== undefined && !isMigrating(project, service);
+  };
+  if (held.every(([name]) => isOver(name))) return {};
   const needed = changed
-    .filter((name) => held.length > 0 && versions[name] === undefined)
+    .filter((name) => versions[name] === undefined)
     .map((name) => [name, 'it is new, and the services that stay may need it'] as const);
   return Object.fromEntries([...needed, ...held]);
 }

@@ -28,10 +28,12 @@ export function storedRevision(
   number: number | null,
 ): Omit<StoredRevision, 'hasDirectory'> | null {
   const revisions = revisionsOfProject(view, projectName);
-  const revision =
+  const asked =
     number === null
-      ? (presentRevision(view, projectName) ?? revisions[0])
+      ? presentRevision(view, projectName)
       : revisions.find((one) => one.number === number);
+  const revision = asked === null ? revisions[0] : asked;
+  const release = asked === null ? get(view, 'project', projectName)?.release : undefined;
   if (revision === undefined) return null;
   const source = sourceOfRevision(view, revision);
   const versions = Object.entries(versionsOf(view, revision));
@@ -48,6 +50,7 @@ export function storedRevision(
     commit: revision.commit,
     isConfined: revision.kept?.isConfined === true,
     isAmended: revision.kept?.isAmended === true,
+    partlyReturnedTo: (release?.state === 'failed' ? release.failure?.returnedTo : null) ?? undefined,
     source,
     definition: source === null ? definitionOf(view, revision) : undefined,
     mounted: Object.fromEntries([...deployed, ...moved]),
