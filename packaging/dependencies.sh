@@ -28,6 +28,7 @@ has crun || ! has runc || optional="$optional crun"
 has haproxy || optional="$optional haproxy"
 has rsync || optional="$optional rsync"
 has restic || optional="$optional restic"
+has nsupdate || if has apt-get; then optional="$optional bind9-dnsutils"; else optional="$optional bind-utils"; fi
 has git || optional="$optional git"
 has setpriv || optional="$optional util-linux"
 

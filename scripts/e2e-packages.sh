@@ -15,7 +15,7 @@ scripts/need.sh /usr/share/fonts/opentype/inter=fonts-inter
 [ "${SUITE:-}" != short ] || exit 0
 
 scripts/need.sh vde_switch=vde-switch wirefilter=vde-wirefilter ufw=ufw firewalld=firewalld dbus-daemon=dbus-daemon \
-  /usr/sbin/sshd=openssh-server sudo=sudo prometheus=prometheus zsh=zsh fish=fish lego=lego knotd=knot \
+  /usr/sbin/sshd=openssh-server sudo=sudo prometheus=prometheus zsh=zsh fish=fish lego=lego knotd=knot nsupdate=bind9-dnsutils \
   git-lfs=git-lfs rsyslogd=rsyslog rootlesskit=rootlesskit newuidmap=uidmap faketime=faketime sqlite3=sqlite3 \
   /usr/lib/python3/dist-packages/aiosmtpd/__init__.py=python3-aiosmtpd /usr/bin/ansible-playbook=ansible-core \
   /usr/lib/python3/dist-packages/requests=python3-requests /usr/lib/python3/dist-packages/msgpack=python3-msgpack \

@@ -29,7 +29,7 @@ if [ "$1" = week ]; then
   scripts/need.sh curl=curl git=git ssh-keygen=openssh-client /usr/sbin/haproxy=haproxy >&2
 fi
 if [ "$1" = routes ]; then
-  scripts/need.sh curl=curl /usr/sbin/haproxy=haproxy htpasswd=apache2-utils pebble=pebble lego=lego knotd=knot >&2
+  scripts/need.sh curl=curl /usr/sbin/haproxy=haproxy htpasswd=apache2-utils pebble=pebble lego=lego knotd=knot nsupdate=bind9-dnsutils >&2
 fi
 if [ "$1 ${2-}" = 'demo etcd' ]; then
   scripts/need.sh etcd=etcd-server etcdctl=etcd-client openssl=openssl >&2

@@ -24,6 +24,7 @@ import { ingressActions } from './ingress/actions.ts';
 import { logActions } from './logs/container-output.ts';
 import { trafficActions } from './networks/traffic.ts';
 import { networkActions } from './networks/networks.ts';
+import { dnsRecordActions } from './dns-records/actions.ts';
 import { notificationActions } from './notifications/actions.ts';
 import { imagePolicyActions } from './policy/actions.ts';
 import { problemActions } from './problems/actions.ts';
@@ -97,6 +98,7 @@ export const allActions: Actions = {
     ...newerImageActions,
     ...nodeActions,
     ...notificationActions,
+    ...dnsRecordActions,
     ...problemActions,
     ...projectActions,
     rebalanceAction,

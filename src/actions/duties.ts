@@ -2,6 +2,7 @@ import type { Duty } from '../manager/runner.ts';
 import { importRecords } from '../model/backups/docker-import.ts';
 import { copyRecords, restoreRecords } from '../model/backups/records.ts';
 import { keptUntilMs } from '../model/data/data-hold.ts';
+import { keptNames } from '../model/dns-records/kept-name.ts';
 import { receiverRecords } from '../model/problems/notifications.ts';
 import { hasRecordOf } from '../model/record.ts';
 import { backupRecords } from '../model/schedules/schedules.ts';
@@ -24,6 +25,10 @@ export function dutiesOf(
     notifications: {
       isNeeded: (objects) => hasRecordOf(objects, receiverRecords),
       load: async (term) => (await import('./notifications/lead.ts')).lead(context, term),
+    },
+    dnsRecords: {
+      isNeeded: (objects) => hasRecordOf(objects, keptNames),
+      load: async () => (await import('./dns-records/keeper.ts')).recordControllers(context),
     },
     history: historyDuty(context),
     backups: {

@@ -12,6 +12,7 @@ import {
   text,
   textLike,
   integer,
+  type ValueOf,
 } from '../base/shape.ts';
 import { connection, message, operation } from './operation.ts';
 
@@ -267,6 +268,7 @@ export const announceStop = operation({
   response: message(object({})),
 });
 
+export type ShutdownProgress = ValueOf<typeof announceShutdown.response.shape>;
 export const announceShutdown = operation({
   method: 'POST',
   path: '/v1/cluster/shutdown',
@@ -275,9 +277,9 @@ export const announceShutdown = operation({
   runsOn: 'leader',
   summary:
     "Say that the calling node's machine is shutting down, so that its containers move. With `isStopping`, those " +
-    'that remain leave the rotation',
+    'that remain leave the rotation. `dnsTtlMs`: for how long DNS may still send visitors to the node',
   body: message(object({ isStopping: flag })),
-  response: message(object({ movingCount: integer })),
+  response: message(object({ movingCount: integer, dnsTtlMs: optional(integer) })),
 });
 
 export const provideImage = operation({

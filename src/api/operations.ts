@@ -7,6 +7,7 @@ import * as certificates from './certificates.ts';
 import * as containers from './containers.ts';
 import * as data from './data.ts';
 import * as deploy from './deploy.ts';
+import * as dnsRecords from './dns-records.ts';
 import * as events from './events.ts';
 import * as imagePolicies from './image-policies.ts';
 import * as git from './git.ts';
@@ -58,7 +59,7 @@ export const operations: Readonly<Record<string, Named>> = {
   Services: operationsIn(services, serviceDetails),
   'Jobs and backups': operationsIn(schedules, appBackups, dockerImport),
   'Status and notifications': operationsIn(status, history, notifications),
-  Routes: operationsIn(ingress),
+  Routes: operationsIn(ingress, dnsRecords),
   'Nodes and tasks': operationsIn(nodes, tasks),
   Containers: operationsIn(runs, containers, sessions, portForward, previousLogs, usageSamples),
   Images: operationsIn(images, imageTransfers, builds),

@@ -264,9 +264,12 @@ async function vacate(
 ): Promise<void> {
   if (membership === null || isLeaving()) return;
   const clock = realClock;
-  const announce = (isStopping: boolean): Promise<number> =>
-    tellShutdown({ membership: membership.now, store, clock }, isStopping);
-  await vacateNode({ agent, announce, clock, log });
+  await vacateNode({
+    agent,
+    announce: (isStopping) => tellShutdown({ membership: membership.now, store, clock }, isStopping),
+    clock,
+    log,
+  });
 }
 
 /** Renews this node's certificate, and encrypts its files if the cluster wants that. Out: ends both. */

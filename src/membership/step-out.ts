@@ -1,4 +1,4 @@
-import { announceShutdown, announceStop } from '../api/membership.ts';
+import { announceShutdown, type ShutdownProgress, announceStop } from '../api/membership.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import { waitUntil } from '../base/wait-until.ts';
@@ -50,11 +50,9 @@ export async function stepOut(parts: Parts, keepsContainers: boolean): Promise<v
   await waitUntil(isReplaced, (check) => store.onLeadership(check), { clock, msMax: handOverMsMax });
 }
 
-/** Out: how many containers are still moving to other nodes. */
-export async function tellShutdown(parts: Reach, isStopping: boolean): Promise<number> {
+export function tellShutdown(parts: Reach, isStopping: boolean): Promise<ShutdownProgress> {
   const input = { body: { isStopping } };
-  return (await tellLeader(parts, (client, signal) => client.call(announceShutdown, input, signal)))
-    .movingCount;
+  return tellLeader(parts, (client, signal) => client.call(announceShutdown, input, signal));
 }
 
 /** It waits for a leader that is handing over, but not for a cluster that is down. */

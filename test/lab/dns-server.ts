@@ -13,10 +13,16 @@ export type DnsServer = {
   readonly secretFile: string;
   /** The TSIG key in that file. */
   readonly key: string;
+  readonly stop: () => void;
 };
 
-/** Pass the result to `startPebble`. All names in the zone have the address of the machine. */
-export async function startDnsServer(lab: Lab, on: Machine, zone: string): Promise<DnsServer> {
+/** Pass the result to `startPebble`. Other names than those of `records` have the address of the machine. */
+export async function startDnsServer(
+  lab: Lab,
+  on: Machine,
+  zone: string,
+  records: readonly string[] = [],
+): Promise<DnsServer> {
   const dir = join(on.dir, 'knot');
   const key = randomBytes(32).toString('base64');
   const files = {
@@ -45,7 +51,7 @@ zone:
     file: ${dir}/zone
     acl: update
 `,
-    zone: `@ 1 SOA ns admin 1 60 60 600 1\n@ 1 NS ns\n@ 1 A ${on.address}\n* 1 A ${on.address}\nns 1 A ${on.address}\n`,
+    zone: `@ 1 SOA ns admin 1 60 60 600 1\n@ 1 NS ns\n@ 1 A ${on.address}\n* 1 A ${on.address}\nns 1 A ${on.address}\n${records.join('\n')}\n`,
     secret: `RFC2136_NAMESERVER=${on.address}
 RFC2136_TSIG_KEY=lab
 RFC2136_TSIG_ALGORITHM=hmac-sha256
@@ -63,5 +69,6 @@ RFC2136_POLLING_INTERVAL=1
     (text) => text.includes('server started') && text.includes('loaded, serial'),
     60_000,
   );
-  return { address: `${on.address}:53`, secretFile: join(dir, 'secret'), key };
+  const stop = (): void => void on.shell(`knotc -c ${join(dir, 'knot.conf')} stop`);
+  return { address: `${on.address}:53`, secretFile: join(dir, 'secret'), key, stop };
 }

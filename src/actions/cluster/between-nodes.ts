@@ -20,6 +20,7 @@ import {
 } from '../../api/membership.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { Secret } from '../../base/secret.ts';
+import { keptNames, nodeOfAddress, recordTtlSeconds } from '../../model/dns-records/kept-name.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { SharedWork } from '../../base/shared-work.ts';
 import type { NetworkObject } from '../../model/objects.ts';
@@ -144,7 +145,13 @@ export const betweenNodeActions: readonly Action[] = [
   managerAction(announceShutdown, async ({ noteShutdown, queries }, { body }, caller) => {
     const { nodeId } = provenNode(caller);
     await noteShutdown(nodeId, body.isStopping);
-    return { movingCount: queries.remainingOn(nodeId).filter((one) => one.state === 'moving').length };
+    const movingCount = queries.remainingOn(nodeId).filter((one) => one.state === 'moving').length;
+    const isInDns = queries
+      .records(keptNames)
+      .some(({ value }) =>
+        value.addresses.some((one) => nodeOfAddress(queries.all('node'), one)?.id === nodeId),
+      );
+    return { movingCount, ...(isInDns ? { dnsTtlMs: recordTtlSeconds * 1000 } : {}) };
   }),
   managerAction(findUnneededImages, async ({ queries }, { body }, { nodeId }) => {
     if (queries.get('node', nodeId) === null)

@@ -4,6 +4,8 @@ export const ingressCodes = {
   INGRESS_PORT_IN_USE:
     'The proxy needs a port that another program or a service has, or the other way round.',
   INGRESS_MAINTENANCE: 'The routes of the application show its maintenance page.',
+  INGRESS_DNS_FAILED: 'The DNS provider of a kept name does not answer, or refuses a change.',
+  INGRESS_DNS_NOT_KEPT: 'The leader does not keep the DNS records of this name.',
   INGRESS_NO_ROUTE: 'No route has this host or application.',
   INGRESS_NO_PROGRAM: 'Routes need HAProxy, and the node has none, or one that is too old or lacks Lua.',
   INGRESS_PROXY_FAILED: 'HAProxy did not start, did not accept its configuration, or does not answer.',

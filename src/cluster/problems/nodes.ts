@@ -6,6 +6,7 @@ import { takenPortFix } from '../../model/problems/network-fixes.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import { lossAdvice } from '../decide/nodes.ts';
 import { allOf } from '../state/view.ts';
+import { namesKeptOn } from './dns-records.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
 
 export function nodeSubject({ hostname }: NodeObject): Finding['subject'] {
@@ -77,15 +78,17 @@ function deadRecordsAdvice({ view, hostRecords }: Facts, node: NodeObject): stri
   // Nodes behind one router share its address.
   const living = allOf(view, 'node').flatMap((one) => (one.status === 'ready' ? addressesOf(one) : []));
   const dead = addressesOf(node).filter((one) => !living.includes(one));
+  const kept = namesKeptOn(view, node);
   const records = [...(hostRecords ?? [])].flatMap(([host, ips]) =>
     ips
-      .filter((ip) => dead.includes(ip))
+      .filter((ip) => dead.includes(ip) && !kept.includes(host))
       .map((ip) => `${host} ${ip.includes(':') ? 'AAAA' : 'A'} ${ip}`),
   );
   if (records.length === 0) return '';
   const more = records.length > shownRecordsMax ? ` and ${records.length - shownRecordsMax} more` : '';
   const shown = records.slice(0, shownRecordsMax).join(', ');
-  return `DNS still sends visitors to it, so remove or change these records until it is back: ${shown}${more}; `;
+  const aliases = kept.length === 0 ? '' : ` (aliases of ${kept.join(', ')} need no change)`;
+  return `DNS still sends visitors to it, so remove or change these records until it is back${aliases}: ${shown}${more}; `;
 }
 
 const clockOffsetMsMax = 10_000;

@@ -5,6 +5,7 @@ import { fixOf } from '../../model/problems/fix.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { withRollback } from './bad-deployments.ts';
 import { withCauses } from './causes.ts';
+import { failingRecords } from './dns-records.ts';
 import { recordOf } from '../state/records.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { lostAddresses, refusedNodes } from './members.ts';
@@ -60,6 +61,7 @@ const finders: readonly Finder[] = [
   deadRoutes,
   failedProxies,
   badCertificates,
+  failingRecords,
   oldStandbyCopies,
   failingJobs,
   failingBackups,

@@ -31,6 +31,7 @@ export const problemKinds = [
   'route-dead',
   'route-failing',
   'certificate',
+  'dns-records',
   'job-failed',
   'job-hung',
   'backup-failed',

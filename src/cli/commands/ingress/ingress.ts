@@ -5,6 +5,7 @@ export const ingressCommand: Definition = defineGroup({
   name: 'ingress',
   about: 'Show the routes from host names to services, and manage their certificates',
   commands: {
+    dns: async () => (await import('./ingress-dns.ts')).ingressDnsCommand,
     logs: async () => (await import('./ingress-logs.ts')).ingressLogsCommand,
     ls: async () => (await import('./ingress-ls.ts')).ingressLsCommand,
     maintenance: async () => (await import('./ingress-maintenance.ts')).ingressMaintenanceCommand,

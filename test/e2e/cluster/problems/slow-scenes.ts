@@ -4,8 +4,10 @@ import { expect } from 'vitest';
 import { instanceOf } from '../../../../src/membership/identity.ts';
 import { composed, fakeDocker } from '../../../fakes/fake-docker.ts';
 import { admit } from '../../../lab/admit.ts';
+import { startDnsServer } from '../../../lab/dns-server.ts';
 import type { Machine } from '../../../lab/machine.ts';
 import { nextCopy } from '../../../lab/standby-lab.ts';
+import { needDebian } from '../../programs.ts';
 import { stopDaemon } from '../../releases/release.ts';
 import { patiently, type Scene, serviceOn, sleeps } from './scene.ts';
 import { boot, type Site } from './site.ts';
@@ -53,6 +55,21 @@ const otherEngine: Scene = {
       worker.shell('ip link delete other');
       await docker[Symbol.asyncDispose]();
     };
+  },
+};
+
+const silentNameServer: Scene = {
+  kinds: ['dns-records'],
+  cause: async ({ lab, manager, worker, ok }) => {
+    await needDebian('knotd=knot', 'nsupdate=bind9-dnsutils');
+    const dns = await startDnsServer(lab, worker, 'shop.test');
+    const account = `--provider rfc2136 --credentials ${dns.secretFile}`;
+    await ok(`ingress dns keep www.shop.test ${account} --address node1=${manager.address} --yes`);
+    dns.stop();
+    // A new leader reads the records at once.
+    await stopDaemon(manager);
+    await ok('info');
+    return () => ok('ingress dns rm www.shop.test');
   },
 };
 
@@ -396,6 +413,7 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'a path that loses large packets': [lostLargePackets],
   'a manager with another address': [movedManager],
   'a removed node that still runs': [removedNode],
+  'a name server that does not answer': [silentNameServer],
   'another engine': [otherEngine],
   'a removed VPN container': [removedOwner],
   'kills for memory': [memoryKills],
