@@ -52,6 +52,14 @@ export function avoidedAfter(
   return [...known.filter((one) => !ids.has(one.nodeId)), ...left];
 }
 
+/** Whether it leaves a node on which it keeps crashing, or replaces such a task. On one node, that container would stay. */
+export function isMovedForCrashes(task: TaskObject): boolean {
+  return (
+    task.earlierFailuresMs !== undefined ||
+    (moveOf(task).kind === 'failing' && crashesOf(task).length > 0)
+  );
+}
+
 /** The crashes that a replacement takes over from the tasks of its version. They only count while they are recent. */
 export function inheritedFailures(
   tasks: readonly TaskObject[],

@@ -169,7 +169,7 @@ function advanceSuccessor(
   const { rollout } = successor;
   if (rollout === undefined) {
     // The old container may have been starting when this one was created, and may be serving by now.
-    const from = slot.isOutdated ? formerVersion(slot) : undefined;
+    const from = slot.isOutdated ? formerVersion(slot, service) : undefined;
     return from === undefined
       ? successor
       : { ...successor, rollout: { isSideBySide: false, readyMs: null, from } };
@@ -259,7 +259,7 @@ function dependentsToRestart(context: ServiceContext): TaskObject[] {
 
 function newTask(context: ServiceContext, slot: FilledSlot): TaskObject {
   const { service, idGenerator } = context;
-  const from = slot.hasFailed ? undefined : formerVersion(slot);
+  const from = slot.hasFailed ? undefined : formerVersion(slot, service);
   const avoidedNodes = avoidedAfter(slot.tasks, context.view.timeMs);
   const displacedFrom = slot.outdated.find((task) =>
     isAway(get(context.view, 'node', task.nodeId ?? '')),

@@ -6,6 +6,7 @@ import { isAlive } from '../state/node-use.ts';
 import type { View } from '../state/view.ts';
 import { type IdGenerator, unstored } from './draft.ts';
 import { freshStatus, isCurrent, isLeaving, type ProjectGraph, versionInSlot } from './facts.ts';
+import { isMovedForCrashes } from './failures.ts';
 import { missesItsVolumes } from './locations/record.ts';
 import { isToMove } from './relocate.ts';
 import type { Slot } from './update.ts';
@@ -92,10 +93,13 @@ function rank(task: TaskObject): number {
  * The version that last served in the slot, and that a rollback restores; missing if there was
  * none.
  */
-export function formerVersion(slot: FilledSlot): UpdateVersion | undefined {
+export function formerVersion(slot: FilledSlot, service: ServiceObject): UpdateVersion | undefined {
   const former = slot.outdated.find(isServing) ?? slot.tasks.find(hasServed);
   if (former !== undefined) return { specHash: former.specHash, forceCount: former.forceCount };
-  return slot.tasks.find((task) => task.rollout?.readyMs === null)?.rollout?.from;
+  const unready = slot.tasks.find((task) => task.rollout?.readyMs === null);
+  if (unready !== undefined) return unready.rollout?.from;
+  const moved = slot.tasks.find((task) => !isCurrent(task, service) && isMovedForCrashes(task));
+  return moved && { specHash: moved.specHash, forceCount: moved.forceCount };
 }
 
 export function nameOf({ spec, projectName, name }: ServiceObject, slot: number): string {

@@ -10,6 +10,7 @@ import {
 } from './updates/canary.ts';
 import { versionDifferences } from './changed-fields.ts';
 import { isCurrent, isLeaving, isSettled, type ProjectGraph, wantedSlots } from './facts.ts';
+import { isMovedForCrashes } from './failures.ts';
 import { isAlive } from '../state/node-use.ts';
 import { hasHealthcheck } from './update-config.ts';
 import { updatePolicyOf, type UpdatePolicy } from '../../model/services/update-policy.ts';
@@ -209,7 +210,11 @@ function begin(
   const former = tasks
     // A container that was never ready stands for the version that served before it.
     .flatMap((task) =>
-      task.rollout?.readyMs === null ? [task.rollout.from] : isAlive(task) ? [task] : [],
+      task.rollout?.readyMs === null
+        ? [task.rollout.from]
+        : isAlive(task) || isMovedForCrashes(task)
+          ? [task]
+          : [],
     )
     .filter((one) => !isSameVersion(one, service))
     .sort((a, b) => rankOf(a, service) - rankOf(b, service))[0];

@@ -18,3 +18,9 @@ test('an update whose new container waits for a failed migration is paused', { t
 test('a crash right after the stored success fails no command', { timeout: 600_000 }, () =>
   expectToPass(1, 70864),
 );
+
+test.for([80714, 80874])(
+  'an update knows the former version while its crashing container moves to another node (seed %i)',
+  { timeout: 600_000 },
+  (seed) => expectToPass(1, seed),
+);

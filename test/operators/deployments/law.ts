@@ -32,8 +32,12 @@ export async function judge(story: Story): Promise<Verdict> {
   const index = one.results.findIndex((line, at) => line !== three.results[at]);
   // A play ends with its first failure, but its earlier steps can be compared.
   if (index < 0 || index >= three.results.length) return { failure, plays };
-  for (const shiftMs of tieShiftsMs) {
-    const shifted = await play(story, { nodeCount: 1, shiftMs });
+  // A shift of the crashes may also change an earlier step, so the commands move alone, too.
+  const shifts = [true, false].flatMap((withCrashes) =>
+    tieShiftsMs.map((shiftMs) => ({ shiftMs, withCrashes })),
+  );
+  for (const shift of shifts) {
+    const shifted = await play(story, { nodeCount: 1, ...shift });
     if (shifted.results.slice(0, index + 1).join() === three.results.slice(0, index + 1).join())
       return { failure, plays, isTie: true };
   }
@@ -43,16 +47,23 @@ export async function judge(story: Story): Promise<Verdict> {
 
 async function play(
   { replicas, steps }: Story,
-  { nodeCount, shiftMs }: { readonly nodeCount: number; readonly shiftMs: number },
+  {
+    nodeCount,
+    shiftMs,
+    withCrashes = false,
+  }: { nodeCount: number; shiftMs: number; withCrashes?: boolean },
 ): Promise<Play> {
-  const stage = Object.assign(await Stage.of(nodeCount), { replicas, shiftMs });
+  const stage = Object.assign(await Stage.of(nodeCount), {
+    replicas,
+    shiftMs: withCrashes ? shiftMs : 0,
+  });
   const { world } = stage;
   const messages = messagesOf(stage);
   const results: string[] = [];
   await stage.run('env set shop KEY=key0');
   for (const [index, step] of steps.entries()) {
     const known = historyOf(stage).length;
-    const acted = await take(stage, step, `key${index + 1}`);
+    const acted = await take(stage, step, { key: `key${index + 1}`, shiftMs });
     await settle(stage);
     const ended = expectAgreement(stage, { acted, known, messages: messages() });
     if (world.failure !== null) break;
@@ -65,12 +76,16 @@ async function play(
   return { world, results };
 }
 
-async function take(stage: Stage, { act, onTop }: Step, key: string): Promise<Acted[]> {
+async function take(
+  stage: Stage,
+  { act, onTop }: Step,
+  { key, shiftMs }: { key: string; shiftMs: number },
+): Promise<Acted[]> {
   const { world } = stage;
   const first = perform(stage, act, key);
   if (onTop === undefined) return [await first];
   const due = Promise.withResolvers<void>();
-  const dueMs = world.nowMs + onTop.afterMs - stage.shiftMs;
+  const dueMs = world.nowMs + onTop.afterMs - shiftMs;
   world.scheduler.at(dueMs, due.resolve);
   await Promise.race([first, due.promise]);
   return Promise.all([first, perform(stage, onTop.act, `${key}b`)]);
