@@ -5,6 +5,7 @@ import { timeout } from '../../base/clock.ts';
 import type { Hold } from '../../manager/holds.ts';
 import { type LastBackup, lastBackupRecords } from '../../model/backups/records.ts';
 import { originOf } from '../../model/data/snapshots.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
 import { ask, warn } from './backup-steps.ts';
 import type { Node } from '../node.ts';
 import { type Command, restarted, stopFor } from './command.ts';
@@ -35,13 +36,7 @@ export async function saveWithPause(
     .tasks()
     .some(({ desired, status }) => desired === 'running' && status.state !== 'exited');
   if (isRunning && !isToStop) {
-    command.report({
-      kind: 'progress',
-      id,
-      status: 'working',
-      text: 'Backing up',
-      details: 'from a still copy',
-    });
+    command.report(backingUp(id, 'from a still copy'));
     const {
       saved,
       pauseMs = 0,
@@ -83,17 +78,15 @@ export async function whileHeld<T>(
   using late = maxPauseMs === Infinity ? null : timeout(context.clock, maxPauseMs, tooLong);
   const limited = { ...command, signal: AbortSignal.any([signal, ...(late === null ? [] : [late])]) };
   const stopped = await stopFor(limited, hold, id);
-  report({
-    kind: 'progress',
-    id,
-    status: 'working',
-    text: 'Backing up',
-    details: `on ${node.hostname}`,
-  });
+  report(backingUp(id, `on ${node.hostname}`));
   const result = await work(limited);
   report({ kind: 'progress', id, status: 'done', text: 'Uploaded' });
   await restarted(command, stopped, await hold.release());
   return result;
+}
+
+export function backingUp(id: string, details: string): ChangeEvent {
+  return { kind: 'progress', id, status: 'working', text: 'Backing up', details };
 }
 
 /** A restored volume counts as backed up by the snapshot that it came from, if `backupMs` gives its time. */

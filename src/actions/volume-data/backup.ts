@@ -16,6 +16,7 @@ import { coveredPaths } from './covered-paths.ts';
 import { tidySeries } from '../data-steps/old-snapshots.ts';
 import {
   asSaved,
+  backingUp,
   checkPause,
   noteBackup,
   type Pausing,
@@ -87,20 +88,11 @@ async function takeSnapshot(
   pausing: Pausing,
   step: Extract<VolumeStep, { readonly kind: 'backup' }>,
 ): Promise<Pick<VolumeStepResult, 'snapshot' | 'sizeBytes'>> {
-  const {
-    context: { queries },
-    report,
-  } = command;
+  const { queries } = command.context;
   const { hold, node, id } = pausing;
   const { name, repository, series } = step;
   if (step.command !== undefined) {
-    report({
-      kind: 'progress',
-      id,
-      status: 'working',
-      text: 'Backing up',
-      details: `on ${node.hostname}`,
-    });
+    command.report(backingUp(id, `on ${node.hostname}`));
     const result = await askRestic(command, node, step);
     await hold.release();
     return result;

@@ -45,6 +45,7 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
     const from = get(view, 'node', nodeId ?? '')?.hostname;
     if (lostMs === undefined || desired !== 'present' || from === undefined) continue;
     const period = { copiedMs: Number(labels[copyLabels.copiedMs]), lostMs: Number(lostMs) };
+    const removal = removeLostWrites(name);
     yield {
       kind: 'failed-over',
       key: name,
@@ -54,7 +55,7 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
       projectName: volumeNamed(view, original)?.projectName ?? undefined,
       sinceMs: createdMs,
       cause: `the standby copy of volume ${original} has taken over from ${from}, ${lostWritesText(period)}`,
-      fix: advice`volume ${name} on ${from} has these writes; once you no longer need them: \`${removeLostWrites(name)}\``,
+      fix: advice`volume ${name} on ${from} has these writes; once you no longer need them: \`${removal}\``,
     };
   }
 }
