@@ -39,13 +39,9 @@ export function dutiesOf(
           return performBackup({ ...context, dispatch }, { name, plan }, signal);
         }),
     },
-    restores: {
-      isNeeded: (objects) => hasRecordOf(objects, restoreRecords),
-      load: async () => [(await import('./app-backups/end-restore.ts')).abandonedRestores(context)],
-    },
-    imports: {
-      isNeeded: (objects) => hasRecordOf(objects, importRecords),
-      load: async () => [(await import('./docker-import/settle.ts')).abandonedImports(context)],
+    abandonedWork: {
+      isNeeded: (objects) => hasRecordOf(objects, restoreRecords) || hasRecordOf(objects, importRecords),
+      load: async () => [(await import('./recovery/abandoned-work.ts')).abandonedWork(context)],
     },
     rehearsals: {
       isNeeded: (objects) => hasRecordOf(objects, copyRecords),

@@ -1,7 +1,6 @@
 import { AppError } from '../base/app-error.ts';
 import type { Clock } from '../base/clock.ts';
 import { derived } from '../base/derived.ts';
-import { withoutLogins } from '../base/shown-url.ts';
 import { pathVolumesOf, volumeWithId } from '../cluster/decide/locations/path-volumes.ts';
 import { type StoredClaim, storedClaims } from '../cluster/decide/locations/restoring.ts';
 import { get, servicesOfProject, type View, volumesOfProject } from '../cluster/state/view.ts';
@@ -17,8 +16,8 @@ export type Claim = {
   readonly importId?: string | undefined;
   readonly volumes?: readonly string[];
   readonly group?: Pick<DataGroup, 'volumeIds' | 'slots'>;
-  /** Instead of data: the place of the backups that it reads or removes. */
-  readonly repository?: string;
+  /** Instead of data: what else it works on, such as `repository /mnt/backup`. */
+  readonly subject?: string;
 };
 
 export type DataLock = Disposable & {
@@ -134,9 +133,9 @@ function storedRival(parts: Parts, claim: Claim): StoredClaim | undefined {
 /** `shop`, `volume shop_db`, and `service shop_web` for anonymous volumes. */
 function subjectsOf(
   view: View,
-  { operation, project = '', volumes = [], group, repository }: Claim,
+  { operation, project = '', volumes = [], group, subject }: Claim,
 ): string[] {
-  if (repository !== undefined) return [`repository ${withoutLogins(repository)}`];
+  if (subject !== undefined) return [subject];
   if (operation === 'deployment') return [project];
   const services = servicesOfProject(view, project);
   const ids = [

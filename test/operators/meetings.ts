@@ -29,7 +29,9 @@ const commands: Record<string, [DataOperation, (operator: Operator) => Promise<s
   'compose up': ['deployment', deploy],
 };
 
-const onData = Object.keys(operationTexts).filter((one) => !['reading', 'removal'].includes(one));
+const onData = Object.keys(operationTexts).filter(
+  (one) => !['reading', 'removal', 'import', 'recovery'].includes(one),
+);
 
 export const meetingCases = Object.fromEntries([
   ...Object.keys(commands).flatMap((name) =>
@@ -112,7 +114,7 @@ async function removeDuringRestore(operator: Operator): Promise<void> {
   await flotilla(operator, 'backup run all');
   const parts = partsOf(operator);
   const place = parts.queries.applicationScheduleOf('app').source.repository.RESTIC_REPOSITORY;
-  using lock = await lockData(parts, { operation: 'reading', repository: place });
+  using lock = await lockData(parts, { operation: 'reading', subject: `repository ${place}` });
   await flotilla(operator, 'backup run all', { interruptMs: heldMs });
   if (repository.removed.length > 0) world.fail('backup', 'a backup was removed while it was read');
   lock[Symbol.dispose]();

@@ -37,6 +37,7 @@ const loadedOnDemand = [
   'actions/app-backups/end-restore',
   'actions/app-backups/kept-paths',
   'actions/app-backups/on-node',
+  'actions/recovery/abandoned-work',
   'actions/recovery/recover',
   'actions/app-backups/rehearse',
   'actions/app-backups/restore-backup',

@@ -1,28 +1,17 @@
 import { isAppError, messageOf } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
-import { changesCollection } from '../../cluster/state/records.ts';
 import type { ControlResponse } from '../../manager/control.ts';
-import { restoreOf } from '../../manager/data-lock.ts';
 import type { Hold } from '../../manager/holds.ts';
-import type { Controller } from '../../manager/runner.ts';
 import {
   asideOf,
   type RestoreRecord,
   restoreRecords,
   type Staged,
 } from '../../model/backups/records.ts';
-import type { ManagerContext } from '../context.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
-import {
-  type Command,
-  never,
-  recordKeptPath,
-  reportCopy,
-  requireReady,
-  unattended,
-} from '../data-steps/command.ts';
+import { type Command, never, recordKeptPath, reportCopy, requireReady } from '../data-steps/command.ts';
 import { noteRestored } from '../data-steps/pause.ts';
-import { changeRecord, recordOf, waitsForNode } from './restore-record.ts';
+import { changeRecord, recordOf } from './restore-record.ts';
 import { ask } from '../data-steps/backup-steps.ts';
 import { type DataGroup, keptAdvice } from '../../model/data/data-hold.ts';
 
@@ -31,33 +20,6 @@ export type Swap = Staged & {
   readonly labels?: Readonly<Record<string, string>>;
   readonly isForDump?: boolean;
 };
-
-const lookEveryMs = 2_000;
-
-/** Ends the restores whose commands have ended without doing so, as after a power cut or a change of leader. */
-export function abandonedRestores(context: ManagerContext): Controller {
-  return {
-    name: 'restores',
-    concerns: ({ events }) => changesCollection(events, restoreRecords),
-    due: () => (context.queries.records(restoreRecords).length > 0 ? [{ key: 'round' }] : []),
-    run: (_, signal) => endAbandoned(context, signal).then(() => lookEveryMs),
-  };
-}
-
-async function endAbandoned(context: ManagerContext, signal: AbortSignal): Promise<void> {
-  const command = await unattended(context, signal);
-  for (const { key: project, value: record } of context.queries.records(restoreRecords))
-    if (restoreOf(context, project) === undefined)
-      await endRestore(command, project).catch(async (error: unknown) => {
-        context.log.warn('restore.not-ended', { project, error: String(error) });
-        const failure = waitsForNode(context, record) ? undefined : messageOf(error);
-        if (failure === record.failure) return;
-        await context.records.edit((table) => {
-          const now = table.get(restoreRecords, project);
-          if (now?.suffix === record.suffix) table.put(restoreRecords, project, { ...now, failure });
-        });
-      });
-}
 
 /**
  * Starts the application of a restore that is done, or puts it back as it was. Every step can be repeated, and the

@@ -27,7 +27,21 @@ export function changeRecord(
   table.put(restoreRecords, project, { ...now, ...change(now) });
 }
 
-export function waitsForNode({ queries }: ManagerContext, { staged }: RestoreRecord): boolean {
+/** Notes why a restore could not be ended. The wait for a node is no failure, and can't be given up. */
+export function noteRestoreFailure(
+  context: ManagerContext,
+  { project, suffix }: { readonly project: string; readonly suffix: string },
+  reason: string,
+): Promise<void> {
+  return context.records.edit((table) => {
+    const now = table.get(restoreRecords, project);
+    if (now?.suffix !== suffix) return;
+    const failure = waitsForNode(context, now) ? undefined : reason;
+    if (failure !== now.failure) table.put(restoreRecords, project, { ...now, failure });
+  });
+}
+
+function waitsForNode({ queries }: ManagerContext, { staged }: RestoreRecord): boolean {
   return staged.some((one) => queries.get('node', one.nodeId)?.status === 'down');
 }
 

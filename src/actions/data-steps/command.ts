@@ -1,5 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { sha256Hex } from '../../base/sha256.ts';
+import { withoutLogins } from '../../base/shown-url.ts';
 import { type Claim, type DataLock, lockData } from '../../manager/data-lock.ts';
 import type { Hold, Holds } from '../../manager/holds.ts';
 import { type KeptPathRecord, keptPathRecords } from '../../model/backups/records.ts';
@@ -46,10 +47,11 @@ export function lockRepository(
   variables: Readonly<Record<string, string>>,
 ): Promise<DataLock> {
   const repository = (variables['RESTIC_REPOSITORY'] ?? '').replace(/^local:|\/+$/g, '');
-  return lockFor(command, { operation, repository });
+  return lockFor(command, { operation, subject: `repository ${withoutLogins(repository)}` });
 }
 
-async function lockFor(
+/** Like `lockData`, and reports the wait. */
+export async function lockFor(
   { context, signal, report }: Pick<Command, 'context' | 'signal' | 'report'>,
   claim: Claim,
 ): Promise<DataLock> {

@@ -3,9 +3,9 @@ import { randomHexId } from '../../base/ids.ts';
 import { type ImportRecord, importRecords } from '../../model/backups/docker-import.ts';
 import { restoreFrom, type RestoreSource } from '../app-backups/restore.ts';
 import type { Caller } from '../caller.ts';
-import type { Command } from '../data-steps/command.ts';
+import { type Command, lockFor } from '../data-steps/command.ts';
 import { checkImport, requireFree } from './check.ts';
-import { advance, claim, removeHere, settleAfterFailure, startHere } from './settle.ts';
+import { advance, importClaim, removeHere, settleAfterFailure, startHere } from './settle.ts';
 import { ask, copyLive, type Importing, partOf, reach, stepOn, tellDocker } from './steps.ts';
 
 /** Moves applications from Docker. After a failure before their start, they run in Docker again. */
@@ -47,7 +47,7 @@ async function move(
   caller: Caller,
 ): ReturnType<typeof startHere> {
   const { record, signal } = importing;
-  using _claim = await claim(importing, record.id);
+  using _lock = await lockFor(importing, importClaim(record.id));
   await begin(importing);
   try {
     await copyLive(
@@ -75,7 +75,7 @@ async function move(
 /** Imports begin one at a time, so that no application is in two of them. */
 async function begin(importing: Importing): Promise<void> {
   const { context, record } = importing;
-  using _claim = await claim(importing, 'new');
+  using _lock = await lockFor(importing, { operation: 'import', subject: 'a new import' });
   requireFree({ ...importing, report: () => undefined });
   await context.records.edit((table) => table.put(importRecords, record.id, record));
 }

@@ -1,9 +1,6 @@
 import { messageOf } from '../../base/app-error.ts';
-import { derived } from '../../base/derived.ts';
-import { changesCollection } from '../../cluster/state/records.ts';
 import type { ControlResponse } from '../../manager/control.ts';
-import type { Records } from '../../manager/records.ts';
-import type { Controller } from '../../manager/runner.ts';
+import type { Claim } from '../../manager/data-lock.ts';
 import {
   importFailure,
   type ImportRecord,
@@ -11,24 +8,16 @@ import {
   namesOf,
 } from '../../model/backups/docker-import.ts';
 import { ignoreRefusal } from '../app-backups/end-restore.ts';
-import { awaitEarlier, waitWhile } from '../app-backups/preconditions.ts';
+import { awaitEarlier } from '../app-backups/preconditions.ts';
 import type { ManagerContext } from '../context.ts';
-import { type Command, never, requireReady, unattended } from '../data-steps/command.ts';
+import { type Command, never, requireReady } from '../data-steps/command.ts';
 import { ask, type Importing, reach, stepOn, tellDocker, warn } from './steps.ts';
 
 type Phase = ImportRecord['phase'];
 
-const lookEveryMs = 2_000;
-
-/** The IDs of the imports that somebody works on. */
-const conducted = derived((_records: Records) => new Set<string>());
-
-/** Waits until nobody else works on an import. */
-export async function claim(command: Command, id: string): Promise<Disposable> {
-  const ids = conducted(command.context.records);
-  while (ids.has(id)) await waitWhile(command, 'Other operation', () => ids.has(id));
-  ids.add(id);
-  return { [Symbol.dispose]: () => void ids.delete(id) };
+/** Only one command at a time works on an import. */
+export function importClaim(id: string): Claim {
+  return { operation: 'import', subject: `import ${id}` };
 }
 
 /** Stores the next phase. Errors: DAEMON_IMPORT_FAILED if another leader has taken over meanwhile. */
@@ -49,37 +38,22 @@ function forget({ context, record }: Importing): Promise<void> {
   return context.records.edit((table) => table.remove(importRecords, record.id));
 }
 
-/** Settles the imports whose commands are gone, as after a power cut or a change of leader. */
-export function abandonedImports(context: ManagerContext): Controller {
-  const open = (): string[] =>
-    context.queries
-      .records(importRecords)
-      .flatMap(({ key, value }) => (value.phase === 'moved' ? [] : key));
-  return {
-    name: 'imports',
-    concerns: ({ events }) => changesCollection(events, importRecords),
-    due: () => (open().length > 0 ? [{ key: 'round' }] : []),
-    run: async (_, signal) => {
-      const command = await unattended(context, signal);
-      for (const id of open()) {
-        if (conducted(context.records).has(id)) continue;
-        using _claim = await claim(command, id);
-        await settleAfterFailure(command, id);
-      }
-      return lookEveryMs;
-    },
-  };
-}
-
 /** If this fails too, the record gets the reason for `status`, and the leader tries again. */
 export async function settleAfterFailure(command: Command, id: string): Promise<void> {
-  await settle(command, id).catch(async (error: unknown) => {
-    const failure = messageOf(error);
-    warn(command, failure);
-    await command.context.records.edit((table) => {
-      const now = table.get(importRecords, id);
-      if (now !== null && now.failure !== failure) table.put(importRecords, id, { ...now, failure });
-    });
+  await settle(command, id).catch((error: unknown) => {
+    warn(command, messageOf(error));
+    return noteImportFailure(command.context, id, messageOf(error));
+  });
+}
+
+export function noteImportFailure(
+  { records }: ManagerContext,
+  id: string,
+  failure: string,
+): Promise<void> {
+  return records.edit((table) => {
+    const now = table.get(importRecords, id);
+    if (now !== null && now.failure !== failure) table.put(importRecords, id, { ...now, failure });
   });
 }
 

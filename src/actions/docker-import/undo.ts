@@ -10,10 +10,10 @@ import {
 import { partText } from '../../model/backups/manifest.ts';
 import { groupsToHold } from '../app-backups/end-restore.ts';
 import { awaitRelease, awaitRuns } from '../app-backups/preconditions.ts';
-import { type Command, never } from '../data-steps/command.ts';
+import { type Command, lockFor, never } from '../data-steps/command.ts';
 import { requireOwnVolumes } from './check.ts';
 import { requireNothingNewerInDocker } from './newer-data.ts';
-import { advance, claim, settle, settleAfterFailure } from './settle.ts';
+import { advance, importClaim, settle, settleAfterFailure } from './settle.ts';
 import {
   ask,
   copyLive,
@@ -30,7 +30,7 @@ type CopyBack = { readonly volume: DockerVolume; readonly backFrom: string };
 
 /** `--undo`. After a failure before Docker has all data, the applications run in Flotilla again. */
 export async function undo(command: Command, id: string, replacesNewer: boolean): Promise<void> {
-  using _claim = await claim(command, id);
+  using _lock = await lockFor(command, importClaim(id));
   const importing = importingOf(command, id);
   try {
     if (['starting', 'moved', 'undoing'].includes(importing.record.phase))
@@ -44,7 +44,7 @@ export async function undo(command: Command, id: string, replacesNewer: boolean)
 
 /** `--finish`. It also gives up a return to Docker that keeps failing, and then removes nothing. */
 export async function finish(command: Command, id: string): Promise<void> {
-  using _claim = await claim(command, id);
+  using _lock = await lockFor(command, importClaim(id));
   const importing = importingOf(command, id);
   const { phase, failure, docker, nodeId, applications } = importing.record;
   const names = namesOf(importing.record);

@@ -1,12 +1,10 @@
 import { removeNode } from '../../api/nodes.ts';
 import { isAppError } from '../../base/app-error.ts';
-import { derived } from '../../base/derived.ts';
-import type { Records } from '../../manager/records.ts';
 import { awaitsRestore, isOldCopy } from '../../model/data/data-hold.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { BackupPlan } from '../../model/schedules/schedules.ts';
 import type { Caller } from '../caller.ts';
-import type { Command } from '../data-steps/command.ts';
+import { type Command, lockFor } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { restore } from '../volume-data/restore.ts';
 import { awaitEarlier, waitWhile } from '../app-backups/preconditions.ts';
@@ -14,21 +12,9 @@ import { restoreApplication } from '../app-backups/restore-backup.ts';
 import { warn } from '../data-steps/backup-steps.ts';
 import { recoverReadOnlyFiles } from './read-only-files.ts';
 
-const recoveriesOf = derived((_records: Records) => new Set<Command>());
-
 /** `backup recover`. A schedule is resumed once its data is back, so the command can be repeated after a failure. */
 export async function recover(command: Command, caller: Caller): Promise<void> {
-  const queue = recoveriesOf(command.context.records).add(command);
-  try {
-    // One that was interrupted may still be undoing its last restore.
-    await waitWhile(command, 'Previous recovery', () => [...queue][0] !== command);
-    await recoverPaused(command, caller);
-  } finally {
-    queue.delete(command);
-  }
-}
-
-async function recoverPaused(command: Command, caller: Caller): Promise<void> {
+  using _lock = await lockFor(command, { operation: 'recovery', subject: 'the cluster' });
   const { context, signal, report } = command;
   const backups = await context.schedules.backups();
   const paused = backups.list().filter((one) => one.pausedMs !== undefined);

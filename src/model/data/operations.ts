@@ -1,6 +1,7 @@
 /**
  * A restore is a `download` until it begins to change the data. A `copy` is one round of a standby copy. A `reading`
- * by a restore and the `removal` of old backups concern a repository.
+ * by a restore and the `removal` of old backups concern a repository. An `import` and a `recovery` consist of restores,
+ * which take the data.
  */
 export type DataOperation =
   | 'backup'
@@ -11,7 +12,9 @@ export type DataOperation =
   | 'copy'
   | 'deployment'
   | 'reading'
-  | 'removal';
+  | 'removal'
+  | 'import'
+  | 'recovery';
 
 /** What an operation does that finds another one at work on the same data. */
 export type Meeting = 'runs' | 'waits' | 'cancels' | 'fails';
@@ -59,6 +62,9 @@ const meetings: Record<DataOperation, Partial<Record<DataOperation, Meeting>>> =
   deployment: { restore: 'fails' },
   reading: { removal: 'waits' },
   removal: { reading: 'waits' },
+  import: { import: 'waits' },
+  // One that was interrupted may still be undoing its last restore.
+  recovery: { recovery: 'waits' },
 };
 
 export function meetingOf(arriving: DataOperation, atWork: DataOperation): Meeting {
@@ -76,4 +82,6 @@ export const operationTexts: Readonly<Record<DataOperation, string>> = {
   deployment: 'deployed',
   reading: 'read by a restore',
   removal: 'cleared of old backups',
+  import: 'worked on',
+  recovery: 'recovered',
 };
