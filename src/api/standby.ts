@@ -56,7 +56,8 @@ export const acceptVolumeLoss = operation({
   permission: 'admin',
   runsOn: 'leader',
   summary:
-    'Confirm that a volume was emptied on purpose, so that its standby copy can be replaced or removed',
+    'Confirm that a volume was emptied on purpose, so that its standby copy can be replaced or removed. ' +
+    'After the failover of a path, this ends the report of its lost writes',
   parameters: { name: text },
   response: message(none),
 });

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { AppError } from '../../src/base/app-error.ts';
 import type { Incoming, VolumeTransfers } from '../../src/engine/volume/volume-transfers.ts';
 import { isPathVolume } from '../../src/model/data/path-volume.ts';
@@ -37,7 +38,7 @@ export function fakeTransfers(machine: Machine): VolumeTransfers {
   const { binds, copies, engine } = machine;
   const { volumes } = engine;
   const root = `${engine.info().dataRoot}/volumes/.incoming`;
-  const dirOf = ({ name, id }: Incoming): string => `${root}/${name}/${id}`;
+  const dirOf = ({ name, id }: Incoming): string => join(root, name, id);
   removeCopies(root);
   return {
     survey: async () => ({ sizeBytes: 1, fileCount: 1, ...space }),

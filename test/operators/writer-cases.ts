@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { leaseMs } from '../../src/model/standby/policy.ts';
+import { failoverDelayMs, leaseMs } from '../../src/model/standby/policy.ts';
 import { flotilla } from './operator.ts';
 import { bringBack, lose } from './standbys.ts';
 import { machineWith } from './volume-backups.ts';
@@ -49,6 +49,34 @@ export const writerCases = wikiCases({
     await run(promotion, /^failed[^]*Waiting[^]*has returned with the newer data/);
     await world.pass(30_000);
     assert.equal(machineWith(operator, 'wiki_db'), machine);
+  },
+  'a path fails over by itself, and status names the lost writes': async ({
+    operator,
+    world,
+    up,
+    run,
+  }) => {
+    const path = `${operator.directory}/pgdata`;
+    const holder = () =>
+      [...operator.cluster.machines].find(
+        (one) => one.isRunning && one.runningContainers.some(({ service }) => service === 'pg'),
+      );
+    const pg = { ...db, volumes: ['./pgdata:/db'], 'x-standby': { every: '1h', failover: 'auto' } };
+    await up({ pg }, {});
+    const other = [...operator.cluster.machines].at(-1);
+    await run(`volume move ./pgdata ${other.name}`);
+    await world.pass(15_000);
+    lose(operator, other, 'power');
+    operator.oracle.giveUp(() => true);
+    await world.pass(failoverDelayMs + 60_000, () => holder() !== undefined);
+    assert.ok(holder()?.binds.has(path));
+    await bringBack(operator, other, 'power');
+    await world.pass(60_000);
+    assert.notEqual(holder(), other);
+    await run('status', new RegExp(`pgdata on ${other.name} has these writes`));
+    await run('volume accept-loss ./pgdata');
+    await world.pass(15_000);
+    assert.doesNotMatch(await run('status', /./), /has these writes/);
   },
   'a promotion waits for the lease of a writer whose daemon has died': async ({
     operator,

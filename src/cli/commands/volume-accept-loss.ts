@@ -1,16 +1,17 @@
 import { acceptVolumeLoss } from '../../api/standby.ts';
+import { volumeNameOf } from '../../model/data/path-volume.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 
 export const volumeAcceptLossCommand: Definition = defineCommand('volume accept-loss', run, (command) =>
   command
     .description(
-      'Confirm that a volume was emptied on purpose, and give up the data in its standby copy',
+      'Give up the standby copy of an emptied volume, or the writes that a path has lost in a failover',
     )
     .argument('<volume>'),
 );
 
 async function run({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {
-  await (await context.daemon()).call(acceptVolumeLoss, { name });
+  await (await context.daemon()).call(acceptVolumeLoss, { name: volumeNameOf(name, context.cwd) });
   await context.out.write(`${name}\n`);
 }

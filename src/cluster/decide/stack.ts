@@ -176,7 +176,7 @@ export function decideStack(
     ...checkTriggers(chosen),
     ...checkCanaries(chosen),
     ...checkShared(deployment.project),
-    ...checkPathStandby(deployment),
+    ...checkPathStandby(view, deployment),
     ...checkPathChanges(view, deployment),
     ...[networks, volumes, secrets, configs].flatMap((one) => one.diagnostics),
   ];

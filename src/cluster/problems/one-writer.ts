@@ -1,9 +1,10 @@
 import { copyLabels } from '../../model/data/data-hold.ts';
-import { removeLostWrites } from '../../model/problems/fix-actions.ts';
+import { acceptLostWrites, removeLostWrites } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
 import type { WithheldTask } from '../../model/problems/node-report.ts';
 import { lostWritesText } from '../../model/standby/standby.ts';
 import { volumeNamed } from '../decide/node-bindings.ts';
+import { standbysOf } from '../decide/standby/groups.ts';
 import { allOf, get } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { reportsOf } from './nodes.ts';
@@ -38,7 +39,7 @@ export function* withheldContainers(facts: Facts): Iterable<Finding> {
     }
 }
 
-/** A failover is listed as long as the volume with the lost writes exists. */
+/** A failover is listed as long as the volume with the lost writes exists; for a path, until the loss is accepted. */
 export function* failovers({ view }: Facts): Iterable<Finding> {
   for (const { name, labels, nodeId, desired, createdMs } of allOf(view, 'volume')) {
     const { [copyLabels.of]: original = '', [copyLabels.lostMs]: lostMs } = labels;
@@ -47,15 +48,39 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
     const period = { copiedMs: Number(labels[copyLabels.copiedMs]), lostMs: Number(lostMs) };
     const removal = removeLostWrites(name);
     yield {
-      kind: 'failed-over',
+      ...aboutFailover(original, from, period),
       key: name,
-      severity: 'warning',
-      title: 'Failed over',
-      subject: { type: 'volume', name: original },
       projectName: volumeNamed(view, original)?.projectName ?? undefined,
       sinceMs: createdMs,
-      cause: `the standby copy of volume ${original} has taken over from ${from}, ${lostWritesText(period)}`,
       fix: advice`volume ${name} on ${from} has these writes; once you no longer need them: \`${removal}\``,
     };
   }
+  for (const { volume, record } of standbysOf(view)) {
+    const { lostWrites } = record;
+    const from = get(view, 'node', lostWrites?.nodeId ?? '')?.hostname;
+    if (lostWrites === undefined || from === undefined) continue;
+    const acceptance = acceptLostWrites(volume.name);
+    for (const path of lostWrites.paths)
+      yield {
+        ...aboutFailover(path, from, lostWrites),
+        key: `${path} ${lostWrites.lostMs}`,
+        projectName: volume.projectName ?? undefined,
+        sinceMs: lostWrites.lostMs,
+        fix: advice`${path} on ${from} has these writes; once you no longer need them: \`${acceptance}\``,
+      };
+  }
+}
+
+function aboutFailover(
+  name: string,
+  from: string,
+  period: Parameters<typeof lostWritesText>[0],
+): Pick<Finding, 'kind' | 'severity' | 'title' | 'subject' | 'cause'> {
+  return {
+    kind: 'failed-over',
+    severity: 'warning',
+    title: 'Failed over',
+    subject: { type: 'volume', name },
+    cause: `the standby copy of volume ${name} has taken over from ${from}, ${lostWritesText(period)}`,
+  };
 }

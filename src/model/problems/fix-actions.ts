@@ -1,3 +1,4 @@
+import { shellWord } from '../../base/shell-word.ts';
 import { renewCommand } from '../ingress/certificate-text.ts';
 import type { FixAction } from './fix.ts';
 
@@ -102,11 +103,16 @@ export const promoteCopy = (name: string): FixAction => ({
 });
 
 export const acceptVolumeLoss = (name: string): FixAction => ({
-  command: `flotilla volume accept-loss ${name}`,
+  command: `flotilla volume accept-loss ${shellWord(name)}`,
   label: 'Accept the loss',
   loss: 'The next standby copy replaces the one that still has the data.',
   operation: 'acceptVolumeLoss',
   input: { name },
+});
+
+export const acceptLostWrites = (name: string): FixAction => ({
+  ...acceptVolumeLoss(name),
+  loss: 'The lost writes are no longer reported. Their files stay on the former node.',
 });
 
 export const removeLostWrites = (name: string): FixAction => ({

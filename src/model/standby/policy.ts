@@ -83,10 +83,7 @@ export function standbyProblem(volume: Volume): KeyProblem | null {
 /** A mistake in `x-standby` of a service, which is for its paths in the project. */
 export function pathStandbyProblem(service: Extensions): KeyProblem | null {
   const read = service[standbyKey] === undefined ? undeclaredPolicy : readPolicy(service[standbyKey]);
-  if ('path' in read) return read;
-  return read.failover === 'auto'
-    ? wrong('failover', 'must be manual; only a named volume fails over by itself')
-    : null;
+  return 'path' in read ? read : null;
 }
 
 const defaults = { every: '1m', max_pause: '2s', failover: 'manual' } as const;

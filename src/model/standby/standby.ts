@@ -46,6 +46,8 @@ const recordShape = object({
   formerNodeId: optional(text),
   /** The volumes that have lost nearly all the data that the copy has. The copy is neither replaced nor removed. */
   emptied: optional(listOf(text)),
+  /** After a failover, these paths of the former node have the writes between the copy and that node's loss. */
+  lostWrites: optional(object({ paths: listOf(text), nodeId: text, copiedMs: number, lostMs: number })),
   /** Why the last attempt has failed, and on the way to which node. */
   failure: optional(object({ message: text, hint: optional(text), nodeId: optional(text) })),
 });

@@ -2,6 +2,7 @@ import type { Protection } from '../../../model/backups/protection.ts';
 import { lastBackupRecords } from '../../../model/backups/records.ts';
 import { dataText, type NodeData } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
+import { writesBorrowedVolumes } from '../../../model/services/borrowed.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { recordOf } from '../../state/records.ts';
@@ -17,9 +18,9 @@ import { nodeBindingOf } from '../node-bindings.ts';
 import { unmetConstraint } from '../schedule/filters.ts';
 import { otherNodeFor } from '../schedule/schedule.ts';
 import { standbysOf } from '../standby/groups.ts';
+import { boundPaths, isOverlapping } from './mounts.ts';
 import { currentData } from './node-data.ts';
 import { locationsOf } from './record.ts';
-import { isPathVolume } from '../../../model/data/path-volume.ts';
 import { isWithin } from '../../../base/absolute-path.ts';
 import { volumesOf } from './groups.ts';
 import { projectPathsOf } from './path-volumes.ts';
@@ -100,7 +101,8 @@ function risksOn(
       (one) =>
         (standby === undefined ||
           (one.kind === 'path' && !copied.some((path) => isWithin(path, one.name)))) &&
-        usersOf(view, one).includes(service),
+        usersOf(view, one).includes(service) &&
+        (one.kind !== 'path' || needsPath(service, one.name)),
     );
     const forData = ties.length > 0 ? ', and keep its data in volumes with x-standby' : '';
     if (
@@ -119,9 +121,7 @@ function risksOn(
       return [
         {
           cause: `${name} waits until you promote ${standby.volume.name}`,
-          remedy: isPathVolume(standby.volume.name)
-            ? 'use a named volume with failover: auto'
-            : 'set failover: auto in x-standby',
+          remedy: 'set failover: auto in x-standby',
         },
       ];
     if (ties.length === 0) return crowdingOf(view, service);
@@ -142,6 +142,14 @@ function risksOn(
   return hasQuorum
     ? risks
     : [...risks, { cause: 'no leader is left to replace its containers', remedy: 'run three managers' }];
+}
+
+/** A node remembers a path that a service has written to, also once the files travel with the deployment. */
+function needsPath(service: ServiceObject, path: string): boolean {
+  return (
+    writesBorrowedVolumes(service.spec) ||
+    boundPaths(service).some((one) => isOverlapping(one.source, path))
+  );
 }
 
 /** In: a service whose containers are all on one node. That is a risk if the scheduler could part them. */

@@ -8,10 +8,11 @@ import {
   policyOf,
   standbyKey,
   standbyLabel,
+  type StandbyPolicy,
   standbyProblem,
 } from '../../../model/standby/policy.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { allOf, get, type View } from '../../state/view.ts';
+import { allOf, get, servicesOfProject, type View } from '../../state/view.ts';
 import { put } from '../draft.ts';
 import { problem } from '../stack-objects.ts';
 import { pathsOf, projectDirOf, readMounts } from '../../../model/data/mount-kinds.ts';
@@ -64,8 +65,8 @@ export function withStandby(view: View, project: Project, volumes: Volumes): Vol
   return { ids: volumes.ids, changes, diagnostics };
 }
 
-/** Warnings for `x-standby` of services that gives them no copy. Earlier releases ignored that key. */
-export function checkPathStandby(deployment: PreparedDeployment): Diagnostic[] {
+/** Warnings for `x-standby` of services that gives them no copy, or a risky failover. Earlier releases ignored that key. */
+export function checkPathStandby(view: View, deployment: PreparedDeployment): Diagnostic[] {
   const declaring = Object.entries(deployment.project.services).filter(
     ([, spec]) => spec[standbyKey] !== undefined && pathsOf(spec).length > 0,
   );
@@ -78,10 +79,20 @@ export function checkPathStandby(deployment: PreparedDeployment): Diagnostic[] {
           message: 'it has no data in the project',
           hint: `use a path such as ./data, or a volume with ${standbyKey}`,
         };
-    if (message === '') return [];
-    const path = `services.${name}`;
-    const text = `service ${name} gets no standby copy: ${message}`;
-    return problem({ severity: 'warning', code: 'CLUSTER_STANDBY_LIMITED', message: text, hint, path });
+    const warning = (text: string, fix: string): Diagnostic =>
+      problem({
+        severity: 'warning',
+        code: 'CLUSTER_STANDBY_LIMITED',
+        message: text,
+        hint: fix,
+        path: `services.${name}`,
+      });
+    if (message !== '') return warning(`service ${name} gets no standby copy: ${message}`, hint);
+    const policy = policyOf({ labels: { [standbyLabel]: labelOf(spec) ?? '' } });
+    const former = servicesOfProject(view, deployment.project.name).find((one) => one.name === name);
+    const isNew = former === undefined || labelOf(former.spec) !== labelOf(spec);
+    const limit = isNew && policy !== null ? failoverLimitOf(view, policy) : null;
+    return limit === null ? [] : warning(`service ${name}: ${limit[0]}`, limit[1]);
   });
 }
 
@@ -106,7 +117,14 @@ function limitOf(view: View, volume: VolumeObject): readonly [string, string] | 
       'no standby copies are made while a manager with a version before 0.3.0 leads',
       `upgrade ${outdated.join(', ')}`,
     ];
-  return policy.failover === 'auto' && managers.length < 3
+  return failoverLimitOf(view, policy);
+}
+
+function failoverLimitOf(view: View, { failover }: StandbyPolicy): readonly [string, string] | null {
+  const nodes = allOf(view, 'node');
+  return failover === 'auto' &&
+    nodes.length > 1 &&
+    nodes.filter((one) => one.role === 'manager').length < 3
     ? [
         'with `failover: auto`, its containers stop while the cluster has no leader, ' +
           'and the cluster has fewer than three managers',

@@ -41,10 +41,17 @@ export function judgeCopy(
   };
 }
 
-/** Lets the next round replace or remove the copy. Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_STANDBY_FAILED. */
+/**
+ * Lets the next round replace or remove the copy, or ends the report of the writes that a path has lost in a failover.
+ * Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_STANDBY_FAILED.
+ */
 export function decideAcceptedLoss(view: View, name: string): Change[] {
   findVolume(view, name);
   const standby = standbyNamed(view, name);
+  if (standby?.record.lostWrites !== undefined) {
+    const { lostWrites: _lostWrites, ...others } = standby.record;
+    return [putRecord(standbyRecords, standby.volume.id, others)];
+  }
   const { emptied, copy, failure: _, ...rest } = standby?.record ?? { nodeIds: [] };
   if (standby === undefined || emptied === undefined || copy === undefined)
     throw new AppError({

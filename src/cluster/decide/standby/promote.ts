@@ -1,5 +1,6 @@
 import { AppError } from '../../../base/app-error.ts';
 import { copyLabels, type LeftVolume } from '../../../model/data/data-hold.ts';
+import { isPathVolume } from '../../../model/data/path-volume.ts';
 import { ageMsMax, failoverDelayMs, standbyKey } from '../../../model/standby/policy.ts';
 import { ageText, standbyRecords } from '../../../model/standby/standby.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
@@ -24,6 +25,8 @@ export type Promotion = Standby & {
   /** Until then, a fenced container may still write on the lost node. 0 if there is no such container. */
   readonly writesUntilMs: number;
 };
+
+type Loss = { readonly copiedMs: number; readonly lostMs: number };
 
 /** Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_PROMOTION_REFUSED. */
 export function planPromotion(view: View, name: string): Promotion {
@@ -87,32 +90,35 @@ export function decidePromotion(
   const volumeIds = promotion.group.volumeIds.filter((id) => !staying.includes(id));
   const group = { ...promotion.group, volumeIds };
   const former = group.nodeId === '' ? {} : { formerNodeId: group.nodeId };
+  const loss = lossOf(view, promotion);
+  // The former node keeps a path where it is, so no volume can record its loss.
+  const paths = left.map((one) => one.name).filter(isPathVolume);
+  const lost = loss !== null &&
+    paths.length > 0 && { lostWrites: { ...loss, paths, nodeId: group.nodeId } };
   return [
     ...handOver(view, { group, to: copy.node }, ids),
     ...(group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids)).map((one) =>
-      withLoss(view, promotion, one),
+      withLoss(one, loss),
     ),
     ...servicesOf(view, group).flatMap((one) =>
       one.run === undefined ? [] : [patch<'service'>(one, { desired: 'removed' })],
     ),
-    putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former }),
+    putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former, ...lost }),
   ];
 }
 
-/** Nobody may be watching a failover, so the volume that stays behind records it for `status`. */
-function withLoss(view: View, { policy, group, copy }: Promotion, change: Change): Change {
+/** Nobody may be watching a failover, so `status` names the lost writes. null after a manual promotion. */
+function lossOf(view: View, { policy, group, copy }: Promotion): Loss | null {
   const lostMs = get(view, 'node', group.nodeId)?.lastContactMs;
-  if (
-    policy.failover !== 'auto' ||
-    lostMs == null ||
-    change.kind !== 'put' ||
-    change.object.kind !== 'volume'
-  )
-    return change;
+  return policy.failover === 'auto' && lostMs != null ? { copiedMs: copy.timeMs, lostMs } : null;
+}
+
+function withLoss(change: Change, loss: Loss | null): Change {
+  if (loss === null || change.kind !== 'put' || change.object.kind !== 'volume') return change;
   const labels = {
     ...change.object.labels,
-    [copyLabels.copiedMs]: String(copy.timeMs),
-    [copyLabels.lostMs]: String(lostMs),
+    [copyLabels.copiedMs]: String(loss.copiedMs),
+    [copyLabels.lostMs]: String(loss.lostMs),
   };
   return patch<'volume'>(change.object, { labels });
 }
