@@ -93,6 +93,7 @@ const revision = named(
   'Revision',
   'An application as it was deployed, and what was changed then. `subject` and `author` are those of the commit, ' +
     'and `run` has the log of a push. `restores`: the revision that a rollback has restored. ' +
+    '`restoredFrom`: the snapshot of a restore, or `Docker` for an import. ' +
     '`adoptedFrom`: the nodes whose containers were newer than the store, and have made this revision.',
   object({
     number: integer,
@@ -105,6 +106,7 @@ const revision = named(
     author: optional(text),
     run: optional(integer),
     restores: optional(integer),
+    restoredFrom: optional(text),
     adoptedFrom: optional(texts),
     failedService: optional(text),
     changes: texts,

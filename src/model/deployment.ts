@@ -89,6 +89,8 @@ export type PreparedDeployment = Deployment & {
   readonly request?: DeploymentRequest | undefined;
   /** The number of the revision that a rollback restores. */
   readonly restores?: number;
+  /** See `DeploymentRecord`. */
+  readonly restoredFrom?: string;
   /**
    * The one service that it puts, and what that has to be until then: see cluster/decide/docker-
    * clients/service-put.ts.

@@ -28,6 +28,13 @@ export const protectionCases = wikiCases({
     await run('compose -p wiki restore');
     await has('wiki_old', 'a');
     await run('volume ls --all-nodes', /wiki_old +wiki /);
+    await run('compose -p wiki history', /restored from snapshot/);
+  },
+  'status names no path as a tie once the service has stopped mounting it': async ({ up, run }) => {
+    await up({ db: { ...db, volumes: ['./conf:/conf'] } }, {});
+    await run('status wiki', /db waits for .*conf/);
+    await up({ db: { ...db, volumes: [] } }, {});
+    assert.doesNotMatch(await run('status wiki', /./), /db waits for/);
   },
   'status lists what the last backup lacks, and what it has warned of': async ({
     operator,

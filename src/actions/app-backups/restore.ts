@@ -215,6 +215,7 @@ async function replace(restoring: Restoring): Promise<void> {
 
 function deploymentOf({
   backup,
+  text,
   savedMs: chosenMs,
 }: RestoreSource): GivenDeployment & Pick<PreparedDeployment, 'images'> {
   return {
@@ -228,6 +229,7 @@ function deploymentOf({
     ),
     options: { ...backup.deployment.options, noStart: true, removeOrphans: true },
     kept: null,
+    restoredFrom: text,
   };
 }
 

@@ -103,14 +103,17 @@ function mergedSeries(all: readonly Series[]): Series[] {
 
 function deploymentsOf({ queries }: ManagerContext, project: string): Deployment[] {
   if (queries.get('project', project) === null) return [];
-  return queries.revisions(project).map(({ number, deployedMs, result, subject, restores }) => ({
-    kind: 'deployment',
-    timeMs: deployedMs,
-    revision: number,
-    ...(result !== undefined && { result }),
-    ...(subject !== undefined && { subject }),
-    ...(restores !== undefined && { restores }),
-  }));
+  return queries
+    .revisions(project)
+    .map(({ number, deployedMs, result, subject, restores, restoredFrom }) => ({
+      kind: 'deployment',
+      timeMs: deployedMs,
+      revision: number,
+      ...(result !== undefined && { result }),
+      ...(subject !== undefined && { subject }),
+      ...(restores !== undefined && { restores }),
+      ...(restoredFrom !== undefined && { restoredFrom }),
+    }));
 }
 
 /** Describing a revision compares all of its services, so each is only described until its deployment has ended. */

@@ -114,7 +114,7 @@ export function recordRevision(
 /** `origin`: the revision whose commit the new one keeps, unless the deployment has a commit. */
 function newRecord(
   view: View,
-  { project, options, request, commit, restores }: PreparedDeployment,
+  { project, options, request, commit, restores, restoredFrom }: PreparedDeployment,
   {
     deployed,
     origin,
@@ -132,6 +132,7 @@ function newRecord(
     ...(author === undefined ? {} : { author }),
     ...(run === undefined ? {} : { run: run.number }),
     ...(restores === undefined ? {} : { restores }),
+    ...(restoredFrom === undefined ? {} : { restoredFrom }),
     ...(options.isAtomic === true
       ? {}
       : { awaited: { goal, services: deployed, fromRevision: view.revision } }),

@@ -37,6 +37,7 @@ export const incidentShape = named(
       result: optional(text),
       subject: optional(text),
       restores: optional(integer),
+      restoredFrom: optional(text),
     }),
     crash: object({
       kind: oneOf('crash'),

@@ -62,8 +62,8 @@ export function responseTimeText(ms: number): string {
 function textOf(incident: Exclude<Incident, BadRequest>): string {
   if (incident.kind === 'problem') return `${subjectText(incident.problem)}: ${incident.problem.cause}`;
   if (incident.kind === 'deployment') {
-    const { revision, restores, result } = incident;
-    const [subject = incident.subject] = originTexts({ restores });
+    const { revision, restores, restoredFrom, result } = incident;
+    const [subject = incident.subject] = originTexts({ restores, restoredFrom });
     return `deployment of revision ${revision}${subject ? ` (${subject})` : ''}${result ? `: ${result}` : ''}`;
   }
   const { containerName, node, exitCode, isOfMemory } = incident;

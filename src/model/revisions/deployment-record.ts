@@ -20,6 +20,8 @@ export type DeploymentRecord = {
   readonly run?: number;
   /** A rollback has restored the revision with this number. */
   readonly restores?: number;
+  /** A restore or an import has deployed it: `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z`, or `Docker`. */
+  readonly restoredFrom?: string;
   /** Nobody has deployed it: the store was behind these nodes, and has adopted what they ran. By hostname. */
   readonly adoptedFrom?: readonly string[];
   readonly failedService?: string;
@@ -46,13 +48,15 @@ export function causeAndDetails({ message }: ObjectError): { cause: string; deta
 type Shown = { readonly [Key in keyof DeploymentRecord]?: DeploymentRecord[Key] | undefined };
 
 /** Where a deployment has come from, in a few words each. */
-export function originTexts({ user, subject, author, run, restores, adoptedFrom }: Shown): string[] {
+export function originTexts(shown: Shown): string[] {
+  const { user, subject, author, run, restores, restoredFrom, adoptedFrom } = shown;
   const isOfPush = run !== undefined && (user === undefined || user.startsWith('git:'));
   const isOfRoot = user === undefined || user === unnamed.socket;
   // Root is only named where the author of the commit would be taken for the deployer.
   const isNamed = !isOfPush && (!isOfRoot || subject !== undefined);
   return [
     ...(restores === undefined ? [] : [`rollback to revision ${restores}`]),
+    ...(restoredFrom === undefined ? [] : [`restored from ${restoredFrom}`]),
     ...(adoptedFrom === undefined ? [] : [`adopted from the containers on ${adoptedFrom.join(', ')}`]),
     ...(subject === undefined
       ? []

@@ -10,7 +10,8 @@ import type { ManagerContext } from '../../context.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
 
 export type DeployingCaller = Caller & Pick<CheckOptions, 'logins'>;
-export type GivenDeployment = Deployment & Pick<PreparedDeployment, 'logins' | 'kept' | 'put'>;
+export type GivenDeployment = Deployment &
+  Pick<PreparedDeployment, 'logins' | 'kept' | 'put' | 'restoredFrom'>;
 
 export type UpOptions = {
   readonly goal: Goal;
