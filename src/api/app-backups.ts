@@ -15,6 +15,7 @@ import {
   variants,
 } from '../base/shape.ts';
 import { gap, place, readBack } from '../model/backups/records.ts';
+import { copyLabels } from '../model/data/data-hold.ts';
 import { connection, events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
 import { repository, series } from './volume-data.ts';
@@ -170,6 +171,12 @@ const keptPath = named(
     'answered.',
   object({ name: text, path: text, node: text, sizeBytes: nullable(number) }),
 );
+
+/** Lists show kept paths among the kept volumes. */
+export function keptPathAsVolume({ path, ...kept }: KeptPath): ClusterVolume {
+  const unknown = { projectName: null, isInUse: false, lastBackupMs: null, standby: null };
+  return { ...kept, ...unknown, labels: { [copyLabels.of]: path } };
+}
 
 export const listKeptPaths = operation({
   method: 'GET',

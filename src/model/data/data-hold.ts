@@ -94,6 +94,20 @@ export function keptAdvice(name: string): string {
   return `To get them back: flotilla volume put-back ${name}; to delete them: flotilla volume rm ${name}`;
 }
 
+/** Where kept files have been: in a volume, in a path, or in `/data of db` for an anonymous volume. */
+export function formerPlaceOf({
+  labels,
+}: {
+  readonly labels: Readonly<Record<string, string>>;
+}): string {
+  const {
+    [copyLabels.of]: former = '',
+    [copyLabels.target]: target,
+    [copyLabels.owner]: owner,
+  } = labels;
+  return target === undefined ? former : `${target} of ${owner?.split('/')[1]}`;
+}
+
 export function setAsideText({
   name,
   labels,
@@ -101,8 +115,7 @@ export function setAsideText({
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
 }): string {
-  const { [copyLabels.of]: former, [copyLabels.target]: target, [copyLabels.owner]: owner } = labels;
-  const what = target === undefined ? former : `${target} of ${owner?.split('/')[1]}`;
+  const what = formerPlaceOf({ labels });
   if (copyLabels.lasting in labels)
     return (
       `volume ${what} is anonymous, so the next \`up\` starts without its files. They are kept. ` +

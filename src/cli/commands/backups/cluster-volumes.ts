@@ -1,8 +1,13 @@
-import { type ClusterVolume, listClusterVolumes, listKeptPaths } from '../../../api/app-backups.ts';
+import {
+  type ClusterVolume,
+  keptPathAsVolume,
+  listClusterVolumes,
+  listKeptPaths,
+} from '../../../api/app-backups.ts';
 import { isAppError } from '../../../base/app-error.ts';
 import { humanSize } from '../../../base/units.ts';
 import { matchesVolume } from '../../../docker/volumes/volumes.ts';
-import { copyLabels, isOldCopy, isSetAside } from '../../../model/data/data-hold.ts';
+import { isOldCopy, isSetAside } from '../../../model/data/data-hold.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 import { spanText } from '../../print/human.ts';
@@ -52,8 +57,7 @@ async function keptPaths(context: CliContext): Promise<ClusterVolume[]> {
     if (isAppError(error) && unanswered.includes(error.code)) return [];
     throw error;
   });
-  const unknown = { projectName: null, isInUse: false, lastBackupMs: null, standby: null };
-  return all.map(({ path, ...one }) => ({ ...one, ...unknown, labels: { [copyLabels.of]: path } }));
+  return all.map(keptPathAsVolume);
 }
 
 function rowOf(

@@ -1,8 +1,8 @@
-import { Archive, ArchiveRestore, ArrowRightLeft, ArrowUpFromLine } from 'lucide-react';
+import { Archive, ArchiveRestore, ArrowRightLeft, ArrowUpFromLine, Undo2 } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { planPromotion, promoteVolume } from '../../../api/standby.ts';
 import { listVolumeSnapshots } from '../../../api/storage.ts';
-import { backUpVolume, moveVolume, restoreVolume } from '../../../api/volume-data.ts';
+import { backUpVolume, moveVolume, putVolumeBack, restoreVolume } from '../../../api/volume-data.ts';
 import { ageText } from '../../../model/standby/standby.ts';
 import { type Started, startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
@@ -61,6 +61,35 @@ export function MoveButton({
           ))}
         </select>
       </label>
+    </DialogButton>
+  );
+}
+
+export function PutBackButton({
+  name,
+  place,
+}: {
+  readonly name: string;
+  readonly place: string;
+}): ReactNode {
+  return (
+    <DialogButton
+      className="quiet"
+      label={
+        <>
+          <Undo2 /> <span>Put back</span>
+        </>
+      }
+      name={`Put back ${name}`}
+      title={`Put back ${name}?`}
+      verb="Put back"
+      isDestructive
+      onConfirm={() => startChange(`Put back ${name}`, client.events(putVolumeBack, { name }), kept)}
+    >
+      <p>
+        These files replace those in <strong>{place}</strong>, and its services restart. The present
+        files are kept under another name.
+      </p>
     </DialogButton>
   );
 }

@@ -1,26 +1,39 @@
 import { HardDrive } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import { type ClusterVolume, listClusterVolumes } from '../../../api/app-backups.ts';
+import {
+  type ClusterVolume,
+  keptPathAsVolume,
+  listClusterVolumes,
+  listKeptPaths,
+  removeKeptPath,
+} from '../../../api/app-backups.ts';
 import { listStandbyCopies } from '../../../api/standby.ts';
 import { removeVolume } from '../../../api/volumes.ts';
+import { isAppError } from '../../../base/app-error.ts';
 import { listedSize } from '../../../base/units.ts';
+import { formerPlaceOf, isOldCopy } from '../../../model/data/data-hold.ts';
+import { isPathVolume } from '../../../model/data/path-volume.ts';
 import type { StandbyStatus } from '../../../model/standby/standby.ts';
 import { startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { useApplications, useNodes } from '../../data/cluster.ts';
-import { useQuery } from '../../data/query.ts';
+import { useQuery, useRead } from '../../data/query.ts';
 import { useCan, useIsLimited } from '../../data/session.ts';
 import { RemoveButton } from '../../parts/dialog.tsx';
 import { Ago, ApplicationLink, Badge } from '../../parts/marks.tsx';
 import { Empty, Loaded, Page } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { volumePath } from '../../paths.ts';
-import { BackupButtons, MoveButton, PromoteButton } from './volume-data.tsx';
+import { BackupButtons, MoveButton, PromoteButton, PutBackButton } from './volume-data.tsx';
 
 export function VolumesPage(): ReactNode {
   // Each call measures all volumes.
-  const result = useQuery(listClusterVolumes, {}, { kinds: ['volume', 'service'], everyMs: 60_000 });
+  const isAdmin = useCan('admin');
+  const result = useRead(`volumes ${isAdmin}`, (signal) => readVolumes(isAdmin, signal), {
+    kinds: ['volume', 'service'],
+    everyMs: 60_000,
+  });
   return (
     <Page
       title="Volumes"
@@ -41,6 +54,19 @@ export function VolumesPage(): ReactNode {
   );
 }
 
+/** Only admins see the former files of paths, and a leader of version 0.4.0 has no list of them. */
+async function readVolumes(isAdmin: boolean, signal: AbortSignal): Promise<ClusterVolume[]> {
+  const volumes = await client.call(listClusterVolumes, {}, signal);
+  const paths = isAdmin
+    ? await client
+        .call(listKeptPaths, {}, signal)
+        .catch((error: unknown) =>
+          isAppError(error, 'DAEMON_NODE_OUTDATED') ? [] : Promise.reject(error),
+        )
+    : [];
+  return [...volumes, ...paths.map(keptPathAsVolume)];
+}
+
 function Volumes({ volumes }: { readonly volumes: readonly ClusterVolume[] }): ReactNode {
   const canChange = useCan('change');
   const nodes = useNodes().data ?? [];
@@ -59,7 +85,7 @@ function Volumes({ volumes }: { readonly volumes: readonly ClusterVolume[] }): R
           title: 'Name',
           cell: (one) => {
             const name = isAnonymous(one) ? one.name.slice(0, 12) : one.name;
-            return canChange && one.sizeBytes !== null ? (
+            return canChange && one.sizeBytes !== null && !isPathVolume(one.name) ? (
               <Link href={volumePath(one)}>{name}</Link>
             ) : (
               name
@@ -85,7 +111,7 @@ function Volumes({ volumes }: { readonly volumes: readonly ClusterVolume[] }): R
         {
           title: 'Use',
           kind: 'wide',
-          cell: (one) => (one.isKept === true ? 'Kept' : one.isInUse ? 'In use' : 'Unused'),
+          cell: (one) => usageText(one),
         },
         {
           title: 'Last backup',
@@ -116,6 +142,12 @@ function Volumes({ volumes }: { readonly volumes: readonly ClusterVolume[] }): R
   );
 }
 
+function usageText(volume: ClusterVolume): string {
+  if (isOldCopy(volume)) return `Kept from ${formerPlaceOf(volume)}`;
+  if (volume.isKept === true) return 'Kept';
+  return volume.isInUse ? 'In use' : 'Unused';
+}
+
 function standbyCell(standby: StandbyStatus | undefined): ReactNode {
   if (standby === undefined) return null;
   const { node, timeMs, isTooOld, failure } = standby;
@@ -143,18 +175,19 @@ function VolumeActions({
   const { name, node, isInUse, projectName } = volume;
   const isAdmin = useCan('admin');
   const isLimited = useIsLimited();
-  const isNamed = !isAnonymous(volume);
+  const isPath = isPathVolume(name);
+  const isNamed = !isAnonymous(volume) && !isPath;
+  const remove = (): Promise<unknown> =>
+    isPath ? client.call(removeKeptPath, { body: { name } }) : client.call(removeVolume, { name });
   const hasServices = useApplications().data?.some((one) => one.name === projectName) === true;
   return (
     <>
       {hasStandby && !isLimited && <PromoteButton name={name} />}
+      {isAdmin && isOldCopy(volume) && <PutBackButton name={name} place={formerPlaceOf(volume)} />}
       {isNamed && !isLimited && <MoveButton name={name} from={node} />}
       {isNamed && isAdmin && <BackupButtons name={name} />}
       {!(isInUse && hasServices) && (
-        <RemoveButton
-          what={`volume ${name}`}
-          onConfirm={() => startChange(`Remove ${name}`, client.call(removeVolume, { name }))}
-        >
+        <RemoveButton what={`volume ${name}`} onConfirm={() => startChange(`Remove ${name}`, remove())}>
           <p>
             This deletes all files in <strong>{name}</strong> on {node}. It can't be undone. It is
             refused while a service uses the volume.
