@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { backupRecords } from '../../src/model/schedules/schedules.ts';
 import { backUp, restore } from './backups.ts';
 import { repository } from './fake-restic.ts';
 import { turnOn } from './faults.ts';
@@ -67,6 +68,60 @@ export const recoveryCases = wikiCases({
       ]),
     ),
   ),
+  ...Object.fromEntries(
+    [
+      ['wiki', 'copy'],
+      ['copy', 'wiki'],
+    ].map((names) => [
+      `a shared path is recovered from the newer backup, that of ${names[1]}`,
+      async ({ operator, world, up, run }) => {
+        const uploads = () => operator.cluster.leader.machine.binds.get('/srv/uploads');
+        for (const name of names) {
+          await up(
+            { [name]: { ...db, volumes: ['/srv/uploads:/u'], ...on('node.role==manager') } },
+            {},
+            { name },
+          );
+          await run(`backup schedule ${name} --cron '0 3 1 6 *' --application ${name} --init`);
+        }
+        await backUp(operator);
+        for (const name of names) {
+          uploads().add({ name: `before ${name}`, modifiedMs: 1 });
+          await run(`backup run ${name}`);
+          await world.pass(2_000);
+        }
+        await restore(operator, undefined, async () => {
+          // The first application starts before the second one replaces its files.
+          operator.oracle.giveUp(() => true);
+          await run('backup recover -y');
+        });
+        assert.ok([...uploads()].some((one) => one.name === `before ${names[1]}`));
+      },
+    ]),
+  ),
+  'status recommends a recovery that has only the schedule of the store left': async ({
+    operator,
+    world,
+    up,
+    run,
+    schedule,
+  }) => {
+    await up({ db });
+    await schedule();
+    await run('backup run n');
+    await run("backup schedule state --cron '0 3 1 6 *' --store-snapshot --init");
+    await backUp(operator);
+    await restore(operator, undefined, async () => {
+      await run('backup recover -y');
+      const { records } = operator.cluster.leader.daemon.parts.manager;
+      void records.edit((table) =>
+        table.put(backupRecords, 'state', { ...table.get(backupRecords, 'state'), pausedMs: 1 }),
+      );
+      await world.pass(15_000);
+      await run('status', /flotilla backup recover/);
+      await run('backup recover -y');
+    });
+  },
   'a lost path with a backup is awaited until it is given up': async ({
     operator,
     world,

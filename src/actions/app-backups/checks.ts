@@ -4,6 +4,7 @@ import { isWithin } from '../../base/absolute-path.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
+import { projectDirOf, readMounts, sourcesOf } from '../../model/data/mount-kinds.ts';
 import { isBeforeVersion5 } from '../../model/node-version.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Caller } from '../caller.ts';
@@ -65,6 +66,32 @@ export async function checkPlaces(
     };
     const found = await inspectPlace(command, { ...target, project }, question);
     if (found !== null) reportConcerned(command, part, found);
+  }
+}
+
+/** Names the read-only paths outside the project that neither the backup nor an empty machine has. */
+export async function warnOfMissingPaths(
+  command: Command,
+  { deployment, parts }: Manifest,
+  nodeId: string,
+): Promise<void> {
+  const { project, files = {} } = deployment;
+  if (command.context.queries.services(project.name).length > 0) return;
+  const mounts = readMounts(project, projectDirOf(deployment)).filter((one) => !one.isWritable);
+  const saved = parts.flatMap((one) => (one.kind === 'path' ? one.name : []));
+  for (const name of sourcesOf(mounts, 'files-elsewhere')) {
+    if (files[name] !== undefined || saved.some((one) => isWithin(one, name))) continue;
+    const place = { kind: 'path', name } as const;
+    // Only a path that exists can be refused.
+    const found = await inspectPlace(command, { project: project.name, nodeId, place }).catch(
+      (error: unknown) => (isAppError(error, 'ENGINE_VOLUME_BACKUP') ? null : Promise.reject(error)),
+    );
+    if (found?.isMissing === true)
+      warn(
+        command,
+        `neither the backup nor ${command.nodeOf(nodeId).hostname} has ${name}, so containers get an empty directory ` +
+          `(put the files back, and run: flotilla compose -p ${project.name} restart)`,
+      );
   }
 }
 

@@ -14,7 +14,7 @@ import { checkProjectName } from '../projects/project-name.ts';
 import { type Command, lockRepository } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { noteBackup } from '../data-steps/pause.ts';
-import { checkPlaces } from './checks.ts';
+import { checkPlaces, warnOfMissingPaths } from './checks.ts';
 import { chooseBackup } from './choose.ts';
 import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication } from './copies.ts';
 import { differingVariables, reportPlan, variablesToAdd, warnOfNewerFiles, withLoads } from './plan.ts';
@@ -52,6 +52,7 @@ export async function restoreApplication(
   requireUndoable(command, project, source.backup);
   if (from === project) warnOfNewerFiles(command, source);
   reportPlan(command, source);
+  if (from === project && !isDataOnly) await warnOfMissingPaths(command, source.backup, caller.nodeId);
   if (wanted.isDryRun === true)
     return await checkRestore(command, source, { caller, repository: variables });
   await awaitEarlier(command, project);

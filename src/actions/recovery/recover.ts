@@ -10,6 +10,7 @@ import { restore } from '../volume-data/restore.ts';
 import { awaitEarlier, waitWhile } from '../app-backups/preconditions.ts';
 import { restoreApplication } from '../app-backups/restore-backup.ts';
 import { warn } from '../data-steps/backup-steps.ts';
+import { inRecoveryOrder } from './order.ts';
 import { recoverReadOnlyFiles } from './read-only-files.ts';
 
 /** `backup recover`. A schedule is resumed once its data is back, so the command can be repeated after a failure. */
@@ -27,12 +28,7 @@ export async function recover(command: Command, caller: Caller): Promise<void> {
   await recoverReadOnlyFiles(command, { lost, nodeId: caller.nodeId });
   await giveUp(command, lost);
   const failed: string[] = [];
-  // The backup of an application also brings the volumes that have schedules of their own.
-  const order = paused.toSorted(
-    (a, b) =>
-      Number(b.plan.source.kind === 'application') - Number(a.plan.source.kind === 'application'),
-  );
-  const waiting = new Set(order);
+  const waiting = new Set(await inRecoveryOrder(command, paused));
   for (const {
     name,
     plan: { source },

@@ -68,8 +68,9 @@ export function nodesToRecover(view: View): NodeObject[] {
 export function isRecoveryDue(view: View): boolean {
   const ids = allOf(view, 'cluster')[0]?.restore?.nodeIds ?? [];
   const former = ids.flatMap((id) => get(view, 'node', id) ?? []);
+  // The schedule of the store is no reason to give nodes up, but the command ends by resuming it.
   const isWaiting = recordsOf(view, backupRecords).some(
-    ({ value }) => value.pausedMs !== undefined && 'name' in value.plan.source,
+    ({ value }) => value.pausedMs !== undefined && ('name' in value.plan.source || former.length === 0),
   );
   return (
     ids.length > 0 && isWaiting && former.every((one) => one.isAwaited === true && one.role === 'worker')
