@@ -1,6 +1,7 @@
 import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { newNode } from '../../src/cluster/decide/node-facts.ts';
 import { get } from '../../src/cluster/state/view.ts';
+import type { VolumeTransfers } from '../../src/engine/volume/volume-transfers.ts';
 import type { NodeObject } from '../../src/model/objects.ts';
 import { type Daemon, startDaemon } from './daemon.ts';
 import { Machine, type Witness } from './machine.ts';
@@ -20,6 +21,8 @@ export class Cluster {
   isSwarm = false;
   /** Has the directories of the daemons, if their files are real. */
   dir = '';
+  /** Replaces some of a machine's transfers, if its files are real. */
+  transfersOf?: (machine: Machine) => Partial<VolumeTransfers>;
   readonly #witness: Witness;
   #machineCount = 0;
 

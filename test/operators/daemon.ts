@@ -60,7 +60,7 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
   const { clock } = machine.process;
   const { random } = cluster.world;
   const log = logOf(cluster, machine);
-  const engine = machine.slowEngine();
+  const engine = machine.slowEngine(cluster.transfersOf?.(machine));
   const bootId = `${name}-boot-${machine.bootCount}`;
   const facts: NodeFacts = {
     ...node,

@@ -115,7 +115,7 @@ export class Machine {
   }
 
   /** The engine for the current process: its calls take time, and never return once the process is dead. */
-  slowEngine(): Engine {
+  slowEngine(ownTransfers: object = {}): Engine {
     const { engine, process } = this;
     const { containers, images } = engine;
     const slow =
@@ -124,7 +124,7 @@ export class Machine {
         await process.clock.sleep(pick(this.#world.random, times));
         return call(...given);
       };
-    const transfers = fakeTransfers(this);
+    const transfers = { ...fakeTransfers(this), ...ownTransfers };
     return {
       ...engine,
       writtenBytes: (ids) => engine.writtenBytes(ids),

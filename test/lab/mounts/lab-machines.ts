@@ -8,7 +8,6 @@ import { type Ran, runProcess } from '../../run-process.ts';
 import { type Lab, openLab } from '../lab.ts';
 import { flotilla, type Machine } from '../machine.ts';
 import { startSwarm } from '../start-swarm.ts';
-import { permitsIn } from './hints.ts';
 import { type Mount, projectDir, repositoryDir, systemDir, type Way } from './layout.ts';
 import { lookScript, writeScript } from './one-machine.ts';
 import type { Machines, Outcome, Visit } from './site.ts';
@@ -85,26 +84,19 @@ export class LabMachines implements Machines {
     await Promise.all(this.#lab.machines.map((machine) => machine.run(['info'])));
   }
 
-  /** The server is installed anew, so the daemon's directory has the same path, as on real servers. */
-  async recover(): Promise<Outcome> {
-    const server = this.#server;
+  async runOnServer(args: readonly string[]): Promise<Outcome> {
     const env = { RESTIC_REPOSITORY: join(this.#safeDir, 'restic'), RESTIC_PASSWORD: 'horse' };
-    const run = async (...args: string[]): Promise<Outcome> =>
-      outcomeOf(await server.run(['compose', '-p', 'app', ...args], { env, ...slow }));
-    const backup = await run('backup', '--init');
-    if (!backup.isOk) return backup;
+    return outcomeOf(await this.#server.run(args, { env, ...slow }));
+  }
+
+  async replaceServers(): Promise<void> {
+    const server = this.#server;
     await this.#powerOff();
     for (const dir of [join(server.dir, 'root'), diskOf(server)]) {
       rmSync(dir, { recursive: true });
       mkdirSync(dir);
     }
     await this.#boot(server);
-    const first = await run('restore');
-    // The permits were lost with the servers.
-    const permits = first.isOk ? [] : permitsIn(first.output);
-    if (permits.length > 0) await server.ok(['permit', 'add', 'app', ...permits]);
-    const { isOk, output } = permits.length > 0 ? await run('restore') : first;
-    return { isOk, output: backup.output + output };
   }
 
   close(): Promise<void> {

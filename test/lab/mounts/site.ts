@@ -30,8 +30,10 @@ export type Machines = {
   readonly visit: (service: string, mounts: readonly Mount[], word: string) => Promise<Visit | null>;
   readonly grow: () => Promise<void>;
   readonly reboot: () => Promise<void>;
-  /** All servers are lost after a backup, and an empty machine restores it. */
-  readonly recover?: () => Promise<Outcome>;
+  /** Runs `flotilla` on the server, with the variables of a repository that outlives it. */
+  readonly runOnServer: (args: readonly string[]) => Promise<Outcome>;
+  /** All servers are lost. One is installed anew, so the daemon's directory has the same path, as on real servers. */
+  readonly replaceServers: () => Promise<void>;
   readonly close: () => Promise<void>;
 };
 
@@ -89,6 +91,21 @@ export class Site {
 
   compose(...args: readonly string[]): Promise<Outcome> {
     return this.machines.run(['compose', '-p', 'app', ...args]);
+  }
+
+  /** All servers are lost after a backup, and an empty machine restores it. */
+  async recover(): Promise<Outcome & { readonly restoreOutput?: string }> {
+    const { machines } = this;
+    const run = (...args: string[]) => machines.runOnServer(['compose', '-p', 'app', ...args]);
+    const backup = await run('backup', '--init');
+    if (!backup.isOk) return backup;
+    await machines.replaceServers();
+    const first = await run('restore');
+    // The permits were lost with the servers.
+    const permits = first.isOk ? [] : permitsIn(first.output);
+    if (permits.length > 0) await machines.runOnServer(['permit', 'add', 'app', ...permits]);
+    const { isOk, output } = permits.length > 0 ? await run('restore') : first;
+    return { isOk, output: `${backup.output}\n${output}`, restoreOutput: output };
   }
 
   /** If the first push is refused, the admin runs the one command that the refusal names. */

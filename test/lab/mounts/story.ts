@@ -46,7 +46,7 @@ export class Story {
       }),
       reboot: () => this.#reboot(),
       'down-and-up': () => this.#downAndUp(),
-      ...(machines.recover && { recovery: () => this.#recover() }),
+      recovery: () => this.#recover(),
     };
     for (const [name, step] of Object.entries(steps)) {
       if (only?.includes(name) === false) continue;
@@ -141,13 +141,16 @@ export class Story {
     return down.isOk ? this.#deploy() : down;
   }
 
-  /** A backup may lack a directory of the system, and files outside the project that are only read. It says so. */
+  /** A backup may lack a directory of the system, and files outside the project that are only read. The restore names those. */
   async #recover(): Promise<Outcome> {
-    const outcome = shown(await this.#site.machines.recover());
+    const outcome = await this.#site.recover();
+    shown(outcome);
     const isOutside = ({ path }: Mount): boolean =>
       !path.startsWith(this.#site.way === 'push' ? repositoryDir : projectDir);
-    this.#unsaved = warnedOf(outcome.output, this.#layout.mounts).filter(
-      (one) => one.place === 'system' || (one.isReadOnly && isOutside(one)),
+    const { mounts } = this.#layout;
+    const missed = warnedOf(outcome.restoreOutput ?? '', mounts);
+    this.#unsaved = warnedOf(outcome.output, mounts).filter(
+      (one) => one.place === 'system' || (one.isReadOnly && isOutside(one) && missed.includes(one)),
     );
     return outcome;
   }

@@ -21,14 +21,20 @@ FilledPath.prototype.sync = async () => undefined;
 
 export function pathOn(machineName: string, path: string): string {
   const isSeenAsItIs =
+    isWithin(`${disks.dir}/disks`, path) ||
     isWithin(`${disks.dir}/${machineName}/data`, path) ||
     (machineName === 'n1' && disks.isClientOnServer && isWithin(disks.dir, path));
   return isSeenAsItIs ? path : `${disks.dir}/disks/${machineName}${path}`;
 }
 
-export function resolveHostPath(path: string): string {
+/** The same on the machine that handles the current call. */
+export function pathHere(path: string): string {
   const machine = machinesByName.values().find((one) => one.binds === hostPaths.getStore());
-  return ownDirs.resolveHostPath(pathOn(machine?.name ?? 'n1', path));
+  return pathOn(machine?.name ?? 'n1', path);
+}
+
+export function resolveHostPath(path: string): string {
+  return ownDirs.resolveHostPath(pathHere(path));
 }
 
 /** An agent doesn't say on which machine it runs. */

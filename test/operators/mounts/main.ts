@@ -3,8 +3,17 @@ import { useStandIns } from '../stand-ins.ts';
 
 const onDisks = import.meta.resolve('./disks.ts');
 const ofPush = import.meta.resolve('./checkouts.ts');
+const ofBackups = import.meta.resolve('./backups.ts');
+const ofSteps = import.meta.resolve('./step-files.ts');
 
 await useStandIns([
+  [/\/src\/actions\/\S+ \S+\/(programs\/restic|still-copies)\.ts$/, ofBackups],
+  [/\/save-steps\.ts \S+\/path-volumes\.ts$/, ofBackups],
+  [
+    /\/src\/actions\/\S+\/(\w+-steps|survey|system-paths)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
+    ofSteps,
+  ],
+  [/\/project-steps\.ts$/, null],
   [/\/src\/(agent|actions)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/, onDisks],
   [/\/src\/agent\/project-files\.ts \S+\/packed-files\.ts$/, onDisks],
   [/\/src\/actions\/git\/\S+ \S+\/(remote|source-process)\.ts$/, ofPush],

@@ -2,6 +2,7 @@ import {
   appendFileSync,
   closeSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -19,10 +20,12 @@ import type { Machines, Outcome, Visit } from '../../lab/mounts/site.ts';
 import { Cluster } from '../cluster.ts';
 import { runCommand } from '../command.ts';
 import { machinesByName } from '../directories.ts';
+import { emptyRepository } from '../fake-restic.ts';
 import type { Container, Machine } from '../machine.ts';
 import { files } from '../memory-files.ts';
 import { publish } from '../registry.ts';
 import { clientOn } from '../releases/fake-process.ts';
+import { transfersOnDisk } from './backups.ts';
 import { disks, pathOn, WorldWithDisks } from './disks.ts';
 
 /** Like a real mount, a descriptor stays with its file when another one takes the name. */
@@ -33,26 +36,33 @@ const waitMsMax = 300_000;
 /** The machines of a story in the simulator. A container reads and writes what its agent has told the engine to mount. */
 export class SimulatedMachines implements Machines {
   readonly repositoryUrl = 'https://git.test/repo.git';
-  readonly #cluster: Cluster;
-  readonly #server: Machine;
+  #cluster: Cluster;
+  #server: Machine;
+  readonly #seed: number;
   readonly #way: Way;
   /** By container and target. */
   readonly #mounted = new Map<string, Mounted>();
 
   static async open(way: Way, seed: number): Promise<SimulatedMachines> {
     const machines = new SimulatedMachines(way, seed);
-    await machines.#cluster.world.pass(100);
+    await machines.#install();
     return machines;
   }
 
   private constructor(way: Way, seed: number) {
-    files.clear();
-    machinesByName.clear();
+    emptyRepository();
     disks.dir = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-mounts-')));
     disks.isClientOnServer = way === 'shell' || way === 'editor';
     this.#way = way;
+    this.#seed = seed;
+  }
+
+  async #install(): Promise<void> {
+    files.clear();
+    machinesByName.clear();
+    mkdirSync(pathOn('n1', '/'), { recursive: true });
     const witness = { started: (one: Container) => this.#start(one), finished: () => undefined };
-    this.#cluster = new Cluster(new WorldWithDisks(seed), witness);
+    this.#cluster = new Cluster(new WorldWithDisks(this.#seed), witness);
     this.#cluster.dir = disks.dir;
     publish(this.#cluster.registry, {
       name: 'busybox',
@@ -61,21 +71,35 @@ export class SimulatedMachines implements Machines {
       behaviour: 'serves',
       volumes: [],
     });
+    this.#cluster.transfersOf = transfersOnDisk;
     this.#server = this.#cluster.begin();
+    await this.#cluster.world.pass(100);
   }
 
   onDisk(path: string): string {
     return `${path}/`.startsWith(`${repositoryDir}/`) ? disks.dir + path : pathOn('n1', path);
   }
 
-  async run(args: readonly string[]): Promise<Outcome> {
+  run(args: readonly string[]): Promise<Outcome> {
+    return this.#run(args, {
+      cwd: this.#way === 'shell' || this.#way === 'laptop' ? this.onDisk(projectDir) : disks.dir,
+      remoteHost: this.#way === 'laptop' ? 'server' : undefined,
+    });
+  }
+
+  async runOnServer(args: readonly string[]): Promise<Outcome> {
+    const { isOk, output } = await this.#run(args, { cwd: disks.dir });
+    // The story knows its paths without the directory that has them.
+    return { isOk, output: output.replaceAll(`${disks.dir}/srv/`, '/srv/') };
+  }
+
+  async #run(args: readonly string[], place: { cwd: string; remoteHost?: string }): Promise<Outcome> {
     const lines: string[] = [];
     const outcome = await runCommand(this.#cluster, {
+      ...place,
       machine: this.#server,
-      cwd: this.#way === 'shell' || this.#way === 'laptop' ? this.onDisk(projectDir) : disks.dir,
       line: args.map((one) => `'${one}'`).join(' '),
       msMax: waitMsMax,
-      remoteHost: this.#way === 'laptop' ? 'server' : undefined,
       onLine: (line) => void lines.push(line),
       onError: ({ code, message, hint }) => void lines.push(`error ${code}: ${message}`, hint ?? ''),
     });
@@ -124,6 +148,14 @@ export class SimulatedMachines implements Machines {
     await this.#untilReady();
   }
 
+  async replaceServers(): Promise<void> {
+    for (const machine of this.#cluster.machines) machine.cutPower();
+    const outliving = ['restic', ...(this.#way === 'shell' ? [] : ['srv'])];
+    for (const name of readdirSync(disks.dir))
+      if (!outliving.includes(name)) rmSync(join(disks.dir, name), { recursive: true });
+    await this.#install();
+  }
+
   async close(): Promise<void> {
     if (process.env['VERBOSE']) console.log(this.#cluster.world.trace.map((one) => one.text).join('\n'));
     for (const { fd } of this.#mounted.values()) closeSync(fd);
@@ -142,7 +174,12 @@ export class SimulatedMachines implements Machines {
     const { world } = this.#cluster;
     for (const mount of engine.containers.mounts(id)) {
       if (mount.kind !== 'bind' && mount.kind !== 'volume') continue;
-      const path = pathOn(name, mount.kind === 'bind' ? mount.source : `/volumes/${mount.volumeName}`);
+      const path = pathOn(
+        name,
+        mount.kind === 'bind'
+          ? mount.source
+          : `${engine.info().dataRoot}/volumes/${mount.volumeName}/_data`,
+      );
       world.detail(`  ${mount.target} is ${path}`);
       const key = `${id} ${mount.target}`;
       if (this.#mounted.has(key)) closeSync(this.#mounted.get(key).fd);
