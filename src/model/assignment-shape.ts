@@ -358,6 +358,7 @@ const clusterNode: Shape<ClusterNode> = struct<ClusterNode>({
   number: integer,
   address: text,
   otherAddresses: optional(texts),
+  bootId: optional(text),
   publicKey: nullable(text),
   acceptsDirect: optional(flag),
 });

@@ -50,6 +50,8 @@ export type ClusterNode = OverlaySupport & {
   /** The address at which other nodes reach it. */
   readonly address: string;
   readonly otherAddresses?: readonly string[];
+  /** Missing from a leader of version 0.4 or earlier. */
+  readonly bootId?: string;
 };
 
 export type RemoteTask = {

@@ -64,6 +64,8 @@ export type OverlayPeer = {
   readonly publicKey: string | null;
   /** Packets within an encrypted network are sent to it through WireGuard alone, without VXLAN. */
   readonly isDirect?: boolean;
+  /** When it changes, the connections to and from the peer's containers are reset. */
+  readonly bootId?: string;
   /**
    * The parts of networks whose containers are on this peer, of both address families. They are blocks of a
    * subnet, or single addresses, which are more specific than the block that they are part of.

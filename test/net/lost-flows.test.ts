@@ -6,6 +6,7 @@ import { newlyLost } from '../../src/net/overlay/lost-flows.ts';
 function stateOf(
   subnets: Readonly<Record<string, readonly string[]>>,
   lostIps: readonly string[] = [],
+  bootIds: Readonly<Record<string, string>> = {},
 ): Pick<NodeNetworkState, 'overlay' | 'endpoints'> {
   const peers = Object.entries(subnets).map(([nodeId, all], index) => ({
     nodeId,
@@ -13,6 +14,7 @@ function stateOf(
     nodeNumber: index + 2,
     ip: '192.0.2.2',
     publicKey: null,
+    bootId: bootIds[nodeId],
     subnets: all.map((subnet) => ({ networkId: 'a', subnet, isEncrypted: true })),
   }));
   const overlay = {
@@ -46,6 +48,20 @@ test.for([
   ],
   ['the daemon was down meanwhile', null, stateOf(both, ['10.1.2.5']), ['10.1.2.5']],
   ['a node is removed', stateOf(both), stateOf({ three: both.three }), ['10.1.2.5', '10.1.2.6']],
+  [
+    'a node has booted',
+    stateOf(both, [], { two: 'a', three: 'a' }),
+    stateOf(both, [], { two: 'b', three: 'a' }),
+    ['10.1.2.5', '10.1.2.6'],
+  ],
+  [
+    'a node with a single address has booted',
+    stateOf(both, [], { two: 'a', three: 'a' }),
+    stateOf(both, [], { two: 'a', three: 'b' }),
+    ['10.1.2.7', '10.1.3.5'],
+  ],
+  ['an upgraded leader names the boots', stateOf(both), stateOf(both, [], { two: 'a' }), null],
+  ['an older leader takes over', stateOf(both, [], { two: 'a' }), stateOf(both), null],
   ['a node gives a block back', stateOf(both), stateOf({ ...both, two: [] }), null],
 ] as const)('the addresses whose connections are reset if %s', ([, before, now, expected]) => {
   const isLost = newlyLost(before, now);

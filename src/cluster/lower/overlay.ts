@@ -21,7 +21,7 @@ export function lowerPeers(
   singles: readonly SingleAddress[],
 ): OverlayPeer[] {
   const byNode = Map.groupBy(singles, (one) => one.nodeId);
-  return others.map(({ id, hostname, number, address, otherAddresses, publicKey, acceptsDirect }) => ({
+  return others.map(({ id, hostname, number, address, otherAddresses, publicKey, acceptsDirect, bootId }) => ({
     nodeId: id,
     hostname,
     nodeNumber: number,
@@ -29,6 +29,7 @@ export function lowerPeers(
     ...(otherAddresses && { otherIps: otherAddresses }),
     publicKey,
     ...(acceptsDirect === true ? { isDirect: true } : {}),
+    ...(bootId === undefined ? {} : { bootId }),
     subnets: subnetsOf(id, networks, byNode.get(id) ?? []),
   }));
 }

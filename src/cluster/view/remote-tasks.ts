@@ -21,7 +21,7 @@ import { otherAddressesOf } from '../../model/node-addresses.ts';
 
 /** null if networks don't span it. */
 export function clusterNodeOf(node: NodeObject): ClusterNode | null {
-  const { id, hostname, number, address, overlay } = node;
+  const { id, hostname, number, address, overlay, bootId } = node;
   const otherAddresses = otherAddressesOf(node);
   return number === undefined || address === null || overlay === undefined
     ? null
@@ -32,6 +32,7 @@ export function clusterNodeOf(node: NodeObject): ClusterNode | null {
         address,
         ...overlay,
         ...(otherAddresses.length > 0 && { otherAddresses }),
+        bootId,
       };
 }
 

@@ -26,9 +26,10 @@ const promptDelaysMs = [0, 1000, 4000];
 const tcp = 6;
 
 /**
- * Resets the TCP connections of containers that were lost with their node, which would otherwise hang for 15 minutes,
- * or for ever if they are idle. Their tracked state gets a mark, for which the rules answer each packet with a reset
- * (overlay-chains.ts); then the end that is left is made to send one. Other flows are deleted, and find a new target.
+ * Resets the TCP connections of containers that were lost with their node or its boot. They would otherwise hang for 15
+ * minutes, or for ever if they are idle. Their tracked state gets a mark, for which the rules answer each packet with a
+ * reset (overlay-chains.ts); then the end that is left is made to send one. Other flows are deleted, and find a new
+ * target.
  */
 export function createConnectionResets(names: KernelNames, parts: Parts): ConnectionResets {
   const closed = new AbortController();
