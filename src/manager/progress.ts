@@ -151,9 +151,9 @@ function throwFailures(failures: readonly Failure[]): void {
   if (first === undefined) return;
   const { code, message, hint, fact } = first.error;
   const { cause } = causeAndDetails(first.error);
-  const more = others
-    .filter((one) => one.error.message !== message && one.error.message !== cause)
-    .map((one) => `\n${one.error.message}`)
+  const more = [...new Set(others.map((one) => one.error.message))]
+    .filter((one) => one !== message && one !== cause)
+    .map((one) => `\n${one}`)
     .join('');
   throw new AppError({
     code: isErrorCode(code) ? code : 'CLUSTER_TASK_FAILED',

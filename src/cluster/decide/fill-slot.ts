@@ -133,8 +133,22 @@ function isRelieved(
   // After a restore, a node may bring a newer container that serves already.
   if (isServing(successor) && successor.rollout?.isSideBySide === false) return true;
   if (!isItsTurn) return false;
-  if (successor.rollout?.isSideBySide === true) return successor.rollout.readyMs !== null;
+  if (successor.rollout?.isSideBySide === true)
+    return successor.rollout.readyMs !== null || needsAddressOf(context.service, successor, task);
   return slot.canBegin && orderFor(context, slot, successor) === 'stop-first';
+}
+
+/** A subnet is full, and the old container has an address on each network of the new one. */
+function needsAddressOf(
+  { refs }: ServiceContext['service'],
+  successor: TaskObject,
+  old: TaskObject,
+): boolean {
+  return (
+    !successor.isAllocated &&
+    successor.status.error?.code === 'CLUSTER_POOL_EXHAUSTED' &&
+    Object.values(refs.networks).every((id) => old.attachments.some((one) => one.networkId === id))
+  );
 }
 
 function isUnmade(task: TaskObject): boolean {

@@ -42,6 +42,10 @@ export class NodeLoad {
     return this.#use.tasks;
   }
 
+  get free(): Candidate['free'] {
+    return this.#freeBeside(this.#use);
+  }
+
   get tasksOfService(): number {
     return this.#ownCount;
   }
@@ -60,15 +64,19 @@ export class NodeLoad {
     const free = predecessors.reduce((sum, task) => plus(sum, useOf(task), -1), this.#use);
     return {
       node: this.node,
-      free: {
-        nanoCpus: this.node.cpuCount * 1e9 - free.nanoCpus,
-        memoryBytes: this.node.memoryBytes - free.memoryBytes,
-      },
+      free: this.#freeBeside(free),
       usedPorts: this.#usedOf(serviceId, ports),
       tasks: free.tasks,
       tasksOfService: this.#ownCount - predecessors.length,
       outgoing: this.outgoing - this.#outgoingAmong(predecessors),
       failures: this.failures,
+    };
+  }
+
+  #freeBeside({ nanoCpus, memoryBytes }: NodeUse): Candidate['free'] {
+    return {
+      nanoCpus: this.node.cpuCount * 1e9 - nanoCpus,
+      memoryBytes: this.node.memoryBytes - memoryBytes,
     };
   }
 

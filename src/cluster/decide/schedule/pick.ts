@@ -9,7 +9,7 @@ export type Pick =
 /**
  * Picks the node for one task: among those that pass every filter and where the service doesn't keep failing, the one
  * in the emptiest branch of the spread preferences, then the one with the fewest tasks of the service, the fewest
- * tasks, and the lowest ID. If it keeps failing on all of them, its failures are ignored.
+ * tasks, the most unreserved memory, and the lowest ID. If it keeps failing on all of them, its failures are ignored.
  * In: candidates in any order. Bound: O(candidates × filters).
  */
 export function pickNode(demand: Demand, candidates: readonly Candidate[]): Pick {
@@ -60,7 +60,7 @@ export function asAvailable({ node: { shutdown: _, ...node }, ...one }: Candidat
   return { ...one, node: { ...node, status: 'ready', availability: 'active' } };
 }
 
-type Load = Omit<Candidate, 'free' | 'usedPorts'>;
+type Load = Omit<Candidate, 'usedPorts'>;
 
 function failing({ failures }: Load): number {
   return failures >= failuresMany ? failures : 0;
@@ -75,7 +75,11 @@ function byReplicas(a: Replicas, b: Replicas): number {
 
 export function byLoad(a: Load, b: Load): number {
   return (
-    failing(a) - failing(b) || byReplicas(a, b) || a.tasks - b.tasks || (a.node.id < b.node.id ? -1 : 1)
+    failing(a) - failing(b) ||
+    byReplicas(a, b) ||
+    a.tasks - b.tasks ||
+    b.free.memoryBytes - a.free.memoryBytes ||
+    (a.node.id < b.node.id ? -1 : 1)
   );
 }
 
