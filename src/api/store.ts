@@ -33,6 +33,8 @@ const storeMember = named(
   "A member of the store. `matchIndex`: the index up to which its log is known to match the leader's.",
   object({
     id: text,
+    /** That of its node. */
+    hostname: optional(text),
     address: nullable(text),
     role: oneOf('voter', 'learner'),
     isReachable: flag,
@@ -133,7 +135,8 @@ export const changeStoreMembers = operation({
   path: '/v1/store/members',
   permission: 'admin',
   runsOn: 'thisManager',
-  summary: 'Promote, remove or replace a member, or transfer the leadership to it',
+  summary:
+    'Promote, remove or replace a member, or transfer the leadership to it. The name of its node may stand for its ID',
   body: message(
     variants('kind', {
       promote: object({ kind: oneOf('promote'), ...memberId }),

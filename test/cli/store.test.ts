@@ -147,9 +147,9 @@ snapshot     to entry 1,000, 4KiB, 2 minutes old
 state        12 objects, feature level 1, 1 member removed
 keys         locked: each start needs an unlock key
 
-MEMBER    ADDRESS         ROLE      REACHABLE   LOG TO
-m1        -               voter     yes         1,234
-m2        10.0.0.2:7000   learner   no          7
+MEMBER    ADDRESS         ROLE      REACHABLE   LOG TO    NODE
+m1        -               voter     yes         1,234     -
+m2        10.0.0.2:7000   learner   no          7         -
 
 LATENCY                P50        P99        MAX       COUNT
 log write and fsync    ≤ 128 µs   ≤ 70 ms    70 ms     200
@@ -189,7 +189,7 @@ test("store members prints the members like status; --format json prints the dae
   const listed = contextOf({ ...status, members });
   await storeCommand.run(['members'], listed.context);
   expect(listed.written.join('').replaceAll(/ +$/gm, '')).toBe(
-    'MEMBER    ADDRESS   ROLE      REACHABLE   LOG TO\nm1        -         voter     yes         1,234\n',
+    'MEMBER    ADDRESS   ROLE      REACHABLE   LOG TO    NODE\nm1        -         voter     yes         1,234     -\n',
   );
   const asJson = contextOf({ ...status, members });
   await storeCommand.run(['members', '--format', 'json'], asJson.context);

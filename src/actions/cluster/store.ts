@@ -4,6 +4,7 @@ import {
   lockStoreKeys,
   rotateStoreKeys,
   snapshotStore,
+  type StoreMember,
   storeStatus,
   unlockStoreKeys,
 } from '../../api/store.ts';
@@ -16,8 +17,9 @@ import type { ManagerContext } from '../context.ts';
 
 /** Operations on the store itself. */
 export const storeActions: readonly Action[] = [
-  managerAction(storeStatus, async ({ store, etcd }) => ({
+  managerAction(storeStatus, async ({ store, etcd, queries }) => ({
     ...store.status(),
+    members: namedMembers({ store, queries }),
     featureLevel: store.featureLevel(),
     isAutolocked: store.isAutolocked(),
     metrics: store.metrics(),
@@ -25,7 +27,13 @@ export const storeActions: readonly Action[] = [
   })),
   managerAction(backupStore, (context, { body }, caller) => backUpStoreTo(context, body.path, caller)),
   managerAction(snapshotStore, ({ store }) => done(store.makeSnapshot())),
-  managerAction(changeStoreMembers, ({ store }, { body }) => store.changeMembers(body)),
+  managerAction(changeStoreMembers, (context, { body }) =>
+    context.store.changeMembers({
+      ...body,
+      memberId: memberIdOf(context, body.memberId),
+      ...(body.kind === 'replace' && { byMemberId: memberIdOf(context, body.byMemberId) }),
+    }),
+  ),
   managerAction(rotateStoreKeys, ({ store }) => done(store.rotateKeys())),
   // NOTE: this is the only place where the unlock key leaves the process: it is returned to the operator.
   managerAction(lockStoreKeys, async ({ store, membership }) => {
@@ -38,6 +46,29 @@ export const storeActions: readonly Action[] = [
     return null;
   }),
 ];
+
+type Members = Pick<ManagerContext, 'store' | 'queries'>;
+
+function namedMembers({ store, queries }: Members): StoreMember[] {
+  const nodes = queries.all('node');
+  return store.status().members.map((member) => {
+    const hostname = nodes.find((one) => one.memberId === member.id)?.hostname;
+    return hostname === undefined ? member : { ...member, hostname };
+  });
+}
+
+/** In: the ID of a member, or the name or ID of its node. Errors: MANAGER_MEMBER_REFUSED if a name is ambiguous. */
+function memberIdOf(context: Members, reference: string): string {
+  const members = namedMembers(context);
+  if (members.some((one) => one.id === reference)) return reference;
+  const ids = members.flatMap((one) => (one.hostname === reference ? one.id : []));
+  if (ids.length < 2) return ids[0] ?? context.queries.get('node', reference)?.memberId ?? reference;
+  throw new AppError({
+    code: 'MANAGER_MEMBER_REFUSED',
+    message: `${ids.length} members are on nodes with the name ${reference}`,
+    hint: `use an ID: ${ids.join(', ')}`,
+  });
+}
 
 /** A manager without a quorum still makes a backup, since it may be the last one. */
 export async function backUpStoreTo(

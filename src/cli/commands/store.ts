@@ -27,7 +27,7 @@ import { storeMembersText, storeStatusText } from '../print/store-status.ts';
 /** Each verb with its arguments, what it does, and the options that apply to it. */
 const verbs: readonly (readonly [words: string, about: string, ...flags: string[]])[] = [
   ['status', 'Show the leader, the members and any problems'],
-  ['members', 'List the members, or change them'],
+  ['members', "List the members, or change them. A node's name may stand for an ID"],
   ['members promote <id>', 'Make a learner a voter'],
   ['members transfer <id>', 'Make a voter the leader'],
   ['members remove <id>', 'Remove a member'],

@@ -40,10 +40,18 @@ export function storeStatusText(status: StoreStatus): string {
 export function storeMembersText({ members, etcdUrl }: StoreStatus): string {
   if (etcdUrl !== undefined)
     return formatTable(
-      ['MEMBER', 'ADDRESS', 'REACHABLE'],
-      members.map(({ id, address, isReachable }) => [id, address ?? '-', isReachable ? 'yes' : 'no']),
+      ['MEMBER', 'ADDRESS', 'REACHABLE', 'NODE'],
+      members.map(({ id, address, isReachable, hostname = '-' }) => [
+        id,
+        address ?? '-',
+        isReachable ? 'yes' : 'no',
+        hostname,
+      ]),
     );
-  return formatTable(['MEMBER', 'ADDRESS', 'ROLE', 'REACHABLE', 'LOG TO'], members.map(memberRow));
+  return formatTable(
+    ['MEMBER', 'ADDRESS', 'ROLE', 'REACHABLE', 'LOG TO', 'NODE'],
+    members.map(memberRow),
+  );
 }
 
 /** The names of metrics with a given type. */
@@ -125,13 +133,21 @@ function summary(status: StoreStatus): readonly (readonly [string, string])[] {
   ];
 }
 
-function memberRow({ id, address, role, isReachable, matchIndex }: StoreMember): readonly string[] {
+function memberRow({
+  id,
+  address,
+  role,
+  isReachable,
+  matchIndex,
+  hostname = '-',
+}: StoreMember): readonly string[] {
   return [
     id,
     address === null || address === '' ? '-' : address,
     role,
     isReachable ? 'yes' : 'no',
     count(matchIndex),
+    hostname,
   ];
 }
 
