@@ -58,6 +58,10 @@ export function dutiesOf(
         [volume, network, secret, config].some((table) => [...table.values()].some(isUnsettled)),
       load: async () => [ownerRecorder(context)],
     },
+    spareImages: {
+      isNeeded: (_, { tables }) => tables.node.size > 1 && tables.service.size > 0,
+      load: async () => [(await import('./images/spare-images.ts')).spareImages(context)],
+    },
     standbys: {
       isNeeded: (objects) =>
         hasRecordOf(objects, standbyRecords) ||

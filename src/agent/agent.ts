@@ -3,7 +3,7 @@ import type { Log } from '../base/log.ts';
 import type { Random } from '../base/random.ts';
 import { taskLabel } from '../cluster/lower/labels.ts';
 import type { Engine } from '../engine/engine.ts';
-import type { Authority, HeldObjects, NodeObjects } from '../model/assignment.ts';
+import type { Authority, HeldObjects, NodeObjects, OffSpan } from '../model/assignment.ts';
 import { isUp } from '../model/container.ts';
 import type { Proxy } from '../ingress/proxy.ts';
 import { boundDevice } from '../model/machine-survey.ts';
@@ -45,6 +45,7 @@ export type AgentOptions = {
   readonly proxy?: Proxy;
   /** Missing on a worker. */
   readonly ownStore?: OwnStore | undefined;
+  readonly offSpan?: OffSpan | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly session: AgentEnd;
@@ -142,7 +143,7 @@ export class Agent {
         this.#hasOtherNodes
           ? this.#otherNodes.whenApplied(this.#authority?.revision ?? 0, msMax)
           : Promise.resolve(),
-      whenLeftoversGone: () => this.#unknown.whenRemoved(),
+      makeRoomFor: (name) => this.#unknown.makeRoomFor(name),
       onChange: () => this.ingress.changed(),
       onListening: (containerId) => this.#drivers.ofContainer(containerId)?.kick(),
     });
@@ -162,7 +163,13 @@ export class Agent {
       this.#afterEndOf(id),
     );
     this.#host = new HostWatch({ ...options, reporter: this.#reporter, agent: this });
-    this.#unknown = new UnknownContainers({ engine, log, memory, resources: this.#resources });
+    this.#unknown = new UnknownContainers({
+      engine,
+      log,
+      memory,
+      resources: this.#resources,
+      isKnown: (taskId) => this.#drivers.get(taskId) !== undefined,
+    });
     this.#leavingVolumes = new LeavingVolumes({
       volumes: engine.volumes,
       log,
@@ -214,6 +221,7 @@ export class Agent {
         activity: {
           ...runningTasks(agent.#drivers.all(), options.engine.containers),
           isShuttingDown: agent.#isShuttingDown,
+          ...(options.offSpan && { off: { ...options.offSpan, nowMs: options.clock.nowMs() } }),
         },
         sections: agent.#inbox.open(),
         hasSamples: true,
@@ -454,7 +462,7 @@ export class Agent {
     this.#memory.saveAssignment(followed);
     this.#fence.watch(followed.tasks);
     this.#driveAll();
-    this.#unknown.check((taskId) => this.#drivers.get(taskId) !== undefined);
+    this.#unknown.check();
     this.#removeVolumes();
   }
 

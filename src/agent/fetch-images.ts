@@ -2,6 +2,7 @@ import type { Engine } from '../engine/engine.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import { builtImageId, furtherImagesOf } from '../model/services/borrowed.ts';
 import type { ContainerSpec } from '../model/container-spec.ts';
+import { displacedFromOf } from '../model/task-move.ts';
 import type { TaskImage } from '../model/task-object.ts';
 import { provideImage } from './provide-image.ts';
 import { pullCredentials } from './pull-logins.ts';
@@ -29,7 +30,8 @@ export async function fetchImages(
     { images: engine.images, shared },
     { credentials: pullCredentials(assigned), signal },
   ];
-  const image = await provideImage(sources, { ...request, name, pinned, platform });
+  const isFailover = displacedFromOf(assigned.task) !== null;
+  const image = await provideImage(sources, { ...request, name, pinned, platform, isFailover });
   // NOTE: some images name a wrong architecture; `platform` then says that they can run.
   if (platform === undefined) await checkArchitecture(engine, image, name);
   for (const { reference } of furtherImagesOf(spec)) {

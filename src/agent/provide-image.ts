@@ -8,6 +8,8 @@ import type { SharedImages } from './shared-images.ts';
 type Wanted = Pick<PullRequest, 'platform' | 'credentials'> & {
   readonly name: string;
   readonly pinned: PinnedImage | null;
+  /** It takes over from a lost node. The other nodes are asked first, because a registry may be silent for minutes. */
+  readonly isFailover?: boolean;
   readonly signal: AbortSignal;
 };
 
@@ -17,7 +19,7 @@ type Wanted = Pick<PullRequest, 'platform' | 'credentials'> & {
  */
 export async function provideImage(
   { images, shared }: { readonly images: ImageStore; readonly shared: SharedImages },
-  { name, pinned, ...request }: Wanted,
+  { name, pinned, isFailover = false, ...request }: Wanted,
 ): Promise<ImageInfo> {
   if (pinned === null) return (await images.get(name)) ?? images.pull({ ...request, reference: name });
   const { id, digest } = pinned;
@@ -27,14 +29,20 @@ export async function provideImage(
     (digest === null || request.platform !== undefined ? null : await images.get(digest));
   if (known !== null) return known;
   const copy = (): Promise<ImageInfo> => shared.get(id, name, request.signal);
-  const image =
-    digest === null
-      ? await copy()
-      : await images.pull({ ...request, reference: digest }).catch(async (error: unknown) => {
-          if (!isRegistryError(error)) throw error;
-          // The registry is down, or has deleted the image since its tag moved.
-          return copy().catch(() => Promise.reject(error));
-        });
+  const pull = (reference: string): Promise<ImageInfo> => images.pull({ ...request, reference });
+  const fetch = (): Promise<ImageInfo> => {
+    if (digest === null) return copy();
+    if (isFailover)
+      return copy().catch((error: unknown) =>
+        isAppError(error, 'AGENT_IMAGE_GONE') ? pull(digest) : Promise.reject(error),
+      );
+    return pull(digest).catch((error: unknown) => {
+      if (!isRegistryError(error)) throw error;
+      // The registry is down, or has deleted the image since its tag moved.
+      return copy().catch(() => Promise.reject(error));
+    });
+  };
+  const image = await fetch();
   await nameImage(images, name, { ...pinned, id: image.id });
   return image;
 }

@@ -57,8 +57,8 @@ export type ResourceOptions = {
   readonly isRestartPending: (taskId: string) => boolean;
   /** Resolves when the networks of all other nodes have applied the present assignment, or after `msMax`. */
   readonly whenAppliedElsewhere: (msMax: number) => Promise<void>;
-  /** Resolves when no container is being removed whose name or anonymous volumes a new one may need. */
-  readonly whenLeftoversGone: () => Promise<void>;
+  /** Resolves when no leftover container has the name or the anonymous volumes that a new one needs. */
+  readonly makeRoomFor: (name: string) => Promise<void>;
   /** `factsOf` may have changed. */
   readonly onChange: () => void;
   /** The container gets connections from now on. */
@@ -157,7 +157,7 @@ export class TaskResources {
       createVolumes(this.#options.engine.volumes, assigned, this.#objects),
       this.#files.provide(assigned),
     ]);
-    await this.#options.whenLeftoversGone();
+    await this.#options.makeRoomFor(assigned.task.containerName);
     await this.#options.yieldTurn();
     // Waits for its turn, too: creating ten namespaces before the first container would delay that
     // container by ten milliseconds.

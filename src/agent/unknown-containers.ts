@@ -1,5 +1,5 @@
 import { taskLabel } from '../cluster/lower/labels.ts';
-import type { ContainerInfo } from '../model/container.ts';
+import { type ContainerInfo, isUp } from '../model/container.ts';
 import type { DriverParts } from './driver-parts.ts';
 import type { AgentMemory } from './memory.ts';
 import type { TaskResources } from './task-resources.ts';
@@ -7,11 +7,12 @@ import type { TaskResources } from './task-resources.ts';
 type Parts = Pick<DriverParts, 'engine' | 'log'> & {
   readonly memory: AgentMemory;
   readonly resources: TaskResources;
+  readonly isKnown: (taskId: string) => boolean;
 };
 
 /**
  * Containers without a known task. If their removal had been requested, a power cut or an older copy of the disk
- * has brought them back, and they are removed again. All others are left alone: they may hold somebody's data.
+ * has brought them back, and they are removed again. All others are kept: they may hold somebody's data.
  */
 export class UnknownContainers {
   readonly #parts: Parts;
@@ -22,8 +23,8 @@ export class UnknownContainers {
     this.#parts = parts;
   }
 
-  check(isKnown: (taskId: string) => boolean): void {
-    const { engine, memory, log } = this.#parts;
+  check(): void {
+    const { engine, memory, log, isKnown } = this.#parts;
     for (const container of engine.containers.list()) {
       const taskId = container.labels[taskLabel];
       if (taskId === undefined || isKnown(taskId) || this.#seen.has(container.id)) continue;
@@ -39,9 +40,20 @@ export class UnknownContainers {
     }
   }
 
-  /** Resolves when the removals that `check` has begun are over. */
-  async whenRemoved(): Promise<void> {
+  /**
+   * Resolves when the removals that `check` has begun are over, and no stopped container without a task has this name.
+   * Such a container is renamed: the cluster has replaced it, but nobody has asked for its removal.
+   */
+  async makeRoomFor(name: string): Promise<void> {
+    const { engine, log, isKnown } = this.#parts;
     await this.#removals;
+    const container = [...this.#seen]
+      .map((id) => engine.containers.get(id))
+      .find((one) => one?.name === name);
+    if (container == null || isUp(container) || isKnown(container.labels[taskLabel] ?? '')) return;
+    const to = `${name.slice(0, 200)}-replaced-${container.id.slice(0, 12)}`;
+    await engine.containers.rename(container.id, to);
+    log.warn('agent.container-renamed', { container: name, to, hint: `flotilla rm ${to} removes it` });
   }
 
   /** NOTE: its volumes stay, because its successor may use them. */

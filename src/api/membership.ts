@@ -167,7 +167,16 @@ export const takeRole = operation({
   summary:
     'Get a new certificate for the calling node, after it was promoted or demoted, or when the CA is being replaced',
   newKeys: 'dropped',
-  body: message(object({ publicKey, address: text, featureLevel: integer, stores })),
+  body: message(
+    object({
+      publicKey,
+      address: text,
+      featureLevel: integer,
+      stores,
+      /** Its store lacks entries that it has acknowledged, so it asks to become a new member. */
+      hasLostLog: optional(flag),
+    }),
+  ),
   response: message(
     object({
       role,

@@ -25,6 +25,8 @@ type FieldsOfKind = {
   'subnet-overlaps': never;
   'rules-refused': never;
   'etcd-unreachable': 'reason';
+  /** This member lacks entries that it has acknowledged to the leader. */
+  'log-lost': never;
   'name-taken': 'name' | 'taker';
   'name-shared': 'service' | 'name';
   'container-paused': 'name';

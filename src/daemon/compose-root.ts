@@ -149,6 +149,11 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     takeRole,
     onCopy,
   });
+  const diskMark =
+    membership &&
+    (await (
+      await import('../membership/disk-mark.ts')
+    ).keepDiskMark({ rootDir: config.rootDir, bootId: facts.bootId, clock, log }));
   const starting = Agent.start({
     engine,
     net,
@@ -158,6 +163,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     log,
     session,
     ownStore: manager?.queries,
+    offSpan: diskMark?.offSpan,
     facts,
     defer: (callback) => void setImmediate(callback),
     hostNames: readHostNames,
@@ -218,6 +224,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
   await writeFileDurable(`${config.runDir}/daemon.pid`, `${process.pid}\n`, 0o644);
   // NOTE: last, because a waiting request may ask for the next restart.
   localListener.serveDocker(dispatch, nodeId);
+  member.noteStarted();
   log.info('daemon.ready', { socket: config.socketPath, node: nodeId, runtime: engine.info().runtime });
   return {
     vacate: () => vacate(member, agent, log),
@@ -252,6 +259,8 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
       await member.closeStore();
       // NOTE: the store needs its connections to the other members to transfer the leadership.
       await listener?.close();
+      // NOTE: last, because the other managers hear from this node until now.
+      diskMark?.close();
       log.info('daemon.closed');
     },
   };

@@ -6,7 +6,7 @@ import { checkListen, ClusterListener } from '../server/cluster-listener.ts';
 import type { EtcdLink, MemberOptions } from '../membership/etcd-link.ts';
 import { hasLostStore, OwnMembership, removeFormerStores, usesEtcd } from '../membership/membership.ts';
 import { checkOwnPlace } from '../membership/own-place.ts';
-import { roleChange } from '../membership/role.ts';
+import { roleChange, type TakeRole } from '../membership/role.ts';
 import { writeNodeId } from '../membership/identity.ts';
 
 /** What this node is in its cluster, and its store if it is a manager. */
@@ -24,6 +24,8 @@ export type OwnMember = {
   readonly closeStore: () => Promise<void> | void;
   /** Takes the role that the cluster has for this node. Out: whether it is a new one. */
   readonly takeRole: () => Promise<boolean>;
+  /** From now on, the daemon can restart with another role. */
+  readonly noteStarted: () => void;
   /** From now on, it is no error that the others have removed this node. */
   readonly expectRemoval: () => void;
   /** Another machine is this node: the daemon restarts without its store and its tunnels. */
@@ -63,19 +65,30 @@ export async function openMember({
   bootId,
   ...options
 }: MemberOptions & { readonly bootId: string }): Promise<OwnMember> {
-  const { rootDir, unlockKey, clock, random, log, restart } = options;
+  const { rootDir, unlockKey, clock, random, log } = options;
+  // NOTE: the other members may turn the store away while the daemon is still starting, and it never replays then.
+  const started = Promise.withResolvers<void>();
+  const restartDue = Promise.withResolvers<void>();
+  const restart = (): void => {
+    restartDue.resolve();
+    void started.promise.then(() => clock.after(0, options.restart));
+  };
   const { membership, isWorker } = await openMembership(options, bootId);
-  const takeRole =
+  const takeRole: TakeRole =
     membership === null
       ? () => Promise.resolve(false)
       : roleChange({ membership, clock, log, checkListen, restart });
   let isLeaving = false;
   const onFatal = (error: AppError): void => {
     if (isLeaving) return;
+    const hasLostLog = error.fact?.kind === 'log-lost';
     // NOTE: a manager that was demoted while it was unreachable learns it from the other members.
-    if (error.code !== 'MANAGER_REMOVED' || membership === null) return options.onFatal(error);
-    void takeRole().then(
-      (hasChanged) => hasChanged || options.onFatal(error),
+    if ((error.code !== 'MANAGER_REMOVED' && !hasLostLog) || membership === null)
+      return options.onFatal(error);
+    if (hasLostLog)
+      log.warn('cluster.store-outdated', { message: 'the disk is older than the store: joining again' });
+    void takeRole(hasLostLog ? { hasLostLog } : undefined).then(
+      (hasChanged) => hasChanged || hasLostLog || options.onFatal(error),
       (refusal: unknown) =>
         isAppError(refusal, 'MANAGER_NODE_NOT_KNOWN')
           ? stayAsRemoved(membership).catch(() => options.onFatal(error))
@@ -106,10 +119,13 @@ export async function openMember({
     store,
     etcd,
     whenReplayed: async () =>
-      store === null || etcd !== undefined ? undefined : whenReplayed(store, clock),
+      store === null || etcd !== undefined
+        ? undefined
+        : Promise.race([whenReplayed(store, clock), restartDue.promise]),
     // NOTE: a worker has no store, but uses the same lock.
     closeStore: etcd?.close ?? store?.close ?? lockDataDir(`${rootDir}/store`),
     takeRole,
+    noteStarted: started.resolve,
     expectRemoval: () => void (isLeaving = true),
     onCopy: () => {
       if (membership === null || membership.now.copyBootId !== undefined) return;

@@ -338,6 +338,18 @@ export class Admission {
     return { clusterId, nodeId, role, memberId };
   }
 
+  /** Makes a manager another member of the store, unless it has changed its role or its member ID meanwhile. */
+  async renewMemberId(nodeId: string, formerId: string): Promise<void> {
+    await this.#options.planner.submit((view, idGenerator) => {
+      const node = get(view, 'node', nodeId);
+      const isDue = node?.role === 'manager' && node.memberId === formerId;
+      return {
+        changes: isDue ? [patch<'node'>(node, { memberId: idGenerator.id() })] : [],
+        result: null,
+      };
+    });
+  }
+
   /** The nodes that other nodes must not trust as managers, although they may have a certificate. */
   formerManagers(members: readonly string[]): readonly string[] {
     return formerManagers(this.#options.store.view(), members);

@@ -60,6 +60,7 @@ type AgentSessionOptions = {
 export class AgentSession {
   readonly #options: Omit<AgentSessionOptions, 'held' | 'versions'>;
   readonly #translate: ReturnType<typeof forVersion02> | null;
+  readonly #helloMs: number;
   /** Only for the first update. */
   #versions: SectionVersions;
   /** Only kept until the introduction is committed: it is as large as the node's assignment. */
@@ -78,6 +79,7 @@ export class AgentSession {
 
   constructor({ held, versions, ...options }: AgentSessionOptions) {
     this.#options = options;
+    this.#helloMs = options.clock.nowMs();
     this.#held = held;
     this.#versions = versions ?? {};
     this.#translate = versions === null ? forVersion02(options.facts.nodeId) : null;
@@ -254,11 +256,18 @@ export class AgentSession {
   }
 
   async #introduce(): Promise<void> {
-    const { planner, facts, activity, follows, log } = this.#options;
+    const { store, planner, facts, activity, follows, log } = this.#options;
     const held = this.#held;
     const { result } = await planner.submit((view, idGenerator) => {
       const isBehind = this.#isBehind(view);
-      const changes = decideHello(view, { ...facts, activity }, held, isBehind);
+      const { clusterId, incarnation } = store.cluster();
+      const isAhead =
+        isBehind &&
+        held === null &&
+        follows?.clusterId === clusterId &&
+        follows.incarnation === incarnation;
+      const hello = { ...facts, activity, isAhead, timeMs: this.#helloMs };
+      const changes = decideHello(view, hello, held, isBehind);
       return {
         changes: withAdoptedRevisions(view, { changes, hostname: facts.hostname }, idGenerator),
         result: { isBehind, adopted: isBehind && held !== null ? unknownTasks(view, held).length : 0 },

@@ -67,6 +67,7 @@ import type {
   ConfigObject,
   NodeObject,
   ObjectOfKind,
+  PinnedImage,
   SecretObject,
   ServiceObject,
   VolumeObject,
@@ -190,7 +191,7 @@ export type Queries = {
   /** Sentences; none where there is no such service. */
   readonly explain: (of: Parameters<typeof explainService>[1]) => readonly string[];
   /** Images that the containers assigned to a node were deployed with, by id. */
-  readonly assignedImages: (nodeId: string) => ReadonlySet<string>;
+  readonly assignedImages: (nodeId: string) => ReadonlyMap<string, PinnedImage>;
   /** Images that a rollback may need, or a container on any node, by id. */
   readonly keptImages: () => ReadonlySet<string>;
   readonly unneededImages: (images: readonly HeldImage[]) => readonly string[];

@@ -72,6 +72,9 @@ export type Membership = {
   readonly wasRemoved?: boolean | undefined;
 };
 
+/** The name of such a directory ends with the ID of its member. */
+const setAsideStore = 'set-aside-store-';
+
 /** One file, so that its content is always consistent. */
 const shape = object({
   format: literal(1),
@@ -207,7 +210,7 @@ export class OwnMembership {
       // NOTE: first, because a manager whose store is missing would begin an empty one.
       await OwnMembership.forget(rootDir);
       if (await pathExists(target))
-        await renameDurable(target, `${rootDir}/set-aside-store-${this.#now.identity.memberId}`);
+        await renameDurable(target, `${rootDir}/${setAsideStore}${this.#now.identity.memberId}`);
       await renameDurable(source, target);
     }
     await this.remove({ withStore: false });
@@ -216,7 +219,8 @@ export class OwnMembership {
 
 /**
  * Removes the stores that this node had as a manager of this cluster before its role changed. Called at the
- * start, before a store is opened. A store from before a restore is set aside: it may be newer than the backup.
+ * start, before a store is opened. A store from before a restore is set aside: it may be newer than the backup. So is
+ * that of a manager which has become another member, for as long as the node is a manager.
  */
 export async function removeFormerStores(
   rootDir: string,
@@ -228,10 +232,17 @@ export async function removeFormerStores(
     const found = readIdentity(realDisk, `${parentDir}/store`);
     if (found === null || found.memberId === store?.memberId) continue;
     if (parentDir === rootDir && found.clusterId !== identity.clusterId) continue;
-    if (incarnation === undefined || found.incarnation === incarnation)
-      await removeStore(rootDir, parentDir);
-    else await renameDurable(`${parentDir}/store`, `${rootDir}/set-aside-store-${found.memberId}`);
+    const isOfOtherIncarnation = incarnation !== undefined && found.incarnation !== incarnation;
+    const name = `${setAsideStore}${found.memberId}`;
+    if (isOfOtherIncarnation) await renameDurable(`${parentDir}/store`, `${rootDir}/${name}`);
+    else if (identity.role === 'manager')
+      await renameDurable(`${parentDir}/store`, `${dirIn(rootDir)}/${name}`);
+    else await removeStore(rootDir, parentDir);
   }
+  if (identity.role === 'manager') return;
+  // A worker must not keep the cluster's secrets.
+  for (const name of await listDir(dirIn(rootDir)))
+    if (name.startsWith(setAsideStore)) await removeTree(`${dirIn(rootDir)}/${name}`);
 }
 
 /** Whether this manager had a store, and nothing of it is in its place. One that has just joined has none yet. */

@@ -64,7 +64,9 @@ export function explainNoSession(
   if (sessionProblem === null) return null;
   if (now.copyBootId !== undefined) return explainRefusal('copy');
   if (sessionProblem.refusal !== undefined) return explainRefusal(sessionProblem.refusal);
-  if (validityOf(now.credentials.certificate).untilMs < nowMs) return explainRefusal('expired');
+  const { fromMs, untilMs } = validityOf(now.credentials.certificate);
+  if (untilMs < nowMs) return explainRefusal('expired');
+  if (fromMs > nowMs) return explainRefusal('early');
   return {
     why: sessionProblem.message,
     fix:

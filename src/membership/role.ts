@@ -14,6 +14,8 @@ import { accessIn, type Membership, type OwnMembership, ownStores } from './memb
 /** The client of the command that changed the role may be connected to this node, and gets its response first. */
 const responseMs = 300;
 const retryMs = 1_000;
+/** Long enough for a leader without a quorum to step down. */
+const rejoinMsMax = 10_000;
 
 type Options = {
   readonly membership: OwnMembership;
@@ -25,39 +27,56 @@ type Options = {
   readonly restart: () => void;
 };
 
+/** `hasLostLog`: the store has stopped, because it lacks entries that it has acknowledged. */
+export type TakeRole = (reason?: { readonly hasLostLog: true }) => Promise<boolean>;
+
 /**
  * Returns a function that gives this node the role that the cluster wants it to have, and a certificate of its
  * current CA. It retries until a manager responds, and returns whether any call has changed something. Errors:
  * MANAGER_NODE_NOT_KNOWN if the node was removed.
  */
-export function roleChange(options: Options): () => Promise<boolean> {
+export function roleChange(options: Options): TakeRole {
   let running: Promise<boolean> | null = null;
   // NOTE: the store of a demoted manager may only learn of its removal during the restart, and then asks again.
   let hasChanged = false;
-  return () =>
-    (running ??= changeRole(options)
+  let lostLogMs: number | null = null;
+  return (reason) => {
+    if (reason !== undefined) lostLogMs ??= options.clock.monotonicMs();
+    return (running ??= changeRole(options, () => lostLogMs)
       .then((isNew) => (hasChanged ||= isNew))
       .finally(() => (running = null)));
+  };
 }
 
-async function changeRole({ membership, clock, log, checkListen, restart }: Options): Promise<boolean> {
+/** `lostLogMs`: since when the store is stopped for its lost log, by the monotonic clock. */
+async function changeRole(options: Options, lostLogMs: () => number | null): Promise<boolean> {
+  const { membership, clock, log, checkListen, restart } = options;
   await clock.sleep(responseMs);
   for (;;) {
     try {
-      const next = await askForRole(membership.now, clock);
+      const next = await askForRole(membership.now, clock, { hasLostLog: lostLogMs() !== null });
       const { role } = next.identity;
-      if (!isDifferent(next, membership.now)) return false;
-      if (role === 'manager' && membership.now.identity.role === 'worker')
-        await checkListen(next.listenAddress);
-      await membership.update(next);
-      log.info('cluster.role-changed', { role });
-      restart();
-      return true;
+      if (isDifferent(next, membership.now)) {
+        if (role === 'manager' && membership.now.identity.role === 'worker')
+          await checkListen(next.listenAddress);
+        await membership.update(next);
+        log.info('cluster.role-changed', { role });
+        restart();
+        return true;
+      }
+      if (lostLogMs() === null) return false;
     } catch (error) {
       if (isAppError(error, 'MANAGER_NODE_NOT_KNOWN')) throw error;
       log.warn('cluster.role-not-changed', { error: String(error) });
-      await clock.sleep(retryMs);
     }
+    const sinceMs = lostLogMs();
+    if (sinceMs !== null && clock.monotonicMs() - sinceMs > rejoinMsMax) {
+      // The others may have no quorum without this store. The next leader sends it what it lacks.
+      log.warn('cluster.store-kept', { message: 'no leader has admitted this manager as a new member' });
+      restart();
+      return false;
+    }
+    await clock.sleep(retryMs);
   }
 }
 
@@ -69,12 +88,22 @@ function isDifferent(next: Membership, now: Membership): boolean {
   );
 }
 
-async function askForRole(now: Membership, clock: Clock): Promise<Membership> {
+async function askForRole(
+  now: Membership,
+  clock: Clock,
+  { hasLostLog }: { readonly hasLostLog: boolean },
+): Promise<Membership> {
   const { identity, managers, advertiseAddress } = now;
   const { publicKey, privateKey } = createKeyPair();
   const ask = (address: string) =>
     managerClient(address, managerTrust(now)).call(takeRole, {
-      body: { publicKey, address: advertiseAddress, featureLevel: featureLevelOwn, stores: ownStores },
+      body: {
+        publicKey,
+        address: advertiseAddress,
+        featureLevel: featureLevelOwn,
+        stores: ownStores,
+        ...(hasLostLog && { hasLostLog }),
+      },
     });
   const taken = await askLeader({ managers: () => managers, clock, ask, nextIf: 'lost' });
   return {

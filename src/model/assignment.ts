@@ -211,7 +211,12 @@ export type NodeActivity = {
   /** Those of them that are healthy or have no health check. */
   readonly healthy: readonly string[];
   readonly isShuttingDown: boolean;
+  /** `nowMs`: the time of the hello, by the same clock. */
+  readonly off?: (OffSpan & { readonly nowMs: number }) | undefined;
 };
+
+/** When a machine was off before its present boot, according to its disk and its clock. */
+export type OffSpan = { readonly fromMs: number; readonly toMs: number };
 
 /** What a node reports about itself when it changes. */
 export type NodeNews = Pick<AgentReport, 'hostSubnets' | 'portProblems' | 'overlay'>;

@@ -55,6 +55,20 @@ export type NodeObject = ObjectBase<'node'> & {
   readonly memberId?: string;
   /** The last contact, written when it goes down; null while it is up. */
   readonly lastContactMs?: number | null;
+  /** While it is down: when it has certainly still run. `lastContactMs` is later if the leader was new. */
+  readonly lastHeardMs?: number;
+  /**
+   * Its last boot from an older copy of its disk. The disk is of `stateMs`, although the node ran until `ranUntilMs`.
+   * `data`: what it had then, as `dataText` names it.
+   */
+  readonly olderDisk?: {
+    readonly stateMs: number;
+    readonly ranUntilMs: number;
+    readonly noticedMs: number;
+    readonly data: readonly string[];
+  };
+  /** When it last said that it has followed a later state than the store has. A worker's word changes nothing. */
+  readonly aheadMs?: number;
   /** When its daemon announced that it stops; absent once it has connected again. */
   readonly stoppedMs?: number;
   /**

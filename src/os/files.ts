@@ -57,6 +57,13 @@ export async function writeFileWhole(
   }
 }
 
+/** Writes over the beginning of a file, or creates it. That also works on a full disk, once the file exists. */
+export async function overwriteDurable(path: string, content: string): Promise<void> {
+  await using file = await open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+  await file.write(content, 0);
+  await file.datasync();
+}
+
 /** Makes the content of a file durable. */
 export async function syncFile(path: string): Promise<void> {
   const handle = await open(path, constants.O_RDONLY);

@@ -182,6 +182,7 @@ export class RaftLog {
           `the leader says that entry ${index} is committed and stored here, but the log ends at ` +
           `${this.lastIndex()}`,
         hint: 'This member lost part of its log. Remove it and let it join again under a new id.',
+        fact: { kind: 'log-lost' },
       });
     }
     this.committed = index;

@@ -11,6 +11,7 @@ import {
   type Shape,
   struct,
   text,
+  time,
   variants,
   integer,
 } from '../base/shape.ts';
@@ -80,7 +81,14 @@ const agentMessages = {
     follows: optional(authorityShape),
     sections: optional(mapOf(text)),
     hasSamples: optional(flag),
-    activity: optional(object({ running: listOf(text), healthy: listOf(text), isShuttingDown: flag })),
+    activity: optional(
+      object({
+        running: listOf(text),
+        healthy: listOf(text),
+        isShuttingDown: flag,
+        off: optional(object({ fromMs: time, toMs: time, nowMs: number })),
+      }),
+    ),
   }),
   report: object({ kind: oneOf('report'), report }),
   'ask-whole': object({ kind: oneOf('ask-whole') }),

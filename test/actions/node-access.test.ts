@@ -26,7 +26,8 @@ const queries = {
   onCommit: () => () => undefined,
   all: () => [],
   taskOfContainer: () => null,
-  assignedImages: (node: string) => new Set(node === 'gone' ? [] : ['x', `of-${node}`]),
+  assignedImages: (node: string) =>
+    new Map((node === 'gone' ? [] : ['x', `of-${node}`]).map((id) => [id, { id, digest: null }])),
 } as unknown as Queries;
 
 const dayMs = 24 * 60 * 60 * 1000;

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { provideImage } from '../../src/agent/provide-image.ts';
 import { SharedImages } from '../../src/agent/shared-images.ts';
 import { fakeEngine } from '../fakes/fake-engine.ts';
@@ -15,8 +15,8 @@ function node(copy: ((engine) => unknown) | null = null) {
   const { images } = engine;
   const shared = new SharedImages(images, copy && (async () => void copy(engine)));
   const { id, repoDigests } = registry.get('web:old');
-  const provide = (pinned: object) =>
-    provideImage({ images, shared }, { name: 'web:latest', pinned, signal });
+  const provide = (pinned: object, isFailover = false) =>
+    provideImage({ images, shared }, { name: 'web:latest', pinned, isFailover, signal });
   return {
     engine,
     provide,
@@ -53,3 +53,13 @@ test("what the registry no longer has comes from another node; if none has it, t
   expect((await node((engine) => engine.addImage('gone')).provide(pinned)).id).toBe(pinned.id);
   await expect(node().provide(pinned)).rejects.toMatchObject({ code: 'ENGINE_PULL_NOT_FOUND' });
 });
+
+test.for([true, false])(
+  'other nodes are asked before the registry only in a failover: %s',
+  async (isFailover) => {
+    const ask = vi.fn();
+    const { provide, old } = node(ask);
+    expect((await provide(old, isFailover)).id).toBe(old.id);
+    expect(ask).toHaveBeenCalledTimes(Number(isFailover));
+  },
+);

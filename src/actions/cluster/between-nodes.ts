@@ -18,7 +18,7 @@ import {
   sendHeartbeat,
   takeRole,
 } from '../../api/membership.ts';
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError } from '../../base/app-error.ts';
 import { Secret } from '../../base/secret.ts';
 import { keptNames, nodeOfAddress, recordTtlSeconds } from '../../model/dns-records/kept-name.ts';
 import type { ValueOf } from '../../base/shape.ts';
@@ -39,6 +39,7 @@ import {
 } from '../../membership/leader.ts';
 import { notAdmitted, provenNode, returningNode } from '../admit-caller.ts';
 import { serveRelay } from '../../membership/relay.ts';
+import { removeFormerSelves, renewOutdatedMember } from './returning-managers.ts';
 
 /** What managers do for other nodes. */
 export const betweenNodeActions: readonly Action[] = [
@@ -67,7 +68,7 @@ export const betweenNodeActions: readonly Action[] = [
         address = await callBack({ ...body.callBack, address, origin }, context.clock);
       },
     });
-    if (admitted.identity.role === 'manager') await removeFailedJoins(context, { hostname, address });
+    if (admitted.identity.role === 'manager') await removeFormerSelves(context, { hostname, address });
     return { ...(await welcome(context, admitted, { ...body, address })), address };
   }),
   managerAction(readmitNode, async (context, { body }, { peer }) => {
@@ -96,8 +97,9 @@ export const betweenNodeActions: readonly Action[] = [
   managerAction(takeRole, async (context, { body }, caller) => {
     const { admission, store, clock, log } = context;
     const former = returningNode(caller, clock.nowMs());
-    const identity = admission.identityNow(former);
     checkPublicKey(body.publicKey);
+    await renewOutdatedMember(context, former, { hasLostLog: body.hasLostLog === true });
+    const identity = admission.identityNow(former);
     const { role, memberId } = identity;
     const { address, featureLevel } = body;
     requireStore(context, { ...body, role, hostname: address });
@@ -160,14 +162,21 @@ export const betweenNodeActions: readonly Action[] = [
   }),
   managerAction(provideImage, async (context, { id }, caller) => {
     const { nodeId: node } = caller;
+    const { queries } = context;
+    const image = queries.assignedImages(node).get(id);
     // NOTE: a worker must not read the images of other nodes' containers.
-    if (!context.queries.assignedImages(node).has(id))
+    if (image === undefined)
       throw notAdmitted('no container that is assigned to this node uses the image');
+    // A registry has another variant for another architecture.
+    const architecture = queries.get('node', node)?.architecture;
+    const among = queries
+      .all('node')
+      .filter((one) => image.digest === null || one.architecture === architecture);
     await copies.run(`${node} ${id}`, {
       signal: caller.signal,
       work: (signal) => {
         context.log.info('cluster.image-requested', { node, image: id });
-        return copyFromAnyNode(context, { id, node, signal });
+        return copyFromAnyNode(context, { id, node, among, signal });
       },
     });
     return {};
@@ -180,25 +189,6 @@ export const betweenNodeActions: readonly Action[] = [
 
 /** NOTE: a hostile worker could keep the leader busy with many copies of the same image. */
 const copies = new SharedWork<void, never>();
-
-/** Removes what earlier attempts of this machine have left: a member that never got its vote, and its node. */
-async function removeFailedJoins(
-  { store, queries, control, clock }: ManagerContext,
-  { hostname, address }: { readonly hostname: string; readonly address: string },
-): Promise<void> {
-  const learners = store
-    .status()
-    .members.filter((one) => one.role === 'learner' && one.address === address);
-  for (const { id: memberId } of learners) {
-    const node = queries.all('node').find((one) => one.memberId === memberId);
-    if (node?.hostname !== hostname) continue;
-    await changeMembers(store, { kind: 'remove', memberId }, clock);
-    await control.removeNode(node.id, { isForced: false, hasLeft: true }).catch((error: unknown) => {
-      // A node with data stays until the user lets the new node take that over.
-      if (!isAppError(error, 'CLUSTER_NODE_NEEDED')) throw error;
-    });
-  }
-}
 
 async function welcome(
   context: ManagerContext,

@@ -76,16 +76,21 @@ export async function copyImage(copying: Copying): Promise<CopiedImage | null> {
 
 /**
  * Copies an image to a node that needs it, from the first node that has it. Asks this node first, then other
- * managers, because `up` copies images to them. Errors: DAEMON_IMAGE_NOT_FOUND; those of the last attempt.
+ * managers, because `up` copies images to them. `among`: the only nodes to ask.
+ * Errors: DAEMON_IMAGE_NOT_FOUND; those of the last attempt.
  */
 export async function copyFromAnyNode(
   { node: nodeOf, queries, nodeId, clock }: Pick<Context, 'node' | 'queries' | 'nodeId' | 'clock'>,
-  wanted: { readonly id: string; readonly node: string; readonly signal: AbortSignal },
+  wanted: {
+    readonly id: string;
+    readonly node: string;
+    readonly among?: readonly NodeObject[] | undefined;
+    readonly signal: AbortSignal;
+  },
 ): Promise<void> {
-  const { id, node, signal } = wanted;
+  const { id, node, among = queries.all('node'), signal } = wanted;
   const order = (one: NodeObject): number => (one.id === nodeId ? 0 : one.role === 'manager' ? 1 : 2);
-  const sources = queries
-    .all('node')
+  const sources = among
     .filter((one) => one.id !== node && one.status !== 'down')
     .toSorted((a, b) => order(a) - order(b));
   let failure: unknown = new AppError({
@@ -104,6 +109,15 @@ export async function copyFromAnyNode(
     }
   }
   throw failure;
+}
+
+/** Aborted when a node goes down. It takes the kernel many minutes to notice that nobody receives what it sends. */
+export function whileUp(queries: Context['queries'], nodeId: string): AbortSignal & Disposable {
+  const down = new AbortController();
+  const unsubscribe = queries.onCommit(() => {
+    if (queries.get('node', nodeId)?.status === 'down') down.abort(new Error('the node is down'));
+  });
+  return Object.assign(down.signal, { [Symbol.dispose]: unsubscribe });
 }
 
 /** A node that has sent nothing for so long is given up. */

@@ -14,7 +14,7 @@ import type { Context } from '../context.ts';
 import { EventQueue } from '../event-queue.ts';
 import { TagLookups } from '../projects/tag-lookups.ts';
 import { isNewer } from './node-tags.ts';
-import { type CopiedImage, copyImage, imagesOn } from './node-images.ts';
+import { type CopiedImage, copyImage, imagesOn, whileUp } from './node-images.ts';
 
 export const sharedImageActions: readonly Action[] = [
   action(shareImages, async function* (context, { body }, { signal, nodeId: source }) {
@@ -85,7 +85,7 @@ export async function* share(
   const copy = async (
     { id: node, hostname }: NodeObject,
     name: string,
-    whileUp: AbortSignal,
+    copySignal: AbortSignal,
   ): Promise<void> => {
     const id = `Image ${name} on ${hostname}`;
     let shownBytes = 0;
@@ -102,7 +102,7 @@ export async function* share(
       to: imagesOn(nodeOf(node)),
       name,
       names: [name],
-      signal: whileUp,
+      signal: copySignal,
       onSent,
     });
     if (copied === null || copied.sentBytes === 0) return;
@@ -110,18 +110,12 @@ export async function* share(
     void queue.push({ kind: 'progress', id, status: 'done', text: 'Copied', details });
   };
   const copyAll = async (node: NodeObject): Promise<void> => {
-    // NOTE: it takes the kernel many minutes to notice that nobody receives what it sends.
-    const down = new AbortController();
-    const unsubscribe = queries.onCommit(() => {
-      if (queries.get('node', node.id)?.status === 'down') down.abort(new Error('the node is down'));
-    });
+    using up = whileUp(queries, node.id);
     try {
-      for (const name of names) await copy(node, name, AbortSignal.any([signal, down.signal]));
+      for (const name of names) await copy(node, name, AbortSignal.any([signal, up]));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       void queue.push(notShared(names, `${node.hostname}: ${reason}`));
-    } finally {
-      unsubscribe();
     }
   };
   // NOTE: a manager that is down gets them when one of its containers needs them.

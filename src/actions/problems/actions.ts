@@ -1,6 +1,7 @@
 import { getNodeReport, getStatus, silenceApplication, silenceNode } from '../../api/status.ts';
 import { lostAddressOf } from '../../membership/own-place.ts';
 import { hostAddresses } from '../../os/host-addresses.ts';
+import { validityOf } from '../../trust/certificate.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import { largestUsers } from './largest-users.ts';
 
@@ -32,6 +33,7 @@ export const problemActions: readonly Action[] = [
       ...(lost && {
         lostAddress: { address: lost, present: hostAddresses().map((one) => one.address) },
       }),
+      ...(membership && { certificate: validityOf(membership.now.credentials.certificate) }),
       withheld: context.withheld(),
       alarms: manager?.store.status().alarms ?? [],
     };

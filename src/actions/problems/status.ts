@@ -1,12 +1,14 @@
 import type { ClusterStatus } from '../../api/status.ts';
 import { AppError } from '../../base/app-error.ts';
 import { describeProtection } from '../../manager/protection.ts';
+import type { Protection } from '../../model/backups/protection.ts';
 import { urlOf } from '../../model/ingress/routes.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
 import { problemsOfProject } from '../../model/problems/problem.ts';
 import { silenceRecords } from '../../model/problems/silences.ts';
 import { isStandalone } from '../../model/standalone.ts';
 import type { ManagerContext } from '../context.ts';
+import { imageRisks } from '../images/spare-images.ts';
 import { countedServices } from '../projects/counted-services.ts';
 import { survey } from './survey.ts';
 import { isUp } from '../../model/container.ts';
@@ -84,11 +86,18 @@ export async function describeStatus(
   return {
     applications,
     ...(mounts.length === 0 ? {} : { mounts }),
-    ...(project !== undefined && { protection: describeProtection(context.records, project) }),
+    ...(project !== undefined && { protection: await protectionOf(context, project) }),
     ...(silences.length === 0 ? {} : { silences }),
     problems: project === undefined ? problems : problemsOfProject(problems, { name: project, urls }),
     nodes: queries
       .all('node')
       .map(({ id, hostname }) => ({ id, hostname, usage: reports.get(id)?.usage ?? null })),
   };
+}
+
+async function protectionOf(context: ManagerContext, project: string): Promise<Protection> {
+  const protection = describeProtection(context.records, project);
+  // Other nodes are only reached through a leader.
+  if (context.store.leadership().leaderId === null) return protection;
+  return { ...protection, risks: [...protection.risks, ...(await imageRisks(context, project))] };
 }

@@ -55,6 +55,7 @@ export function introduced(
 ): NodeObject {
   const {
     lastContactMs: _contact,
+    lastHeardMs: _heard,
     stoppedMs: _stopped,
     shutdown: _shutdown,
     isAwaited: _awaited,

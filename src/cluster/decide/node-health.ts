@@ -114,6 +114,7 @@ export function decideNodeHealth(
       (lastMs ?? -Infinity) + silentMsMax,
       lastMs === undefined || lastMs < leadsSinceMs ? graceUntilMs(node.id) : 0,
     );
+    const signMs = Math.max(lastMs ?? -Infinity, contacts.membersMs.get(node.id) ?? -Infinity);
     if (dueMs > nowMs) wakeAtMs = Math.min(wakeAtMs, dueMs);
     else
       changes.push(
@@ -121,6 +122,7 @@ export function decideNodeHealth(
           status: 'down',
           // The former leader may have heard from it long after this manager has.
           lastContactMs: Math.round(timeMs - (nowMs - Math.max(lastMs ?? leadsSinceMs, leadsSinceMs))),
+          ...(signMs > -Infinity && { lastHeardMs: Math.round(timeMs - (nowMs - signMs)) }),
         }),
       );
   }

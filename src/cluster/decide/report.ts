@@ -12,6 +12,7 @@ import { failuresAfter } from './failures.ts';
 import { recordLateStart } from './locations/record.ts';
 import { isAlive } from '../state/node-use.ts';
 import { introduced, newNode, type NodeIntroduction, reportedNode } from './node-facts.ts';
+import { olderDiskOf } from './older-disk.ts';
 import { boundedStatus } from './reported-status.ts';
 import { noteReturn } from './restore.ts';
 import { asVersionOf } from './versions.ts';
@@ -122,8 +123,15 @@ export function decideHello(
   {
     overlay,
     activity,
+    isAhead = false,
+    timeMs = view.timeMs,
     ...facts
-  }: NodeIntroduction & Pick<AgentReport, 'overlay'> & { readonly activity?: NodeActivity | undefined },
+  }: NodeIntroduction &
+    Pick<AgentReport, 'overlay'> & {
+      readonly activity?: NodeActivity | undefined;
+      readonly isAhead?: boolean;
+      readonly timeMs?: number;
+    },
   held: HeldObjects | null = null,
   isBehind: boolean = false,
 ): Change[] {
@@ -137,7 +145,14 @@ export function decideHello(
     hostname: facts.hostname,
   };
   const shutdown = activity?.isShuttingDown === true ? before.shutdown : undefined;
-  const node = { ...introduced(view, before, facts), ...(shutdown && { shutdown }) };
+  const off = known?.bootId === facts.bootId ? undefined : activity?.off;
+  const olderDisk = known && off && olderDiskOf(view, known, { off, nowMs: timeMs });
+  const node = {
+    ...introduced(view, before, facts),
+    ...(shutdown && { shutdown }),
+    ...(olderDisk && { olderDisk }),
+    ...(isAhead && { aheadMs: timeMs }),
+  };
   if (known === undefined || JSON.stringify(known) !== JSON.stringify(node)) draft.apply([put(node)]);
   const stored = get(draft.view, 'node', nodeId);
   // NOTE: only for a new node. Later keys come with reports, and may be newer than this one.

@@ -4,7 +4,7 @@ import type { NodeObject } from '../../model/objects.ts';
 import { advice } from '../../model/problems/fix.ts';
 import { takenPortFix } from '../../model/problems/network-fixes.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
-import { lossAdvice } from '../decide/nodes.ts';
+import { lossAdvice, removalHint, returnedNode } from '../decide/nodes.ts';
 import { allOf } from '../state/view.ts';
 import { namesKeptOn } from './dns-records.ts';
 import { type Facts, type Finding, idOf } from './finding.ts';
@@ -44,13 +44,25 @@ export function* lostNodes(facts: Facts): Iterable<Finding> {
       title: status === 'down' ? 'Down' : 'Not connected',
       subject: nodeSubject(node),
       sinceMs: node.lastContactMs ?? node.updatedMs,
-      cause: `${hostname} (${address ?? 'no address'}) ${state}${sign}`,
-      fix:
-        witness === undefined
-          ? advice`${deadRecordsAdvice(facts, node)}check that it is up, ${contactCheck}; ${lossAdvice(view, node)}`
-          : reconnectAdvice(node),
+      cause: `${hostname} (${address ?? 'no address'}) ${state}${sign}${quorumNote(facts, node)}`,
+      fix: witness === undefined ? absenceAdvice(facts, node) : reconnectAdvice(node),
     };
   }
+}
+
+function absenceAdvice(facts: Facts, node: NodeObject): Finding['fix'] {
+  const { view } = facts;
+  if (node.isAwaited !== true && returnedNode(view, node) !== null)
+    return `a machine with its name has joined as a new node; ${removalHint(view, node)}`;
+  return advice`${deadRecordsAdvice(facts, node)}check that it is up, ${contactCheck}; ${lossAdvice(view, node)}`;
+}
+
+/** Says so if the managers that are left are only just a majority. With etcd, one of them is enough. */
+function quorumNote({ view, silentMembers }: Facts, { memberId }: NodeObject): string {
+  if (silentMembers.find((one) => one.id === memberId)?.isConnected === undefined) return '';
+  const count = allOf(view, 'node').filter((one) => one.role === 'manager').length;
+  const isLastLoss = count - silentMembers.length - 1 <= count / 2;
+  return isLastLoss ? '; the loss of one more manager would end the quorum' : '';
 }
 
 const contactCheck = 'that its daemon is running, and that it reaches port 2377/tcp of the managers';

@@ -10,6 +10,7 @@ import { recordOf } from '../state/records.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { lostAddresses, refusedNodes } from './members.ts';
 import { closedListeners, lostNodes, takenPorts, wrongClocks } from './nodes.ts';
+import { olderData, olderStore } from './older-disks.ts';
 import { narrowPaths, silentNetworks } from './paths.ts';
 import { failingUpkeep } from './protection.ts';
 import { failingReceivers } from './receivers.ts';
@@ -40,6 +41,8 @@ const finders: readonly Finder[] = [
   lostNodes,
   refusedNodes,
   lostAddresses,
+  olderData,
+  olderStore,
   silentNetworks,
   narrowPaths,
   fillingDisks,

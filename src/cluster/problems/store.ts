@@ -1,10 +1,11 @@
+import { timeText } from '../../model/time-text.ts';
 import { restartGraceMs } from '../decide/node-health.ts';
 import { allOf } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
 import { nodeSubject, reportsOf } from './nodes.ts';
 
-export function* lostQuorum({ hasQuorum }: Facts): Iterable<Finding> {
-  if (hasQuorum) return;
+export function* lostQuorum(facts: Facts): Iterable<Finding> {
+  if (facts.hasQuorum) return;
   yield {
     kind: 'no-quorum',
     severity: 'critical',
@@ -12,8 +13,25 @@ export function* lostQuorum({ hasQuorum }: Facts): Iterable<Finding> {
     subject: { type: 'cluster', name: 'managers' },
     cause:
       'the managers have no leader, so nothing is deployed, moved or renewed, and this list may be outdated',
-    fix: '`flotilla store status` shows which managers are missing: start them, or repair the network',
+    fix:
+      clockAdvice(facts) +
+      '`flotilla store status` shows which managers are missing: start them, or repair the network',
   };
+}
+
+/** Without a leader, only this manager reports, and its certificate is all that its clock can be compared with. */
+function clockAdvice(facts: Facts): string {
+  for (const [{ hostname }, { certificate }] of reportsOf(facts)) {
+    if (certificate === undefined) continue;
+    const { fromMs, untilMs } = certificate;
+    if (facts.nowMs < fromMs || facts.nowMs > untilMs)
+      return (
+        `the clock of ${hostname} says ${timeText(facts.nowMs)}, but its certificate is valid ` +
+        `from ${timeText(fromMs)} until ${timeText(untilMs)}: ` +
+        'if the time is wrong, set the clocks of the managers. Otherwise, '
+      );
+  }
+  return '';
 }
 
 /** A manager whose node is up can still be cut off from the store. One that restarts has announced that. */

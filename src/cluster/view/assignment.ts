@@ -6,6 +6,7 @@ import type {
   SecretObject,
   ServiceObject,
   VolumeObject,
+  PinnedImage,
 } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { versionOf } from '../decide/versions.ts';
@@ -51,12 +52,12 @@ export function assignedTask(view: View, task: TaskObject): AssignedTask {
 }
 
 /** The images that the tasks of a node were deployed with, by ID. */
-export function imagesOfNode(view: View, nodeId: string): ReadonlySet<string> {
-  return new Set(
+export function imagesOfNode(view: View, nodeId: string): ReadonlyMap<string, PinnedImage> {
+  return new Map(
     tasksOfNode(view, nodeId).flatMap((task) => {
       const service = get(view, 'service', task.serviceId);
       const image = service === undefined ? null : versionOf(service, task)?.image;
-      return image === null || image === undefined ? [] : [image.id];
+      return image === null || image === undefined ? [] : [[image.id, image] as const];
     }),
   );
 }

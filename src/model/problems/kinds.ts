@@ -6,6 +6,7 @@ export const problemKinds = [
   'node-down',
   'node-refused',
   'address-lost',
+  'data-older',
   'network-silent',
   'network-mtu',
   'disk-filling',

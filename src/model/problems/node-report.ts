@@ -1,4 +1,14 @@
-import { listOf, named, number, object, oneOf, optional, text, type ValueOf } from '../../base/shape.ts';
+import {
+  listOf,
+  named,
+  number,
+  object,
+  oneOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../base/shape.ts';
 import { conflictShape } from '../machine-survey.ts';
 
 export type NodeUsage = ValueOf<typeof nodeUsageShape>;
@@ -52,6 +62,8 @@ export const nodeReportShape = object({
   refusals: optional(listOf(object({ nodeId: text, address: text, reason: text }))),
   /** The advertised address that it no longer has, and those that it has instead. */
   lostAddress: optional(object({ address: text, present: listOf(text) })),
+  /** When its certificate is valid. */
+  certificate: optional(object({ fromMs: time, untilMs: time })),
   /** Those of its store; a worker has none. */
   alarms: listOf(text),
   conflicts: optional(listOf(conflictShape)),

@@ -15,6 +15,7 @@ import {
 import { humanDuration } from '../../base/units.ts';
 import { dataSize } from '../data/data-loss.ts';
 import { collection } from '../record.ts';
+import { timeText } from '../time-text.ts';
 
 /** A volume as its node had it when it was copied. */
 export type CopiedVolume = ValueOf<typeof copiedVolumeShape>;
@@ -93,9 +94,7 @@ export function lostWritesText({
   readonly copiedMs: number;
   readonly lostMs: number;
 }): string {
-  const [from, to] = [copiedMs, Math.max(copiedMs, lostMs)].map(
-    (ms) => `${new Date(ms).toISOString().slice(0, 19)}Z`,
-  );
+  const [from, to] = [copiedMs, Math.max(copiedMs, lostMs)].map(timeText);
   return `without the writes from ${from} until about ${to} (${ageText(lostMs - copiedMs)})`;
 }
 

@@ -34,6 +34,9 @@ export function judgeCopy(
   const isToPromote =
     copy.sizes !== undefined && copy.nodeId !== group.nodeId && copy.isBeforeRestore !== true;
   if (emptied.length > 0 && isToPromote) return { emptied, toKeep: [] };
+  // The node has booted from an older disk since, so only the copy has the writes in between.
+  const { stateMs = Infinity, noticedMs = 0 } = get(view, 'node', copy.fromNodeId)?.olderDisk ?? {};
+  if (copy.timeMs > stateMs && copy.timeMs < noticedMs) return { emptied: [], toKeep: copy.volumes };
   const orphans = [...orphansOf(view, copy, now.volumes), ...forgottenPaths(view, record)];
   return {
     emptied: [],

@@ -1,11 +1,13 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { instanceOf } from '../../../../src/membership/identity.ts';
 import { composed, fakeDocker } from '../../../fakes/fake-docker.ts';
 import { admit } from '../../../lab/admit.ts';
 import { startDnsServer } from '../../../lab/dns-server.ts';
 import type { Machine } from '../../../lab/machine.ts';
+import { restoreSnapshot, takeSnapshot } from '../../../lab/snapshot.ts';
 import { nextCopy } from '../../../lab/standby-lab.ts';
 import { needDebian } from '../../programs.ts';
 import { stopDaemon } from '../../releases/release.ts';
@@ -286,6 +288,23 @@ const emptiedVolume: Scene = {
   },
 };
 
+const olderDisk: Scene = {
+  kinds: ['data-older'],
+  sideEffects: ['node-down', 'waits-for-node', 'network-silent'],
+  cause: async ({ worker, ok, up }) => {
+    const db = serviceOn('node.hostname==node2', `${sleeps}, restart: always, volumes: ["data:/data"]`);
+    await up('diary', `services: {db: ${db}}\nvolumes: {data: {}}`);
+    const snapshot = takeSnapshot(worker, 'diary');
+    // A snapshot of the last seconds looks like a power cut.
+    await sleep(15_000);
+    await worker.powerOff();
+    await expect.poll(() => ok('node ls'), patiently).toContain('Down');
+    restoreSnapshot(worker, snapshot);
+    await boot(worker);
+    return () => ok('compose -p diary down -v -t 0');
+  },
+};
+
 const interruptedRestore: Scene = {
   kinds: ['node-down', 'restore-unfinished'],
   sideEffects: ['waits-for-node'],
@@ -426,6 +445,7 @@ export const slowScenes: Readonly<Record<string, readonly Scene[]>> = {
   'one writer after a failover': [failover],
   'one writer without a leader': [fencedWriter],
   'an emptied volume with a standby copy': [emptiedVolume],
+  'a node that boots from a snapshot': [olderDisk],
   'an interrupted restore': [interruptedRestore],
   'an emptied volume with backups': [shrunkBackup],
   'a damaged repository': [damagedBackup],
