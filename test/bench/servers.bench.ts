@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../e2e/product/world.ts';
 import { admit } from '../lab/admit.ts';
 import { startBalancer } from '../lab/balancer.ts';
-import { boot, shutDown, succeed } from '../lab/fault-catalog.ts';
+import { boot, shutDown, succeed } from '../lab/fault-steps.ts';
 import { Shop } from '../lab/fault-shop.ts';
 import type { Visit } from '../lab/fault-timeline.ts';
 import { startWatch, type Watch } from '../lab/fault-watch.ts';

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { eventually } from '../e2e/product/world.ts';
-import type { Ran } from '../run-process.ts';
 import { type Fault, faults } from './fault-list.ts';
+import { returnFaults } from './fault-returns.ts';
 import { setFlaw, type Shop, shop, type ShopVersion } from './fault-shop.ts';
-import type { Lab } from './lab.ts';
+import { boot, shutDown, succeed } from './fault-steps.ts';
+import { cutPower, type Lab } from './lab.ts';
 import type { Machine } from './machine.ts';
 
 /** Where a fault happens: to `machine`, or between it and `other`. `third` is the remaining node. */
@@ -27,8 +28,20 @@ export type JudgedFault = {
   /** The services and nodes of which `status` has to name one. */
   readonly culprits: (target: Target) => readonly string[];
   readonly switchesOff?: (target: Target) => readonly Machine[];
+  /** The nodes that are workers meanwhile, so that the operator can't use them. */
+  readonly demotes?: (target: Target) => readonly Machine[];
+  /** Its node keeps running, but can't serve, so its health path has to fail. */
+  readonly isDisabling?: boolean;
+  /** It doesn't happen to the first node, which has all volumes. */
+  readonly isWithoutData?: boolean;
+  /** A seed never pairs it, because it needs a working deployment. */
+  readonly isUnpaired?: boolean;
+  /** Runs before the timeline begins. */
+  readonly prepare?: (target: Target) => unknown;
   readonly begin: (target: Target) => unknown;
   readonly end: (target: Target) => unknown;
+  /** Runs after the recovery, and throws if something is wrong. */
+  readonly check?: (target: Target) => unknown;
 };
 
 const ofApplication = {
@@ -48,6 +61,7 @@ const harmless = { ...ofApplication, layer: 'harmless', seconds: [0], end: () =>
 
 /** How the faults of fault-list.ts differ from a short fault of one node that stays on. */
 const details: Readonly<Record<string, Partial<JudgedFault>>> = {
+  'daemon-hangs': { isDisabling: true },
   'short-power-cut': { switchesOff: ofPower.switchesOff },
   'all-off': {
     switchesOff: ({ lab }) => lab.machines,
@@ -140,6 +154,39 @@ export const catalog: readonly JudgedFault[] = [
     seconds: 'untilJudged',
     begin: ({ lab, machine }) => lab.loseLarge(machine.name, 1400),
   },
+  {
+    ...ofNetwork,
+    id: 'link-fails',
+    seconds: 'untilJudged',
+    isDisabling: true,
+    isWithoutData: true,
+    begin: ({ lab, machine }) => lab.isolate(machine.name),
+  },
+  {
+    ...ofNode,
+    id: 'hang-in-update',
+    layer: 'node',
+    seconds: 'untilJudged',
+    isDisabling: true,
+    isUnpaired: true,
+    begin: (target) => {
+      target.machine.signalDaemon('SIGSTOP');
+      return target.shop.up(target.other, { number: target.shop.version.number + 1 });
+    },
+    end: ({ machine }) => machine.signalDaemon('SIGCONT'),
+  },
+  {
+    ...ofPower,
+    id: 'silent-power-cut',
+    seconds: 'untilJudged',
+    isWithoutData: true,
+    begin: ({ lab, machine }) => cutPower(lab, machine),
+    end: ({ lab, machine }) => {
+      lab.heal();
+      return boot(machine);
+    },
+  },
+  ...returnFaults,
   { ...ofPower, id: 'reboot', seconds: [20], begin: ({ machine }) => shutDown(machine) },
   { ...ofPower, id: 'power-cut', seconds: 'untilJudged', begin: ({ machine }) => machine.powerOff() },
   ...faults.map(judged),
@@ -164,27 +211,7 @@ export const catalog: readonly JudgedFault[] = [
     id: 'planned-reboot',
     layer: 'harmless',
     seconds: [40],
+    isWithoutData: true,
     begin: ({ machine }) => shutDown(machine),
   },
 ];
-
-export async function succeed(running: Promise<Ran>): Promise<void> {
-  const { code, stderr } = await running;
-  if (code !== 0) throw new Error(`the command ended with ${code}: ${stderr}`);
-}
-
-/** SIGUSR2 takes the daemon along the path of a shutdown. systemd would wait for 150 s. */
-export async function shutDown(machine: Machine): Promise<void> {
-  const pid = machine.shell(`cat ${machine.dir}/run/daemon.pid`).trim();
-  machine.signalDaemon('SIGUSR2');
-  await eventually(
-    () => machine.shell(`cat /proc/${pid}/cmdline 2>/dev/null || true`),
-    (command) => command === '',
-    150_000,
-  ).finally(() => machine.powerOff());
-}
-
-export async function boot(machine: Machine): Promise<void> {
-  if (!machine.isOn) await machine.powerOn();
-  await machine.ok(['info']);
-}

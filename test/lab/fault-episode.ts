@@ -2,10 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../e2e/product/world.ts';
 import { type Ran, runProcess } from '../run-process.ts';
 import { recovered } from './fault-app.ts';
-import { boot, type Target } from './fault-catalog.ts';
+import type { Target } from './fault-catalog.ts';
 import type { Episode, PlannedFault } from './fault-plan.ts';
 import * as rules from './fault-rules.ts';
 import type { Shop } from './fault-shop.ts';
+import { boot } from './fault-steps.ts';
 import type { CommandRun, StatusSample, Timeline } from './fault-timeline.ts';
 import { sampleStatus, type Watch } from './fault-watch.ts';
 import type { Lab } from './lab.ts';
@@ -29,6 +30,7 @@ export class EpisodeRun {
   readonly #episode: Episode;
   readonly #samples: StatusSample[] = [];
   readonly #downtimes = new Map<string, Timeline['downtimes'][number]>();
+  readonly #disabled = new Map<PlannedFault, Timeline['disabled'][number]>();
   #facts: Pick<Timeline, 'beganMs' | 'endedMs' | 'oldProblemIds' | 'fix' | 'up' | 'lostRows'> = {
     beganMs: Date.now(),
     endedMs: Infinity,
@@ -46,6 +48,7 @@ export class EpisodeRun {
 
   async play(): Promise<Timeline> {
     await this.#attempt('webhook', () => this.#site.watch.renewWebhook());
+    await this.#forEach('prepare');
     const { problems } = await sampleStatus(this.#operatorNode());
     this.#record({ beganMs: Date.now(), oldProblemIds: problems?.map(({ id }) => id) ?? [] });
     const sampling = this.#keepSampling();
@@ -55,8 +58,14 @@ export class EpisodeRun {
     await sampling;
     const timeline = this.#timeline();
     await this.#attempt('containers', () => recovered(this.#site.lab));
+    await this.#forEach('check');
     await this.#attempt('rows', () => this.#checkRows());
     return { ...timeline, lostRows: this.#facts.lostRows };
+  }
+
+  async #forEach(step: 'prepare' | 'check'): Promise<void> {
+    for (const one of this.#episode)
+      await this.#attempt(`${step} ${one.fault.id}`, () => one.fault[step]?.(this.#targetOf(one)));
   }
 
   async #causeFaults(): Promise<void> {
@@ -90,11 +99,19 @@ export class EpisodeRun {
     // A request that was sent just before also dies with the node.
     for (const { name: node } of planned.fault.switchesOff?.(target) ?? [])
       this.#downtimes.set(node, { node, fromMs: Date.now() - answerMs, toMs: Number.MAX_SAFE_INTEGER });
+    if (planned.fault.isDisabling === true)
+      this.#disabled.set(planned, {
+        node: planned.node,
+        fromMs: Date.now(),
+        toMs: Number.MAX_SAFE_INTEGER,
+      });
     await this.#attempt(`beginning of ${planned.fault.id}`, () => planned.fault.begin(target));
   }
 
   async #end(planned: PlannedFault): Promise<void> {
     const target = this.#targetOf(planned);
+    const disabled = this.#disabled.get(planned);
+    if (disabled !== undefined) this.#disabled.set(planned, { ...disabled, toMs: Date.now() });
     await this.#attempt(`end of ${planned.fault.id}`, () => planned.fault.end(target));
     for (const machine of planned.fault.switchesOff?.(target) ?? []) {
       const { name } = machine;
@@ -177,7 +194,8 @@ export class EpisodeRun {
 
   /** The operator uses the nodes in turn, and avoids the faulty ones if that is possible. */
   #operatorNode(): Machine {
-    const { machines } = this.#site.lab;
+    const workers = this.#episode.flatMap((one) => one.fault.demotes?.(this.#targetOf(one)) ?? []);
+    const machines = this.#site.lab.machines.filter((one) => !workers.includes(one));
     const faulty = this.#episode.flatMap((one) => one.fault.culprits(this.#targetOf(one)));
     const up = machines.filter((one) => this.#isUp(one));
     const sound = up.filter(({ name }) => !faulty.includes(name));
@@ -198,7 +216,7 @@ export class EpisodeRun {
   }
 
   #timeline(): Timeline {
-    const { visits, notices, heartbeatsMs } = this.#site.watch;
+    const { visits, healthChecks, notices, heartbeatsMs } = this.#site.watch;
     // A fault of the application always harms visitors, so naming the other fault of its pair is not enough.
     const ofApplication = this.#episode.filter(({ fault }) => fault.layer === 'application');
     const causes = ofApplication.length > 0 ? ofApplication : this.#episode;
@@ -210,6 +228,8 @@ export class EpisodeRun {
       culprits: causes.flatMap((one) => one.fault.culprits(this.#targetOf(one))),
       downtimes: [...this.#downtimes.values()],
       visits: visits.filter(({ atMs }) => atMs >= this.#facts.beganMs),
+      disabled: [...this.#disabled.values()],
+      healthChecks: healthChecks.filter(({ atMs }) => atMs >= this.#facts.beganMs),
       samples: [...this.#samples],
       notices: [...notices],
       heartbeatsMs: [...heartbeatsMs],

@@ -14,9 +14,8 @@ export type Episode = readonly PlannedFault[];
 
 const nodes = ['node1', 'node2', 'node3'];
 
-/** The first node has all volumes, so it can't be drained without harm. */
-function nodesOf({ id }: JudgedFault): readonly string[] {
-  return id === 'planned-reboot' ? nodes.slice(1) : nodes;
+function nodesOf({ isWithoutData }: JudgedFault): readonly string[] {
+  return isWithoutData === true ? nodes.slice(1) : nodes;
 }
 
 /** Every third episode is a pair: a lasting fault of the application or of a disk, and one of a later layer. */
@@ -33,7 +32,9 @@ export function randomEpisode(random: Random): Episode {
       ({ layer, seconds }) => ['application', 'disk'].includes(layer) && seconds === 'untilJudged',
     ),
   );
-  const later = catalog.filter((one) => one.layer !== 'harmless' && rankOf(one) > rankOf(first));
+  const later = catalog.filter(
+    (one) => one.layer !== 'harmless' && one.isUnpaired !== true && rankOf(one) > rankOf(first),
+  );
   return [plan(first), plan(pick(random, later))];
 }
 

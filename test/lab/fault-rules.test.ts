@@ -48,6 +48,8 @@ const exemplary: Timeline = {
   isPair: false,
   culprits: ['shop_web'],
   downtimes: [],
+  disabled: [],
+  healthChecks: [],
   oldProblemIds: [],
   visits: visits((second) => second < 100),
   samples: listed(errors, 20, 110),
@@ -168,4 +170,18 @@ rule('quiet', { isHarmless: true, notices: [] }, [
   ['an alarm arrives', { notices: [notice(120)] }, 'broken'],
   ['the heartbeat stops', { heartbeatsMs: [-20_000, 40_000] }, 'broken'],
   ['a fault may cause an alarm', { isHarmless: false, notices: [notice(50)] }, 'unused'],
+]);
+
+const checks = (passes: (second: number) => boolean) =>
+  visits(() => false).map(({ atMs, node }) => ({
+    atMs,
+    node,
+    isPassed: node !== 'node2' || passes(atMs / 1000),
+  }));
+
+rule('health', { disabled: off('node2', 100) }, [
+  ['it fails in time', { healthChecks: checks((second) => second < 14 || second >= 100) }, 'kept'],
+  ['it fails too late', { healthChecks: checks((second) => second < 17) }, 'broken'],
+  ['it passes in between', { healthChecks: checks((second) => second > 50 && second < 52) }, 'broken'],
+  ['the fault is short', { healthChecks: checks(() => true), disabled: off('node2', 10) }, 'unused'],
 ]);

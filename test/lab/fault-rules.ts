@@ -4,13 +4,18 @@ import type { Problem, Span, StatusSample, Timeline, Visit } from './fault-timel
 
 /** `unused`: the case that the rule is about has not occurred. */
 export type Verdict = { readonly result: 'kept' | 'broken' | 'unused'; readonly note?: string };
-export type Verdicts = Readonly<Record<'status' | 'message' | 'fix' | 'recovery' | 'quiet', Verdict>>;
+export type Verdicts = Readonly<
+  Record<'status' | 'health' | 'message' | 'fix' | 'recovery' | 'quiet', Verdict>
+>;
 
 export const limits = {
   failedShare: 0.05,
   /** The share of failed requests is measured over this time. */
   sliceMs: 10_000,
   statusMs: 30_000,
+  healthMs: 15_000,
+  /** For a waiting client, from the boot of its server's node. */
+  reconnectMs: 10_000,
   messageMs: 60_000,
   /** A heartbeat is due every minute. */
   heartbeatGapMs: 75_000,
@@ -27,6 +32,7 @@ export function judge(timeline: Timeline): Verdicts {
   const outages = outagesOf(timeline);
   return {
     status: worstOf(outages.map((outage) => judgeStatus(timeline, outage))),
+    health: worstOf(timeline.disabled.map((span) => judgeHealth(timeline, span))),
     message: worstOf(outages.map((outage) => judgeMessage(timeline, outage))),
     fix: judgeFix(timeline),
     recovery: judgeRecovery(timeline),
@@ -108,6 +114,17 @@ function judgeStatus(timeline: Timeline, outage: Span): Verdict {
     `${seconds(wrong.fromMs - outage.fromMs)} after the first failure, status on ${wrong.node} ` +
       `${sampleText(wrong)}; it should name ${timeline.culprits.join(' or ')}`,
   );
+}
+
+function judgeHealth({ healthChecks }: Timeline, span: Timeline['disabled'][number]): Verdict {
+  const checks = healthChecks.filter(({ node, atMs }) => node === span.node && isWithin(atMs, span));
+  const dueMs = span.fromMs + limits.healthMs;
+  if (checks.every(({ atMs }) => atMs < dueMs)) return unused;
+  const passedMs = Math.max(span.fromMs, ...checks.flatMap((one) => (one.isPassed ? one.atMs : [])));
+  const after = seconds(passedMs - span.fromMs);
+  return passedMs < dueMs
+    ? kept(after)
+    : broken(`the health path of ${span.node} still passes after ${after}`);
 }
 
 /** The first alarm since the fault began. */

@@ -12,6 +12,9 @@ export type Visit = {
   readonly row?: string;
 };
 
+/** A request for the health path, with the time at which it was sent. */
+export type HealthCheck = { readonly atMs: number; readonly node: string; readonly isPassed: boolean };
+
 /** The fields of a problem in `flotilla status --format json` that every release since 0.3.0 has. */
 export type Problem = {
   readonly id: string;
@@ -44,6 +47,7 @@ export type CommandRun = Span & { readonly command: string; readonly error: stri
 
 export type Observations = {
   readonly visits: readonly Visit[];
+  readonly healthChecks: readonly HealthCheck[];
   readonly samples: readonly StatusSample[];
   /** Also the notices and heartbeats from before the fault. */
   readonly notices: readonly Notice[];
@@ -61,6 +65,8 @@ export type Timeline = Observations & {
   readonly culprits: readonly string[];
   /** From the beginning of a node's shutdown or power cut, until its daemon answers again. */
   readonly downtimes: readonly (Span & { readonly node: string })[];
+  /** While a node runs, but can't serve. */
+  readonly disabled: readonly (Span & { readonly node: string })[];
   /** The problems that an earlier fault has left. */
   readonly oldProblemIds: readonly string[];
   readonly fix: (CommandRun & { readonly problemId: string }) | null;

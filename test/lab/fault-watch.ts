@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,13 +6,14 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { shop } from './fault-shop.ts';
-import type { Notice, Problem, StatusSample, Visit } from './fault-timeline.ts';
+import type { HealthCheck, Notice, Problem, StatusSample, Visit } from './fault-timeline.ts';
 import type { Lab } from './lab.ts';
 import type { Machine } from './machine.ts';
 
 /** What the visitor and the receivers outside the cluster have seen so far. */
 export type Watch = {
   readonly visits: readonly Visit[];
+  readonly healthChecks: readonly HealthCheck[];
   readonly notices: readonly Notice[];
   readonly heartbeatsMs: readonly number[];
   /** A new webhook has no open alarms, which would hold back the message about a similar fault. */
@@ -22,7 +23,12 @@ export type Watch = {
 
 /** Adds a webhook and a heartbeat to the cluster of `manager`, and starts the visitor. */
 export async function startWatch(lab: Lab, manager: Machine): Promise<Watch> {
-  const seen = { visits: [] as Visit[], notices: [] as Notice[], heartbeatsMs: [] as number[] };
+  const seen = {
+    visits: [] as Visit[],
+    healthChecks: [] as HealthCheck[],
+    notices: [] as Notice[],
+    heartbeatsMs: [] as number[],
+  };
   const receiver = createServer((request, response) => {
     text(request).then(
       (body) => {
@@ -39,15 +45,11 @@ export async function startWatch(lab: Lab, manager: Machine): Promise<Watch> {
   const add = (type: string) =>
     manager.ok(['notify', 'add', type, `http://${address}/${type}`, '--type', type]);
   for (const type of ['webhook', 'heartbeat']) await add(type);
-  // The visitor has its own process, because the commands that cause faults block this one.
-  const program = [process.execPath, join(import.meta.dirname, 'visitor.ts')];
   const nodes = lab.machines.map((one) => `${one.name}=${one.address}`);
-  const visitor = spawn(
-    'nsenter',
-    [`--net=${lab.outsideNetPath}`, ...program, shop.host, String(shop.largeBytes), ...nodes],
-    { stdio: ['pipe', 'pipe', 'inherit'] },
-  );
-  createInterface(visitor.stdout).on('line', (line) => seen.visits.push(JSON.parse(line)));
+  const programs = [
+    startOutside(lab, ['visitor.ts', shop.host, String(shop.largeBytes), ...nodes], seen.visits),
+    startOutside(lab, ['health-prober.ts', ...nodes], seen.healthChecks),
+  ];
   return {
     ...seen,
     renewWebhook: async () => {
@@ -55,10 +57,24 @@ export async function startWatch(lab: Lab, manager: Machine): Promise<Watch> {
       await add('webhook');
     },
     close: () => {
-      visitor.stdin.end();
+      for (const one of programs) one.stdin?.end();
       receiver.close();
     },
   };
+}
+
+/** Adds the JSON lines of a script to `seen`. It has its own process, because the commands of faults block this one. */
+function startOutside(
+  lab: Lab,
+  [script = '', ...args]: readonly string[],
+  seen: unknown[],
+): ChildProcess {
+  const command = [process.execPath, join(import.meta.dirname, script), ...args];
+  const child = spawn('nsenter', [`--net=${lab.outsideNetPath}`, ...command], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  createInterface(child.stdout).on('line', (line) => seen.push(JSON.parse(line)));
+  return child;
 }
 
 export async function sampleStatus(machine: Machine): Promise<StatusSample> {

@@ -5,11 +5,11 @@ import { parseArgs } from 'node:util';
 import { eventually, home } from '../e2e/product/world.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 import { recovered, startCluster } from './fault-app.ts';
-import { succeed } from './fault-catalog.ts';
 import { EpisodeRun, type Site } from './fault-episode.ts';
 import { type Episode, episodeText, parseEpisode, randomEpisode } from './fault-plan.ts';
 import { countedVisits, judge } from './fault-rules.ts';
 import { Shop } from './fault-shop.ts';
+import { succeed } from './fault-steps.ts';
 import { sampleStatus, startWatch } from './fault-watch.ts';
 import { type Lab, openLab } from './lab.ts';
 import type { Machine } from './machine.ts';
@@ -93,6 +93,7 @@ async function setUp(lab: Lab, first: Machine): Promise<Site> {
 /** Prints the verdicts, and returns whether the episode has passed. */
 async function play(site: Site, episode: Episode): Promise<boolean> {
   const [run, name] = [new EpisodeRun(site, episode), episodeText(episode)];
+  const beganMs = Date.now();
   const timeline = await run.play();
   const verdicts = Object.entries(judge(timeline));
   const cells = verdicts.map(([rule, { result, note }]) => {
@@ -107,12 +108,12 @@ async function play(site: Site, episode: Episode): Promise<boolean> {
   const failed = visits.filter(({ error }) => error !== null);
   print(
     `${failures.length === 0 ? 'passed' : 'FAILED'}  ${name}  ${cells.join(', ')}; ` +
-      `${failed.length} of ${visits.length} requests failed; ${secondsSince(timeline.beganMs)}`,
+      `${failed.length} of ${visits.length} requests failed; ${secondsSince(beganMs)}`,
   );
   for (const { atMs, node, kind, error } of timeline.isHarmless ? failed.slice(0, 10) : [])
     print(`    ${new Date(atMs).toISOString()} ${kind} through ${node}: ${error}`);
   if (failures.length === 0) return true;
-  const file = join(timelinesDir, `${timeline.beganMs}.json`);
+  const file = join(timelinesDir, `${timeline.beganMs}-${process.pid}.json`);
   const logs = Object.fromEntries(site.lab.machines.map((one) => [one.name, one.log(200).split('\n')]));
   mkdirSync(timelinesDir, { recursive: true });
   writeFileSync(file, JSON.stringify({ name, timeline, logs }, null, 1));
