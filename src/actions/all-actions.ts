@@ -24,6 +24,7 @@ import { ingressActions } from './ingress/actions.ts';
 import { logActions } from './logs/container-output.ts';
 import { trafficActions } from './networks/traffic.ts';
 import { networkActions } from './networks/networks.ts';
+import { overrideActions } from './revisions/overrides.ts';
 import { dnsRecordActions } from './dns-records/actions.ts';
 import { notificationActions } from './notifications/actions.ts';
 import { imagePolicyActions } from './policy/actions.ts';
@@ -99,6 +100,7 @@ export const allActions: Actions = {
     ...nodeActions,
     ...notificationActions,
     ...dnsRecordActions,
+    ...overrideActions,
     ...problemActions,
     ...projectActions,
     rebalanceAction,

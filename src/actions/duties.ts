@@ -28,7 +28,7 @@ export function dutiesOf(
     },
     dnsRecords: {
       isNeeded: (objects) => hasRecordOf(objects, keptNames),
-      load: async () => (await import('./dns-records/keeper.ts')).recordControllers(context),
+      load: async () => (await import('./dns-records/controllers.ts')).recordControllers(context),
     },
     history: historyDuty(context),
     backups: {

@@ -16,6 +16,17 @@ export const readRevision = operation({
   response: message(object({ revision: nullable(storedRevision) })),
 });
 
+export const readOverride = operation({
+  method: 'GET',
+  path: '/v1/projects/{project}/override',
+  permission: 'read',
+  runsOn: 'manager',
+  summary:
+    'Read the compose file that every deployment of an application merges last. Without `text` if it has none, and for viewers',
+  parameters: { project: text },
+  response: message(object({ text: optional(text) })),
+});
+
 const parameters = { project: text, set: optional(variableSet) };
 
 export const listVariables = operation({

@@ -71,7 +71,7 @@ const sourceRequest = object({
 });
 
 export type SourceEvent = ValueOf<typeof sourceEvent>;
-const sourceEvent = named(
+export const sourceEvent = named(
   'SourceEvent',
   'Errors and warnings with their positions (0: none), the plan, or the progress of the deployment.',
   variants('kind', {

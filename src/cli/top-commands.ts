@@ -225,6 +225,10 @@ export const commands: Subcommands = {
     summary: 'Manage the variables of applications',
     load: async () => (await import('./commands/env/env.ts')).envCommand,
   },
+  override: {
+    summary: 'Manage the compose file that every deployment of an application merges last',
+    load: async () => (await import('./commands/override.ts')).overrideCommand,
+  },
   git: {
     summary: 'Deploy applications from git repositories',
     load: async () => (await import('./commands/git/git.ts')).gitCommand,

@@ -11,6 +11,7 @@ import { ProjectError } from './project-error.ts';
 import type { StoredRevision } from '../model/revisions/stored-revision.ts';
 import type { Variables } from '../model/revisions/variables.ts';
 import { fromRevision, opened, textAt } from './revisions/from-revision.ts';
+import { changeOverrideFile, type OverrideJob } from './revisions/change-override.ts';
 import { variablesOf } from './revisions/open-source.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 
@@ -19,6 +20,7 @@ export type SourceJob = SourceRequest & {
   readonly dir: string;
   readonly revision: StoredRevision | null;
   readonly variables: Variables;
+  readonly override?: string | undefined;
   /** These two are as it was deployed before, for a revision without a source. */
   readonly isStack: boolean;
   readonly profiles: readonly string[];
@@ -29,18 +31,24 @@ export type SourceJob = SourceRequest & {
 
 /**
  * Checks, plans or deploys compose files whose text is given; all else is as in the revision that
- * runs. Errors: those of `deploy`, after their diagnostics; DAEMON_FILE_CHANGED.
+ * runs. Another kind of job edits the override file. Errors: those of `deploy`, after their diagnostics; DAEMON_FILE_CHANGED.
  */
 export async function* deploySourceJob(
-  job: SourceJob,
+  job: SourceJob | OverrideJob,
   client: Client<unknown>,
   logins: Logins,
 ): AsyncGenerator<SourceEvent, void, undefined> {
-  let unsaved = job.mode === 'deploy' ? job.files.filter((one) => one.replaces !== undefined) : [];
+  const mode = 'edit' in job ? 'edit' : job.mode;
+  const events =
+    'edit' in job
+      ? changeOverrideFile(job, client, logins)
+      : eventsOf(job, client, givenLogins(job.logins ?? [], logins));
+  let unsaved =
+    'files' in job && mode === 'deploy' ? job.files.filter((one) => one.replaces !== undefined) : [];
   for (const { path, replaces = '' } of unsaved) if (!hasText(path, replaces)) throw changed(path);
   const found: Diagnostic[] = [];
   try {
-    for await (const event of eventsOf(job, client, givenLogins(job.logins ?? [], logins))) {
+    for await (const event of events) {
       // The daemon has compared the revision before it reports anything.
       if (event.kind === 'progress' && event.step === 'change') {
         for (const { path, replaces = '', text } of unsaved)
@@ -53,7 +61,7 @@ export async function* deploySourceJob(
     }
   } catch (error) {
     if (error instanceof ProjectError) yield { kind: 'diagnostics', diagnostics: error.reasons };
-    if (!(error instanceof ProjectError && job.mode === 'check')) throw error;
+    if (!(error instanceof ProjectError && mode === 'check')) throw error;
   }
 }
 
@@ -93,6 +101,7 @@ function sourceOf({ files, otherFiles = [], revision, ...job }: SourceJob): Proj
     cwd: job.dir,
     env: { HOME: job.env['HOME'] },
     variables: job.variables,
+    override: job.override,
     isJailed: job.jail !== undefined,
     projectDirectory: job.dir,
     projectName: job.projectName,

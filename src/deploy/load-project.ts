@@ -20,6 +20,7 @@ import {
 } from './read-project.ts';
 import { withSeccompFiles } from './seccomp-files.ts';
 import { readContents } from './read-contents.ts';
+import { overridePath } from '../model/revisions/override.ts';
 import type { OpenedRevision } from '../model/revisions/stored-revision.ts';
 import { readerOf } from './revisions/dotenv-reader.ts';
 
@@ -158,7 +159,7 @@ export async function* loadProject(
       project: chosen,
       workingDir: loaded.workingDir,
       ...(checkoutDir === undefined || checkoutDir === loaded.workingDir ? {} : { checkoutDir }),
-      configFiles: loaded.files,
+      configFiles: loaded.files.filter((one) => one !== overridePath),
       serviceHashes: Object.fromEntries(
         Object.entries(chosen.services).map(([name, service]) => [name, serviceHash(service)]),
       ),

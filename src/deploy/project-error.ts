@@ -1,5 +1,6 @@
 import { AppError, type AppErrorFields, isAppError } from '../base/app-error.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
+import { overridePath } from '../model/revisions/override.ts';
 import type { Loaded } from '../spec/input.ts';
 import type { FileDiagnostics } from './events.ts';
 import type { Reader } from './read-project.ts';
@@ -10,9 +11,16 @@ export class ProjectError extends AppError {
   readonly sources: FileDiagnostics['sources'];
 
   constructor(fields: AppErrorFields, reader: Reader) {
-    super(fields);
+    super({ ...fields, reasons: fields.reasons?.map(withOverrideHint) });
     this.sources = withSources(this.reasons, reader).sources;
   }
+}
+
+/** The file is on no disk, and may be older than the files that it no longer fits. */
+function withOverrideHint(reason: Diagnostic): Diagnostic {
+  if (reason.file !== overridePath) return reason;
+  const own = "this is the application's stored override file: see flotilla override --help";
+  return { ...reason, hint: reason.hint === undefined ? own : `${reason.hint}; ${own}` };
 }
 
 /** What a project was loaded from, for errors that are found later. */

@@ -11,6 +11,7 @@ import type { LoadInput, LoadNeeds, Provided } from '../spec/input.ts';
 import { normalizeName } from '../spec/project-name.ts';
 import { whyUnread } from '../spec/unread-file.ts';
 import { decodeSaved } from '../base/saved-text.ts';
+import { overridePath } from '../model/revisions/override.ts';
 import { valuesOf, type Variables } from '../model/revisions/variables.ts';
 
 /** What reading a project needs from the process. */
@@ -19,6 +20,8 @@ export type ReadContext = {
   readonly cwd: string;
   /** The variables of the application. They rank below `env` and `--env-file`, and above `.env`. */
   readonly variables?: Variables | undefined;
+  /** The text of the application's override file, which comes after all other compose files. '': it has none. */
+  readonly override?: string | undefined;
   /** A missing `.env` has the variables even if there are none. */
   readonly hasDotenv?: boolean;
   /** What is at a path, in place of the disk. undefined: the disk has it. */
@@ -88,7 +91,7 @@ export function findProject(context: ReadContext, flags: ProjectFlags): ProjectF
       : (environment.get('COMPOSE_PROFILES') ?? '').split(',').map((profile) => profile.trim());
   return {
     input: {
-      files,
+      files: files.length > 0 && context.override ? [...files, overridePath] : files,
       workingDir,
       environment,
       projectName:

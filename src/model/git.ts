@@ -222,6 +222,8 @@ export type CommitJob = {
   readonly buildNode: { readonly id: string; readonly hostname: string } | undefined;
   readonly variables: Variables;
   readonly testVariables: Variables;
+  /** The text of the application's override file. */
+  readonly override?: string | undefined;
 };
 
 export type CommitEvent =

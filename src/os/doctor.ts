@@ -64,6 +64,7 @@ export function examineMachine({
     { ...programCheck('rsync, for `volume move`', ['rsync']), isRequired: false },
     { ...programCheck('restic, for `volume backup`', ['restic']), isRequired: false },
     { ...programCheck('git, for deploying on push', ['git']), isRequired: false },
+    { ...programCheck('nsupdate, for `ingress dns`', ['nsupdate']), isRequired: false },
     { ...programCheck('setpriv', ['setpriv']), isRequired: false },
     diskCheck(root),
     clockCheck(),

@@ -68,11 +68,12 @@ async function cloudflare(given, credentials = { CF_DNS_API_TOKEN: 'token' }) {
     records.push({ ...body, id: `r${(ids += 1)}` });
     return accept(records.at(-1));
   };
-  const server = createServer(async (request, response) => {
+  const respond = async (request, response) => {
     const [status, body, headers = {}] = await answer(request);
     countsAfterCalls.push(records.length);
     response.writeHead(status, headers).end(typeof body === 'string' ? body : JSON.stringify(body));
-  }).listen(0, '127.0.0.1');
+  };
+  const server = createServer((...pair) => void respond(...pair)).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close());
   const apiUrl = `http://127.0.0.1:${server.address().port}`;

@@ -8,7 +8,7 @@ import { shareImages } from '../../src/api/image-transfers.ts';
 import { inspectImage, pullImages } from '../../src/api/images.ts';
 import { listNodes } from '../../src/api/nodes.ts';
 import { compareProjectFiles } from '../../src/api/project-files.ts';
-import { readVariables } from '../../src/api/revisions.ts';
+import { readOverride, readVariables } from '../../src/api/revisions.ts';
 import { runService } from '../../src/api/runs.ts';
 import { inspectAccess, swarmStatus } from '../../src/api/swarm.ts';
 import { AppError } from '../../src/base/app-error.ts';
@@ -25,6 +25,7 @@ const operations = {
   listNodes,
   planProject,
   pullImages,
+  readOverride,
   readVariables,
   runService,
   sendBuildContext,
@@ -41,6 +42,7 @@ const cluster = { swarmStatus: () => ({ role: 'manager' }), listNodes: () => [{}
 function daemon(responses = {}) {
   const all = {
     swarmStatus: () => ({ role: null }),
+    readOverride: () => ({}),
     readVariables: () => ({}),
     inspectAccess: () => ({ permission: 'admin' }),
     inspectImage: fail('DAEMON_IMAGE_NOT_FOUND'),
@@ -443,8 +445,8 @@ describe('while no daemon runs', () => {
   });
 });
 
-test('an ordinary `up` makes two calls', async () => {
+test('an ordinary `up` reads what is stored, and then makes one call', async () => {
   const { client, calls } = daemon();
   await collect(deploy(checkout({ web: { image: 'a' } }), {}, client));
-  expect(calls.map((one) => one.name)).toEqual(['readVariables', 'upProject']);
+  expect(calls.map((one) => one.name)).toEqual(['readVariables', 'readOverride', 'upProject']);
 });

@@ -48,8 +48,13 @@ test('the installer, the Debian package and doctor know the same programs', () =
     .match(/^(Depends|Recommends|Suggests):.*/gm)!
     .join()
     .split(/[ ,|]+/);
-  // The alternative to crun, Fedora's name for iproute2, and a package that Debian always has.
-  expect(installed.filter((one) => !debian.includes(one!))).toEqual(['runc', 'iproute', 'util-linux']);
+  // The alternative to crun, Fedora's names for two packages, and a package that Debian always has.
+  expect(installed.filter((one) => !debian.includes(one!))).toEqual([
+    'runc',
+    'iproute',
+    'bind-utils',
+    'util-linux',
+  ]);
   const commands = installer.replace(/^ *#.*/gm, '');
   const looked = new Set(Array.from(commands.matchAll(/\bhas ([\w-]+)/g), ([, name]) => name));
   expect(looked).toContain('git');

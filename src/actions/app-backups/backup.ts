@@ -20,7 +20,7 @@ import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { Node } from '../node.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
-import { variablesOf } from '../revisions/variables.ts';
+import { overrideOf, variablesOf } from '../revisions/variables.ts';
 import { type Command, holding, locked, requireReady } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { noting, type NotingCommand } from '../data-steps/findings.ts';
@@ -101,6 +101,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     dataNodes: dataNodesOf(command, project, data.pieces),
     images,
     variables,
+    override: overrideOf(context.queries, project),
     parts,
     ...(isPartial && { missing }),
   };

@@ -55,7 +55,10 @@ export async function rehearseRestore(
   );
   await restoreFrom(
     quiet,
-    { ...source, backup: { ...beside(context, from, source.backup), variables: {} } },
+    {
+      ...source,
+      backup: { ...beside(context, from, source.backup), variables: {}, override: undefined },
+    },
     caller,
   );
   reading[Symbol.dispose]();

@@ -23,6 +23,7 @@ import { tryRestore } from '../projects/deployment/dry-run.ts';
 import { upForRestore } from '../projects/deployment/up.ts';
 import { follow } from '../projects/follow-change.ts';
 import { presentRevisionOf } from '../projects/sources.ts';
+import { overrideRecords } from '../../model/revisions/override.ts';
 import { restoreVariables } from '../revisions/variables.ts';
 import { type Command, locked, recordAside, requireReady } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
@@ -210,6 +211,13 @@ async function replace(restoring: Restoring): Promise<void> {
     changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
     if (table.get(lostDataRecords, project) !== null) table.remove(lostDataRecords, project);
     restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
+    // A deployer may have written this backup. The restored revision has the file in any case.
+    if (
+      backup.override !== undefined &&
+      !isLimited(caller.user) &&
+      table.get(overrideRecords, project) === null
+    )
+      table.put(overrideRecords, project, { text: backup.override });
   });
 }
 

@@ -13,8 +13,9 @@ import { readRoute } from '../../model/ingress/routes.ts';
 import { isBeforeVersion5 } from '../../model/node-version.ts';
 import type { ManagerContext } from '../context.ts';
 import { chooseAddresses } from './choose-addresses.ts';
+import { openZone } from './open-zone.ts';
 import { leavingAddresses, probe } from './probe.ts';
-import { editAndRead, openZone } from './zone.ts';
+import { editAndRead } from './zone.ts';
 
 type Wanted = { readonly name: string; readonly body: DnsNameRequest };
 
@@ -54,7 +55,7 @@ export async function keep(
       hint: 'make further hosts aliases (CNAME) of one kept name',
     });
   const account = accountOf(body, former);
-  const zone = await openZone(context, name, account);
+  const zone = openZone(context, name, account);
   const before = await zone.read(signal);
   const listed = before.map((one) => one.ip);
   const addresses = chooseAddresses(queries, { name, listed, former: former?.addresses, ...body });

@@ -4,7 +4,7 @@ import { AppError } from '../../base/app-error.ts';
 import { chooseBuildNode } from '../../manager/build-nodes.ts';
 import { memoryNow } from '../../os/machine-usage.ts';
 import type { Context } from '../context.ts';
-import { variablesOf } from '../revisions/variables.ts';
+import { overrideOf, variablesOf } from '../revisions/variables.ts';
 
 /** A container has 1024, so a build only gets much of the CPUs while nothing else wants them. */
 const buildCpuShares = 128;
@@ -52,6 +52,7 @@ export function commitJobOf(
     buildLimits: buildLimitsOf(settings, isHere ? machineOf(engine) : otherMachine),
     buildNode: builder && { id: builder.id, hostname: builder.hostname },
     variables: variablesOf(queries, { project }),
+    override: overrideOf(queries, project),
     testVariables: variablesOf(queries, { project, set: 'tests' }),
   };
 }

@@ -20,10 +20,11 @@ import type { Context } from '../context.ts';
 import type { Node } from '../node.ts';
 import { isWithin } from '../../base/absolute-path.ts';
 import { bytesFromBase64 } from '../../base/base64.ts';
+import { overridePath } from '../../model/revisions/override.ts';
 import { type RevisionSource, typedFileRecords } from '../../model/revisions/revision-source.ts';
 import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
 import { revisionFor } from '../revisions/actions.ts';
-import { variablesOf } from '../revisions/variables.ts';
+import { overrideOf, variablesOf } from '../revisions/variables.ts';
 import { checkProjectName } from './project-name.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { gitSourceOf } from '../git/records.ts';
@@ -107,7 +108,9 @@ function sourceOf(context: Context, projectName: string, caller: Caller): Projec
       storedText: revision?.isAmended ? null : (stored.find((one) => one.path === path)?.text ?? null),
       diskText: isHere ? read(path) : null,
     })),
-    otherFiles: stored.filter((one) => !paths.includes(one.path) && isWithin(dir, one.path)),
+    otherFiles: stored.filter(
+      (one) => ![...paths, overridePath].includes(one.path) && isWithin(dir, one.path),
+    ),
     workingDir: dir,
     lacks: revision?.lacks ?? [],
     repository: gitSourceOf(queries, projectName)?.settings.url,
@@ -124,10 +127,6 @@ function textsOf(files: RevisionSource['files']): SourceFile[] {
   });
 }
 
-const workersMax = 8;
-let workers = 0;
-
-/** Loading a project can take seconds, so a process of its own does it, as a client of this daemon. */
 async function* runWorker(
   context: Context,
   projectName: string,
@@ -151,17 +150,16 @@ async function* runWorker(
     profiles: specs.flatMap((one) => one.profiles ?? []),
     isStack: specs.some(isOfStack),
   };
-  workers += 1;
   const lent = isLimited(user) ? context.access.lend(user) : null;
   let jail = null;
   try {
-    const { openJail, startSourceProcess } = await import('./source-process.ts');
+    const { openJail } = await import('./source-process.ts');
     jail = lent === null ? null : await openJail(context, defaultDir);
     const place =
       lent === null
         ? { env: context.daemon.clientEnv }
         : { env: { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() }, jail: jail?.root };
-    yield* startSourceProcess<SourceEvent>(
+    yield* runSourceJob(
       {
         ...request,
         ...deployed,
@@ -170,13 +168,35 @@ async function* runWorker(
         dir,
         revision,
         variables: variablesOf(context.queries, { project: projectName }),
+        override: overrideOf(context.queries, projectName),
       },
       signal,
-    ).events;
+    );
   } finally {
-    workers -= 1;
     lent?.end();
     await jail?.close();
+  }
+}
+
+const workersMax = 8;
+let workers = 0;
+
+/** Runs a job of deploy/deploy-source.ts in a process of its own. Errors: BASE_LIMIT, and those of the job. */
+export async function* runSourceJob(
+  job: object,
+  signal: AbortSignal,
+): AsyncGenerator<SourceEvent, void, undefined> {
+  if (workers >= workersMax)
+    throw new AppError({
+      code: 'BASE_LIMIT',
+      message: `this node is already loading ${workersMax} applications`,
+      hint: 'try again in a moment',
+    });
+  workers += 1;
+  try {
+    yield* (await import('./source-process.ts')).startSourceProcess<SourceEvent>(job, signal).events;
+  } finally {
+    workers -= 1;
   }
 }
 
@@ -206,11 +226,5 @@ function checkRequest(
       code: 'BASE_LIMIT',
       message: `the files are larger than ${limits.storedSourceBytesMax} bytes`,
       hint: 'deploy them with flotilla compose up',
-    });
-  if (workers >= workersMax)
-    throw new AppError({
-      code: 'BASE_LIMIT',
-      message: `this node is already loading ${workersMax} applications`,
-      hint: 'try again in a moment',
     });
 }

@@ -9,6 +9,7 @@ import {
   previewRecords,
 } from '../../model/git-previews.ts';
 import { type Collection, collection } from '../../model/record.ts';
+import { overrideRecords } from '../../model/revisions/override.ts';
 import type { RevisionSource } from '../../model/revisions/revision-source.ts';
 import {
   type Variable,
@@ -50,6 +51,11 @@ export function variablesOf(queries: Pick<Queries, 'record'>, place: Place): Var
     return Object.hasOwn(production, name) ? [[name, { ...one, ...production[name] }]] : [];
   });
   return Object.fromEntries(all);
+}
+
+/** The override file. A preview has that of its parent, and the loader gives it hosts of its own. */
+export function overrideOf(queries: Pick<Queries, 'record'>, project: string): string | undefined {
+  return queries.record(overrideRecords, parentOfPreview(queries, project) ?? project)?.value.text;
 }
 
 /** Without the values of secrets. */

@@ -1,6 +1,7 @@
 /** Codes of routes and of the proxy: code → what it means. */
 export const ingressCodes = {
   INGRESS_HOST_TAKEN: 'The host of a route belongs to another application, or to the web UI.',
+  INGRESS_HOST_REMOVED: 'After a deployment, no route has a host that had one before.',
   INGRESS_PORT_IN_USE:
     'The proxy needs a port that another program or a service has, or the other way round.',
   INGRESS_MAINTENANCE: 'The routes of the application show its maintenance page.',

@@ -1,5 +1,7 @@
 import { listContainers } from '../../api/containers.ts';
+import { readOverride } from '../../api/revisions.ts';
 import { listServices } from '../../api/services.ts';
+import { isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { checkServiceNames, findFiles, type FoundFiles } from '../../deploy/load-project.ts';
 import { invalidProject } from '../../deploy/project-error.ts';
@@ -103,23 +105,33 @@ function nameWithoutFiles(context: CliContext, flags: ComposeFlags): string | nu
 
 type NamedFiles = FoundFiles & { readonly names: LoadedNames | LoadFailed };
 
-/** Only files with errors are read again with the stored variables, which saves the other commands a call. */
+/** Files are only read again with what the daemon stores if they have errors, or if an override file may add services. */
 async function filesOf(context: CliContext, flags: ComposeFlags): Promise<NamedFiles> {
   const plain = withNames(findFiles(context, flags));
   // Standard input can only be read once.
-  if (flags.file?.includes('-') === true || plain.names.kind === 'failed' || !plain.names.hasErrors)
-    return plain;
-  const { variables } = await (
+  if (flags.file?.includes('-') === true || plain.names.kind === 'failed') return plain;
+  const { projectName } = plain.names;
+  if (!plain.names.hasErrors && !(await hasOverride(context, projectName))) return plain;
+  const { variables, override } = await (
     await import('../stored-source.ts')
   ).withStored(context, { ...flags, env: context.env, cwd: context.cwd });
-  const { projectName } = plain.names;
   return withNames(
     findFiles(
-      { env: context.env, cwd: context.cwd, variables },
+      { env: context.env, cwd: context.cwd, variables, override },
       { ...flags, projectName },
       plain.reader,
     ),
   );
+}
+
+/** If the daemon refuses, the command's own call says why. */
+async function hasOverride(context: CliContext, project: string): Promise<boolean> {
+  try {
+    return (await (await context.daemon()).call(readOverride, { project })).text !== undefined;
+  } catch (error) {
+    if (!isAppError(error)) throw error;
+    return false;
+  }
 }
 
 function withNames({ found, reader }: FoundFiles): NamedFiles {

@@ -57,7 +57,7 @@ import { freshVolumeWarnings, orphanWarning, renamedVolumeWarnings } from './sta
 import { isOnBridge } from '../../model/services/service-kinds.ts';
 import { configKeysOf, secretKeysOf } from '../../model/ingress/routes.ts';
 import { checkRouteFiles } from './stacks/stack-route-files.ts';
-import { checkRoutes, keptRoutePorts } from './stacks/stack-routes.ts';
+import { checkRoutes, keptRoutePorts, removedHostWarnings } from './stacks/stack-routes.ts';
 import { checkTakenPorts } from './taken-ports.ts';
 import { checkTemplates, keepsTemplates } from './stacks/template-checks.ts';
 import { isToRetry } from './update.ts';
@@ -224,6 +224,7 @@ export function decideStack(
     ...architectureWarnings(view, changes),
     ...emptySuccessors(view, changes),
     ...abandonedSchedules(view, changes),
+    ...removedHostWarnings(view, changes),
   );
   return {
     isRefused,

@@ -31,6 +31,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     checkoutDir: dir,
     env: { FLOTILLA_COMMIT: commit },
     variables: job.variables,
+    override: job.override,
     leftOut: job.testService === null ? [] : [job.testService],
     projectName,
     file: job.files,
@@ -101,6 +102,11 @@ async function* loadCheckout(
 async function* describeFiles(job: CommitJob, { deployment }: LoadedProject, owner: string): Reporting {
   const files = deployment.configFiles.map((one) => one.replace(`${job.dir}/`, ''));
   for (const text of summaryOf(deployment.project, files)) yield { kind: 'note', text };
+  if (job.override !== undefined)
+    yield {
+      kind: 'note',
+      text: `The stored override file is merged last. To see it: flotilla override show ${owner}`,
+    };
   const names = namesIn(job.dir);
   const override = job.files.length === 0 ? overrideNames.find((one) => names.has(one)) : undefined;
   if (override === undefined) return;

@@ -1,9 +1,11 @@
+import { overridePath } from '../../model/revisions/override.ts';
 import { dotenvText, valuesOf } from '../../model/revisions/variables.ts';
 import { newReader, type ProjectFiles, type ReadContext, type Reader } from '../read-project.ts';
 
-/** A reader for which a missing `.env` has the variables of the application. */
+/** A reader for which a missing `.env` has the variables of the application, and which has its override file. */
 export function readerOf(context: ReadContext, found: ProjectFiles, earlier?: Reader): Reader {
   const reader = earlier ?? newReader(found.typedFiles, context.fileAt);
+  if (context.override) reader.provided.set(overridePath, { kind: 'file', content: context.override });
   const values = valuesOf(context.variables ?? {});
   if (Object.keys(values).length === 0 && context.hasDotenv !== true) return reader;
   const path = `${found.input.workingDir}/.env`;

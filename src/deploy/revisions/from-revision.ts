@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { base64FromBytes, bytesFromBase64 } from '../../base/base64.ts';
 import type { Project } from '../../model/project.ts';
+import { overridePath } from '../../model/revisions/override.ts';
 import type { OpenedRevision, StoredRevision } from '../../model/revisions/stored-revision.ts';
 import { valuesOf, type Variables } from '../../model/revisions/variables.ts';
 import type { FoundFile } from '../../os/plain-file.ts';
@@ -57,9 +58,16 @@ export function fromRevision(
     profile: [...source.profiles, ...(changes.profile ?? [])],
     proxyVariables: source.proxyVariables,
     leftOut: source.leftOut,
+    override: changes.override ?? overrideIn(source),
     fileAt: (path) => textAt(changes.texts, path) ?? fileOf(revision, path),
     revision,
   };
+}
+
+/** The override file that a revision was deployed with. */
+export function overrideIn(source: StoredRevision['source'] | undefined): string | undefined {
+  const content = source?.files[overridePath];
+  return content == null ? undefined : decodeSaved(bytesFromBase64(content));
 }
 
 /** A deployer's files must not read the shell of an admin. Warns about the variables that they would have got. */

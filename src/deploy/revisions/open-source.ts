@@ -1,5 +1,5 @@
 import type { Client } from '../../api/client.ts';
-import { readRevision, readVariables } from '../../api/revisions.ts';
+import { readOverride, readRevision, readVariables } from '../../api/revisions.ts';
 import { isAppError } from '../../base/app-error.ts';
 import type { Variables } from '../../model/revisions/variables.ts';
 import { loadProjectName } from '../../spec/load.ts';
@@ -9,7 +9,7 @@ import { findProject, newReader, runLoader } from '../read-project.ts';
 import { isDeployer } from '../other-nodes.ts';
 
 /**
- * Adds what the daemon has of an application to a source: its variables, and if there are no compose files, the
+ * Adds what the daemon has of an application to a source: its variables, its override file, and if there are no compose files, the
  * revision that runs. `onError` makes the variables optional. Errors: those of the API.
  */
 export async function* openSource(
@@ -29,19 +29,25 @@ export async function* openSource(
   if (named.kind === 'failed' || named.projectName === '') return { ...source, reader };
   if (client.isStopped === true)
     await (await import('./refuse-broken-files.ts')).refuseBrokenFiles({ ...source, reader });
-  const variables = await variablesOf(named.projectName, client).catch(onError);
+  const [variables, override] = await Promise.all([
+    variablesOf(named.projectName, client).catch(onError),
+    // The same error is reported once.
+    overrideOf(named.projectName, client).catch(onError && (() => undefined)),
+  ]);
   if (variables === null) return { ...source, reader, isLeaderOlder: true };
   // These two have chosen the application.
   const { COMPOSE_FILE: _file, COMPOSE_PROJECT_NAME: _name, ...others } = variables;
-  const projectName = Object.keys(others).length === 0 ? {} : { projectName: named.projectName };
-  return { ...source, ...projectName, reader, variables: others };
+  const projectName =
+    Object.keys(others).length === 0 && override === undefined ? {} : { projectName: named.projectName };
+  return { ...source, ...projectName, reader, variables: others, override };
 }
 
 async function* withoutFiles(source: ProjectSource, client: Client<unknown>): Reporting<ProjectSource> {
   const project = source.projectName || source.env['COMPOSE_PROJECT_NAME'];
   if (!project || source.needsFiles === true) return source;
-  const [variables, found] = await Promise.all([
+  const [variables, override, found] = await Promise.all([
     variablesOf(project, client),
+    source.override ?? overrideOf(project, client),
     client.call(readRevision, { project }).catch(nullIfUnknown),
   ]);
   const revision = found?.revision ?? null;
@@ -68,6 +74,7 @@ async function* withoutFiles(source: ProjectSource, client: Client<unknown>): Re
       env,
       projectName: project,
       variables: variables ?? {},
+      override,
       isLeaderOlder: variables === null,
     },
   );
@@ -76,6 +83,11 @@ async function* withoutFiles(source: ProjectSource, client: Client<unknown>): Re
 /** null: the leader is of an earlier release. */
 export function variablesOf(project: string, client: Client<unknown>): Promise<Variables | null> {
   return client.call(readVariables, { project }).catch(nullIfUnknown);
+}
+
+/** undefined: it has none, or the daemon is of an earlier release. */
+export async function overrideOf(project: string, client: Client<unknown>): Promise<string | undefined> {
+  return (await client.call(readOverride, { project }).catch(nullIfUnknown))?.text;
 }
 
 function nullIfUnknown(error: unknown): null {

@@ -4,6 +4,7 @@ import { AppError } from '../../base/app-error.ts';
 import { bytesFromBase64 } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
+import { overridePath } from '../../model/revisions/override.ts';
 import type { OpenedRevision, StoredRevision } from '../../model/revisions/stored-revision.ts';
 import { filledPathOf } from '../../model/data/sent-files.ts';
 import { dotenvText } from '../../model/revisions/variables.ts';
@@ -58,7 +59,11 @@ function layOut(
   { source, lacks, mounted, inPlace }: OpenedRevision,
   projectName: string,
 ): WrittenProject & { readonly files: ReadonlyMap<string, Uint8Array | string> } {
-  const { workingDir, configFiles } = source;
+  const { workingDir } = source;
+  const configFiles = [
+    ...source.configFiles,
+    ...(source.files[overridePath] == null ? [] : [overridePath]),
+  ];
   const nameOf = (path: string): string =>
     isWithin(workingDir, resolve('/', path)) && path !== '-'
       ? relative(workingDir, path)

@@ -62,6 +62,8 @@ export const manifest = object({
   ),
   /** By set. */
   variables: mapOf(variables),
+  /** The text of the application's override file. */
+  override: optional(text),
   external: object({ secret: data, config: data }),
   parts: listOf(part),
   hostnames: optional(listOf(slotHostname)),

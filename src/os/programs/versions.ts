@@ -32,7 +32,7 @@ export const requirements: Readonly<Record<string, Requirement>> = {
 
 /** The arguments with which a program describes itself. */
 export function versionArguments(program: string): string[] {
-  return [{ restic: 'version', haproxy: '-vv', ip: '-V' }[program] ?? '--version'];
+  return [{ restic: 'version', haproxy: '-vv', ip: '-V', nsupdate: '-V' }[program] ?? '--version'];
 }
 
 /**
@@ -42,11 +42,11 @@ export function versionArguments(program: string): string[] {
 export function descriptionOf(program: string): string | null {
   const path = findProgram([program]);
   if (path === null) return null;
-  const { status, stdout } = spawnSync(path, versionArguments(program), {
+  const { status, stdout, stderr } = spawnSync(path, versionArguments(program), {
     encoding: 'utf8',
     timeout: 5000,
   });
-  return status === 0 ? stdout : null;
+  return status === 0 ? stdout || stderr : null;
 }
 
 /** Why a program that describes itself like this can't be used; null if it can, or if it names no version. */

@@ -75,6 +75,7 @@ export function rig({ isCluster = true, isOlder = false } = {}) {
     swarmStatus: () => ({ role: isCluster ? 'manager' : null }),
     listNodes: () => [{}, {}],
     inspectAccess: () => ({}),
+    readOverride: () => ({}),
     readVariables: () => (isOlder ? fail('DAEMON_NODE_OUTDATED') : state.variables),
     readRevision: () => ({ revision: revision() }),
     listRevisions: () => summarizeRevisions(world.view, 'shop'),

@@ -49,6 +49,9 @@ export const projectRules: readonly Rule[] = [
   ofProject(revisions.listVariables),
   ofProject(revisions.readVariables),
   ofProject(revisions.changeVariables),
+  ofProject(revisions.readOverride, {
+    show: (found, { isViewer }) => (isViewer ? {} : found),
+  }),
   ofProject(sources.readSource),
   ofProject(sources.deploySource),
   ofProject(sources.findNewerImages),

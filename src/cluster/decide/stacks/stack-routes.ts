@@ -6,9 +6,16 @@ import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Service } from '../../../model/project.ts';
 import { isSamePlace } from '../../../model/ingress/moved-routes.ts';
 import { conflict, routeProblems } from '../../../model/ingress/route-problems.ts';
-import { hostsOf, proxiedPorts, routeItemsMax, routesOf } from '../../../model/ingress/routes.ts';
+import {
+  hostsOf,
+  isRouted,
+  proxiedPorts,
+  routeItemsMax,
+  routesOf,
+} from '../../../model/ingress/routes.ts';
 import { isStandalone } from '../../../model/standalone.ts';
-import type { View } from '../../state/view.ts';
+import type { Change } from '../../../model/transaction.ts';
+import { get, type View } from '../../state/view.ts';
 import { routedServices } from '../../view/ingress.ts';
 import { problem } from '../stack-objects.ts';
 import type { Route } from '../../../model/ingress/ingress.ts';
@@ -52,6 +59,30 @@ export function checkRoutes(
   return invalid.length > 0
     ? invalid
     : takenHosts(view, { ownName: project.name, chosen, foreign }).slice(0, limits.diagnosticsMax);
+}
+
+/** Names the hosts that no route has after these changes. */
+export function removedHostWarnings(view: View, changes: readonly Change[]): Diagnostic[] {
+  const changed = changes.flatMap((one) =>
+    one.kind === 'put' && one.object.kind === 'service' ? one.object : [],
+  );
+  const hostsIn = (services: readonly ServiceObject[]): Set<string> =>
+    new Set(
+      services.flatMap((one) =>
+        one.desired !== 'removed' && isRouted(one) ? routesOf(one.spec).flatMap(hostsOf) : [],
+      ),
+    );
+  const lost = hostsIn(changed.flatMap((one) => get(view, 'service', one.id) ?? [])).difference(
+    hostsIn(changed),
+  );
+  if (lost.size === 0) return [];
+  const changedIds = new Set(changed.map((one) => one.id));
+  const hosts = [
+    ...lost.difference(hostsIn(routedServices(view).filter((one) => !changedIds.has(one.id)))),
+  ];
+  if (hosts.length === 0) return [];
+  const message = `this deployment takes ${hosts.join(', ')} off the air`;
+  return [problem({ code: 'INGRESS_HOST_REMOVED', severity: 'warning', message })];
 }
 
 /** The proxies don't switch at the same moment, so a port that loses its route stays open until the next version. */

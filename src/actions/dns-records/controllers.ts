@@ -6,8 +6,9 @@ import { decideRecords, hasFailed, type Health } from '../../model/dns-records/d
 import { type KeptName, keptNames } from '../../model/dns-records/kept-name.ts';
 import { hasRecordOf } from '../../model/record.ts';
 import type { ManagerContext } from '../context.ts';
+import { openZone } from './open-zone.ts';
 import { leavingAddresses, probe } from './probe.ts';
-import { type AddressRecord, editAndRead, openZone, type RecordEdit } from './zone.ts';
+import { type AddressRecord, editAndRead, type RecordEdit } from './zone.ts';
 
 /** Times are by the monotonic clock. */
 type Watched = { readonly isServing: boolean; readonly sinceMs: number; readonly seenMs: number };
@@ -26,7 +27,7 @@ const pauses: Pauses = { firstMs: 2_000, longestMs: 60_000 };
 
 /** Keeps the records of all kept names during one term. Probing goes on while a provider fails. */
 export function recordControllers(context: ManagerContext): Controller[] {
-  const keeper = new Keeper(context);
+  const kept = new KeptRecords(context);
   const { queries } = context;
   const concerns: Controller['concerns'] = ({ events }) =>
     hasRecordOf(
@@ -38,7 +39,7 @@ export function recordControllers(context: ManagerContext): Controller[] {
       name: 'dns-probes',
       concerns,
       due: () => (queries.records(keptNames).length === 0 ? [] : [{ key: 'all' }]),
-      run: () => keeper.watch().then(() => roundMs),
+      run: () => kept.watch().then(() => roundMs),
     },
     {
       name: 'dns-records',
@@ -47,8 +48,8 @@ export function recordControllers(context: ManagerContext): Controller[] {
         queries
           .records(keptNames)
           .map(({ key, value }) => ({ key, basis: basisOf(value), pauses, isCancellable: true })),
-      run: ({ key }, signal) => keeper.keep(key, signal).then(() => roundMs),
-      noteFailure: ({ key }, { error }) => keeper.noteFailure(key, error),
+      run: ({ key }, signal) => kept.keep(key, signal).then(() => roundMs),
+      noteFailure: ({ key }, { error }) => kept.noteFailure(key, error),
     },
   ];
 }
@@ -58,7 +59,12 @@ function basisOf({ provider, credentials, addresses }: KeptName): string {
   return JSON.stringify([provider, credentials, addresses]);
 }
 
-class Keeper {
+function withoutFailure(kept: KeptName): KeptName {
+  const { failure: _, ...rest } = kept;
+  return rest;
+}
+
+class KeptRecords {
   readonly #context: ManagerContext;
   /** By address. */
   #watched = new Map<string, Watched>();
@@ -101,11 +107,11 @@ class Keeper {
       this.#read.set(name, read);
     }
     const listed = read.records.map((one) => one.ip).sort();
-    await this.#store(name, kept, ({ failure: _, ...rest }) => ({
-      ...rest,
-      addresses: rest.addresses.filter((one) => one.node !== null || listed.includes(one.ip)),
+    await this.#store(name, kept, (now) => ({
+      ...withoutFailure(now),
+      addresses: now.addresses.filter((one) => one.node !== null || listed.includes(one.ip)),
       listed,
-      failing: this.#failingOf(name, rest),
+      failing: this.#failingOf(name, now),
     }));
   }
 
@@ -122,7 +128,7 @@ class Keeper {
   /** Out: the records afterwards. */
   async #change(name: string, kept: KeptName, signal: AbortSignal): Promise<readonly AddressRecord[]> {
     const { clock, log } = this.#context;
-    const zone = await openZone(this.#context, name, kept);
+    const zone = openZone(this.#context, name, kept);
     const records = await zone.read(signal);
     if (this.#editOf(name, kept, records) === null) return records;
     // Only a leader with a quorum gets this stored. That may take a while, so the decision is made again.

@@ -1,0 +1,55 @@
+import { changeOverride, storeOverride } from '../../api/overrides.ts';
+import { readOverride } from '../../api/revisions.ts';
+import { AppError } from '../../base/app-error.ts';
+import type { Queries } from '../../manager/queries.ts';
+import { overrideCharsMax, overrideRecords } from '../../model/revisions/override.ts';
+import { type Action, managerAction } from '../action.ts';
+import { parentOfPreview } from '../../model/git-previews.ts';
+import { checkProjectName } from '../projects/project-name.ts';
+import { runSourceJob } from '../projects/sources.ts';
+import { overrideOf } from './variables.ts';
+
+const overridesMax = 1_000;
+
+export const overrideActions: readonly Action[] = [
+  managerAction(readOverride, async ({ queries }, { project }) => ({
+    text: overrideOf(queries, project),
+  })),
+  managerAction(storeOverride, ({ queries, records }, { project, body }) => {
+    checkOwner(queries, project);
+    return records.edit((table) => {
+      const present = table.get(overrideRecords, project)?.text ?? null;
+      if (present !== body.replaces)
+        throw new AppError({
+          code: 'DAEMON_FILE_CHANGED',
+          message: `another command has changed the override file of ${project} meanwhile`,
+          hint: 'try again',
+        });
+      const isFull = present === null && queries.records(overrideRecords).length >= overridesMax;
+      if (body.text !== null && (isFull || body.text.length > overrideCharsMax))
+        throw new AppError({
+          code: 'BASE_LIMIT',
+          message: `there can be ${overridesMax} override files, with ${overrideCharsMax} characters each`,
+          hint: "move settings into the application's own compose file",
+        });
+      if (body.text === null) table.remove(overrideRecords, project);
+      else table.put(overrideRecords, project, { text: body.text });
+      return null;
+    });
+  }),
+  managerAction(changeOverride, (context, { project, body }, { signal }) => {
+    checkOwner(context.queries, project);
+    return runSourceJob({ projectName: project, edit: body, env: context.daemon.clientEnv }, signal);
+  }),
+];
+
+function checkOwner(queries: Queries, project: string): void {
+  checkProjectName(project);
+  const parent = parentOfPreview(queries, project);
+  if (parent !== null)
+    throw new AppError({
+      code: 'DAEMON_BAD_REQUEST',
+      message: `${project} is a preview, and uses the override file of ${parent}`,
+      hint: `flotilla override show ${parent}`,
+    });
+}

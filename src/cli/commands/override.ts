@@ -1,0 +1,129 @@
+import { changeOverride } from '../../api/overrides.ts';
+import { readOverride } from '../../api/revisions.ts';
+import { AppError } from '../../base/app-error.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
+import { overrideCharsMax, type OverrideEdit } from '../../model/revisions/override.ts';
+import { text, usage } from '../compose/options.ts';
+import type { CliContext } from '../context.ts';
+import { defineCommand, type Definition } from '../define-command.ts';
+import { defineGroup } from '../define-group.ts';
+import { readTextInput } from '../open-input.ts';
+import { printModes, progressPrinter } from '../print/modes.ts';
+import { printed } from '../project-diagnostics.ts';
+import { runChange } from '../run-change.ts';
+
+const show = defineCommand(
+  'override show',
+  async ({ args: [project = ''] }, context) => context.out.write(await storedText(context, project)),
+  (command) => command.description('Print the override file of an application').argument('<app>'),
+);
+
+const set = defineCommand(
+  'override set',
+  async ({ args: [project = '', file = ''] }, context) => {
+    const given = await readTextInput(file, context, {
+      what: 'an override file',
+      maxBytes: overrideCharsMax,
+    });
+    if (given.trim() === '')
+      throw usage(`the file is empty; to remove the stored one: flotilla override rm ${project}`);
+    await edit(context, project, { kind: 'replace', text: given });
+  },
+  (command) =>
+    command
+      .description('Replace the override file of an application, and deploy it')
+      .argument('<app>')
+      .argument('<file>', 'A compose file; - reads standard input'),
+);
+
+const rm = defineCommand(
+  'override rm',
+  async ({ args: [project = ''] }, context) => {
+    await storedText(context, project);
+    await edit(context, project, { kind: 'replace', text: '' });
+  },
+  (command) =>
+    command
+      .description('Remove the override file of an application, and deploy it without')
+      .argument('<app>'),
+);
+
+export const overrideCommand: Definition = defineGroup({
+  name: 'override',
+  about: 'Manage the compose file that every deployment of an application merges last',
+  commands: { rm: async () => rm, set: async () => set, show: async () => show },
+  aliases: { remove: 'rm' },
+});
+
+export const ingressAddCommand: Definition = defineCommand(
+  'ingress add',
+  ({ args: [project = '', host = ''], options }, context) => {
+    const port = text(options['port']);
+    if (port !== null && !(/^[1-9]\d*$/.test(port) && Number(port) <= 65_535))
+      throw usage(`--port takes a number from 1 to 65535, not "${port}"`);
+    const service = text(options['service']) ?? undefined;
+    return edit(context, project, {
+      kind: 'add-route',
+      host,
+      service,
+      port: port === null ? undefined : Number(port),
+    });
+  },
+  (command) =>
+    command
+      .description(
+        'Give an application a domain. It is kept in the override file, so it outlasts pushes',
+      )
+      .argument('<app>')
+      .argument('<host>')
+      .option(
+        '--service <name>',
+        'The service that gets the requests (default: the one with a route or a port)',
+      )
+      .option('--port <port>', 'The port in the container (default: the one that the service names)'),
+);
+
+export const ingressRmCommand: Definition = defineCommand(
+  'ingress rm',
+  ({ args: [project = '', host = ''] }, context) =>
+    edit(context, project, { kind: 'remove-route', host }),
+  (command) =>
+    command
+      .description('Remove a domain from the override file of an application')
+      .argument('<app>')
+      .argument('<host>'),
+);
+
+async function storedText(context: CliContext, project: string): Promise<string> {
+  const stored = await (await context.daemon()).call(readOverride, { project });
+  if (stored.text !== undefined) return stored.text;
+  throw new AppError({
+    code: 'CLUSTER_OVERRIDE_NOT_FOUND',
+    message: `${project} has no override file`,
+    hint: `to give it one: flotilla override set ${project} FILE`,
+  });
+}
+
+async function edit(context: CliContext, project: string, body: OverrideEdit): Promise<void> {
+  const client = await context.daemon();
+  let findings = '';
+  try {
+    await runChange({
+      context,
+      printer: progressPrinter(context, printModes(context, {}), 'up'),
+      call: async function* (signal) {
+        for await (const one of client.events(changeOverride, { project, body }, signal)) {
+          if (one.kind === 'change') yield one.event;
+          // Each list has the earlier findings, too. NOTE: they come from the loader of this program.
+          else if (one.kind === 'diagnostics')
+            findings = await printed(context, {
+              diagnostics: one.diagnostics as Diagnostic[],
+              sources: {},
+            });
+        }
+      },
+    });
+  } finally {
+    await context.err.write(findings);
+  }
+}

@@ -1,0 +1,104 @@
+import type { Client } from '../../api/client.ts';
+import { storeOverride } from '../../api/overrides.ts';
+import { addPermits, listPermits, removePermits } from '../../api/permits.ts';
+import { readOverride, readRevision } from '../../api/revisions.ts';
+import type { Project } from '../../model/project.ts';
+import { type OverrideEdit, overridePath } from '../../model/revisions/override.ts';
+import { yamlOf } from '../../spec/session.ts';
+import type { Logins } from '../access.ts';
+import { deploy } from '../deploy.ts';
+import type { Reporting } from '../events.ts';
+import { loadProject, type ProjectSource } from '../load-project.ts';
+import { hasError, invalidProject } from '../project-error.ts';
+import { newReader } from '../read-project.ts';
+import { overrideIn } from './from-revision.ts';
+import { openSource } from './open-source.ts';
+import { editedOverride } from './override-edits.ts';
+
+export type OverrideJob = {
+  readonly projectName: string;
+  readonly edit: OverrideEdit;
+  readonly env: Readonly<Record<string, string | undefined>>;
+};
+
+/**
+ * Edits the override file of an application, and deploys the running revision with it. The file is stored once the plan
+ * has passed, and is taken back if the deployment fails. Errors: those of `deploy` and `editedOverride`.
+ */
+export async function* changeOverrideFile(
+  { projectName: project, edit }: OverrideJob,
+  client: Client<unknown>,
+  logins: Logins,
+): Reporting {
+  const { text: stored = null } = await client.call(readOverride, { project });
+  const { revision } = await client.call(readRevision, { project });
+  const source: ProjectSource = { cwd: '/', env: {}, projectName: project, isOfRevision: true };
+  const { text, host } = await editedOverride(edit, {
+    projectName: project,
+    text: stored ?? overrideIn(revision?.source) ?? '',
+    loadServices: async () => (revision === null ? null : servicesOf(source, client)),
+  });
+  const next = text.trim() === '' ? null : text;
+  const undoing: (() => Promise<unknown>)[] = [];
+  const store = async (): Promise<void> => {
+    await client.call(storeOverride, { project, body: { text: next, replaces: stored } });
+    undoing.push(() => client.call(storeOverride, { project, body: { text: stored, replaces: next } }));
+  };
+  try {
+    // The first deployment may be a push.
+    if (host !== undefined && revision?.isConfined !== false)
+      undoing.push(await permit(client, project, host));
+    if (revision === null) {
+      checkSyntax(text);
+      await store();
+      return yield {
+        kind: 'warning',
+        message: `${project} is not deployed; its first deployment gets this change`,
+      };
+    }
+    const changed = { ...source, override: next ?? '' };
+    const options = { deployment: { isAtomic: true, noRerun: true, removeOrphans: true }, logins };
+    // The deployment repeats the warnings of the plan.
+    await lastOf(deploy(changed, { ...options, mode: 'plan' }, client));
+    await store();
+    yield* deploy(changed, options, client);
+  } catch (error) {
+    for (const undo of undoing) await undo();
+    throw error;
+  }
+}
+
+async function servicesOf(source: ProjectSource, client: Client<unknown>): Promise<Project['services']> {
+  const opened = await lastOf(openSource(source, client));
+  const isStack = opened.revision?.source.isStack;
+  return (await lastOf(loadProject(opened, { services: [], isStack }))).deployment.project.services;
+}
+
+/** Lets pushes and deployers keep a host that an admin has chosen. Out: what takes that back. */
+async function permit(
+  client: Client<unknown>,
+  project: string,
+  host: string,
+): Promise<() => Promise<unknown>> {
+  const input = { project, permits: [`domain=${host}`] };
+  const before = (await client.call(listPermits, { project })).flatMap((one) => one.permits);
+  await client.call(addPermits, input);
+  return async () =>
+    input.permits.some((one) => before.includes(one)) ? null : client.call(removePermits, input);
+}
+
+/** Without the other files, only this can be checked. */
+function checkSyntax(text: string): void {
+  const file = { kind: 'file', content: text } as const;
+  const reader = newReader();
+  reader.provided.set(overridePath, file);
+  const { diagnostics } = yamlOf(overridePath, file);
+  if (hasError(diagnostics)) throw invalidProject(diagnostics, reader);
+}
+
+/** The result, without the events. */
+async function lastOf<T>(events: Reporting<T>): Promise<T> {
+  let step = await events.next();
+  while (step.done !== true) step = await events.next();
+  return step.value;
+}

@@ -1,0 +1,111 @@
+import { AppError } from '../../base/app-error.ts';
+import { hostPattern, routesOf } from '../../model/ingress/routes.ts';
+import type { Project, Service } from '../../model/project.ts';
+import type { OverrideEdit } from '../../model/revisions/override.ts';
+import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
+import { checkServiceNames } from '../load-project.ts';
+
+type Present = {
+  readonly projectName: string;
+  readonly text: string;
+  /** The services of the running revision; null if there is none. */
+  readonly loadServices: () => Promise<Project['services'] | null>;
+};
+
+type Edited = {
+  readonly text: string;
+  /** The host that the edit adds. */
+  readonly host?: string;
+};
+
+/** The override file after an edit. Errors: DAEMON_BAD_REQUEST, INGRESS_NO_ROUTE, CLI_NO_SUCH_SERVICE. */
+export async function editedOverride(edit: OverrideEdit, present: Present): Promise<Edited> {
+  if (edit.kind === 'replace') return { text: edit.text };
+  const { projectName } = present;
+  const host = hostOf(edit.host);
+  if (edit.kind === 'remove-route') {
+    const text = withoutHost(present.text, host);
+    if (text !== null) return { text };
+    throw new AppError({
+      code: 'INGRESS_NO_ROUTE',
+      message: `the override file of ${projectName} has no route for ${host}`,
+      hint: "flotilla ingress ls lists the routes; remove one of the application's own files there",
+    });
+  }
+  const text = withRoute(present.text, {
+    host,
+    ...targetOf(edit, await present.loadServices(), projectName),
+  });
+  if (text !== null) return { text, host };
+  throw badRequest(
+    `the override file of ${projectName} has an alias or another value where the route belongs`,
+    `add the route yourself: flotilla override show ${projectName}`,
+  );
+}
+
+/** People paste an address from their browser. */
+function hostOf(given: string): string {
+  const host = given
+    .trim()
+    .toLowerCase()
+    .replace(/^https?:\/\//, '')
+    .replace(/\.?\/?$/, '');
+  if (hostPattern.test(host)) return host;
+  throw badRequest(
+    `${JSON.stringify(given.slice(0, 80))} is not a host name`,
+    'write a name without a port or a path, such as shop.example.com',
+  );
+}
+
+/** What is not given has to follow from the files without doubt. */
+function targetOf(
+  given: { readonly service?: string | undefined; readonly port?: number | undefined },
+  services: Project['services'] | null,
+  projectName: string,
+): { readonly service: string; readonly port: number } {
+  checkServiceNames(
+    services && Object.keys(services),
+    given.service === undefined ? [] : [given.service],
+  );
+  const all = Object.entries(services ?? {});
+  const likely = [
+    all.filter(([, one]) => routesOf(one).length > 0),
+    all.filter(([, one]) => portsOf(one).length > 0),
+    all,
+  ].find((some) => some.length > 0);
+  const names = (likely ?? []).map(([name]) => name);
+  const service = given.service ?? (names.length === 1 ? names[0] : undefined);
+  if (service === undefined)
+    throw services === null
+      ? badRequest(
+          `${projectName} is not deployed, so its services are not known`,
+          'add --service and --port',
+        )
+      : badRequest(
+          `${projectName} has several services: ${names.join(', ')}`,
+          'name one with --service',
+        );
+  const ports = all.flatMap(([name, one]) => (name === service ? portsOf(one) : []));
+  const port = given.port ?? (ports.length === 1 ? ports[0] : undefined);
+  if (port !== undefined) return { service, port };
+  throw badRequest(
+    `service ${service} names ${ports.length === 0 ? 'no port' : `several ports: ${ports.join(', ')}`}`,
+    'add --port with the port that its program listens on, inside the container',
+  );
+}
+
+/** The ports of its routes, or else those that it publishes or exposes over TCP. */
+function portsOf(service: Service): number[] {
+  const routed = routesOf(service).map((one) => one.port);
+  const published = (service.ports ?? []).flatMap((one) =>
+    one.protocol === 'udp' ? [] : (one.target ?? []),
+  );
+  const exposed = (service.expose ?? [])
+    .flatMap((one) => /^(\d+)(?:\/tcp)?$/.exec(one)?.[1] ?? [])
+    .map(Number);
+  return [...new Set(routed.length > 0 ? routed : [...published, ...exposed])];
+}
+
+function badRequest(message: string, hint: string): AppError {
+  return new AppError({ code: 'DAEMON_BAD_REQUEST', message, hint });
+}

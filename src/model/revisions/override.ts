@@ -1,0 +1,25 @@
+import { integer, object, oneOf, optional, text, type ValueOf, variants } from '../../base/shape.ts';
+import { type Collection, collection } from '../record.ts';
+
+/** By application: a compose file that every deployment merges last. Only admins write it, so every loader trusts it. */
+export const overrideRecords: Collection<{ readonly text: string }> = collection(
+  'overrides',
+  object({ text }),
+);
+
+/** The name of that file in errors and in revisions. It is on no disk. */
+export const overridePath = '/flotilla/override.yaml';
+
+export const overrideCharsMax: number = 64 * 1024;
+
+export type OverrideEdit = ValueOf<typeof overrideEdit>;
+export const overrideEdit = variants('kind', {
+  replace: object({ kind: oneOf('replace'), text }),
+  'add-route': object({
+    kind: oneOf('add-route'),
+    host: text,
+    service: optional(text),
+    port: optional(integer),
+  }),
+  'remove-route': object({ kind: oneOf('remove-route'), host: text }),
+});

@@ -1,0 +1,59 @@
+import { type Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
+
+type Route = { readonly service: string; readonly host: string; readonly port: number };
+
+const routesKey = 'x-ingress';
+
+/**
+ * Adds a route to the text of a compose file, in place of the host's former ones. Comments and all else stay.
+ * null: the text has errors, or the place of the route is an alias.
+ */
+export function withRoute(text: string, { service, host, port }: Route): string | null {
+  const document: Document = parseDocument(withoutHost(text, host) ?? text);
+  if (document.errors.length > 0) return null;
+  document.contents ??= document.createNode({});
+  let parent: unknown = document.contents;
+  for (const [key, empty] of [
+    ['services', {}],
+    [service, {}],
+    [routesKey, []],
+  ] as const) {
+    if (!isMap(parent)) return null;
+    if (parent.get(key) == null) parent.set(key, document.createNode(empty));
+    parent = parent.get(key);
+  }
+  if (!isSeq(parent)) return null;
+  parent.add(document.createNode({ host, port }, { flow: true }));
+  return printed(document);
+}
+
+/** Removes the routes of a host, and what is left empty. null: the text has no such route. */
+export function withoutHost(text: string, host: string): string | null {
+  const document = parseDocument(text);
+  const services = document.get('services');
+  if (document.errors.length > 0 || !isMap(services)) return null;
+  const changed = services.items.filter(({ value }) => isMap(value) && removeHost(value, host));
+  if (changed.length === 0) return null;
+  for (const { key, value } of changed)
+    if (isMap(value) && value.items.length === 0) services.delete(key);
+  if (services.items.length === 0) document.delete('services');
+  return isMap(document.contents) && document.contents.items.length === 0 ? '' : printed(document);
+}
+
+/** Out: whether the service had a route of this host. */
+function removeHost(service: YAMLMap, host: string): boolean {
+  const routes = service.get(routesKey);
+  if (!isSeq(routes)) return false;
+  const others = routes.items.filter(
+    (one) => !isMap(one) || String(one.get('host')).toLowerCase() !== host,
+  );
+  const hasChanged = others.length < routes.items.length;
+  routes.items = others;
+  // An empty list with the tag `!override` still means something.
+  if (hasChanged && others.length === 0 && routes.tag === undefined) service.delete(routesKey);
+  return hasChanged;
+}
+
+function printed(document: Document): string {
+  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+}

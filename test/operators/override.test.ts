@@ -1,0 +1,132 @@
+import { describe, expect, test, vi } from 'vitest';
+import { scene } from './scene.ts';
+import { files } from './memory-files.ts';
+
+vi.mock('../../src/actions/projects/source-process.ts', () => import('./releases/fake-process.ts'));
+// The simulation has no proxy.
+vi.mock('../../src/actions/ingress/own-proxy.ts', async (real) => ({
+  ...(await real()),
+  inspectOwnProxy: async () => ({
+    address: null,
+    httpPort: 80,
+    httpsPort: 443,
+    problems: [],
+    firewall: [],
+  }),
+}));
+vi.mock('../../src/cli/open-input.ts', async (real) => ({
+  ...(await real()),
+  readTextInput: async (path) => files.get(path),
+}));
+vi.setConfig({ testTimeout: 240_000 });
+
+const web = { image: 'web:latest', expose: ['3000'] };
+
+async function shop(services: object | null = { web }) {
+  const parts = await scene();
+  parts.release(1);
+  parts.release(1, 'cache');
+  parts.release(1, 'broken', 'crashes');
+  if (services !== null) {
+    parts.write(services);
+    await parts.run('compose up -d');
+  }
+  const set = (text: string) => {
+    files.set('/srv/override.yaml', text);
+    return parts.attempt('override set app /srv/override.yaml');
+  };
+  const names = () =>
+    parts
+      .running()
+      .map((one) => one.service)
+      .sort();
+  const routes = () =>
+    parts.cluster.leader.daemon.parts.queries
+      .routed()
+      .flatMap((one) => one.routes.map(({ host, port }) => `${host} ${one.name}:${port}`));
+  return { ...parts, set, names, routes };
+}
+
+describe('a domain that a command adds', () => {
+  test('outlasts deployments of the files, until a command removes it', async () => {
+    const { run, write, routes, attempt } = await shop();
+    await run('ingress add app https://Shop.localhost/');
+    expect(await run('override show app')).toContain('- {host: shop.localhost, port: 3000}');
+    write({ web: { ...web, environment: { NEW: '1' } } });
+    expect(await run('compose up -d')).not.toContain('off the air');
+    expect(await run('compose config')).toContain('shop.localhost');
+    await run('env apply app');
+    expect(routes()).toEqual(['shop.localhost web:3000']);
+    expect(await run('ingress rm app shop.localhost')).toContain('takes shop.localhost off the air');
+    expect([routes(), await attempt('override show app')]).toEqual([
+      [],
+      expect.stringContaining('no override'),
+    ]);
+  });
+
+  test('is named when a rollback takes it off the air, and returns with the next deployment', async () => {
+    const { run, routes } = await shop();
+    await run('ingress add app shop.localhost');
+    expect(await run('compose rollback')).toContain('takes shop.localhost off the air');
+    await run('compose up -d');
+    expect(routes()).toEqual(['shop.localhost web:3000']);
+  });
+
+  test('can come before the first deployment', async () => {
+    const { run, attempt, write, routes } = await shop(null);
+    expect(await attempt('ingress add app shop.localhost')).toContain('its services are not known');
+    expect(await run('ingress add app shop.localhost --service web --port 80')).toContain(
+      'first deployment',
+    );
+    expect(await run('permit ls app')).toContain('domain=shop.localhost');
+    write({ web });
+    await run('compose up -d');
+    expect(routes()).toEqual(['shop.localhost web:80']);
+  });
+
+  test.for([
+    [
+      { web, cache: { image: 'cache:latest', expose: ['6379'] } },
+      'a.localhost',
+      'several services: cache, web',
+    ],
+    [{ web: { image: 'web:latest' } }, 'a.localhost', 'service web names no port'],
+    [{ web }, 'a.localhost --service wbe', 'no such service: wbe'],
+    [{ web }, 'a.localhost/path', 'is not a host name'],
+  ] as const)('is refused with %j and %s', async ([services, line, text]) => {
+    const { attempt } = await shop(services);
+    expect(await attempt(`ingress add app ${line}`)).toMatch(new RegExp(`^failed[^]*${text}`));
+  });
+});
+
+describe('an override file', () => {
+  const withCache = 'services:\n  cache: {image: "cache:latest"}\n';
+
+  test("adds a service that the commands in the project's directory know", async () => {
+    const { set, run, names } = await shop();
+    expect(await set(withCache)).toMatch(/^ok/);
+    await run('compose up -d --remove-orphans');
+    await run('compose restart cache');
+    expect(names()).toEqual(['cache', 'web']);
+    await run('compose down');
+    expect(names()).toEqual([]);
+  });
+
+  test.for([
+    ['an unknown key', 'services: {web: {imgae: x}}', 'imgae'],
+    ['broken YAML', 'services: [', 'override.yaml'],
+    ['a service that crashes', 'services: {web: {image: "broken:latest"}}', 'is running again'],
+  ])('with %s leaves the former one', async ([, text, said]) => {
+    const { set, run, names } = await shop();
+    await set(withCache);
+    expect(await set(text)).toMatch(new RegExp(`^failed[^]*${said}`));
+    expect([await run('override show app'), names()]).toEqual([withCache.trim(), ['cache', 'web']]);
+  });
+
+  test('is named in the error when its service was renamed', async () => {
+    const { run, write, attempt } = await shop();
+    await run('ingress add app shop.localhost');
+    write({ site: web });
+    expect(await attempt('compose up -d')).toMatch(/^failed[^]*stored override file/);
+  });
+});
