@@ -20,7 +20,7 @@ const lineAt = (timeMs: number) => ({
 
 function leaderOf(nodes) {
   const queries = {
-    all: () => Object.keys(nodes).map((id) => ({ id, hostname: id, createdMs: 0 })),
+    all: () => Object.keys(nodes).map((id) => ({ id, hostname: id, status: 'ready', createdMs: 0 })),
     get: () => ({ createdMs: 0 }),
     revisions: () => [],
   };

@@ -1,10 +1,10 @@
 import { type History, type NodeHistory, readHistoryOnNode } from '../../api/history.ts';
-import { AppError, isAppError, messageOf } from '../../base/app-error.ts';
-import { timeout } from '../../base/clock.ts';
+import { AppError, messageOf } from '../../base/app-error.ts';
 import { compareText } from '../../base/compare-text.ts';
 import { createPacer } from '../../base/pacer.ts';
 import { endOf, type Incident, mergedIncidents } from '../../model/history/incident.ts';
 import { axisOf, historyMs, minuteMs, type Series, totalOf } from '../../model/history/series.ts';
+import { answersOf, askNodes, type NodeResult } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { recentProblems } from '../problems/survey.ts';
 import type { Entry, Question } from './tables.ts';
@@ -27,23 +27,13 @@ export async function historyOfCluster(
   const createdMs =
     project === undefined ? clusterMs : (queries.get('project', project)?.createdMs ?? nowMs);
   const { since, until } = periodOf(wanted, { nowMs, createdMs });
-  const missing: History['missing'][number][] = [];
-  using late = timeout(clock, answerMsMax);
-  const asked = nodes.map(async ({ id, hostname }): Promise<NodeHistory[]> => {
-    try {
-      const part = await context
-        .node(id)
-        .call(readHistoryOnNode, { project, since, until }, AbortSignal.any([signal, late]));
-      if (part.failure !== undefined)
-        missing.push({ node: hostname, reason: part.failure, isPartial: true });
-      return [part];
-    } catch (error) {
-      if (!late.aborted && !isAppError(error)) throw error;
-      missing.push({ node: hostname, reason: late.aborted ? 'it does not answer' : messageOf(error) });
-      return [];
-    }
+  const results = await askNodes(context, {
+    nodes,
+    msMax: answerMsMax,
+    signal,
+    ask: (node, late) => node.call(readHistoryOnNode, { project, since, until }, late),
   });
-  const parts = (await Promise.all(asked)).flat();
+  const parts = [...answersOf(results).values()];
   const deployments = project === undefined ? [] : deploymentsOf(context, project);
   const incidents = [
     // Anything older is of an earlier cluster. After `down`, the numbers of the revisions begin again.
@@ -61,8 +51,17 @@ export async function historyOfCluster(
     series: mergedSeries(parts.flatMap((one) => one.series)),
     incidents: mergedIncidents(incidents),
     isPartial: parts.some((one) => one.isPartial),
-    missing,
+    missing: results.flatMap(missingOf),
   };
+}
+
+function missingOf(result: NodeResult<NodeHistory>): History['missing'] {
+  const node = result.node.hostname;
+  if ('error' in result) return [{ node, reason: messageOf(result.error) }];
+  if (result.kind !== 'answer')
+    return [{ node, reason: result.kind === 'down' ? 'it is down' : 'it does not answer' }];
+  const { failure } = result.answer;
+  return failure === undefined ? [] : [{ node, reason: failure, isPartial: true }];
 }
 
 function periodOf(

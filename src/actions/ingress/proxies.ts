@@ -1,10 +1,9 @@
 import { inspectProxyOnNode, type NodeProxyReport, type ProxyProblem } from '../../api/ingress.ts';
-import { isAppError } from '../../base/app-error.ts';
-import { timeout } from '../../base/clock.ts';
 import type { NodeObject } from '../../model/objects.ts';
+import { answersOf, type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 
-export type ProxyParts = Pick<Context, 'queries' | 'node' | 'clock'>;
+export type ProxyParts = AskingParts & Pick<Context, 'queries'>;
 
 /** `report` is null if the node has not answered. */
 export type AskedProxy = {
@@ -17,32 +16,25 @@ const answerMsMax = 5_000;
 
 /** Asks all nodes that are up, at the same time. */
 export async function askProxies(
-  { queries, node: nodeOf, clock }: ProxyParts,
+  parts: ProxyParts,
   signal: AbortSignal,
   awaited?: { readonly project: string; readonly digest: string },
 ): Promise<AskedProxy[]> {
-  using late = timeout(clock, answerMsMax);
-  const ask = async (node: NodeObject): Promise<AskedProxy> => {
-    if (!queries.hasProxy(node.id)) return { node, isOutdated: true, report: null };
-    const { call, isHere } = nodeOf(node.id);
-    try {
-      const report = await call(
-        inspectProxyOnNode,
-        { body: { awaited } },
-        isHere ? signal : AbortSignal.any([signal, late]),
-      );
-      return { node, isOutdated: false, report };
-    } catch (error) {
-      if (signal.aborted || (!late.aborted && !isAppError(error))) throw error;
-      return { node, isOutdated: false, report: null };
-    }
-  };
-  return await Promise.all(
-    queries
-      .all('node')
-      .filter((one) => one.status === 'ready')
-      .map(ask),
-  );
+  const { queries } = parts;
+  const nodes = queries.all('node').filter((one) => one.status === 'ready');
+  const results = await askNodes(parts, {
+    nodes: nodes.filter((one) => queries.hasProxy(one.id)),
+    msMax: answerMsMax,
+    signal,
+    awaitsOwn: true,
+    ask: (node, late) => node.call(inspectProxyOnNode, { body: { awaited } }, late),
+  });
+  const reports = answersOf(results);
+  return nodes.map((node) => ({
+    node,
+    isOutdated: !queries.hasProxy(node.id),
+    report: reports.get(node.id) ?? null,
+  }));
 }
 
 /** Why nodes don't serve routes. */

@@ -11,11 +11,11 @@ import {
   subnetClaims,
   writeKey,
 } from '../../model/machine-survey.ts';
+import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 import type { CheckOptions } from '../projects/check-on-nodes.ts';
 import { isAtRest } from '../projects/needs.ts';
-import { askNodes } from './ask-nodes.ts';
-import { findFiles, type ServiceClaims } from './find-files.ts';
+import { surveyMsMax, findFiles, type ServiceClaims } from './find-files.ts';
 
 export type Surveyed = Pick<PreparedDeployment, 'nodesWithFiles'> & {
   readonly warnings: readonly Warning[];
@@ -50,12 +50,15 @@ export async function surveyBeforeUp(
     return chosen.length === 0 ? one : { ...one, nodeIds: () => chosen };
   });
   const claimsOn = claimsOf(context, { deployment, services });
-  const answers = await askNodes(context, signal, (node, late) => {
-    const body = claimsOn(node.id);
-    return Object.values(body).some((list) => list.length > 0)
-      ? node.call(surveyNode, { body }, late)
-      : null;
+  const hasClaims = ({ id }: { readonly id: string }): boolean =>
+    Object.values(claimsOn(id)).some((list) => list.length > 0);
+  const results = await askNodes(context, {
+    nodes: context.queries.all('node').filter(hasClaims),
+    msMax: surveyMsMax,
+    signal,
+    ask: (node, late) => node.call(surveyNode, { body: claimsOn(node.id) }, late),
   });
+  const answers = answersOf(results);
   const found = diagnosticsOf(context, { deployment, services, answers });
   const errors = found.filter((one) => one.severity === 'error');
   if (errors.length > 0) throw refusalOf(errors);

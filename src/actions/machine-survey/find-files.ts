@@ -1,8 +1,11 @@
 import { listPathOnNode, type PathEntry } from '../../api/nodes.ts';
 import type { Queries } from '../../manager/queries.ts';
+import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
-import { askNodes } from './ask-nodes.ts';
+
+/** A node that needs longer is left out. */
+export const surveyMsMax = 3_000;
 
 export type ServiceClaims = ReturnType<Queries['claimsAfter']>[number];
 
@@ -32,9 +35,7 @@ export async function findFiles(
 }
 
 async function holdersOf(context: Context, path: string, signal: AbortSignal): Promise<Holders> {
-  const answers = await askNodes(context, signal, (node, late) =>
-    node.call(listPathOnNode, { body: { path } }, late),
-  );
+  const answers = await listEverywhere(context, { path }, signal);
   // The same entries everywhere, as on shared storage, are no reason for any node.
   if (answers.size > 1 && new Set(answers.values().map((one) => JSON.stringify(one))).size === 1)
     return [...answers.values()].flat().some(isFile) ? noHolders : preparedOn(context, path, signal);
@@ -47,6 +48,21 @@ async function holdersOf(context: Context, path: string, signal: AbortSignal): P
   return holders.size > 0 ? { holders, isEmpty: false } : preparedOn(context, path, signal);
 }
 
+/** A survey never fails a deployment, so a node that is too old, too slow or unable to look has no entry. */
+async function listEverywhere(
+  context: Context,
+  body: { readonly path: string; readonly names?: readonly string[] },
+  signal: AbortSignal,
+): Promise<Map<string, readonly PathEntry[]>> {
+  const results = await askNodes(context, {
+    nodes: context.queries.all('node'),
+    msMax: surveyMsMax,
+    signal,
+    ask: (node, late) => node.call(listPathOnNode, { body }, late),
+  });
+  return answersOf(results);
+}
+
 function isFile({ name }: PathEntry): boolean {
   return !placeholders.has(name);
 }
@@ -54,9 +70,7 @@ function isFile({ name }: PathEntry): boolean {
 /** Somebody has made the directory for this purpose, maybe on a disk of its own. */
 async function preparedOn(context: Context, path: string, signal: AbortSignal): Promise<Holders> {
   // Every directory has the entry `./`, and nodes of all versions can be asked for it.
-  const answers = await askNodes(context, signal, (node, late) =>
-    node.call(listPathOnNode, { body: { path, names: ['./'] } }, late),
-  );
+  const answers = await listEverywhere(context, { path, names: ['./'] }, signal);
   const nodeIds = [...answers].flatMap(([id, entries]) => (entries.length > 0 ? id : []));
   return { holders: new Map(nodeIds.map((id) => [id, 0])), isEmpty: true };
 }

@@ -1,10 +1,10 @@
 import { checkNodeNetwork, listTrafficProblems } from '../../api/networks.ts';
-import { timeout } from '../../base/clock.ts';
 import { certificateChecks } from '../../membership/certificate-check.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { checkNetwork } from '../../net/self-check.ts';
 import { type Action, action } from '../action.ts';
+import { askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 import { silentNodeFix } from '../../model/problems/network-fixes.ts';
 import { isNamedBy, isSettled } from '../../model/problems/silent-nodes.ts';
@@ -39,10 +39,11 @@ const askedMax = 20;
  * for example one of an older version, is only logged.
  */
 export async function trafficWarnings(
-  { node, queries, clock, log }: Context,
+  context: Context,
   tasks: readonly TaskObject[],
   caller: { readonly nodeId: string; readonly signal: AbortSignal },
 ): Promise<ChangeEvent[]> {
+  const { queries, clock, log } = context;
   const body = {
     networkIds: [...new Set(tasks.flatMap((task) => task.attachments.map((one) => one.networkId)))],
     ports: [
@@ -55,24 +56,30 @@ export async function trafficWarnings(
   const asked = nodes
     .filter((one) => ids.has(one.id) && one.status === 'ready')
     .sort((a, b) => Number(b.id === caller.nodeId) - Number(a.id === caller.nodeId))
-    .slice(0, askedMax)
-    .map((one) => node(one.id));
+    .slice(0, askedMax);
   const shouldAnswer = (name: string): boolean =>
     nodes.some((one) => ids.has(one.id) && isNamedBy(one, name) && isSettled(one, clock.nowMs()));
-  using late = timeout(clock, answerMsMax);
-  const signal = AbortSignal.any([caller.signal, late]);
-  const warnings = asked.map(async ({ call, hostname }) => {
-    const problems = await call(listTrafficProblems, { body }, signal).catch((error: unknown) => {
-      log.info('net.not-checked', { node: hostname, error: String(error) });
+  const results = await askNodes(context, {
+    nodes: asked,
+    msMax: answerMsMax,
+    ask: (node, late) =>
+      node.call(listTrafficProblems, { body }, AbortSignal.any([caller.signal, late])),
+  });
+  return results.flatMap((result) => {
+    const { hostname } = result.node;
+    if (result.kind !== 'answer') {
+      log.info('net.not-checked', {
+        node: hostname,
+        error: 'error' in result ? String(result.error) : result.kind,
+      });
       return [];
-    });
+    }
     const place = nodes.length > 1 ? `on node ${hostname}, ` : '';
-    return problems
+    return result.answer
       .filter(({ silentNode }) => silentNode === undefined || shouldAnswer(silentNode))
       .map(({ code, message, commands }): ChangeEvent => {
         const fix = commands.length > 0 ? `. To let them pass: ${commands.join(' && ')}` : '';
         return { kind: 'warning', code, message: `${place}${message}${fix}` };
       });
   });
-  return (await Promise.all(warnings)).flat();
 }

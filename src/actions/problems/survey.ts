@@ -1,11 +1,11 @@
 import { getNodeReport } from '../../api/status.ts';
-import { isAppError } from '../../base/app-error.ts';
-import { timeout } from '../../base/clock.ts';
 import { derived } from '../../base/derived.ts';
 import { createPacer } from '../../base/pacer.ts';
 import { problemsOfStore } from '../../manager/problems/list.ts';
+import type { NodeObject } from '../../model/objects.ts';
 import type { ReceivedReport } from '../../model/problems/node-report.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
+import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { sourceRecords } from '../git/records.ts';
 import { type AskedProxy, askProxies, problemsOf } from '../ingress/proxies.ts';
@@ -81,42 +81,42 @@ function recentAnswers(context: ManagerContext, memory: Pick<Memory, 'round'>): 
   const { store, queries, clock, nodeId } = context;
   // Other nodes are reached through the leader.
   const hasLeader = store.leadership().leaderId !== null;
-  const nodeIds = hasLeader
-    ? queries.all('node').flatMap((one) => (one.status === 'ready' ? one.id : []))
-    : [nodeId];
+  const nodes = queries
+    .all('node')
+    .filter((one) => (hasLeader ? one.status === 'ready' : one.id === nodeId));
   const hasProxies = hasLeader && queries.routed().length > 0;
-  const basis = `${hasProxies} ${nodeIds.join()}`;
+  const basis = `${hasProxies} ${nodes.map((one) => one.id).join()}`;
   if (memory.round?.basis === basis && clock.monotonicMs() < memory.round.untilMs)
     return memory.round.answers;
-  // A busy leader doesn't get to ask hundreds of nodes, so each round begins with another node.
-  const first = Math.floor(clock.nowMs()) % nodeIds.length;
-  const ask = (id: string): ReturnType<typeof askNode> => askNode(context, id);
-  const fromFirst = nodeIds.slice(first).map(ask);
   const answers = Promise.all([
-    Promise.all([...nodeIds.slice(0, first).map(ask), ...fromFirst]),
+    askReports(context, nodes),
     hasProxies ? askProxies(context, new AbortController().signal) : [],
   ])
-    .then(([reports, proxies]) => ({ reports: new Map(reports.flat()), proxies }))
+    .then(([reports, proxies]) => ({ reports, proxies }))
     .finally(() => (round.untilMs = clock.monotonicMs() + reusedMs));
   const round: NonNullable<Memory['round']> = { basis, answers, untilMs: Infinity };
   memory.round = round;
   return answers;
 }
 
-/** Nothing if the node is too slow or too old. */
-async function askNode(
-  { node, clock }: ManagerContext,
-  id: string,
-): Promise<[string, ReceivedReport][]> {
-  using late = timeout(clock, answerMsMax);
-  const sentMs = clock.nowMs();
-  try {
-    const report = await node(id).call(getNodeReport, {}, late);
-    // The node has read its clock at some time between the question and the answer.
-    const nearestMs = Math.min(Math.max(report.timeMs, sentMs), clock.nowMs());
-    return [[id, { ...report, clockAheadMs: report.timeMs - nearestMs }]];
-  } catch (error) {
-    if (!late.aborted && !isAppError(error)) throw error;
-    return [];
-  }
+/** A node that is too slow or too old has no entry. */
+async function askReports(
+  context: ManagerContext,
+  nodes: readonly NodeObject[],
+): Promise<Answers['reports']> {
+  const { clock } = context;
+  // A busy leader doesn't get to ask hundreds of nodes, so each round begins with another node.
+  const first = Math.floor(clock.nowMs()) % nodes.length;
+  const results = await askNodes(context, {
+    nodes: [...nodes.slice(first), ...nodes.slice(0, first)],
+    msMax: answerMsMax,
+    ask: async (node, late): Promise<ReceivedReport> => {
+      const sentMs = clock.nowMs();
+      const report = await node.call(getNodeReport, {}, late);
+      // The node has read its clock at some time between the question and the answer.
+      const nearestMs = Math.min(Math.max(report.timeMs, sentMs), clock.nowMs());
+      return { ...report, clockAheadMs: report.timeMs - nearestMs };
+    },
+  });
+  return answersOf([...results.slice(-first), ...results.slice(0, -first)]);
 }

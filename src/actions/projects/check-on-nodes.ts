@@ -6,10 +6,12 @@ import { parseImageName } from '../../base/image-reference.ts';
 import type { CheckedDeployment } from '../../manager/control.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { Service } from '../../model/project.ts';
+import { type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
+import type { Node } from '../node.ts';
 import { heldPorts, hostNeeds } from './needs.ts';
 
-type Parts = Pick<Context, 'queries' | 'node' | 'nodeId' | 'clock'>;
+type Parts = AskingParts & Pick<Context, 'queries' | 'nodeId'>;
 
 export type CheckOptions = {
   readonly checked: CheckedDeployment;
@@ -85,7 +87,6 @@ export async function checkOnNodes(
     checkHosts(parts, ofHosts, options),
     checkImages(parts, ofImages, options),
   ]);
-  options.signal.throwIfAborted();
   return found.flat();
 }
 
@@ -129,7 +130,7 @@ async function checkImages(
 
 /** Calls each node once, all at the same time. `lateMsMax`: how long to wait after every question got a yes. */
 async function ask(
-  { node, clock }: Parts,
+  parts: Parts,
   questions: readonly Question[],
   {
     msMax,
@@ -140,32 +141,30 @@ async function ask(
 ): Promise<Answers> {
   const answers = new Map<string, readonly Diagnostic[]>();
   if (questions.length === 0) return answers;
-  const over = Promise.withResolvers<void>();
-  const cancels = [clock.after(msMax, over.resolve)];
-  const end = new AbortController();
-  const askOne = async (id: string): Promise<void> => {
+  const enough = Promise.withResolvers<void>();
+  const cancels: (() => void)[] = [];
+  const isMet = (one: Question): boolean =>
+    one.nodeIds.some((id) => unmet(one.needs, answers.get(id))?.length === 0);
+  const askOne = async ({ id, call }: Node, late: AbortSignal): Promise<void> => {
     const needs = questions.flatMap((one) => (one.nodeIds.includes(id) ? one.needs : []));
     const registries = new Set(needs.map(registryOf));
     const body = { needs, logins: logins.filter((one) => registries.has(one.registry)) };
-    try {
-      await node(id).call(checkNeedsOnNode, { body }, AbortSignal.any([signal, end.signal]));
-      answers.set(id, []);
-    } catch (error) {
-      if (end.signal.aborted || !isAppError(error) || error.reasons.length === 0) return;
-      answers.set(id, error.reasons);
-    }
-    const isMet = (one: Question): boolean =>
-      one.nodeIds.some((other) => unmet(one.needs, answers.get(other))?.length === 0);
-    if (!end.signal.aborted && questions.every(isMet))
-      cancels.push(clock.after(lateMsMax, over.resolve));
+    const problems = await call(checkNeedsOnNode, { body }, late).then(() => [], reasonsOf);
+    if (late.aborted) return;
+    answers.set(id, problems);
+    if (questions.every(isMet)) cancels.push(parts.clock.after(lateMsMax, enough.resolve, true));
   };
-  await Promise.race([
-    Promise.all([...new Set(questions.flatMap((one) => one.nodeIds))].map(askOne)),
-    over.promise,
-  ]);
-  end.abort();
+  const ids = new Set(questions.flatMap((one) => one.nodeIds));
+  const nodes = parts.queries.all('node').filter((one) => ids.has(one.id));
+  await askNodes(parts, { nodes, msMax, signal, enough: enough.promise, ask: askOne });
   for (const cancel of cancels) cancel();
   return answers;
+}
+
+/** A node refuses the call with the needs that it doesn't meet. */
+function reasonsOf(error: unknown): readonly Diagnostic[] {
+  if (!isAppError(error) || error.reasons.length === 0) throw error;
+  return error.reasons;
 }
 
 function registryOf(need: Need): string | null {

@@ -10,7 +10,7 @@ import { certificateLines } from '../certificates.ts';
 import type { Context, ManagerContext } from '../context.ts';
 import { failedProbe, readOutput } from '../logs/read-output.ts';
 
-type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock' | 'manager'> &
+type ExplainParts = Pick<Context, 'node' | 'queries' | 'clock' | 'log' | 'manager'> &
   Partial<Pick<ManagerContext, 'schedules' | 'withheld'>>;
 
 type Question = {

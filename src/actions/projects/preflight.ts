@@ -36,7 +36,15 @@ import { isStandalone } from '../../model/standalone.ts';
 export async function* preflight(
   on: Pick<
     Context,
-    'engine' | 'net' | 'queries' | 'node' | 'nodeId' | 'clock' | 'isSocketOfDocker' | 'sharedDirs'
+    | 'engine'
+    | 'net'
+    | 'queries'
+    | 'node'
+    | 'nodeId'
+    | 'clock'
+    | 'log'
+    | 'isSocketOfDocker'
+    | 'sharedDirs'
   >,
   deployment: Deployment,
   options: CheckOptions,

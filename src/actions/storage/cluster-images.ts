@@ -3,10 +3,10 @@ import { listImages, removeImage } from '../../api/images.ts';
 import type { NodeImages } from '../../api/storage.ts';
 import { diskUsage } from '../../api/system.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
-import { timeout } from '../../base/clock.ts';
 import { compareText } from '../../base/compare-text.ts';
 import { counted } from '../../base/units.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
+import { askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import type { Node } from '../node.ts';
 
@@ -21,20 +21,17 @@ export async function listImagesOfNodes(
   context: ManagerContext,
   signal: AbortSignal,
 ): Promise<NodeImages[]> {
-  using late = timeout(context.clock, answerMsMax);
-  const read = (id: string): Promise<Stored | typeof silent> =>
-    storedOn(context, context.node(id), AbortSignal.any([signal, late])).catch((error: unknown) => {
-      if (signal.aborted || !(isAppError(error) || late.aborted)) throw error;
-      return silent;
-    });
-  const nodes = context.queries.all('node').toSorted((a, b) => compareText(a.hostname, b.hostname));
-  return await Promise.all(
-    nodes.map(async ({ id, hostname, status }) => ({
-      node: id,
-      hostname,
-      ...(status === 'ready' ? await read(id) : silent),
-    })),
-  );
+  const results = await askNodes(context, {
+    nodes: context.queries.all('node').toSorted((a, b) => compareText(a.hostname, b.hostname)),
+    msMax: answerMsMax,
+    signal,
+    ask: (node, late) => storedOn(context, node, late),
+  });
+  return results.map((one) => ({
+    node: one.node.id,
+    hostname: one.node.hostname,
+    ...(one.kind === 'answer' ? one.answer : silent),
+  }));
 }
 
 /** A node that fails doesn't stop the others. Errors: at the end, with a line for each such node. */
