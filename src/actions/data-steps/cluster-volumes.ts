@@ -1,7 +1,5 @@
 import type { ClusterVolume } from '../../api/app-backups.ts';
 import { listVolumes } from '../../api/volumes.ts';
-import { isAppError } from '../../base/app-error.ts';
-import { timeout } from '../../base/clock.ts';
 import { compareText } from '../../base/compare-text.ts';
 import { slotLabel, targetLabel, volumesOfSlots } from '../../engine/volume/local-volumes.ts';
 import { lastBackupRecords } from '../../model/backups/records.ts';
@@ -9,6 +7,7 @@ import { type AnonymousVolume, keptUntilMs } from '../../model/data/data-hold.ts
 import { originOf } from '../../model/data/snapshots.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { Caller } from '../caller.ts';
+import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { ask } from './backup-steps.ts';
 
@@ -27,17 +26,13 @@ export async function absentVolumes(
   names: readonly string[],
   signal: AbortSignal,
 ): Promise<string[]> {
-  const { queries, clock } = context;
+  const { queries } = context;
   const unknown = names.filter((name) => !queries.all('volume').some((one) => one.name === name));
   const nodes = queries.all('node');
   if (unknown.length === 0 || nodes.some((one) => one.status !== 'ready')) return [];
-  using late = timeout(clock, listMsMax);
-  const limited = AbortSignal.any([signal, late]);
-  const lists = await Promise.allSettled(
-    nodes.map(({ id }) => context.node(id).call(listVolumes, {}, limited)),
-  );
+  const lists = await listOn(context, nodes, signal);
   return unknown.filter((name) =>
-    lists.every((list) => list.status === 'fulfilled' && !list.value.some((one) => one.name === name)),
+    lists.every((list) => list.kind === 'answer' && !list.answer.some((one) => one.name === name)),
   );
 }
 
@@ -45,13 +40,13 @@ export async function absentVolumes(
 export async function clusterVolumes(context: ManagerContext, caller: Caller): Promise<ClusterVolume[]> {
   const { queries } = context;
   const nodes = queries.all('node');
-  const answers = await Promise.all(nodes.map((one) => volumesOn(context, one, caller.signal)));
-  const silent = nodes.filter((_, index) => answers[index] === null).map((one) => one.hostname);
+  const lists = await listOn(context, nodes, caller.signal);
+  const silent = lists.flatMap((one) => (one.kind === 'answer' ? [] : one.node.hostname));
   if (silent.length > 0)
     caller.warn(
       `DAEMON_NODE_UNREACHABLE: no answer from ${silent.join(', ')}: anonymous volumes and sizes are missing`,
     );
-  const found = answers.flatMap((one) => one ?? []);
+  const found = await withSizes(context, lists, caller.signal);
   const records = queries.all('volume').filter((one) => one.desired === 'present');
   const unseen = records
     .filter(
@@ -92,56 +87,54 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
 
 /** The anonymous volumes of these slots, on the nodes that answer. */
 export async function anonymousVolumesOf(
-  { queries, node, clock }: ManagerContext,
+  context: ManagerContext,
   slots: readonly { readonly nodeId: string; readonly source: string; readonly slot: number }[],
 ): Promise<AnonymousVolume[]> {
-  using late = timeout(clock, listMsMax);
-  const ready = slots.filter(({ nodeId }) => queries.get('node', nodeId)?.status === 'ready');
-  const answers = Array.from(
-    Map.groupBy(ready, (one) => one.nodeId),
-    async ([nodeId, own]) => {
-      const all = await node(nodeId).call(listVolumes, {}, late);
-      const slotNames = own.map((one) => `${one.source}/${one.slot}`);
-      return volumesOfSlots(all, slotNames).map(({ name, createdMs, labels }) => ({
-        name,
-        createdMs,
-        nodeId,
-        slot: labels[slotLabel],
-        target: labels[targetLabel] ?? '',
-      }));
-    },
-  );
-  return (await Promise.allSettled(answers)).flatMap((one) =>
-    one.status === 'fulfilled' ? one.value : [],
-  );
+  const byNode = Map.groupBy(slots, (one) => one.nodeId);
+  const nodes = [...byNode.keys()].flatMap((id) => context.queries.get('node', id) ?? []);
+  return [...answersOf(await listOn(context, nodes))].flatMap(([nodeId, all]) => {
+    const slotNames = (byNode.get(nodeId) ?? []).map((one) => `${one.source}/${one.slot}`);
+    return volumesOfSlots(all, slotNames).map(({ name, createdMs, labels }) => ({
+      name,
+      createdMs,
+      nodeId,
+      slot: labels[slotLabel],
+      target: labels[targetLabel] ?? '',
+    }));
+  });
 }
 
-async function volumesOn(
-  { node: nodeOf, clock }: ManagerContext,
-  { id, status }: NodeObject,
+function listOn(context: ManagerContext, nodes: readonly NodeObject[], signal?: AbortSignal) {
+  return askNodes(context, {
+    nodes,
+    msMax: listMsMax,
+    signal,
+    ask: (node, late) => node.call(listVolumes, {}, late),
+  });
+}
+
+async function withSizes(
+  context: ManagerContext,
+  lists: Awaited<ReturnType<typeof listOn>>,
   signal: AbortSignal,
-): Promise<Found[] | null> {
-  if (status !== 'ready') return null;
-  const node = nodeOf(id);
-  const orNull = (error: unknown): null => {
-    if (signal.aborted || !(isAppError(error) || listing.aborted || measuring.aborted)) throw error;
-    return null;
-  };
-  using listing = timeout(clock, listMsMax);
-  using measuring = timeout(clock, measureMsMax);
-  const volumes = await node.call(listVolumes, {}, AbortSignal.any([signal, listing])).catch(orNull);
-  if (volumes === null) return null;
-  const call = { signal: AbortSignal.any([signal, measuring]), report: () => undefined };
-  const sizes = new Map(
-    Object.entries((await ask(call, node, { kind: 'measure' }).catch(orNull))?.sizes ?? {}),
-  );
-  return volumes.map(({ name, labels, isInUse, isKept, createdMs }) => ({
-    name,
-    labels,
-    isInUse,
-    ...(isKept === true && { isKept }),
-    nodeId: id,
-    sizeBytes: sizes.get(name) ?? null,
-    origin: originOf({ labels, createdMs }),
-  }));
+): Promise<Found[]> {
+  const measured = await askNodes(context, {
+    nodes: lists.flatMap((one) => (one.kind === 'answer' ? one.node : [])),
+    msMax: measureMsMax,
+    signal,
+    ask: (node, late) => ask({ signal: late, report: () => undefined }, node, { kind: 'measure' }),
+  });
+  const measures = answersOf(measured);
+  return [...answersOf(lists)].flatMap(([nodeId, volumes]) => {
+    const sizes = new Map(Object.entries(measures.get(nodeId)?.sizes ?? {}));
+    return volumes.map(({ name, labels, isInUse, isKept, createdMs }) => ({
+      name,
+      labels,
+      isInUse,
+      ...(isKept === true && { isKept }),
+      nodeId,
+      sizeBytes: sizes.get(name) ?? null,
+      origin: originOf({ labels, createdMs }),
+    }));
+  });
 }
