@@ -4,6 +4,7 @@ export type AccessLine = {
   readonly client: string;
   readonly routeId: string;
   readonly taskId: string;
+  readonly isMaintenance: boolean;
   /** 0 if there was no response. */
   readonly status: number;
   readonly sizeBytes: number;
@@ -28,6 +29,7 @@ export function parseAccessLine(line: string): AccessLine | null {
   return {
     timeMs: Math.round(Number(time) * 1000),
     routeId: backend.replace(/^w?[rmnu]_/, ''),
+    isMaintenance: backend.startsWith('w'),
     status: count(status),
     sizeBytes: count(size),
     durationMs: count(duration),

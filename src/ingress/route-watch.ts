@@ -8,13 +8,18 @@ import {
   slotsMax,
   sumOfSlots,
 } from '../model/problems/route-history.ts';
+import { readUploads, type Upload } from './failed-requests.ts';
 import type { Proxy } from './proxy.ts';
 import { readServers, type ServerRow } from './traffic.ts';
 import { takeWaitedRoutes } from './waiting.ts';
 
+/** `uploads`: the requests in flight that only wait for their clients. */
+type Row = ServerRow & { readonly uploads: number };
 type Counted = Slot & Pick<ServerRow, 'routeId' | 'taskId'>;
 type RouteSlot = Slot & { readonly byTask: readonly Counted[]; readonly hasWaited?: true };
 
+/** HAProxy's list of the requests in flight has 300 bytes for each. */
+const listedMax = 10_000;
 const blamedSlots = 6;
 /** One slow request does not make a container a failing one. */
 const failuresMin = 2;
@@ -28,7 +33,9 @@ export class RouteWatch {
   readonly #clock: Clock;
   readonly #command: Proxy['command'];
   /** null before the first reading: an adopted proxy may have been counting for weeks. */
-  #rows: readonly ServerRow[] | null = null;
+  #rows: readonly Row[] | null = null;
+  /** By worker. */
+  #uploads: ReadonlyMap<string, ReadonlyMap<string, Upload>> = new Map();
   /** Newest first, by the ID of the route. */
   #slots: readonly ReadonlyMap<string, RouteSlot>[] = [];
   #cancel: (() => void) | null = null;
@@ -76,11 +83,29 @@ export class RouteWatch {
   }
 
   async #readProxy(): Promise<{
-    readonly rows: readonly ServerRow[];
+    readonly rows: readonly Row[];
     readonly waited: readonly string[];
   }> {
     const { rows } = await readServers(this.#command);
-    return { rows, waited: await takeWaitedRoutes(this.#command) };
+    return { rows: await this.#withUploads(rows), waited: await takeWaitedRoutes(this.#command) };
+  }
+
+  async #withUploads(rows: readonly ServerRow[]): Promise<Row[]> {
+    const uploads = new Map<string, ReadonlyMap<string, Upload>>();
+    for (const [worker, some] of Map.groupBy(rows, (one) => one.worker)) {
+      const inFlight = some.reduce((sum, one) => sum + one.inFlight, 0);
+      if (inFlight === 0 || inFlight > listedMax) continue;
+      uploads.set(
+        worker,
+        await readUploads(this.#command, worker, this.#uploads.get(worker) ?? new Map()),
+      );
+    }
+    this.#uploads = uploads;
+    const arriving = [...uploads].flatMap(([worker, some]) =>
+      [...some.values()].flatMap((one) => (one.isStuck ? [] : { ...one, worker })),
+    );
+    const byServer = Map.groupBy(arriving, keyOf);
+    return rows.map((row) => ({ ...row, uploads: byServer.get(keyOf(row))?.length ?? 0 }));
   }
 
   #readAfter(ms: number): void {
@@ -120,30 +145,36 @@ function byRoute(counted: readonly Counted[]): Map<string, RouteSlot> {
   );
 }
 
+function keyOf({ worker, routeId, taskId }: Pick<Row, 'worker' | 'routeId' | 'taskId'>): string {
+  return `${worker} ${routeId} ${taskId}`;
+}
+
 /** What each server has counted between two readings. */
-function countedBetween(before: readonly ServerRow[], after: readonly ServerRow[]): Counted[] {
-  const keyOf = ({ worker, routeId, taskId }: ServerRow): string => `${worker} ${routeId} ${taskId}`;
+function countedBetween(before: readonly Row[], after: readonly Row[]): Counted[] {
   const earlier = new Map(before.map((one) => [keyOf(one), one]));
   const present = new Set(after.map(keyOf));
   const gone = before
     .filter((one) => !present.has(keyOf(one)))
-    .map((one) => ({ ...one, inFlight: 0, isEnabled: false }));
+    .map((one) => ({ ...one, inFlight: 0, uploads: 0, isEnabled: false }));
   return [...after, ...gone].map((row) => countedSince(earlier.get(keyOf(row)), row));
 }
 
-function countedSince(before: ServerRow | undefined, row: ServerRow): Counted {
+function countedSince(before: Row | undefined, row: Row): Counted {
   // A server that was deleted and added again counts from 0.
   const from = before !== undefined && before.attempts <= row.attempts ? before : undefined;
-  const grown = (key: Exclude<keyof ServerRow, 'worker' | 'routeId' | 'taskId' | 'isEnabled'>): number =>
+  const grown = (key: Exclude<keyof Row, 'worker' | 'routeId' | 'taskId' | 'isEnabled'>): number =>
     row[key] - (from?.[key] ?? 0);
   const { routeId, taskId } = row;
   const requests = Math.max(0, grown('attempts') - grown('retries'));
-  const unfinished = grown('inFlight') - grown('upgrades');
+  const waiting = grown('inFlight') - grown('uploads');
+  const unfinished = waiting - grown('upgrades');
   const counted = { routeId, taskId, requests, errors: grown('serverErrors'), unfinished };
   // Clients that poll move from a leaving container to its replacement, and wait there instead.
-  if (!row.isEnabled) return { ...counted, unanswered: Math.min(0, grown('inFlight')) };
-  const unanswered = grown('attempts') - grown('retries') - grown('responses');
-  // Browsers cancel requests all the time. That only says something about a container that answers none.
-  const cancelled = grown('responses') > 0 ? Math.min(grown('cancelled'), Math.max(0, unanswered)) : 0;
+  if (!row.isEnabled) return { ...counted, unanswered: Math.min(0, waiting) };
+  const unanswered = grown('attempts') - grown('retries') - grown('responses') - grown('uploads');
+  // Browsers cancel requests all the time. That only says something about a container that answers none, and
+  // nothing if the request was not complete yet.
+  const excusedMax = grown('responses') > 0 ? Infinity : (from?.uploads ?? 0);
+  const cancelled = Math.min(grown('cancelled'), Math.max(0, unanswered), excusedMax);
   return { ...counted, unanswered: unanswered - cancelled };
 }

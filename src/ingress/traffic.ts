@@ -1,5 +1,6 @@
 import { AppError } from '../base/app-error.ts';
 import type { NodeSample, TaskTraffic } from '../model/samples.ts';
+import { failureColumns, isOfContainers } from './failed-requests.ts';
 import type { Proxy } from './proxy.ts';
 
 export type ProxyTraffic = Pick<NodeSample, 'epoch' | 'traffic'> & {
@@ -22,7 +23,6 @@ export type ServerRow = {
   readonly responses: number;
   readonly upgrades: number;
   readonly serverErrors: number;
-  /** The proxy's own 502, 503 and 504 are only counted as failed responses and connections. */
   readonly proxyErrors: number;
   /** By their clients. */
   readonly cancelled: number;
@@ -80,7 +80,7 @@ function parseRows(csv: string, worker: string): ServerRow[] {
     });
   const [columns = [], ...lines] = csv.split('\n').map((line) => line.split(','));
   return lines
-    .filter(([backend = '']) => backend.startsWith('r_'))
+    .filter(([backend = '']) => isOfContainers(backend))
     .map((values) => {
       const field = (name: string): string => values[columns.indexOf(name)] ?? '';
       const count = (...names: string[]): number =>
@@ -95,15 +95,19 @@ function parseRows(csv: string, worker: string): ServerRow[] {
         retries: count('wretr', 'wredis'),
         responses: count('hrsp_1xx', 'hrsp_2xx', 'hrsp_3xx', 'hrsp_4xx', 'hrsp_5xx', 'hrsp_other'),
         upgrades: count('hrsp_1xx'),
-        serverErrors: count('hrsp_5xx'),
-        proxyErrors: count('eresp', 'econ'),
+        serverErrors: count(...failureColumns.byStatus),
+        proxyErrors: count(...failureColumns.byProxy),
         cancelled: count('cli_abrt'),
       };
     });
 }
 
-/** In: the CSV of `show stat`. Out: the fields of each backend, by name. */
-export function backendsOf(table: string): ReadonlyMap<string, (name: string) => number> {
+/** In: the CSV of `show stat`. Out: the fields of the backend that has each route's containers, by the route's ID. */
+export function routeCountersOf(table: string): ReadonlyMap<string, (name: string) => number> {
   const [names = [], ...rows] = table.split('\n').map((line) => line.split(','));
-  return new Map(rows.map((row) => [row[0] ?? '', (name) => Number(row[names.indexOf(name)] ?? 0)]));
+  return new Map(
+    rows
+      .filter(([backend = '']) => isOfContainers(backend))
+      .map((row) => [row[0]?.slice('r_'.length) ?? '', (name) => Number(row[names.indexOf(name)] ?? 0)]),
+  );
 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseAccessLine } from '../../src/ingress/access-line.ts';
+import { outcomeOf } from '../../src/ingress/failed-requests.ts';
 import { buildConfig } from '../../src/ingress/haproxy-config.ts';
 import { serverCommands, serversOf, withReachableServers } from '../../src/ingress/servers.ts';
 import {
@@ -134,6 +135,18 @@ test('a new server is enabled before the old one is disabled', () => {
     'disable server old',
     'del server old',
   ]);
+});
+
+test.for([
+  ['r_ab t1 200 0 12 --', 'served'],
+  ['r_ab t1 500 0 12 --', 'failed'],
+  ['r_ab t1 200 0 12 SD', 'failed'],
+  ['r_ab t1 400 0 12 CD', 'served'],
+  ['r_ab t1 101 0 12 SD', 'served'],
+  ['wr_ab <NOSRV> 503 0 12 LR', 'ignored'],
+])('the request `%s` counts as %s', ([fields, outcome]) => {
+  const line = parseAccessLine(`1700000000.005 ::1 ${fields} GET / HTTP/1.1 shop.test`);
+  expect(line && outcomeOf(line)).toBe(outcome);
 });
 
 test("spaces in a client's Host header shift no field of the log", () => {

@@ -4,6 +4,19 @@ import { ManualClock } from '../fakes/manual-clock.ts';
 
 const columns = ['stot', 'scur', 'wretr', 'wredis', 'hrsp_1xx', 'hrsp_2xx', 'hrsp_5xx', 'cli_abrt'];
 
+const listed =
+  '0x5a: proto=tcpv4 fe=web be=r_a srv=t ts=00 age=4s calls=3 rq[f=848000h,i=0,an=8000h,rx=9m]\n';
+const streamOf = ([total, unsent]) => `0x5a: [01/Jan/2026:10:00:00.1] id=7 proto=tcpv4
+  backend=r_a (id=3 mode=http) addr=10.0.0.1:40000
+  server=t (id=1) addr=10.0.0.2:80
+  txn=0x5b flags=0x3000 meth=4 status=-1 req.st=MSG_DATA rsp.st=MSG_RPBEFORE req.f=0x4d rsp.f=0x00
+  req=0x5c (f=0x848000 an=0x8000 pipe=0 tofwd=-1 total=${total})
+      an_exp=<NEVER> rex=9m56s wex=<NEVER>
+      buf=0x5d data=(nil) o=${unsent} p=0 i=0 size=0
+`;
+/** In: the bytes that have arrived, and those of them that wait for the container. */
+const uploading = (total, unsent = 0) => ({ stot: 1, scur: 1, upload: [total, unsent] });
+
 /** In: the counters of one server at each reading; null: it is gone; a text: what HAProxy answers instead. */
 async function historyAfter(...readings) {
   const clock = new ManualClock();
@@ -11,6 +24,8 @@ async function historyAfter(...readings) {
   const watch = new RouteWatch(clock, async (line) => {
     if (line === 'show proc') return '1 master 0\n# workers\n7   worker   0\n';
     if (typeof now === 'string') return now;
+    if (line.endsWith('show sess')) return now.upload ? listed : '';
+    if (line.includes('show sess')) return streamOf(now.upload);
     if (line.includes(' map ')) return now?.hasWaited ? '0x55d0 r_a 1\n' : '\n';
     const row = now && `r_a,t,${now.status ?? 'UP'},${columns.map((one) => now[one] ?? 0).join()}\n`;
     return `# pxname,svname,status,${columns.join()}\n${row ?? ''}\n`;
@@ -28,6 +43,13 @@ test.for([
   ['a good request', {}, { stot: 1, hrsp_2xx: 1 }, [1, 0, 0, 0]],
   ['a server error', {}, { stot: 1, hrsp_5xx: 1 }, [1, 1, 0, 0]],
   ['a request that hangs', {}, { stot: 1, scur: 1 }, [1, 0, 1, 1]],
+  ['an upload', {}, uploading(900), [1, 0, 0, 0]],
+  ['an upload whose client pauses', uploading(900), uploading(900), [0, 0, 0, 0]],
+  ['an upload that its container reads slowly', uploading(900, 500), uploading(990, 500), [0, 0, 0, 0]],
+  ['an upload that its container stops reading', uploading(900, 500), uploading(900, 500), [0, 0, 1, 1]],
+  ['a complete upload without a response', uploading(900), { stot: 1, scur: 1 }, [0, 0, 1, 1]],
+  ['an upload that is answered', uploading(900), { stot: 1, hrsp_2xx: 1 }, [0, 0, 0, 0]],
+  ['a cancelled upload', uploading(900), { stot: 1, cli_abrt: 1 }, [0, 0, 0, 0]],
   ['a late response', { stot: 1, scur: 1 }, { stot: 1, hrsp_2xx: 1 }, [0, 0, -1, -1]],
   ['a response that hangs', {}, { stot: 1, scur: 1, hrsp_2xx: 1 }, [1, 0, 0, 1]],
   ['a WebSocket', {}, { stot: 1, scur: 1, hrsp_1xx: 1 }, [1, 0, 0, 0]],

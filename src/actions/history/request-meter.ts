@@ -1,6 +1,7 @@
 import { createPacer, slicesOf } from '../../base/pacer.ts';
 import { type AccessLine, parseAccessLine } from '../../ingress/access-line.ts';
-import { backendsOf } from '../../ingress/traffic.ts';
+import { failureColumns, outcomeOf } from '../../ingress/failed-requests.ts';
+import { routeCountersOf } from '../../ingress/traffic.ts';
 import { type Figures, minuteMs, slowMs } from '../../model/history/series.ts';
 import type { RoutedService } from '../../model/ingress/ingress.ts';
 import type { NodeParts } from '../context.ts';
@@ -38,15 +39,15 @@ export function createRequestMeter(parts: RequestParts): (mark: string) => Promi
   };
 }
 
-/** By backend. HAProxy counts a request there when it logs it. */
+/** By the ID of the route. HAProxy counts a request for its backend when it logs it. */
 function countsOf(table: string): Map<string, Counts> {
   const classes = ['1xx', '2xx', '3xx', '4xx', '5xx', 'other'];
   return new Map(
-    Array.from(backendsOf(table), ([name, field]) => [
+    Array.from(routeCountersOf(table), ([name, field]) => [
       name,
       {
         requests: classes.reduce((sum, one) => sum + field(`hrsp_${one}`), 0),
-        failed: field('hrsp_5xx'),
+        failed: failureColumns.byStatus.reduce((sum, one) => sum + field(one), 0),
       },
     ]),
   );
@@ -68,7 +69,7 @@ class RequestCount {
   add(text: string): void {
     const line = parseAccessLine(text);
     const service = this.#byRoute.get(line?.routeId ?? '');
-    if (line === null || service === undefined) return;
+    if (line === null || service === undefined || outcomeOf(line) === 'ignored') return;
     const [{ projectName: project, name }, { timeMs, status, durationMs }] = [service, line];
     const figures = figuresOf(line);
     const kind = figures.failed === 1 ? 'failed' : 'slow';
@@ -96,10 +97,10 @@ class RequestCount {
           (sum, one) => sum + (one.figures[key] ?? 0),
           0,
         );
-      const grown = (backend: string, key: keyof Counts): number =>
-        Math.max(0, (after.get(backend)?.[key] ?? 0) - (before.get(backend)?.[key] ?? Infinity));
+      const grown = (id: string, key: keyof Counts): number =>
+        Math.max(0, (after.get(id)?.[key] ?? 0) - (before.get(id)?.[key] ?? Infinity));
       const rest = (key: keyof Counts): number =>
-        Math.max(0, routes.reduce((sum, { id }) => sum + grown(`r_${id}`, key), 0) - logged(key));
+        Math.max(0, routes.reduce((sum, { id }) => sum + grown(id, key), 0) - logged(key));
       const requests = rest('requests');
       const scaled = (key: keyof Figures): number =>
         (logged(key) * requests) / Math.max(1, logged('requests'));
@@ -112,14 +113,12 @@ class RequestCount {
   }
 }
 
-function figuresOf({ status, end, durationMs: openMs }: AccessLine): Figures {
+function figuresOf(line: AccessLine): Figures {
   // A WebSocket stays open on purpose.
-  const durationMs = status === 101 ? 0 : openMs;
-  // `S` and `s`: the container has broken off, or has run out of time.
-  const isFailed = status >= 500 || (status !== 101 && /^s/i.test(end));
+  const durationMs = line.status === 101 ? 0 : line.durationMs;
   return {
     requests: 1,
-    failed: Number(isFailed),
+    failed: Number(outcomeOf(line) === 'failed'),
     slow: Number(durationMs >= slowMs),
     durationMs,
     slowestMs: durationMs,

@@ -116,7 +116,7 @@ function entryReader(services: readonly RoutedService[], node: string): (line: s
   return (line) => {
     const parsed = parseAccessLine(line);
     if (parsed === null) return [];
-    const { routeId, taskId, ...request } = parsed;
+    const { routeId, taskId, isMaintenance: _, ...request } = parsed;
     const { service, route } = byRoute.get(routeId) ?? {};
     const containerName = route?.servers.find((one) => one.taskId === taskId)?.containerName ?? null;
     return [

@@ -1,5 +1,5 @@
 import { isAppError } from '../../base/app-error.ts';
-import { backendsOf } from '../../ingress/traffic.ts';
+import { routeCountersOf } from '../../ingress/traffic.ts';
 import type { NodeParts } from '../context.ts';
 import { type Metric, metricsOf } from './metric.ts';
 
@@ -10,7 +10,7 @@ export async function ingressMetrics(parts: NodeParts): Promise<Metric[]> {
   const ingress = await parts.ingress();
   const routes = ingress.state.services.flatMap(({ projectName: project, name: service, routes }) =>
     routes.map(({ id, host, path }) => ({
-      backend: `r_${id}`,
+      id,
       labels: { project, service, host, path },
     })),
   );
@@ -20,9 +20,9 @@ export async function ingressMetrics(parts: NodeParts): Promise<Metric[]> {
     if (!isAppError(cause, 'INGRESS_PROXY_FAILED')) throw cause;
     return '';
   });
-  const backends = backendsOf(table);
-  const rows = routes.flatMap(({ backend, labels }) => {
-    const field = backends.get(backend);
+  const counters = routeCountersOf(table);
+  const rows = routes.flatMap(({ id, labels }) => {
+    const field = counters.get(id);
     return field === undefined ? [] : [{ labels, field }];
   });
   const responses = rows.flatMap(({ labels, field }) =>
