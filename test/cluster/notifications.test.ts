@@ -43,6 +43,11 @@ function sent(
 }
 const brief = (notices) => notices.map(({ second, event, id }) => `${second} ${event} ${id}`);
 
+test('a route whose cause has ended is only reported when it has failed anew', () => {
+  const route = (second) => [problem({ id: 'route', ...(second < 100 && { causeEndedMs: 0 }) })];
+  expect(brief(sent(120, route))).toEqual(['100 problem route']);
+});
+
 test('a short problem is not reported, and a longer one with its end, without its detail', () => {
   expect(sent(300, (second) => (second < 25 ? [problem()] : []))).toEqual([]);
   const notices = sent(300, (second) => (second <= 100 ? [problem()] : []));

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { patch } from '../../src/cluster/decide/draft.ts';
+import { patch, put } from '../../src/cluster/decide/draft.ts';
 import { failureOf } from '../../src/cluster/decide/goals.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
-import { allOf } from '../../src/cluster/state/view.ts';
+import { applyChanges } from '../../src/cluster/state/apply.ts';
+import { allOf, get } from '../../src/cluster/state/view.ts';
 import { allRouted } from '../../src/cluster/view/ingress.ts';
 import { maintenances } from '../../src/model/ingress/maintenance.ts';
 import { deployment, service, World } from './world.ts';
@@ -164,6 +165,52 @@ describe('failing requests', () => {
     const world = withDatabase({ health: 'unhealthy' }, needing);
     const [cause, effect] = problemsOf(world, failing(world));
     expect(effect).toMatchObject({ kind: 'route-failing', causedBy: cause.id, fix: cause.fix });
+  });
+
+  test('follow from a lost database, and not from the replica that was lost with it', () => {
+    const world = new World({ daemonVersion: '0.3.0' });
+    world.join('node2', { daemonVersion: '0.3.0' });
+    const db = service({ deploy: { resources: {}, placement: { constraints: ['node.id==node2'] } } });
+    const front = service({
+      ...route,
+      deploy: { resources: {}, mode: 'global', placement: {} },
+      environment: { DB_HOST: 'db' },
+    });
+    world.up(deployment({ front, db }));
+    world.settle();
+    world.view = applyChanges(world.view, {
+      ...world.view,
+      revision: world.view.revision + 1,
+      changes: [
+        put({ ...get(world.view, 'node', 'node2'), status: 'down', lastContactMs: world.nowMs }),
+      ],
+    }).view;
+    expect(brief(problemsOf(world, failing(world)))).toEqual(
+      expect.arrayContaining([
+        'warning waits-for-node node/node2/contact',
+        'critical route-failing service/shop_db/containers',
+      ]),
+    );
+  });
+
+  test('raise no alarm after their cause has ended, unless they go on', () => {
+    const world = withDatabase({ health: 'unhealthy' }, needing);
+    let problems = problemsOf(world, failing(world));
+    /** In: the errors of each slot, newest first. */
+    const alarmsAfter = (ms: number, errors: number[]) => {
+      world.nowMs += ms;
+      problems = problemsOf(world, failing(world, { requests: errors, errors }), problems);
+      const isTold = problems[0].causeEndedMs === undefined;
+      expect(problems[0].fix.includes('logs')).toBe(isTold);
+      return isTold;
+    };
+    const failures = Array.from({ length: 12 }, () => 5);
+    withTask(world, { health: 'starting' });
+    expect([alarmsAfter(0, failures), alarmsAfter(minute, failures)]).toEqual([false, false]);
+    withTask(world, { health: 'healthy' });
+    expect(alarmsAfter(3_000, failures)).toBe(false);
+    expect(alarmsAfter(27_000, failures)).toBe(true);
+    expect(alarmsAfter(5_000, failures)).toBe(true);
   });
 
   test('name a dependency that was stopped', () => {

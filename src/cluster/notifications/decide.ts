@@ -114,6 +114,7 @@ function begunProblems(
   const ids = new Set<string | undefined>(wanted.map((one) => one.id));
   const news = wanted.filter((problem) => {
     const { id, kind, subject, severity, sinceMs, cause, causedBy } = problem;
+    if (problem.causeEndedMs !== undefined) return false;
     if (ids.has(causedBy) || openNotice(causedBy) !== undefined) return false;
     if (severity === 'warning' && onlyRepeatsResult(problem) && isOfRelease(problem)) return false;
     const known = openNotice(id);

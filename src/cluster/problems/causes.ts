@@ -1,6 +1,8 @@
+import type { ServiceObject } from '../../model/objects.ts';
 import type { ProblemKind } from '../../model/problems/kinds.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
-import { get, servicesOfProject, tasksOfService } from '../state/view.ts';
+import { usedServices } from '../../model/services/used-services.ts';
+import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import type { Facts } from './finding.ts';
 import { brokenPaths } from './paths.ts';
 
@@ -82,10 +84,9 @@ function candidatesOf(
   problems: readonly ClusterProblem[],
 ): ClusterProblem[] {
   const { view } = facts;
-  const services = servicesOfProject(view, projectName ?? '');
-  const own = services.find((one) => one.name === serviceName);
+  const own = servicesOfProject(view, projectName ?? '').find((one) => one.name === serviceName);
   if (own === undefined) return [];
-  const needed = [own, ...services.filter((one) => Object.hasOwn(own.spec.depends_on ?? {}, one.name))];
+  const needed = [own, ...dependenciesOf(view, own)];
   const hostnames = needed
     .flatMap((one) => tasksOfService(view, one.id))
     .map((task) => get(view, 'node', task.nodeId ?? '')?.hostname);
@@ -94,17 +95,27 @@ function candidatesOf(
     hostnames.includes(node.hostname) ? Array.from(others, (one) => one.hostname) : [],
   );
   const isOfRoute = kind === 'route-failing';
-  return [
-    ...needed.flatMap(({ name }) =>
-      problems.filter(
-        (one) =>
-          one.serviceName === name &&
-          ofServices.includes(one.kind) &&
-          (isOfRoute || one.severity === 'critical'),
-      ),
+  const ofNeeded = needed.flatMap(({ name }) =>
+    problems.filter(
+      (one) =>
+        one.serviceName === name &&
+        ofServices.includes(one.kind) &&
+        (isOfRoute || one.severity === 'critical'),
     ),
+  );
+  // A container that waits for a node gets no requests, so it fails none.
+  const isAbsent = (one: ClusterProblem): boolean =>
+    one.kind === 'waits-for-node' && one.serviceName === serviceName;
+  return [
+    ...ofNeeded.toSorted((a, b) => Number(isAbsent(a)) - Number(isAbsent(b))),
     ...problems.filter((one) => one.projectName === null && hostnames.includes(one.subject.name)),
     ...problems.filter((one) => one.kind === 'network-silent' && farEnds.includes(one.subject.name)),
     ...problems.filter((one) => isOfRoute && one.kind === kind && one.serviceName === serviceName),
   ];
+}
+
+/** The other services of its application that a service names. */
+export function dependenciesOf(view: View, { projectName, name, spec }: ServiceObject): ServiceObject[] {
+  const names = new Set([...Object.keys(spec.depends_on ?? {}), ...usedServices(spec)]);
+  return servicesOfProject(view, projectName).filter((one) => one.name !== name && names.has(one.name));
 }

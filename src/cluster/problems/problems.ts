@@ -6,6 +6,7 @@ import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { withRollback } from './bad-deployments.ts';
 import { withCauses } from './causes.ts';
 import { failingRecords } from './dns-records.ts';
+import { withEndedCauses } from './ended-causes.ts';
 import { recordOf } from '../state/records.ts';
 import { type Facts, type Finder, type Finding, idOf } from './finding.ts';
 import { lostAddresses, refusedNodes } from './members.ts';
@@ -110,7 +111,7 @@ export function findProblems(facts: Facts, before: readonly ClusterProblem[] = [
   const found = finders.flatMap((find) => [...find(facts)].filter(isShown));
   const byId = new Map(withRecovery(facts, found).map(problemOf));
   const explained = withCauses(facts, [...byId.values()]).map((one) => withRollback(facts.view, one));
-  return withSilences(facts, withReboots(facts, explained)).sort(
+  return withSilences(facts, withReboots(facts, withEndedCauses(facts, explained, before))).sort(
     (a, b) => rankOf(a) - rankOf(b) || compareText(a.id, b.id),
   );
 }

@@ -17,7 +17,7 @@ import { aboutService, failureOfService, orRestart, startOfDependency, whyHint }
 import { isOfCompose } from '../../model/services/service-kinds.ts';
 
 /** Pulling an image and passing the first health check may take this long. */
-const startMsMax = 5 * 60_000;
+export const startMsMax = 5 * 60_000;
 /** Visitors wait for a container that is starting, but not for long. The same holds if the route has served before. */
 const visitedStartMsMax = 20_000;
 
@@ -133,7 +133,7 @@ function culpritsText(view: View, { servers }: AssignedRoute, taskIds: ReadonlyS
   return `; they went to ${names.join(', ')}${failing.length > names.length ? ' and others' : ''}`;
 }
 
-function nameOf({ host, path }: AssignedRoute): string {
+export function nameOf({ host, path }: AssignedRoute): string {
   return `${host}${path === '/' ? '' : path}`;
 }
 

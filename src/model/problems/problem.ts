@@ -38,6 +38,8 @@ export const problemShape = named(
     fix: text,
     actions: optional(listOf(fixActionShape)),
     causedBy: optional(text),
+    /** When the problem ended that this one has followed from. No receiver is told unless it fails anew. */
+    causeEndedMs: optional(number),
     isPlanned: optional(flag),
     silencedUntilMs: optional(number),
   }),

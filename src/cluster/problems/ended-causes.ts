@@ -1,0 +1,61 @@
+import type { ClusterProblem } from '../../model/problems/problem.ts';
+import { slotMs } from '../../model/problems/route-history.ts';
+import { servicesOfProject, tasksOfService } from '../state/view.ts';
+import { routedServiceOf } from '../view/ingress.ts';
+import { stateOf } from '../view/remote-tasks.ts';
+import { dependenciesOf } from './causes.ts';
+import type { Facts } from './finding.ts';
+import { mergedSlots, requestFailureOf } from './request-failures.ts';
+import { nameOf, startMsMax } from './routes.ts';
+
+/** Requests that have waited for the cause fail within this time after its end. */
+const settleMs = 10_000;
+
+/**
+ * The failures of a route are judged over minutes, so they outlast their cause. Until the requests since its end have
+ * failed too, the service is not to blame. In: `before`, the last result of `findProblems`.
+ */
+export function withEndedCauses(
+  facts: Facts,
+  problems: readonly ClusterProblem[],
+  before: readonly ClusterProblem[],
+): ClusterProblem[] {
+  const formerById = new Map(before.map((one) => [one.id, one]));
+  return problems.map((problem) => {
+    const former = formerById.get(problem.id);
+    if (problem.kind !== 'route-failing' || problem.causedBy !== undefined) return problem;
+    const endedMs = former?.causedBy === undefined ? former?.causeEndedMs : facts.nowMs;
+    const causeEndedMs = endedMs === undefined ? null : holdFrom(facts, problem, endedMs);
+    if (causeEndedMs === null) return problem;
+    const { actions: _restart, ...rest } = problem;
+    const fix = 'wait a moment: the problem that has made these requests fail is over';
+    return { ...rest, causeEndedMs, fix };
+  });
+}
+
+/** The end of the cause, which moves on while a dependency is still starting; null if requests have failed anew. */
+function holdFrom(
+  { view, nowMs, histories }: Facts,
+  problem: ClusterProblem,
+  endedMs: number,
+): number | null {
+  const service = servicesOfProject(view, problem.projectName ?? '').find(
+    (one) => one.name === problem.serviceName,
+  );
+  if (service === undefined) return null;
+  const isStarting = dependenciesOf(view, service)
+    .flatMap((one) => tasksOfService(view, one.id))
+    .some(
+      (one) =>
+        nowMs - one.updatedMs < startMsMax &&
+        (stateOf(view, one) === 'coming' ||
+          (stateOf(view, one) === 'running' && one.status.health === 'starting')),
+    );
+  if (isStarting) return nowMs;
+  const route = routedServiceOf(view, service).routes.find(
+    (one) => nameOf(one) === problem.subject.name,
+  );
+  const slots = mergedSlots(histories.get(route?.id ?? '') ?? []);
+  const newCount = Math.floor((nowMs - endedMs - settleMs) / slotMs);
+  return newCount > 0 && requestFailureOf(slots.slice(-newCount)) !== null ? null : endedMs;
+}
