@@ -30,7 +30,7 @@ import { ProjectFiles } from './project-files.ts';
 import { isPartialError, NodeNetwork } from './network.ts';
 import { SharedImages } from './shared-images.ts';
 import type { Traffic } from './traffic.ts';
-import { WarmUps } from './warm-ups.ts';
+import { routedPortsOf, WarmUps } from './warm-ups.ts';
 
 /** After this time, a container starts anyway; other nodes may then reach it a moment later. */
 const announceMsMax = 1_000;
@@ -228,7 +228,9 @@ export class TaskResources {
     if (owner === null) return;
     await this.#ensureNamespace(assigned);
     const { task } = assigned;
-    if (isSuccessor(task)) this.#warmUps.begin(task.containerId, task.ports);
+    const routed = routedPortsOf(assigned);
+    if (isSuccessor(task) || (routed.length > 0 && this.#hasServingSibling(task)))
+      this.#warmUps.begin(task.containerId, task.ports, routed);
     this.#network.retry(owner.task.id);
     // Other nodes need a route to its address before it can connect to containers there. If it has run
     // before, they have one.
@@ -446,6 +448,14 @@ export class TaskResources {
       hasEnded: this.#options.hasGivenUp(taskId),
       isWaiting: this.#options.isRestartPending(taskId),
     };
+  }
+
+  /** Whether another container of its service can take the connections meanwhile. */
+  #hasServingSibling({ id, serviceId }: TaskObject): boolean {
+    const routes = this.#objects.routed?.find((one) => one.serviceId === serviceId)?.routes ?? [];
+    return routes.some(({ servers }) =>
+      servers.some((one) => one.taskId !== id && one.state === 'serving'),
+    );
   }
 
   #isServing(taskId: string): boolean {

@@ -18,7 +18,7 @@ function warmUps(listensAtMs: number): { readonly one: WarmUps; readonly run: ()
       },
     },
     containers: {
-      isListening: () => nowMs >= listensAtMs,
+      isListening: (_id, port) => nowMs >= (port === 80 ? 20_000 : listensAtMs),
       // It has had a UDP socket since its start.
       isServing: () => nowMs >= 50,
     },
@@ -42,6 +42,12 @@ test('a container that replaces another one gets connections once it listens', (
   expect(one.has('web')).toBe(true);
   expect(run()).toBeLessThan(600);
   expect(one.has('web')).toBe(false);
+});
+
+test('a published port that has a route waits for that very port, as the route does', () => {
+  const { one, run } = warmUps(500);
+  one.begin('web', [{ protocol: 'tcp' }], [80]);
+  expect(Math.floor(run() / 1000)).toBe(20);
 });
 
 test('a program that never listens is only waited for until a timeout', () => {
