@@ -142,6 +142,9 @@ async function main(args: readonly string[]): Promise<void> {
   process.on('SIGHUP', () => undefined);
   tellReady(readyFd, process.env['NOTIFY_SOCKET']);
   keepReturningMemory();
+  // A daemon that a command has started may have inherited the socket of another service.
+  if (readyFd === null && process.env['NOTIFY_SOCKET'] !== undefined)
+    (await import('../os/watchdog/watchdog.ts')).startWatchdog(process.env, log);
 }
 
 /**

@@ -8,6 +8,7 @@ export const workerFiles = {
   names: ['name-server.js', 'net/dns/name-server.ts'],
   source: ['source-worker.js', 'cli/source-worker.ts'],
   wal: ['wal-worker.js', 'manager/store/wal-worker.ts'],
+  watchdog: ['watchdog-worker.js', 'os/watchdog/watchdog-worker.ts'],
 } as const;
 
 export type WorkerName = keyof typeof workerFiles;

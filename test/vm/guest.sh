@@ -66,6 +66,7 @@ start_service() {
 . test/vm/guest-checks.sh
 . test/vm/guest-service.sh
 . test/vm/guest-shutdown.sh
+. test/vm/guest-watchdog.sh
 . test/vm/guest-package.sh
 . test/vm/guest-tutorial.sh
 . test/vm/guest-rootless.sh
@@ -74,12 +75,14 @@ case $job in
   service | after-reboot) ;; # only what a new user does
   throughput) ;; # nothing else may use the CPU
   package | tutorial | rootless | lima | basics) begin; unset FLOTILLA_TEST_MIRROR; PATH=/usr/sbin:/usr/bin ;;
+  watchdog) begin; move_data; start_service ;;
   *) begin; start_service ;;
 esac
 case $job in
   service) service ;;
   after-reboot) after_reboot ;;
   shutdown) shutdown_in_cluster ;;
+  watchdog) watchdog ;;
   package) package ;;
   tutorial) tutorial ;;
   rootless) rootless ;;

@@ -18,7 +18,7 @@ case $arch in
   amd64)
     emulator=qemu-system-x86_64 machine=q35 console=ttyS0 emulated=Nehalem disk=$dir/$suite.ext4
     needed=(qemu-system-x86_64=qemu-system-x86)
-    all='package tutorial rootless lima no-memory systemd shutdown commands powercut plain plain-powercut engine product network'
+    all='package tutorial rootless lima no-memory systemd watchdog shutdown commands powercut plain plain-powercut engine product network'
     ;;
   arm64)
     emulator=qemu-system-aarch64 machine=virt console=ttyAMA0 emulated=cortex-a72 disk=$dir/$suite-arm64.ext4
@@ -189,6 +189,7 @@ for check in "${checks[@]}"; do
     no-memory) session 'without the memory controller' no-memory cgroup_disable=memory ;;
     systemd) reboot 'the service' ;;
     shutdown) session 'the shutdown of a node' shutdown ;;
+    watchdog) session 'the watchdog' watchdog ;;
     commands) session 'commands under systemd' commands ;;
     plain) session 'without systemd' commands "$plain" ;;
     engine) session 'tests of the engine' engine ;;
