@@ -25,6 +25,7 @@ function cluster(pullable = {}) {
   const calls = each((id) => fakeNode({ nodeId: id, engine: engines[id], net: nets[id] }).node.call);
   const asked = [];
   const node = (id) => ({
+    id,
     hostname: id,
     call: (operation, input, signal) => {
       asked.push({ id, ...input.body });

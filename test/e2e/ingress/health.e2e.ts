@@ -54,8 +54,10 @@ test('a node whose daemon hangs leaves, unless all daemons hang', async () => {
 }, 120_000);
 
 test('if all links fail, only the node with the database stays', async () => {
-  const webs = () => first.run(['service', 'ls', '--format', '{{.Replicas}}']);
-  await expect.poll(async () => (await webs()).stdout, patiently).toMatch(/^1\/1\n3\/3/);
+  const replicas = async () => (await first.run(['service', 'ls', '--format', '{{.Replicas}}'])).stdout;
+  await expect
+    .poll(async () => (await replicas()).trim().split('\n').sort(), patiently)
+    .toEqual(['1/1', '3/3']);
   for (const from of lab.machines)
     for (const to of lab.machines) if (from !== to) lab.lose(from.name, to.name, 100);
   await expect.poll(health, patiently).toBe('503 200 503');
