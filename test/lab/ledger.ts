@@ -18,6 +18,8 @@ const transaction =
 const tables =
   'begin; create table if not exists log (n int); create table if not exists mark as select 0 as n; ' +
   'create table if not exists accounts as select 0 as id, 0 as sum union select 1, 0; commit;';
+/** Otherwise the writer would wait for hours for the answer of a server that has lost its power. */
+const keepalive = 'keepalives_idle=2 keepalives_interval=2 keepalives_count=30';
 const clients = {
   postgres: ['psql', '-h', '127.0.0.1', '-U', 'postgres', '-qAtc'],
   sqlite: ['sqlite3', '-cmd', '.timeout 30000', '/data/db'],
@@ -40,7 +42,7 @@ services:
   writer:
     <<: [*script, {${keys.writer ?? ''}}]
     command:
-      - while sleep 0.2; do yes '${transaction} select pg_sleep(0.02);' | psql -q -v ON_ERROR_STOP=1 -h postgres -U postgres >/dev/null 2>&1; done
+      - while sleep 0.2; do yes '${transaction} select pg_sleep(0.02);' | psql -q -v ON_ERROR_STOP=1 -h postgres -U postgres -d '${keepalive}' >/dev/null 2>&1; done
   sqlite: {
     <<: *script,
     command: ["while sleep 0.2; do while echo '${transaction}'; do sleep 0.02; done | sqlite3 -bail -cmd '.timeout 30000' /data/db; done"],
