@@ -50,6 +50,13 @@ export const writerCases = wikiCases({
     await world.pass(30_000);
     assert.equal(machineWith(operator, 'wiki_db'), machine);
   },
+  'a drain names the standby copies of its node': async ({ world, up, run }) => {
+    await up(services, { db: { 'x-standby': { every: '1h' } } });
+    await world.pass(15_000);
+    const [, node] = /wiki_db .* (n\d), /.exec(await run('volume ls --all-nodes'));
+    await run(`node update --availability drain ${node}`, /has the standby copy of .*wiki_db/);
+    await run(`node update --availability active ${node}`);
+  },
   'a path fails over by itself, and status names the lost writes': async ({
     operator,
     world,

@@ -1,6 +1,7 @@
 import { inspectNode, type NodeSummary } from '../../../api/nodes.ts';
+import { listStandbyCopies } from '../../../api/standby.ts';
 import { listTasks } from '../../../api/tasks.ts';
-import { AppError } from '../../../base/app-error.ts';
+import { AppError, isAppError } from '../../../base/app-error.ts';
 import { dataText } from '../../../model/data/data-record.ts';
 import { realClock } from '../../../os/real-clock.ts';
 import type { CliContext } from '../../context.ts';
@@ -49,7 +50,24 @@ export async function reportDrain(
     say(`draining does not move the data on ${hostname}: ${data.map(dataText).join(', ')}`);
   if (data.some((one) => one.kind !== 'path'))
     say(`to move its volumes: flotilla node update --move-data ${hostname}`);
+  const copied = await standbyCopiesOn(client, hostname);
+  if (copied.length > 0)
+    say(
+      `${hostname} has the standby copy of ${copied.join(', ')}, until another node has got the next one ` +
+        '(see flotilla volume ls --all-nodes)',
+    );
   if (isWaiting) requireMoved(node);
+}
+
+/** A leader before version 0.3.0 makes none. */
+async function standbyCopiesOn(
+  client: Awaited<ReturnType<CliContext['daemon']>>,
+  hostname: string,
+): Promise<string[]> {
+  const all = await client
+    .call(listStandbyCopies, {})
+    .catch((error: unknown) => (isAppError(error, 'DAEMON_NODE_OUTDATED') ? [] : Promise.reject(error)));
+  return all.flatMap((one) => (one.node === hostname ? one.volume : []));
 }
 
 function requireMoved({ hostname, availability, remaining }: NodeSummary): void {
