@@ -181,7 +181,7 @@ lab-week: build  ## Play a company's week of pushes, rollbacks and a bad night o
 	$(recorded) scripts/lab.sh week
 
 .PHONY: lab-apps
-lab-apps: build  ## Import five real applications from Docker, and spread, update, reboot and restore them: [ONLY=name,…] (root)
+lab-apps: build  ## Import five real applications from Docker, and spread, update, reboot and restore them; recover a company: [ONLY=name,…] (root)
 	$(recorded) scripts/lab.sh apps/main $(ONLY)
 
 .PHONY: lab-routes

@@ -10,10 +10,11 @@ export PATH=$PWD/node_modules/.bin:$PATH
 packaging/dependencies.sh >&2
 scripts/need.sh docker-registry=docker-registry tini=tini unshare=util-linux rsync=rsync restic=restic >&2
 [ -n "${FLOTILLA_TEST_MIRROR:-}" ] || node examples/images/build.ts >&2
-if [ "$1" = apps/main ] && [ -z "${FLOTILLA_TEST_MIRROR:-}" ]; then
+if [ "$1" = apps/main ] && [ "${2-}" != company ] && [ -z "${FLOTILLA_TEST_MIRROR:-}" ]; then
   node examples/images/build.ts mariadb wordpress rabbitmq eclipse-mosquitto prometheus >&2
 fi
 more=()
+if [ "$1" = apps/main ]; then scripts/need.sh curl=curl mkfs.ext4=e2fsprogs >&2; fi
 if [ "$1" = restarts ]; then scripts/need.sh curl=curl >&2; fi
 if [ "$1" = mounts/main ]; then scripts/need.sh git=git >&2; fi
 if [ "$1" = kubernetes ]; then

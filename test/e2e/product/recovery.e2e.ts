@@ -1,8 +1,9 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { condaPrefix, needDebian } from '../programs.ts';
+import { s3Command, s3Login, s3Port } from '../../lab/s3-server.ts';
+import { needDebian } from '../programs.ts';
 import { buildImages, databases, recipeOf, rehearsalLine } from './recipes.ts';
 import { eventually, makeWorld, type World } from './world.ts';
 
@@ -31,25 +32,11 @@ const schedule = (name: string, flags: string) =>
 
 /** The server ends with this file, like all its processes. */
 async function startS3(dir: string): Promise<string> {
-  mkdirSync(dir);
-  const identity = {
-    name: 'backup',
-    credentials: [{ accessKey: 'the-key', secretKey: 'the-secret' }],
-    actions: ['Admin', 'Read', 'Write', 'List'],
-  };
-  writeFileSync(join(dir, 's3.json'), JSON.stringify({ identities: [identity] }));
-  const flags =
-    '-dir=. -ip=127.0.0.1 -s3 -s3.config=s3.json -master.telemetry=false -master.volumeSizeLimitMB=200 -volume.max=30';
-  spawn(join(await condaPrefix('seaweedfs=4.18'), 'bin/weed'), ['server', ...flags.split(' ')], {
-    cwd: dir,
-    stdio: 'ignore',
-  }).unref();
-  await eventually(
-    () => fetch('http://127.0.0.1:8333/backups').catch(() => null),
-    Boolean,
-    patiently.timeout,
-  );
-  return 's3:http://127.0.0.1:8333/backups';
+  const [program, ...args] = await s3Command(dir, '127.0.0.1');
+  spawn(program, args, { cwd: dir, stdio: 'ignore' }).unref();
+  const url = `http://127.0.0.1:${s3Port}/backups`;
+  await eventually(() => fetch(url).catch(() => null), Boolean, patiently.timeout);
+  return `s3:${url}`;
 }
 
 beforeAll(async () => {
@@ -59,8 +46,7 @@ beforeAll(async () => {
   const env = {
     RESTIC_REPOSITORY: isLab ? await startS3(dir) : dir,
     RESTIC_PASSWORD: 'correct-horse',
-    AWS_ACCESS_KEY_ID: 'the-key',
-    AWS_SECRET_ACCESS_KEY: 'the-secret',
+    ...s3Login,
   };
   for (const world of [first, second])
     for (const [name, value] of Object.entries(env)) world.setEnv(name, value);

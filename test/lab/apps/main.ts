@@ -9,6 +9,7 @@ import type { Machine } from '../machine.ts';
 import { startSwarm } from '../start-swarm.ts';
 import { type Application, execIn, patiently, writeFiles } from './application.ts';
 import { applications } from './catalog.ts';
+import { playCompany } from './company.ts';
 
 /** What can leave the first node. WordPress' files stay with the configuration that nginx may write to. */
 const moves: Readonly<Record<string, readonly string[]>> = {
@@ -82,27 +83,27 @@ function mountSrv(machine: Machine): void {
   machine.shell(`mkdir -p ${machine.dir}/srv && mount --bind ${machine.dir}/srv /srv`);
 }
 
+const scenes: Record<string, (lab: Lab) => Promise<void>> = {
+  ...Object.fromEntries(applications.map((one) => [one.name, (lab: Lab) => play(lab, one)])),
+  company: playCompany,
+};
 const [mirror, only = ''] = process.argv.slice(2);
-const chosen = (only === '' ? applications.map((one) => one.name) : only.split(',')).map(
-  (name) =>
-    applications.find((one) => one.name === name) ??
-    assert.fail(
-      `there is no application ${name}; there are ${applications.map((one) => one.name).join(', ')}`,
-    ),
-);
+const chosen = only === '' ? Object.keys(scenes) : only.split(',');
+for (const name of chosen)
+  assert.ok(name in scenes, `there is no scene ${name}; there are ${Object.keys(scenes).join(', ')}`);
 let failed = 0;
-for (const application of chosen) {
-  print(application.name);
+for (const name of chosen) {
+  print(name);
   const lab = await openLab({ nodes: 6, mirror });
   const interrupt = () => void lab.close().then(() => process.exit(130));
   process.once('SIGINT', interrupt);
   try {
-    await play(lab, application);
+    await scenes[name](lab);
   } catch (error) {
     failed += 1;
     const manager = lab.machines.find((one) => one.isOn);
-    const logs = await manager?.run(['compose', '-p', application.name, 'logs', '--tail', '15']);
-    print(`FAILED ${application.name}: ${error.stack}\n${logs?.stdout}`);
+    const logs = await manager?.run(['compose', '-p', name, 'logs', '--tail', '15']);
+    print(`FAILED ${name}: ${error.stack}\n${logs?.stdout}`);
   } finally {
     process.off('SIGINT', interrupt);
     await lab.close();
