@@ -25,11 +25,13 @@ import type { ManagerStore } from '../../src/manager/store/manager-store.ts';
 import type { ClusterStore } from '../../src/manager/store/store.ts';
 import { sendOver } from '../../src/membership/send.ts';
 import { nativeRoutes } from '../../src/server/native-routes.ts';
+import { createCa } from '../../src/trust/certificate.ts';
 import type { HttpTransport } from '../../src/wire/http-client.ts';
 import { managerEnd } from '../../src/wire/manager-end.ts';
 import { AgentLink } from '../../src/wire/session-link.ts';
 import { type AgentEnd, memorySession, type NodeFacts } from '../../src/wire/session.ts';
 import { node } from '../cluster/world.ts';
+import { seededRandom } from '../fakes/seeded-random.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
 import { hostPaths } from './memory-files.ts';
@@ -109,9 +111,23 @@ export async function startDaemon(cluster: Cluster, machine: Machine): Promise<D
   });
   const queries = manager?.queries ?? queriesOf(() => agent.objects);
   const identity = { clusterId: 'cluster', nodeId, role: 'manager', memberId: nodeId } as const;
+  let certificate: string | undefined;
   const membership = only<OwnMembership>({
     sessionProblem: null,
-    now: only<Membership>({ identity, managers: [], advertiseAddress: address }),
+    now: only<Membership>({
+      identity,
+      managers: [],
+      advertiseAddress: address,
+      // Only its dates are read, and few runs need it.
+      get credentials() {
+        certificate ??= createCa({
+          clusterId: 'cluster',
+          nowMs: clock.nowMs(),
+          random: seededRandom(1),
+        }).certificate;
+        return only<Membership['credentials']>({ certificate });
+      },
+    }),
   });
   // The step that demotes a manager changes the members itself.
   const opened = only<ManagerStore>({
