@@ -272,7 +272,7 @@ test('dumps of a volume are scheduled, and one is loaded', async () => {
   await press(page, 'Run dumps');
   await row('volume shop_data (dump)').getByText('succeeded').waitFor({ timeout: 120_000 });
   await press(page, 'Volumes');
-  await row('shop_data.replaced').getByText('Kept', { exact: true }).waitFor();
+  await row('shop_data.replaced').getByText('Kept from shop_data').waitFor();
   await press(page, 'Restore shop_data');
   await field('Snapshot').selectOption({ index: 1 });
   await fill({ 'Command that loads': 'cat >/data/loaded' });
