@@ -65,7 +65,7 @@ export function withStandby(view: View, project: Project, volumes: Volumes): Vol
   return { ids: volumes.ids, changes, diagnostics };
 }
 
-/** Warnings for `x-standby` of services that gives them no copy, or a risky failover. Earlier releases ignored that key. */
+/** Warns if `x-standby` gives a service no copy, or a risky failover. Earlier releases ignored that key. */
 export function checkPathStandby(view: View, deployment: PreparedDeployment): Diagnostic[] {
   const declaring = Object.entries(deployment.project.services).filter(
     ([, spec]) => spec[standbyKey] !== undefined && pathsOf(spec).length > 0,
