@@ -30,14 +30,14 @@ if [ "$1" = week ]; then
   scripts/need.sh curl=curl git=git ssh-keygen=openssh-client /usr/sbin/haproxy=haproxy >&2
 fi
 if [ "$1" = routes ]; then
-  scripts/need.sh curl=curl /usr/sbin/haproxy=haproxy htpasswd=apache2-utils pebble=pebble lego=lego knotd=knot nsupdate=bind9-dnsutils >&2
+  scripts/need.sh curl=curl /usr/sbin/haproxy=haproxy htpasswd=apache2-utils pebble=pebble lego=lego knotd=knot >&2
 fi
 if [ "$1 ${2-}" = 'demo etcd' ]; then
   scripts/need.sh etcd=etcd-server etcdctl=etcd-client openssl=openssl >&2
 fi
 if [ "$1" = faults ] || [ "$1" = soak ]; then
   scripts/need.sh mkfs.ext4=e2fsprogs curl=curl pgrep=procps faketime=faketime \
-    vde_switch=vde-switch wirefilter=vde-wirefilter >&2
+    vde_switch=vde-switch wirefilter=vde-wirefilter knotd=knot nsupdate=bind9-dnsutils >&2
   more=("$(dpkg -L libfaketime | grep 'libfaketimeMT\.so')")
 fi
 exec node "test/lab/$1.ts" "${FLOTILLA_TEST_MIRROR:-$(examples/images/registry.sh url)}" "${@:2}" "${more[@]}"

@@ -19,7 +19,7 @@ export type DnsServer = {
 /** Pass the result to `startPebble`. Other names than those of `records` have the address of the machine. */
 export async function startDnsServer(
   lab: Lab,
-  on: Machine,
+  on: Pick<Machine, 'dir' | 'address' | 'start' | 'shell'>,
   zone: string,
   records: readonly string[] = [],
 ): Promise<DnsServer> {

@@ -216,7 +216,7 @@ export class EpisodeRun {
   }
 
   #timeline(): Timeline {
-    const { visits, healthChecks, notices, heartbeatsMs } = this.#site.watch;
+    const { visits, healthChecks, dnsAnswers, notices, heartbeatsMs } = this.#site.watch;
     // A fault of the application always harms visitors, so naming the other fault of its pair is not enough.
     const ofApplication = this.#episode.filter(({ fault }) => fault.layer === 'application');
     const causes = ofApplication.length > 0 ? ofApplication : this.#episode;
@@ -230,6 +230,7 @@ export class EpisodeRun {
       visits: visits.filter(({ atMs }) => atMs >= this.#facts.beganMs),
       disabled: [...this.#disabled.values()],
       healthChecks: healthChecks.filter(({ atMs }) => atMs >= this.#facts.beganMs),
+      dnsAnswers: dnsAnswers.filter(({ atMs, ttlMs }) => atMs + ttlMs >= this.#facts.beganMs),
       samples: [...this.#samples],
       notices: [...notices],
       heartbeatsMs: [...heartbeatsMs],

@@ -50,6 +50,7 @@ const exemplary: Timeline = {
   downtimes: [],
   disabled: [],
   healthChecks: [],
+  dnsAnswers: [],
   oldProblemIds: [],
   visits: visits((second) => second < 100),
   samples: listed(errors, 20, 110),
@@ -184,4 +185,25 @@ rule('health', { disabled: off('node2', 100) }, [
   ['it fails too late', { healthChecks: checks((second) => second < 17) }, 'broken'],
   ['it passes in between', { healthChecks: checks((second) => second > 50 && second < 52) }, 'broken'],
   ['the fault is short', { healthChecks: checks(() => true), disabled: off('node2', 10) }, 'unused'],
+]);
+
+const namedUntil = (second: number, others = ['node1', 'node3']) =>
+  Array.from({ length: 150 }, (_, index) => ({
+    atMs: index * 1000,
+    nodes: index < second ? ['node2', ...others] : others,
+    ttlMs: 60_000,
+  }));
+const lostNode2 = {
+  downtimes: [{ node: 'node2', fromMs: 0, toMs: 140_000 }],
+  visits: visits((second, index) => second < 140 && index % 3 === 1),
+  dnsAnswers: namedUntil(30),
+};
+
+rule('dns', lostNode2, [
+  ['the address is removed after 30 s', {}, 'kept'],
+  ['it is removed after 45 s', { dnsAnswers: namedUntil(45) }, 'broken'],
+  ['the other nodes fail, too', { visits: visits((second) => second < 140) }, 'broken'],
+  ['the last address is removed', { dnsAnswers: namedUntil(30, []) }, 'broken'],
+  ['a planned reboot loses a request', { isHarmless: true }, 'broken'],
+  ['the node is back after 20 s', { downtimes: [{ node: 'node2', fromMs: 0, toMs: 20_000 }] }, 'unused'],
 ]);

@@ -5,7 +5,7 @@ import type { Problem, Span, StatusSample, Timeline, Visit } from './fault-timel
 /** `unused`: the case that the rule is about has not occurred. */
 export type Verdict = { readonly result: 'kept' | 'broken' | 'unused'; readonly note?: string };
 export type Verdicts = Readonly<
-  Record<'status' | 'health' | 'message' | 'fix' | 'recovery' | 'quiet', Verdict>
+  Record<'status' | 'health' | 'message' | 'fix' | 'recovery' | 'quiet' | 'dns', Verdict>
 >;
 
 export const limits = {
@@ -16,12 +16,16 @@ export const limits = {
   healthMs: 15_000,
   /** For a waiting client, from the boot of its server's node. */
   reconnectMs: 10_000,
+  /** For a visitor who resolves the name, and keeps the answer for its TTL. */
+  dnsMs: 100_000,
   messageMs: 60_000,
   /** A heartbeat is due every minute. */
   heartbeatGapMs: 75_000,
   fixMs: 30_000,
   recoveryMs: 120_000,
 } as const;
+
+const dataNode = 'node1';
 
 const unused: Verdict = { result: 'unused' };
 const kept = (note?: string): Verdict => ({ result: 'kept', ...(note !== undefined && { note }) });
@@ -37,6 +41,7 @@ export function judge(timeline: Timeline): Verdicts {
     fix: judgeFix(timeline),
     recovery: judgeRecovery(timeline),
     quiet: judgeQuiet(timeline),
+    dns: judgeDns(timeline),
   };
 }
 
@@ -125,6 +130,42 @@ function judgeHealth({ healthChecks }: Timeline, span: Timeline['disabled'][numb
   return passedMs < dueMs
     ? kept(after)
     : broken(`the health path of ${span.node} still passes after ${after}`);
+}
+
+/** The requests of the unluckiest visitors who use DNS: each goes to a node that an answer still names. */
+function visitsByDns({ visits, dnsAnswers }: Timeline): Visit[] {
+  return visits.filter(({ node, atMs }) =>
+    dnsAnswers.some(
+      (one) =>
+        one.nodes.includes(node) && isWithin(atMs, { fromMs: one.atMs, toMs: one.atMs + one.ttlMs }),
+    ),
+  );
+}
+
+function judgeDns(timeline: Timeline): Verdict {
+  const { dnsAnswers, downtimes, disabled, isHarmless, isPair, closedMs } = timeline;
+  if (dnsAnswers.some(({ nodes }) => nodes.length === 0))
+    return broken('the name has lost its last address');
+  const [span, another] = [...downtimes, ...disabled];
+  // Without the node that has the data, the others can't serve the shop either.
+  if (span === undefined || another !== undefined || isPair || span.node === dataNode) return unused;
+  const during = dnsAnswers.filter(({ atMs }) => isWithin(atMs, span));
+  if (during.length === 0) return unused;
+  const dueMs = span.fromMs + (isHarmless ? 0 : limits.dnsMs);
+  const failed = visitsByDns(timeline).filter(({ error }) => error !== null);
+  const late = failed.find(({ atMs }) =>
+    isWithin(atMs, { fromMs: dueMs, toMs: Math.min(span.toMs, closedMs) }),
+  );
+  if (late !== undefined)
+    return broken(
+      `a request through ${late.node} fails after ${seconds(late.atMs - span.fromMs)}: ${late.error}`,
+    );
+  // So a fault that ends before the TTL is judged, too.
+  const lastNamed = during.findLast(({ nodes }) => nodes.includes(span.node));
+  const avoidedMs = lastNamed === undefined ? 0 : lastNamed.atMs + lastNamed.ttlMs - span.fromMs;
+  if (avoidedMs > limits.dnsMs)
+    return broken(`visitors are sent to ${span.node} for ${seconds(avoidedMs)}`);
+  return lastNamed === during.at(-1) ? unused : kept(lastNamed && seconds(avoidedMs));
 }
 
 /** The first alarm since the fault began. */

@@ -15,6 +15,13 @@ export type Visit = {
 /** A request for the health path, with the time at which it was sent. */
 export type HealthCheck = { readonly atMs: number; readonly node: string; readonly isPassed: boolean };
 
+/** The nodes that DNS has named for the shop, and for how long a visitor may use that answer. */
+export type DnsAnswer = {
+  readonly atMs: number;
+  readonly nodes: readonly string[];
+  readonly ttlMs: number;
+};
+
 /** The fields of a problem in `flotilla status --format json` that every release since 0.3.0 has. */
 export type Problem = {
   readonly id: string;
@@ -48,6 +55,8 @@ export type CommandRun = Span & { readonly command: string; readonly error: stri
 export type Observations = {
   readonly visits: readonly Visit[];
   readonly healthChecks: readonly HealthCheck[];
+  /** Also those from before the fault. None if the release keeps no records. */
+  readonly dnsAnswers: readonly DnsAnswer[];
   readonly samples: readonly StatusSample[];
   /** Also the notices and heartbeats from before the fault. */
   readonly notices: readonly Notice[];

@@ -1,12 +1,13 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
+import { type DnsServer, startDnsServer } from './dns-server.ts';
 import { shop } from './fault-shop.ts';
-import type { HealthCheck, Notice, Problem, StatusSample, Visit } from './fault-timeline.ts';
+import type { DnsAnswer, HealthCheck, Notice, Problem, StatusSample, Visit } from './fault-timeline.ts';
 import type { Lab } from './lab.ts';
 import type { Machine } from './machine.ts';
 
@@ -14,6 +15,7 @@ import type { Machine } from './machine.ts';
 export type Watch = {
   readonly visits: readonly Visit[];
   readonly healthChecks: readonly HealthCheck[];
+  readonly dnsAnswers: readonly DnsAnswer[];
   readonly notices: readonly Notice[];
   readonly heartbeatsMs: readonly number[];
   /** A new webhook has no open alarms, which would hold back the message about a similar fault. */
@@ -22,10 +24,15 @@ export type Watch = {
 };
 
 /** Adds a webhook and a heartbeat to the cluster of `manager`, and starts the visitor. */
-export async function startWatch(lab: Lab, manager: Machine): Promise<Watch> {
+export async function startWatch(
+  lab: Lab,
+  manager: Machine,
+  { hasDns }: { hasDns: boolean },
+): Promise<Watch> {
   const seen = {
     visits: [] as Visit[],
     healthChecks: [] as HealthCheck[],
+    dnsAnswers: [] as DnsAnswer[],
     notices: [] as Notice[],
     heartbeatsMs: [] as number[],
   };
@@ -50,6 +57,11 @@ export async function startWatch(lab: Lab, manager: Machine): Promise<Watch> {
     startOutside(lab, ['visitor.ts', shop.host, String(shop.largeBytes), ...nodes], seen.visits),
     startOutside(lab, ['health-prober.ts', ...nodes], seen.healthChecks),
   ];
+  const dns = hasDns ? await keepRecords(lab, manager) : null;
+  if (dns !== null)
+    programs.push(
+      startOutside(lab, ['dns-prober.ts', dns.address, shop.host, ...nodes], seen.dnsAnswers),
+    );
   return {
     ...seen,
     renewWebhook: async () => {
@@ -59,8 +71,28 @@ export async function startWatch(lab: Lab, manager: Machine): Promise<Watch> {
     close: () => {
       for (const one of programs) one.stdin?.end();
       receiver.close();
+      dns?.stop();
     },
   };
+}
+
+/** Starts a name server outside the cluster, at which the leader keeps the shop's records. */
+async function keepRecords(lab: Lab, manager: Machine): Promise<DnsServer> {
+  const enter = [`--net=${lab.outsideNetPath}`];
+  const outside = {
+    dir: join(manager.dir, '..'),
+    address: lab.outsideAddress,
+    // The server ends with this process.
+    start: (command: readonly string[]) =>
+      spawn('nsenter', [...enter, 'setpriv', '--pdeathsig', 'KILL', ...command]),
+    shell: (command: string) =>
+      execFileSync('nsenter', [...enter, 'sh', '-c', command], { encoding: 'utf8' }),
+  };
+  const dns = await startDnsServer(lab, outside, 'test', [`${shop.host}. 3600 A ${manager.address}`]);
+  const addresses = lab.machines.map((one) => `--address=${one.name}=${one.address}`);
+  const account = ['--provider=rfc2136', `--credentials=${dns.secretFile}`];
+  await manager.ok(['ingress', 'dns', 'keep', shop.host, ...account, ...addresses, '--yes']);
+  return dns;
 }
 
 /** Adds the JSON lines of a script to `seen`. It has its own process, because the commands of faults block this one. */

@@ -75,7 +75,7 @@ async function setUp(lab: Lab, first: Machine): Promise<Site> {
   const shop = new Shop(join(first.dir, '..', 'shop'));
   await succeed(shop.up(first, {}, '--wait'));
   await recovered(lab);
-  const watch = await startWatch(lab, first);
+  const watch = await startWatch(lab, first, { hasDns: values.release === '' });
   // A fault can only be judged if all was well before it.
   await eventually(
     () => ({ beats: watch.heartbeatsMs.length, last: watch.visits.slice(-18) }),

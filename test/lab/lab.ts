@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mountControllers, strayControllers } from '../../src/os/cgroup.ts';
 import { flotilla, Machine } from './machine.ts';
-import { addressOf, Switch } from './switch.ts';
+import { addressOf, Switch, switchAddress } from './switch.ts';
 
 /** Simulated machines with their own network, on this host: node1, node2 … */
 export type Lab = {
@@ -29,6 +29,7 @@ export type Lab = {
   readonly relay: (port: number) => string;
   /** A network namespace outside the machines, which reaches each of them also when they are isolated. */
   readonly outsideNetPath: string;
+  readonly outsideAddress: string;
   /** Removes all network faults. */
   readonly heal: () => void;
   /** Stops all machines and removes their files. */
@@ -110,6 +111,7 @@ export async function openLab(options: {
     },
     relay: (port) => lan.relay(port),
     outsideNetPath: lan.netPath,
+    outsideAddress: switchAddress,
     heal: () => {
       lan.setFaults([]);
       lan.endDelays();

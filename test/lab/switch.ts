@@ -126,7 +126,7 @@ export class Switch {
     // NOTE: without a hostname, the socket exists before `listen` returns.
     inNetworkNamespace(this.#space.netPath, () => void server.listen(relayPort + this.#servers.length));
     this.#servers.push(server);
-    return `${addressOf(switchNumber)}:${relayPort + this.#servers.length - 1}`;
+    return `${switchAddress}:${relayPort + this.#servers.length - 1}`;
   }
 
   /** Replaces all faults. */
@@ -181,6 +181,7 @@ function runIn(netPath: string, script: string): void {
 
 const switchNumber = 254;
 export const switchMac: string = macOf(switchNumber);
+export const switchAddress: string = addressOf(switchNumber);
 const relayPort = 5000;
 
 function macOf(number: number): string {

@@ -17,7 +17,7 @@ describe('the records of a name', () => {
     ['lose an address that has failed for 15 s', [a, b], [up(a), down(b, 15)], [], [b]],
     ['wait for an address that has just returned', [a], [up(a), up(b, 119)], [], []],
     ['get it after two steady minutes', [a], [up(a), up(b, 120)], [b], []],
-    ['get it at once if no other one serves', [a], [down(a), up(b, 0)], [b], [a]],
+    ['get it at once if no other one serves', [a], [down(a), up(b, 0, 0)], [b], [a]],
     ['do not get one that was added a short while ago', [a], [up(a), up(b, 120, 200_000)], [], []],
     ['stay if no node serves', [a, b], [down(a), down(b)], [], []],
     ['stay if only the address of a stranger would remain', [a, other], [down(a)], [], []],

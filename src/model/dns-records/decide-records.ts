@@ -50,10 +50,11 @@ export function decideRecords(listed: readonly string[], all: readonly Health[])
   const isNeeded = (ip: string): boolean =>
     failed.some((one) => !canStandIn(staying, one) && canStandIn([ip], one));
   const added = all
+    .filter(({ ip, isServing }) => isServing && !listed.includes(ip))
     .filter(
-      ({ ip, isServing, addedAgoMs }) => isServing && !listed.includes(ip) && addedAgoMs >= flapMsMin,
+      ({ ip, lastedMs, addedAgoMs }) =>
+        (lastedMs >= steadyMsMin && addedAgoMs >= flapMsMin) || isNeeded(ip),
     )
-    .filter(({ ip, lastedMs }) => lastedMs >= steadyMsMin || isNeeded(ip))
     .map((one) => one.ip);
   return { added, removed: failed.filter((ip) => canStandIn([...staying, ...added], ip)) };
 }
