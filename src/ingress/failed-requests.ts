@@ -61,5 +61,7 @@ function uploadIn(stream: string, before: ReadonlyMap<string, Upload>): [string,
   const [, routeId = '', taskId = ''] = /^ +backend=r_(\S+) [^]*?^ +server=(\S+) /m.exec(stream) ?? [];
   const [, total, unsent] = /^ +req=.* total=(\d+)\)[^]*? o=(\d+) /m.exec(stream) ?? [];
   const bytes = Number(total);
-  return [[id, { routeId, taskId, bytes, isStuck: unsent !== '0' && before.get(id)?.bytes === bytes }]];
+  // From version 2.9 on, a body bypasses the request's buffer. `sub` shows that the connection waits to send.
+  const isBlocked = unsent !== '0' || /^ +scb=.* sub=[23]\b/m.test(stream);
+  return [[id, { routeId, taskId, bytes, isStuck: isBlocked && before.get(id)?.bytes === bytes }]];
 }
