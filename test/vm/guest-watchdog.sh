@@ -2,6 +2,7 @@
 
 restarts() { systemctl show --property=NRestarts --value flotilla.service; }
 has_watchdog() { [ "$(systemctl show --property=WatchdogUSec --value flotilla.service)" = "$1" ]; }
+has_no_jobs() { ! systemctl list-jobs --no-legend | grep -qw stop; }
 has_restarted() { [ "$(restarts)" = "$1" ] && is_active; }
 
 # A new container makes the daemon write to its data directory from its main thread.
@@ -44,9 +45,13 @@ keeps_the_order() {
       >/run/systemd/system/$unit.service
   done
   printf '[Unit]\nBefore=remote-fs.target\nWants=remote-fs.target\n' >>/run/systemd/system/slow-mount.service
-  systemctl daemon-reload && systemctl stop flotilla remote-fs.target || return 1
+  # As at a boot and at a shutdown, one transaction has all jobs. systemctl would make one for each unit.
+  systemctl stop flotilla remote-fs.target || return 1
   for unit in tailscaled slow-mount; do
-    systemctl start flotilla $unit && systemctl stop flotilla $unit remote-fs.target || return 1
+    printf '[Unit]\nWants=%s\nPropagatesStopTo=%s remote-fs.target\n' "flotilla.service $unit.service"{,} \
+      >/run/systemd/system/$unit-test.target
+    systemctl daemon-reload && systemctl start $unit-test.target && is_active &&
+      systemctl stop $unit-test.target && until_true 30 has_no_jobs || return 1
   done
   xargs </run/order | tee /dev/stderr | grep -qx 'inactive inactive inactive inactive'
 }
