@@ -1,5 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
-import { hostPattern, routesOf } from '../../model/ingress/routes.ts';
+import { hostOfPasted, hostPattern, routesOf } from '../../model/ingress/routes.ts';
 import type { Project, Service } from '../../model/project.ts';
 import type { OverrideEdit } from '../../model/revisions/override.ts';
 import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
@@ -43,13 +43,8 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   );
 }
 
-/** People paste an address from their browser. */
 function hostOf(given: string): string {
-  const host = given
-    .trim()
-    .toLowerCase()
-    .replace(/^https?:\/\//, '')
-    .replace(/\.?\/?$/, '');
+  const host = hostOfPasted(given);
   if (hostPattern.test(host)) return host;
   throw badRequest(
     `${JSON.stringify(given.slice(0, 80))} is not a host name`,

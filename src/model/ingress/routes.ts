@@ -282,3 +282,12 @@ function shown(value: unknown): string {
   const text = value === undefined ? 'missing' : JSON.stringify(value);
   return text.length > 60 ? `${text.slice(0, 57)}…` : text;
 }
+
+/** People paste an address from their browser, such as `https://Shop.example.com/`. */
+export function hostOfPasted(given: string): string {
+  return given
+    .trim()
+    .toLowerCase()
+    .replace(/^https?:\/\//, '')
+    .replace(/\.?\/?$/, '');
+}

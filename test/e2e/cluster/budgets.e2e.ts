@@ -30,7 +30,11 @@ const budgets = {
     },
   },
   'compose up -d': {
-    calls: ['POST /v1/projects/shop/variables/values', 'POST /v1/projects/shop/up'],
+    calls: [
+      'GET /v1/projects/shop/override',
+      'POST /v1/projects/shop/variables/values',
+      'POST /v1/projects/shop/up',
+    ],
     writes: 0,
     code: {
       'as-stack': 1414,

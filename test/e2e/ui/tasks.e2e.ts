@@ -102,10 +102,11 @@ test('variables, secrets and files are changed, and a domain is added', async ()
   await submit('Save');
   await look('variables');
   await press(page, 'Add a domain');
-  await fill({ Domain: 'shop.localhost' });
+  await fill({ Domain: 'https://Shop.localhost/' });
   await look('add-domain');
-  await submit('Continue to the editor');
-  await see(page, 'x-ingress');
+  await submit('Add and deploy');
+  expect((await world.ok(['override', 'show', 'shop'])).stdout).toContain('host: shop.localhost');
+  await page.goto('/applications/shop/edit');
   for (const [name, text] of [
     ['app.env', 'COLOUR=blue'],
     ['page.txt', 'two'],

@@ -1,14 +1,22 @@
 import { Globe } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useLocation } from 'wouter';
+import { changeOverride } from '../../../api/overrides.ts';
+import { AppError, isAppError } from '../../../base/app-error.ts';
+import { hostOfPasted } from '../../../model/ingress/routes.ts';
+import type { ChangeEvent } from '../../../model/progress.ts';
+import type { OverrideEdit } from '../../../model/revisions/override.ts';
 import { type Started, startChange } from '../../data/changes.ts';
+import { client } from '../../data/client.ts';
+import { useCan } from '../../data/session.ts';
 import type { Application } from '../../data/status.ts';
 import { DialogButton, fieldOf } from '../../parts/dialog.tsx';
 import { Field } from '../../parts/fields.tsx';
 import { Note } from '../../parts/notes.tsx';
 import { applicationPath } from '../../paths.ts';
+import type { Route } from '../editor/add-route.ts';
 
-/** Writes a route into the editor's draft, so the compose file stays the only place that defines routes. */
+/** An admin's route goes into the override file. A deployer can't change that file, and gets the route in the editor. */
 export function AddDomain({
   application: { name, services },
   hasRepository,
@@ -18,13 +26,19 @@ export function AddDomain({
 }): ReactNode {
   const [, navigate] = useLocation();
   const likely = services.find((one) => one.ports.length > 0) ?? services[0];
-  const write = async (form: FormData): Promise<void> => {
+  const isAdmin = useCan('admin');
+  const write = async (route: Route): Promise<void> => {
     const { draftRoute } = await import('../editor/draft.ts');
-    const [service, host] = [fieldOf(form, 'service'), fieldOf(form, 'host').toLowerCase()];
-    await draftRoute(name, { service, host, port: Number(fieldOf(form, 'port')) });
+    await draftRoute(name, route);
     navigate(`${applicationPath(name)}/edit`);
   };
-  const add = (form: FormData): Started => startChange('Write the route into the editor', write(form));
+  const add = (form: FormData): Started => {
+    const host = hostOfPasted(fieldOf(form, 'host'));
+    const route = { service: fieldOf(form, 'service'), host, port: Number(fieldOf(form, 'port')) };
+    return isAdmin
+      ? startChange(`Add ${host}`, editOverride(name, { kind: 'add-route', ...route }))
+      : startChange('Write the route into the editor', write(route));
+  };
   if (likely === undefined) return null;
   return (
     <DialogButton
@@ -34,15 +48,15 @@ export function AddDomain({
         </>
       }
       title="Add a domain"
-      verb="Continue to the editor"
+      verb={isAdmin ? 'Add and deploy' : 'Continue to the editor'}
       onConfirm={add}
     >
       <Field
         label="Domain"
         name="host"
         placeholder="shop.example.com"
-        pattern="(\*\.)?[A-Za-z0-9.\-]+"
-        title="A host name, without https:// and without a path"
+        pattern="\s*(https?://)?(\*\.)?[A-Za-z0-9.\-]+/?\s*"
+        title="A host name, without a port or a path"
         about="Point its DNS record at one of your nodes. The certificate is obtained automatically."
         required
       />
@@ -65,7 +79,7 @@ export function AddDomain({
           required
         />
       </div>
-      {hasRepository && (
+      {hasRepository && !isAdmin && (
         <Note tone="warn">
           Also commit the new <code>x-ingress</code> to the repository. Otherwise, the next push removes
           the domain.
@@ -73,4 +87,23 @@ export function AddDomain({
       )}
     </DialogButton>
   );
+}
+
+/** If the files are refused, the error has the reasons, because no editor shows them. */
+async function* editOverride(
+  project: string,
+  body: OverrideEdit,
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  let reasons: readonly { readonly message: string; readonly hint?: string | undefined }[] = [];
+  try {
+    for await (const one of client.events(changeOverride, { project, body })) {
+      if (one.kind === 'change') yield one.event;
+      else if (one.kind === 'diagnostics')
+        reasons = one.diagnostics.filter(({ severity }) => severity === 'error');
+    }
+  } catch (error) {
+    if (!isAppError(error) || reasons.length === 0) throw error;
+    const message = reasons.map((one) => one.message).join('; ');
+    throw new AppError({ code: error.code, message, hint: reasons[0]?.hint });
+  }
 }
