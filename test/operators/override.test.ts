@@ -1,5 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { scene } from './scene.ts';
+import { changeOverride } from '../../src/api/overrides.ts';
+import { clientOn } from './releases/fake-process.ts';
 import { files } from './memory-files.ts';
 
 vi.mock('../../src/actions/projects/source-process.ts', () => import('./releases/fake-process.ts'));
@@ -72,6 +74,14 @@ describe('a domain that a command adds', () => {
     expect(routes()).toEqual(['shop.localhost web:3000']);
   });
 
+  test('leaves a service alone that the files no longer have', async () => {
+    const { run, write, names } = await shop({ web, cache: { image: 'cache:latest' } });
+    write({ web });
+    await run('compose up -d');
+    await run('ingress add app shop.localhost');
+    expect(names()).toEqual(['cache', 'web']);
+  });
+
   test('can come before the first deployment', async () => {
     const { run, attempt, write, routes } = await shop(null);
     expect(await attempt('ingress add app shop.localhost')).toContain('its services are not known');
@@ -121,6 +131,29 @@ describe('an override file', () => {
     await set(withCache);
     expect(await set(text)).toMatch(new RegExp(`^failed[^]*${said}`));
     expect([await run('override show app'), names()]).toEqual([withCache.trim(), ['cache', 'web']]);
+  });
+
+  test('is taken back after a failure, although the command was interrupted', async () => {
+    const { set, run, cluster, machines, world } = await shop();
+    await set(withCache);
+    const client = clientOn(machines[0], new AbortController().signal);
+    const body = { kind: 'replace', text: 'services: {web: {image: "broken:latest"}}' };
+    const leave = async () => {
+      for await (const event of client.events(changeOverride, { project: 'app', body }))
+        if (event.kind === 'change' && event.event.id?.startsWith('Container')) return;
+    };
+    await Promise.all([leave(), world.pass(120_000)]);
+    expect(cluster.leader.daemon.parts.queries.revisions('app')[0].result).toBe('failed');
+    expect(await run('override show app')).toBe(withCache.trim());
+  });
+
+  test('that was removed does not return with a rollback and the next deployment', async () => {
+    const { run, routes } = await shop();
+    await run('ingress add app shop.localhost');
+    await run('override rm app');
+    await run('compose rollback');
+    expect(await run('env apply app')).toContain('off the air');
+    expect(routes()).toEqual([]);
   });
 
   test('is named in the error when its service was renamed', async () => {

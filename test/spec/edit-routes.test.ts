@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { compareText } from '../../src/base/compare-text.ts';
 import { withoutHost, withRoute } from '../../src/spec/print/edit-routes.ts';
 import { fc } from '../property.ts';
 
@@ -29,19 +30,28 @@ test.for(['services: [', '- a', 'x-a: &a {}\nservices: {web: *a}'])('no route is
   expect(withRoute(text, route)).toBeNull(),
 );
 
-test('each host has its last route, and nothing is left without hosts', () => {
+test('a route that is added again only changes its port', () => {
+  const text =
+    'services:\n  web:\n    x-ingress:\n      - {host: a.test, port: 1, allow: [10.0.0.0/8]}\n';
+  expect(withRoute(text, route)).toBe(text.replace('port: 1', 'port: 80'));
+  expect(withRoute(text, { ...route, service: 'api' })).toBeNull();
+  expect(withRoute(`${text}      - {host: a.test, path: /api, port: 2}\n`, route)).toBeNull();
+});
+
+test('each host has one route, and nothing is left without hosts', () => {
   const service = fc.constantFrom('web', 'a.b', '123', 'true');
   const routes = fc.array(
     fc.record({ service, host: fc.constantFrom('a.test', '*.b.test', '10.0.0.1'), port: fc.nat(99) }),
   );
   fc.assert(
     fc.property(routes, (all) => {
-      const text = all.reduce((before, one) => withRoute(before, one), '');
+      const text = all.reduce((before, one) => withRoute(before, one) ?? before, '');
       const found = Object.entries(parse(text)?.services ?? {}).flatMap(([name, one]) =>
         one['x-ingress'].map((each) => ({ service: name, ...each })),
       );
-      const byHost = (list) => new Map(list.map((one) => [one.host, { ...one }]));
-      expect([found.length, byHost(found)]).toEqual([byHost(all).size, byHost(all)]);
+      expect(found.map((one) => one.host).sort(compareText)).toEqual(
+        [...new Set(all.map((one) => one.host))].sort(compareText),
+      );
       expect(found.reduce((before, one) => withoutHost(before, one.host), text)).toBe('');
     }),
   );

@@ -146,8 +146,7 @@ export async function sourceOf(
       ...backup,
       parts: withLoads(backup.parts, loads),
       variables: from !== project && differing !== '' ? {} : variablesToAdd(command, backup),
-      // A copy would get the hosts of its original.
-      override: from === project && !isDataOnly ? backup.override : undefined,
+      override: isDataOnly ? undefined : backup.override,
     },
     isDataOnly,
     isIsolated,

@@ -211,7 +211,7 @@ async function replace(restoring: Restoring): Promise<void> {
     changeRecord(table, restoring, () => ({ phase: 'done', backupMs: restoring.backupMs }));
     if (table.get(lostDataRecords, project) !== null) table.remove(lostDataRecords, project);
     restoreVariables(table, { project, sets: backup.variables, isOfDeployer: isLimited(caller.user) });
-    // A deployer may have written this backup. The restored revision has the file in any case.
+    // Only an admin may store an override file.
     if (
       backup.override !== undefined &&
       !isLimited(caller.user) &&

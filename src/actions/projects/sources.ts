@@ -168,7 +168,7 @@ async function* runWorker(
         dir,
         revision,
         variables: variablesOf(context.queries, { project: projectName }),
-        override: overrideOf(context.queries, projectName),
+        override: overrideOf(context.queries, projectName) ?? '',
       },
       signal,
     );

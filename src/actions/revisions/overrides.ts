@@ -5,6 +5,9 @@ import type { Queries } from '../../manager/queries.ts';
 import { overrideCharsMax, overrideRecords } from '../../model/revisions/override.ts';
 import { type Action, managerAction } from '../action.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
+import { runRecords } from '../../model/git.ts';
+import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { requestRun } from '../git/records.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import { runSourceJob } from '../projects/sources.ts';
 import { overrideOf } from './variables.ts';
@@ -15,7 +18,7 @@ export const overrideActions: readonly Action[] = [
   managerAction(readOverride, async ({ queries }, { project }) => ({
     text: overrideOf(queries, project),
   })),
-  managerAction(storeOverride, ({ queries, records }, { project, body }) => {
+  managerAction(storeOverride, ({ queries, records, clock }, { project, body }) => {
     checkOwner(queries, project);
     return records.edit((table) => {
       const present = table.get(overrideRecords, project)?.text ?? null;
@@ -34,12 +37,27 @@ export const overrideActions: readonly Action[] = [
         });
       if (body.text === null) table.remove(overrideRecords, project);
       else table.put(overrideRecords, project, { text: body.text });
+      // A run reads the file when it begins, so it would deploy the former one.
+      const open = table
+        .get(runRecords, project)
+        ?.find((one) => one.state === 'running' && one.releaseId === undefined);
+      if (open !== undefined)
+        requestRun(table, project, { trigger: 'update', ref: open.ref, createdMs: clock.nowMs() });
       return null;
     });
   }),
-  managerAction(changeOverride, (context, { project, body }, { signal }) => {
+  managerAction(changeOverride, (context, { project, body }, { warn }) => {
     checkOwner(context.queries, project);
-    return runSourceJob({ projectName: project, edit: body, env: context.daemon.clientEnv }, signal);
+    const outdated = context.queries
+      .all('node')
+      .filter(isBeforeVersion5)
+      .map((one) => one.hostname);
+    if (outdated.length > 0)
+      warn(
+        `DAEMON_NODE_OUTDATED: these nodes deploy without override files, so upgrade them: ${outdated.join(', ')}`,
+      );
+    const job = { projectName: project, edit: body, env: context.daemon.clientEnv };
+    return toTheEnd(runSourceJob(job, new AbortController().signal));
   }),
 ];
 
@@ -52,4 +70,18 @@ function checkOwner(queries: Queries, project: string): void {
       message: `${project} is a preview, and uses the override file of ${parent}`,
       hint: `flotilla override show ${parent}`,
     });
+}
+
+/** The job goes on if the caller leaves, because it takes the file back after a failed deployment. */
+async function* toTheEnd<Event>(events: AsyncIterator<Event>): AsyncGenerator<Event, void, undefined> {
+  const skipRest = async (): Promise<void> => {
+    while ((await events.next()).done !== true);
+  };
+  try {
+    for (let step = await events.next(); step.done !== true; step = await events.next())
+      yield step.value;
+  } finally {
+    // The history has the error.
+    skipRest().catch(() => undefined);
+  }
 }

@@ -2,6 +2,7 @@ import type { Client } from '../../api/client.ts';
 import { storeOverride } from '../../api/overrides.ts';
 import { addPermits, listPermits, removePermits } from '../../api/permits.ts';
 import { readOverride, readRevision } from '../../api/revisions.ts';
+import { listServices } from '../../api/services.ts';
 import type { Project } from '../../model/project.ts';
 import { type OverrideEdit, overridePath } from '../../model/revisions/override.ts';
 import { yamlOf } from '../../spec/session.ts';
@@ -9,9 +10,8 @@ import type { Logins } from '../access.ts';
 import { deploy } from '../deploy.ts';
 import type { Reporting } from '../events.ts';
 import { loadProject, type ProjectSource } from '../load-project.ts';
-import { hasError, invalidProject } from '../project-error.ts';
+import { hasError, invalidProject, ProjectError } from '../project-error.ts';
 import { newReader } from '../read-project.ts';
-import { overrideIn } from './from-revision.ts';
 import { openSource } from './open-source.ts';
 import { editedOverride } from './override-edits.ts';
 
@@ -35,7 +35,7 @@ export async function* changeOverrideFile(
   const source: ProjectSource = { cwd: '/', env: {}, projectName: project, isOfRevision: true };
   const { text, host } = await editedOverride(edit, {
     projectName: project,
-    text: stored ?? overrideIn(revision?.source) ?? '',
+    text: stored ?? '',
     loadServices: async () => (revision === null ? null : servicesOf(source, client)),
   });
   const next = text.trim() === '' ? null : text;
@@ -57,7 +57,9 @@ export async function* changeOverrideFile(
       };
     }
     const changed = { ...source, override: next ?? '' };
-    const options = { deployment: { isAtomic: true, noRerun: true, removeOrphans: true }, logins };
+    // Services that only the former file had are removed, unless that would take others with them.
+    const removeOrphans = edit.kind === 'replace' && !(await hasOrphans(source, client));
+    const options = { deployment: { isAtomic: true, noRerun: true, removeOrphans }, logins };
     // The deployment repeats the warnings of the plan.
     await lastOf(deploy(changed, { ...options, mode: 'plan' }, client));
     await store();
@@ -72,6 +74,15 @@ async function servicesOf(source: ProjectSource, client: Client<unknown>): Promi
   const opened = await lastOf(openSource(source, client));
   const isStack = opened.revision?.source.isStack;
   return (await lastOf(loadProject(opened, { services: [], isStack }))).deployment.project.services;
+}
+
+/** Whether services are deployed that the running revision's files lack. Files with errors may lack any. */
+async function hasOrphans(source: ProjectSource, client: Client<unknown>): Promise<boolean> {
+  const deployed = await client.call(listServices, { project: source.projectName });
+  const known = await servicesOf(source, client).catch((error: unknown) =>
+    error instanceof ProjectError ? {} : Promise.reject(error),
+  );
+  return deployed.some((one) => !Object.hasOwn(known, one.serviceName));
 }
 
 /** Lets pushes and deployers keep a host that an admin has chosen. Out: what takes that back. */

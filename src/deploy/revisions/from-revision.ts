@@ -65,8 +65,8 @@ export function fromRevision(
 }
 
 /** The override file that a revision was deployed with. */
-export function overrideIn(source: StoredRevision['source'] | undefined): string | undefined {
-  const content = source?.files[overridePath];
+function overrideIn(source: OpenedRevision['source']): string | undefined {
+  const content = source.files[overridePath];
   return content == null ? undefined : decodeSaved(bytesFromBase64(content));
 }
 

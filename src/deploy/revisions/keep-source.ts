@@ -27,7 +27,8 @@ export async function* withSource(
   // A test is deployed under another name than its files have.
   if (source.isLeaderOlder === true || project.name !== files.project.name) return deployment;
   // Files that were made from the definitions of an earlier release have no variables left, so it still lacks them.
-  if (source.revision?.definition !== undefined && source.texts === undefined) return deployment;
+  if (source.revision?.definition !== undefined && source.texts === undefined && !source.override)
+    return deployment;
   const { kept, omitted, leftChars } = filesOf(loaded);
   for (const path of omitted)
     yield { kind: 'warning', message: `${path} is too large to keep, so the revision lacks it` };

@@ -74,7 +74,7 @@ async function* withoutFiles(source: ProjectSource, client: Client<unknown>): Re
       env,
       projectName: project,
       variables: variables ?? {},
-      override,
+      override: override ?? '',
       isLeaderOlder: variables === null,
     },
   );

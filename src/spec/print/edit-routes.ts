@@ -5,11 +5,11 @@ type Route = { readonly service: string; readonly host: string; readonly port: n
 const routesKey = 'x-ingress';
 
 /**
- * Adds a route to the text of a compose file, in place of the host's former ones. Comments and all else stay.
- * null: the text has errors, or the place of the route is an alias.
+ * Adds a route to the text of a compose file, or gives the host's only route another port. Comments and all else stay.
+ * null: the text has errors, the host has other routes, or the place of the route is an alias.
  */
 export function withRoute(text: string, { service, host, port }: Route): string | null {
-  const document: Document = parseDocument(withoutHost(text, host) ?? text);
+  const document: Document = parseDocument(text);
   if (document.errors.length > 0) return null;
   document.contents ??= document.createNode({});
   let parent: unknown = document.contents;
@@ -23,7 +23,11 @@ export function withRoute(text: string, { service, host, port }: Route): string 
     parent = parent.get(key);
   }
   if (!isSeq(parent)) return null;
-  parent.add(document.createNode({ host, port }, { flow: true }));
+  const [known, another] = routesIn(document).filter((one) => isOfHost(one, host));
+  if (known === undefined) parent.add(document.createNode({ host, port }, { flow: true }));
+  else if (another === undefined && isMap(known) && parent.items.includes(known))
+    known.set('port', port);
+  else return null;
   return printed(document);
 }
 
@@ -44,14 +48,24 @@ export function withoutHost(text: string, host: string): string | null {
 function removeHost(service: YAMLMap, host: string): boolean {
   const routes = service.get(routesKey);
   if (!isSeq(routes)) return false;
-  const others = routes.items.filter(
-    (one) => !isMap(one) || String(one.get('host')).toLowerCase() !== host,
-  );
+  const others = routes.items.filter((one) => !isOfHost(one, host));
   const hasChanged = others.length < routes.items.length;
   routes.items = others;
   // An empty list with the tag `!override` still means something.
   if (hasChanged && others.length === 0 && routes.tag === undefined) service.delete(routesKey);
   return hasChanged;
+}
+
+function routesIn(document: Document): unknown[] {
+  const services = document.get('services');
+  return (isMap(services) ? services.items : []).flatMap(({ value }) => {
+    const routes = isMap(value) ? value.get(routesKey) : null;
+    return isSeq(routes) ? routes.items : [];
+  });
+}
+
+function isOfHost(route: unknown, host: string): boolean {
+  return isMap(route) && String(route.get('host')).toLowerCase() === host;
 }
 
 function printed(document: Document): string {

@@ -53,7 +53,7 @@ export async function reportDrain(
   const copied = await standbyCopiesOn(client, hostname);
   if (copied.length > 0)
     say(
-      `${hostname} has the standby copy of ${copied.join(', ')}, until another node has got the next one ` +
+      `${hostname} has the standby copy of ${copied.join(', ')}, until the next copy is made on another node ` +
         '(see flotilla volume ls --all-nodes)',
     );
   if (isWaiting) requireMoved(node);

@@ -102,7 +102,9 @@ function heldServices(
   const oneOffs = hasFailed(previous) ? [] : oneOffsOf(project, versions);
   const isOver = (name: string): boolean => {
     const service = project.services.get(name);
-    return oneOffs.includes(name) && service !== undefined && !isMigrating(project, service);
+    if (service === undefined || service.spec.deploy?.update_config?.failure_action !== undefined)
+      return false;
+    return oneOffs.includes(name) && !isMigrating(project, service);
   };
   if (held.every(([name]) => isOver(name))) return {};
   const needed = changed
