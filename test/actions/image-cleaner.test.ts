@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { ImageCleaner } from '../../src/actions/images/image-cleaner.ts';
 import { unneededImages } from '../../src/cluster/decide/unneeded-images.ts';
+import { putRecord } from '../../src/cluster/state/records.ts';
+import { restoreRecords } from '../../src/model/backups/records.ts';
 import type { Log } from '../../src/base/log.ts';
 import type { ImageInfo } from '../../src/model/container.ts';
 import { deployment, service, World } from '../cluster/world.ts';
@@ -120,4 +122,19 @@ test('the leader knows images by their names in all revisions', () => {
       names.map((name) => ({ id: `of ${name}`, names: [name] })),
     ),
   ).toEqual(['of nginx:1', 'of registry.example/app:3']);
+});
+
+test('an image that a restore has loaded is needed before its service exists', () => {
+  const one = new World();
+  const record = {
+    suffix: 's',
+    phase: 'fetching',
+    staged: [],
+    created: [],
+    formerRevisionId: null,
+    former: {},
+  };
+  one.decide(() => [putRecord(restoreRecords, 'shop', { ...record, imageIds: ['loaded'] })]);
+  const images = ['loaded', 'other'].map((id) => ({ id, names: [] }));
+  expect(unneededImages(one.view, images)).toEqual(['other']);
 });

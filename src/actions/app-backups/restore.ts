@@ -97,6 +97,7 @@ export async function restoreFrom(
         suffix,
         phase: 'fetching',
         staged: [],
+        imageIds: Object.values(source.backup.images).map((one) => one.id),
         created: [],
         formerRevisionId: null,
         former: {},

@@ -49,6 +49,8 @@ const restoreRecord = object({
   /** `fetching`: the application is untouched. `changing`: it has to be put back. `done`: it only has to start. */
   phase: oneOf('fetching', 'changing', 'done'),
   staged: listOf(staged),
+  /** The images of the backup. They may be loaded without a name, long before a service refers to them. */
+  imageIds: optional(listOf(text)),
   /** null: the application was not deployed. */
   formerRevisionId: nullable(text),
   former: mapOf(object({ replicas: integer, isRunning: flag })),
