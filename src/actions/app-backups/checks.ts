@@ -79,7 +79,8 @@ export async function warnOfMissingPaths(
   if (command.context.queries.services(project.name).length > 0) return;
   const mounts = readMounts(project, projectDirOf(deployment)).filter((one) => !one.isWritable);
   const saved = parts.flatMap((one) => (one.kind === 'path' ? one.name : []));
-  for (const name of sourcesOf(mounts, 'files-elsewhere')) {
+  // A directory also counts as data if a service only writes below it, and the backup then has just that part.
+  for (const name of sourcesOf(mounts, 'files-elsewhere', 'data-elsewhere')) {
     if (files[name] !== undefined || saved.some((one) => isWithin(one, name))) continue;
     const place = { kind: 'path', name } as const;
     // Only a path that exists can be refused.
