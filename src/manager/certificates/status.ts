@@ -92,7 +92,10 @@ function acmeFacts(view: View, host: string, context: OrderContext, nowMs: numbe
     return {
       expiresMs,
       renewsMs: null,
-      problem: { message, hint: 'set tls: internal, or use a public name' },
+      problem: {
+        message,
+        hint: 'use a public name, or give the route tls: internal (after `ingress add`: see flotilla override --help)',
+      },
     };
   }
   const renewsMs = Math.max(nowMs, nextOrderMs(known, context));

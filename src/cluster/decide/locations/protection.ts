@@ -133,7 +133,7 @@ function risksOn(
     };
     return ties.map((one) => ({
       cause: `${name} waits for ${dataText(one)}`,
-      remedy: `${remedyOf(one)} x-standby, or use a tmpfs for a cache`,
+      remedy: `${remedyOf(one)} x-standby`,
       isLasting: true,
     }));
   });
