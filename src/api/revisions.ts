@@ -22,7 +22,7 @@ export const readOverride = operation({
   permission: 'read',
   runsOn: 'manager',
   summary:
-    'Read the compose file that every deployment of an application merges last. Without `text` if it has none, and for viewers',
+    'Read the compose file that every deployment of an application merges last. Viewers get no `text`',
   parameters: { project: text },
   response: message(object({ text: optional(text) })),
 });

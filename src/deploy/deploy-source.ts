@@ -31,7 +31,8 @@ export type SourceJob = SourceRequest & {
 
 /**
  * Checks, plans or deploys compose files whose text is given; all else is as in the revision that
- * runs. Another kind of job edits the override file. Errors: those of `deploy`, after their diagnostics; DAEMON_FILE_CHANGED.
+ * runs. Another kind of job edits the override file.
+ * Errors: those of `deploy`, after their diagnostics; DAEMON_FILE_CHANGED.
  */
 export async function* deploySourceJob(
   job: SourceJob | OverrideJob,

@@ -51,7 +51,9 @@ zone:
     file: ${dir}/zone
     acl: update
 `,
-    zone: `@ 1 SOA ns admin 1 60 60 600 1\n@ 1 NS ns\n@ 1 A ${on.address}\n* 1 A ${on.address}\nns 1 A ${on.address}\n${records.join('\n')}\n`,
+    zone:
+      `@ 1 SOA ns admin 1 60 60 600 1\n@ 1 NS ns\n@ 1 A ${on.address}\n* 1 A ${on.address}\nns 1 A ${on.address}\n` +
+      `${records.join('\n')}\n`,
     secret: `RFC2136_NAMESERVER=${on.address}
 RFC2136_TSIG_KEY=lab
 RFC2136_TSIG_ALGORITHM=hmac-sha256

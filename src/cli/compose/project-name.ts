@@ -105,7 +105,7 @@ function nameWithoutFiles(context: CliContext, flags: ComposeFlags): string | nu
 
 type NamedFiles = FoundFiles & { readonly names: LoadedNames | LoadFailed };
 
-/** Files are only read again with what the daemon stores if they have errors, or if an override file may add services. */
+/** Files are only read again with the stored settings if they have errors, or there is an override file. */
 async function filesOf(context: CliContext, flags: ComposeFlags): Promise<NamedFiles> {
   const plain = withNames(findFiles(context, flags));
   // Standard input can only be read once.

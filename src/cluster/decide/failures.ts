@@ -52,7 +52,7 @@ export function avoidedAfter(
   return [...known.filter((one) => !ids.has(one.nodeId)), ...left];
 }
 
-/** Whether it leaves a node on which it keeps crashing, or replaces such a task. On one node, that container would stay. */
+/** Whether it leaves a node on which it keeps crashing, or replaces such a task. */
 export function isMovedForCrashes(task: TaskObject): boolean {
   return (
     task.earlierFailuresMs !== undefined ||

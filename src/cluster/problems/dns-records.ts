@@ -21,7 +21,9 @@ export function* failingRecords({ view }: Facts): Iterable<Finding> {
           `the leader can't keep the records of ${name}, and keeps trying` +
           (dead.length === 0 ? '' : `; they still send visitors to ${dead.join(', ')}`),
         detail: failure.message,
-        fix: `${failure.hint ?? 'check the provider'}; for new credentials: flotilla ingress dns keep ${name} --credentials FILE`,
+        fix:
+          `${failure.hint ?? 'check the provider'}; ` +
+          `for new credentials: flotilla ingress dns keep ${name} --credentials FILE`,
       };
     // If no address serves, the routes have problems of their own, or there are none.
     if (addresses.every((one) => failing.includes(one.ip))) continue;

@@ -100,7 +100,10 @@ function deadRecordsAdvice({ view, hostRecords }: Facts, node: NodeObject): stri
   const more = records.length > shownRecordsMax ? ` and ${records.length - shownRecordsMax} more` : '';
   const shown = records.slice(0, shownRecordsMax).join(', ');
   const aliases = kept.length === 0 ? '' : ` (aliases of ${kept.join(', ')} need no change)`;
-  return `DNS still sends visitors to it, so remove or change these records until it is back${aliases}: ${shown}${more}; `;
+  return (
+    'DNS still sends visitors to it, ' +
+    `so remove or change these records until it is back${aliases}: ${shown}${more}; `
+  );
 }
 
 const clockOffsetMsMax = 10_000;

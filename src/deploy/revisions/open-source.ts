@@ -9,8 +9,8 @@ import { findProject, newReader, runLoader } from '../read-project.ts';
 import { isDeployer } from '../other-nodes.ts';
 
 /**
- * Adds what the daemon has of an application to a source: its variables, its override file, and if there are no compose files, the
- * revision that runs. `onError` makes the variables optional. Errors: those of the API.
+ * Adds what the daemon has of an application to a source: its variables, its override file, and if there are no
+ * compose files, the revision that runs. `onError` makes the variables optional. Errors: those of the API.
  */
 export async function* openSource(
   source: ProjectSource,

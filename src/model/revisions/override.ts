@@ -1,7 +1,7 @@
 import { integer, object, oneOf, optional, text, type ValueOf, variants } from '../../base/shape.ts';
 import { type Collection, collection } from '../record.ts';
 
-/** By application: a compose file that every deployment merges last. Only admins write it, so every loader trusts it. */
+/** By application: a compose file that every deployment merges last. Loaders trust it, so only admins write it. */
 export const overrideRecords: Collection<{ readonly text: string }> = collection(
   'overrides',
   object({ text }),

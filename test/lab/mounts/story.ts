@@ -141,7 +141,7 @@ export class Story {
     return down.isOk ? this.#deploy() : down;
   }
 
-  /** A backup may lack a directory of the system, and files outside the project that are only read. The restore names those. */
+  /** A backup may lack a directory of the system, and read-only files outside the project. The restore names those. */
   async #recover(): Promise<Outcome> {
     const outcome = await this.#site.recover();
     shown(outcome);

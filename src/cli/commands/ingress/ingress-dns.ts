@@ -24,7 +24,7 @@ type Step = DnsPlan['steps'][number];
 const keep = defineCommand('ingress dns keep', runKeep, (command) =>
   command
     .description(
-      'Keep the A and AAAA records of a name on the nodes that serve. A change keeps the settings that it does not name',
+      'Keep the A and AAAA records of a name on the nodes that serve. A change keeps the other settings',
     )
     .argument('<name>')
     .option('--provider <provider>', recordProviders.join(' or '))

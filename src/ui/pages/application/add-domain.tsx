@@ -16,7 +16,7 @@ import { Note } from '../../parts/notes.tsx';
 import { applicationPath } from '../../paths.ts';
 import type { Route } from '../editor/add-route.ts';
 
-/** An admin's route goes into the override file. A deployer can't change that file, and gets the route in the editor. */
+/** An admin's route goes into the override file. A deployer can't change that, and gets the editor. */
 export function AddDomain({
   application: { name, services },
   hasRepository,
