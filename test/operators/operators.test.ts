@@ -28,6 +28,12 @@ test(
   },
 );
 
+test(
+  'a deployment right after a power cut of all nodes waits for their reports',
+  { timeout: 120_000 },
+  () => expect(output(1, 910616)).toMatch(/1 passed, 0 failed\n$/),
+);
+
 test('restores, standby copies and lost nodes work together', { timeout: 600_000 }, () => {
   const args = [`${import.meta.dirname}/main.ts`, 'backups'];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });

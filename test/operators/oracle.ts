@@ -145,8 +145,8 @@ export class Oracle implements Witness {
     epoch: number,
   ): void {
     const machines = [...cluster.machines];
-    // The response was on its way.
-    if (machines.some((one) => this.#world.nowMs - one.cutMs < 10)) return;
+    // The leader needs this long to notice a power cut, and a success that it has stored meanwhile stands.
+    if (machines.some((one) => this.#world.nowMs - one.cutMs < 3_500)) return;
     const isInTouch = (machine: Machine): boolean => cluster.inTouchMs(machine) > readyMs + 2_000;
     // The restart policy ends a container that stays unhealthy. Like one that crashes, it was started.
     const restarting = allOf(cluster.store.log.view(), 'task')

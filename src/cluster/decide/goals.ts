@@ -131,9 +131,16 @@ function judgeService(
     const own = goal === 'stopped' ? null : failureOf(view, task, goal);
     const error = lender === undefined ? own : failureOfHeir(view, task, lender);
     if (error !== null) failures.push({ task, error });
-    else if (!hasReached(view, service, task, goal)) isReached = false;
+    else if (!hasReached(view, service, task, goal) || (isToRun(goal) && isInDoubt(view, task)))
+      isReached = false;
   }
   return { isReached, failures };
+}
+
+/** After a power cut of the cluster, its status is from before, until its node reports or counts as down. */
+function isInDoubt(view: View, { nodeId, isDone }: TaskObject): boolean {
+  const node = get(view, 'node', nodeId ?? '');
+  return !isDone && node?.status === 'ready' && node.isUnconfirmed === true;
 }
 
 /** Taking over a route is an update: it has failed if the container will not become ready. */
