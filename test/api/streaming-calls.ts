@@ -121,6 +121,10 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
     }),
     /^\{.*other/,
   ],
+  'POST /projects/{project}/override': [
+    { project: 'other', body: { kind: 'replace', text: 'services: {}' } },
+    /is not deployed/,
+  ],
   'GET /projects/{project}/previous-logs': [{ project }, /ready/],
   'POST /projects/{project}/stop': [{ project, body: {} }, done],
   'POST /projects/{project}/rm': [{ project, body: {} }, done],

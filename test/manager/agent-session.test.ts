@@ -8,6 +8,7 @@ test('a report and a response that arrive right behind another response are not 
     planner: { submit },
     end: { probe: (respond) => respond() },
     facts: { nodeId: 'one' },
+    clock: { nowMs: () => 0 },
     versions: {},
     held: null,
     publisher: { subscribe: () => undefined },

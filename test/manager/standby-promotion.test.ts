@@ -153,7 +153,7 @@ describe('with backups of the application', () => {
     await pass(2);
     await cut('node2');
     const fixes = (find) =>
-      [...find({ view: store.view(), nowMs: clock.nowMs(), reports: new Map() })].map(
+      [...find({ view: store.view(), nowMs: clock.nowMs(), reports: new Map(), silentMembers: [] })].map(
         (one) => fixOf(one.fix).text,
       );
     const promotion = expect.stringMatching(/: flotilla volume promote shop_data$/);
