@@ -213,6 +213,19 @@ describe('failing requests', () => {
     expect(alarmsAfter(5_000, failures)).toBe(true);
   });
 
+  test('raise their alarm although the problem of a node without a dependency has ended', () => {
+    const world = withDatabase({}, needing);
+    const [problem] = problemsOf(world, failing(world));
+    const disk = {
+      ...problem,
+      id: 'disk',
+      subject: { type: 'node', name: 'other' },
+      serviceName: undefined,
+    };
+    const after = problemsOf(world, failing(world), [disk, { ...problem, causedBy: disk.id }]);
+    expect(after.map((one) => [one.kind, one.causeEndedMs])).toEqual([['route-failing', undefined]]);
+  });
+
   test('name a dependency that was stopped', () => {
     const world = withDatabase({}, needing);
     const database = allOf(world.view, 'service').find((one) => one.name === 'web');

@@ -1,6 +1,7 @@
+import type { ServiceObject } from '../../model/objects.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { slotMs } from '../../model/problems/route-history.ts';
-import { servicesOfProject, tasksOfService } from '../state/view.ts';
+import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import { routedServiceOf } from '../view/ingress.ts';
 import { stateOf } from '../view/remote-tasks.ts';
 import { dependenciesOf } from './causes.ts';
@@ -24,7 +25,9 @@ export function withEndedCauses(
   return problems.map((problem) => {
     const former = formerById.get(problem.id);
     if (problem.kind !== 'route-failing' || problem.causedBy !== undefined) return problem;
-    const endedMs = former?.causedBy === undefined ? former?.causeEndedMs : facts.nowMs;
+    const cause = formerById.get(former?.causedBy ?? '');
+    const endedMs =
+      cause !== undefined && isOfDependency(facts, problem, cause) ? facts.nowMs : former?.causeEndedMs;
     const causeEndedMs = endedMs === undefined ? null : holdFrom(facts, problem, endedMs);
     if (causeEndedMs === null) return problem;
     const { actions: _restart, ...rest } = problem;
@@ -33,15 +36,29 @@ export function withEndedCauses(
   });
 }
 
+/** Other causes, such as the full disk of one replica's node, are guesses. They must not delay the alarm. */
+function isOfDependency({ view }: Facts, problem: ClusterProblem, cause: ClusterProblem): boolean {
+  const service = serviceOf(view, problem);
+  return (service === undefined ? [] : dependenciesOf(view, service)).some(
+    ({ id, name }) =>
+      cause.serviceName === name ||
+      tasksOfService(view, id).some(
+        (one) => get(view, 'node', one.nodeId ?? '')?.hostname === cause.subject.name,
+      ),
+  );
+}
+
+function serviceOf(view: View, { projectName, serviceName }: ClusterProblem): ServiceObject | undefined {
+  return servicesOfProject(view, projectName ?? '').find((one) => one.name === serviceName);
+}
+
 /** The end of the cause, which moves on while a dependency is still starting; null if requests have failed anew. */
 function holdFrom(
   { view, nowMs, histories }: Facts,
   problem: ClusterProblem,
   endedMs: number,
 ): number | null {
-  const service = servicesOfProject(view, problem.projectName ?? '').find(
-    (one) => one.name === problem.serviceName,
-  );
+  const service = serviceOf(view, problem);
   if (service === undefined) return null;
   const isStarting = dependenciesOf(view, service)
     .flatMap((one) => tasksOfService(view, one.id))
