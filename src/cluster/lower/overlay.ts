@@ -21,17 +21,19 @@ export function lowerPeers(
   singles: readonly SingleAddress[],
 ): OverlayPeer[] {
   const byNode = Map.groupBy(singles, (one) => one.nodeId);
-  return others.map(({ id, hostname, number, address, otherAddresses, publicKey, acceptsDirect, bootId }) => ({
-    nodeId: id,
-    hostname,
-    nodeNumber: number,
-    ip: address,
-    ...(otherAddresses && { otherIps: otherAddresses }),
-    publicKey,
-    ...(acceptsDirect === true ? { isDirect: true } : {}),
-    ...(bootId === undefined ? {} : { bootId }),
-    subnets: subnetsOf(id, networks, byNode.get(id) ?? []),
-  }));
+  return others.map(
+    ({ id, hostname, number, address, otherAddresses, publicKey, acceptsDirect, bootId }) => ({
+      nodeId: id,
+      hostname,
+      nodeNumber: number,
+      ip: address,
+      ...(otherAddresses && { otherIps: otherAddresses }),
+      publicKey,
+      ...(acceptsDirect === true ? { isDirect: true } : {}),
+      ...(bootId === undefined ? {} : { bootId }),
+      subnets: subnetsOf(id, networks, byNode.get(id) ?? []),
+    }),
+  );
 }
 
 /** Sorted by network and subnet. */
