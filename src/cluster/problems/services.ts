@@ -157,7 +157,8 @@ function memoryFix({ spec }: ServiceObject): string {
   const limit = spec.deploy?.resources?.limits?.memory ?? spec.mem_limit;
   const ofNode = 'limit the memory of the largest containers, which `flotilla stats` shows';
   return Number(limit) > 0
-    ? `raise its memory limit of ${bytesSize(Number(limit))}, or make it use less; if its node is short of memory, ${ofNode}`
+    ? `raise its memory limit of ${bytesSize(Number(limit))}, or make it use less; ` +
+        `if its node is short of memory, ${ofNode}`
     : `its node has run out of memory: ${ofNode}, and give this one a memory reservation`;
 }
 

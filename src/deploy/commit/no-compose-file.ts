@@ -33,6 +33,7 @@ export async function noComposeFile(dir: string, owner: string): Promise<AppErro
     hint:
       dockerfile === null
         ? 'commit a compose.yaml'
-        : `to run its Dockerfile, commit this as compose.yaml:\n    services:\n      web:\n        build: .\n        restart: always${ports}`,
+        : 'to run its Dockerfile, commit this as compose.yaml:\n' +
+          `    services:\n      web:\n        build: .\n        restart: always${ports}`,
   });
 }

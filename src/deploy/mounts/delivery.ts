@@ -111,7 +111,8 @@ function* sentEvent(
   const count = entries.filter(({ kind, name }) => kind !== 'dir' && written.has(name)).length;
   const removed = result?.removed.length ?? 0;
   if (count + removed === 0) return;
-  const details = `${count} ${count === 1 ? 'file' : 'files'} to ${hostname}${removed > 0 ? `; ${removed} removed` : ''}`;
+  const removal = removed > 0 ? `; ${removed} removed` : '';
+  const details = `${count} ${count === 1 ? 'file' : 'files'} to ${hostname}${removal}`;
   yield {
     kind: 'progress',
     step: 'change',

@@ -94,7 +94,9 @@ function missingFiles(findings: readonly Finding[], { loaded, way }: Reporter): 
     const isMissing =
       entries.length === 0 && !pathExistsSync(path) && answers.every((one) => one.result?.wasEmpty);
     if (!isMissing || !isNameOfFile(path)) return [];
-    const message = `the project has no file ${mountName(path, loaded.deployment.workingDir)}, so the mount gets an empty directory`;
+    const message =
+      `the project has no file ${mountName(path, loaded.deployment.workingDir)}, ` +
+      'so the mount gets an empty directory';
     const hint =
       way === 'checkout' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
@@ -125,7 +127,9 @@ function differing(findings: readonly Finding[], { loaded: { deployment }, way }
       message:
         `${firstOf(names)} ${names.length === 1 ? 'is' : 'are'} not sent to ${nodes}: a file is only sent if it is ` +
         "under version control (`git add`), and if the node's copy is still the one that it got last",
-      hint: `to send a file all the same${way === 'checkout' ? ', run this beside a copy of the compose file' : ''}: ${command}`,
+      hint:
+        'to send a file all the same' +
+        `${way === 'checkout' ? ', run this beside a copy of the compose file' : ''}: ${command}`,
     },
   ];
 }
