@@ -138,7 +138,7 @@ ${Object.entries(permissions)
 
 Whoever can open the socket has every permission, unless the request has an access token (\`Authorization: Bearer …\`).
 A viewer has \`read\` and a deployer \`change\`, [within their projects](users.md#roles).
-[architecture.md](architecture.md#one-path-for-every-call) explains on which node a call runs.
+[architecture.md](internals/architecture.md#one-path-for-every-call) explains on which node a call runs.
 `;
 
 function callText(name: string, operation: Operation, named: Map<string, Named>): string {

@@ -39,7 +39,7 @@ export const awaitedRestartsMax = 7;
 
 /**
  * `deploy.restart_policy` takes precedence over `restart`, as in Compose. Without either, nothing is
- * restarted, except for jobs that fail. Only the former restarts unhealthy containers (docs/decisions/0221).
+ * restarted, except for jobs that fail. Only the former restarts unhealthy containers (docs/internals/decisions/0221).
  * Source: Compose spec, `restart` and `deploy.restart_policy`.
  */
 export function restartPolicyOf(spec: Pick<Service, 'restart' | 'deploy'>): RestartPolicy {

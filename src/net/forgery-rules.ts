@@ -3,7 +3,7 @@ import type { KernelNames } from './link-names.ts';
 
 /**
  * Chains against packets that a container has made up, besides the check of the source address in filter-rules.ts,
- * whose sets they use. See docs/decisions/0010-default-capabilities.md.
+ * whose sets they use. See docs/internals/decisions/0010-default-capabilities.md.
  */
 export function forgeryChains(names: KernelNames, ports: OverlayPorts | null): string {
   const notFromNodes = `iifname != "${names.overlayLink}" iifname != "${names.wireguardLink}"`;

@@ -27,7 +27,7 @@ import type { DesiredLink, DesiredPath } from './link-rules.ts';
  * Programs see what Docker shows them: an address with the network's prefix, and in the main table a route to the
  * network without a gateway. But only the host is at the other end of the link. The local table, which the kernel
  * asks before any table that a VPN may add, therefore sends the network's packets to the gateway, whose neighbour
- * entry is permanent. See docs/decisions/0860-the-network-is-on-the-link.md.
+ * entry is permanent. See docs/internals/decisions/0860-the-network-is-on-the-link.md.
  */
 const loopbackIndex = 1;
 const mainTable = 254;

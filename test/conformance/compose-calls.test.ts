@@ -13,7 +13,7 @@ test.skipIf(!hasSets('stacks', 'stacks-expected/compose-calls'))(
     const cases = readdirSync(folder).flatMap((name) => readStackLines(join(folder, name)));
     const results = runComposeCalls(cases, join(casesRoot(), 'stacks'));
     const others = results.filter((one) => !one.ok);
-    // docs/conformance.md has the reasons: keys that are refused, templates, and `network_mode: bridge`.
+    // docs/internals/conformance.md has the reasons: keys that are refused, templates, and `network_mode: bridge`.
     const intended = /^refused: .* is not supported|^environment: .*\{\{\.Node|^networks: expected \{\}/;
     expect(others.filter(({ why = '' }) => !intended.test(why))).toEqual([]);
     expect(others.length / results.length).toBeLessThanOrEqual(0.02);

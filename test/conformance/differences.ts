@@ -1,6 +1,6 @@
 import type { Case } from './set.ts';
 
-/** Intentional differences; docs/conformance.md explains them. */
+/** Intentional differences; docs/internals/conformance.md explains them. */
 const differences: readonly { readonly matches: (one: Case) => boolean; readonly reason: string }[] = [
   {
     matches: (one) => String(one['error'] ?? '').includes('MarshalJSON for type types.SSHKey'),

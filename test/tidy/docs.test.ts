@@ -33,9 +33,9 @@ describe('each room has a README', () => {
 });
 
 describe('the documentation matches the code', () => {
-  test('docs/architecture.md has the table of rooms that test/tidy/rooms.ts checks', () => {
+  test('docs/internals/architecture.md has the table of rooms that test/tidy/rooms.ts checks', () => {
     const rows = Array.from(
-      read('docs/architecture.md').matchAll(/^\| ([a-z]+) \| [^|]+ \| ([^|]+) \|$/gm),
+      read('docs/internals/architecture.md').matchAll(/^\| ([a-z]+) \| [^|]+ \| ([^|]+) \|$/gm),
       (row): [string, string[]] => [
         row[1] ?? '',
         (row[2] ?? '').split(/[ –]+/).filter((one) => one !== ''),
@@ -107,8 +107,12 @@ describe('links and paths', () => {
 
   test('docs/README.md lists every page of the manual', () => {
     const index = read('docs/README.md');
-    const names = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
-    expect(names.filter((name) => name !== 'README.md' && !index.includes(`](${name})`))).toEqual([]);
+    // docs/architecture.md only points to the internals, and the decisions have an index of their own.
+    const names = pages
+      .filter((page) => page.startsWith('docs/') && !page.includes('/decisions/'))
+      .map((page) => relative('docs', page))
+      .filter((name) => name !== 'README.md' && name !== 'architecture.md');
+    expect(names.filter((name) => !index.includes(`](${name})`))).toEqual([]);
   });
 
   test('links to headings are valid', () => {
@@ -162,22 +166,26 @@ describe('links and paths', () => {
   });
 
   test('decisions have unique numbers, matching titles, and are listed', () => {
-    const names = readdirSync(join(root, 'docs/decisions')).filter((name) => name !== 'README.md');
+    const names = readdirSync(join(root, 'docs/internals/decisions')).filter(
+      (name) => name !== 'README.md',
+    );
     expect(names.filter((name) => !/^\d{4}-[a-z0-9-]+\.md$/.test(name))).toEqual([]);
     const numbers = names.map((name) => name.slice(0, 4));
     expect(numbers.filter((number, index) => numbers.indexOf(number) !== index)).toEqual([]);
     expect(
-      names.filter((name) => !read(`docs/decisions/${name}`).startsWith(`# ${name.slice(0, 4)}`)),
+      names.filter(
+        (name) => !read(`docs/internals/decisions/${name}`).startsWith(`# ${name.slice(0, 4)}`),
+      ),
     ).toEqual([]);
-    const index = read('docs/decisions/README.md');
+    const index = read('docs/internals/decisions/README.md');
     const titleOf = (name: string): string =>
-      (read(`docs/decisions/${name}`).split('\n')[0] ?? '').replace(/^# \d{4}:? /, '');
+      (read(`docs/internals/decisions/${name}`).split('\n')[0] ?? '').replace(/^# \d{4}:? /, '');
     expect(
       names
         .filter((name) => !index.includes(`| [${name.slice(0, 4)}](${name}) | ${titleOf(name)} |`))
         .map(
           (name) =>
-            `docs/decisions/README.md lacks: | [${name.slice(0, 4)}](${name}) | ${titleOf(name)} |`,
+            `docs/internals/decisions/README.md lacks: | [${name.slice(0, 4)}](${name}) | ${titleOf(name)} |`,
         ),
     ).toEqual([]);
   });

@@ -4,7 +4,7 @@ import { join, relative } from 'node:path';
 export const root: string = join(import.meta.dirname, '..', '..');
 
 /**
- * The permitted imports, as in the table of docs/architecture.md. `cluster/lower` and `cluster/restart` are
+ * The permitted imports, as in the table of docs/internals/architecture.md. `cluster/lower` and `cluster/restart` are
  * parts of a room that others may use.
  */
 export const mayImport: Readonly<Record<string, readonly string[]>> = {

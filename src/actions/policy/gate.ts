@@ -31,7 +31,7 @@ type How = {
 };
 
 /**
- * Applies the policies to the images of one command, before anything is stored (docs/decisions/0610). Errors: those of
+ * Applies the policies to the images of one command, before anything is stored (decision 0610). Errors: those of
  * `refusalOf`, with DAEMON_IMAGE_UNSIGNED, DAEMON_IMAGE_VULNERABLE and DAEMON_IMAGE_NOT_SCANNED.
  */
 export class ImageGate {

@@ -12,7 +12,7 @@ const copyMsMax = 600_000;
 
 /**
  * Starts to give these images to all managers, so that a service survives the loss of its node while its registry is
- * down (docs/decisions/0234). That continues if the client disconnects. Returns the function that waits for its
+ * down (decision 0234). That continues if the client disconnects. Returns the function that waits for its
  * warnings.
  */
 export function keepOnManagers(

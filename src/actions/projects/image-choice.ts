@@ -38,7 +38,7 @@ type Choice = {
 
 /**
  * Chooses the image of each service of a deployment, so that all its containers get the same one
- * (docs/decisions/0223). First `fromNodes`; then, once the deployment is known to be acceptable, `fromRegistries`.
+ * (decision 0223). First `fromNodes`; then, once the deployment is known to be acceptable, `fromRegistries`.
  */
 export class ImageChoice {
   readonly #parts: LookupParts;

@@ -45,7 +45,7 @@ const allCapabilities: readonly string[] = [
   'CHECKPOINT_RESTORE',
 ].map((name) => `CAP_${name}`);
 
-/** The same as Docker's; see docs/decisions/0010-default-capabilities.md. */
+/** The same as Docker's; see docs/internals/decisions/0010-default-capabilities.md. */
 const defaultCapabilities: readonly string[] = [
   'CHOWN',
   'DAC_OVERRIDE',

@@ -45,7 +45,7 @@ type BaseMountOptions = {
 };
 
 /**
- * The file systems of every container. /dev is always a tmpfs: see docs/decisions/0011-dev-is-always-ours.md.
+ * The file systems of every container. /dev is always a tmpfs: see docs/internals/decisions/0011-dev-is-always-ours.md.
  */
 export function baseMounts(options: BaseMountOptions): OciMount[] {
   const access = options.privileged ? 'rw' : 'ro';

@@ -3,7 +3,7 @@ import type { Service } from '../project.ts';
 
 /**
  * How containers are replaced. Source: Compose spec, `deploy.update_config`; defaults as in
- * docs/decisions/0220-updates.md.
+ * docs/internals/decisions/0220-updates.md.
  */
 export type UpdatePolicy = {
   /** How many containers are replaced at a time; Infinity: all at once. */

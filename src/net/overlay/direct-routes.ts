@@ -5,7 +5,7 @@ import type { CheckedOverlay, CheckedPeer } from './checked-overlay.ts';
 
 /**
  * The packets that go into the WireGuard link without VXLAN: those between containers of one encrypted network.
- * See docs/decisions/0028-direct-routes.md.
+ * See docs/internals/decisions/0028-direct-routes.md.
  */
 export type DirectRoutes = {
   /** The subnets of this node's networks that have such routes. */

@@ -1,6 +1,6 @@
 # Prints what a process can see of its container. It needs a busybox and a network of its own:
 #   docker run --rm --network NAME busybox sh -c "$(cat container-probe.sh)"
-# Up to "== machine", Docker 28.5 prints golden/container-probe-*.txt. docs/conformance.md explains the rest.
+# Up to "== machine", Docker 28.5 prints golden/container-probe-*.txt. docs/internals/conformance.md explains the rest.
 try() {
   name=$1
   shift

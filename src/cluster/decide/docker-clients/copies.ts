@@ -23,7 +23,7 @@ import { decideRelease } from './release.ts';
 
 /**
  * A copy is a container that a tool has created with the labels of a service. It begins as a guest, and then takes
- * its slot in the service, with a version of its own. See docs/decisions/0845.
+ * its slot in the service, with a version of its own. See docs/internals/decisions/0845.
  */
 
 /** Before a start: the copy takes its slot, unless a running container has it. Errors: those of `withClaims`. */
