@@ -116,6 +116,8 @@ export type NodeObject = ObjectBase<'node'> & {
   readonly number?: number;
   /** What containers have written there, oldest first; absent if there never was anything. */
   readonly data?: readonly DataRecord[];
+  /** The paths whose data has moved to another node, oldest first: see cluster/decide/locations/left-paths.ts. */
+  readonly leftPaths?: readonly VolumeObject[];
   /** Its data that is being moved, backed up or restored; absent if there is none. */
   readonly holds?: readonly DataHold[];
 };

@@ -41,7 +41,9 @@ export function assignmentOf(view: View, nodeId: string): NodeObjects {
   return {
     tasks,
     networks: networkIds.flatMap((id) => get(view, 'network', id) ?? []).map(sentNetwork),
-    volumes: volumeIds.flatMap((id) => get(view, 'volume', id) ?? []),
+    volumes: volumeIds.flatMap(
+      (id) => get(view, 'volume', id) ?? leaving.find((one) => one.id === id) ?? [],
+    ),
     services: reachableServices(view, networkIds),
     nodes,
     remoteTasks: chunksOf(remoteTasks),

@@ -2,6 +2,7 @@ import { bytesFromBase64 } from '../../base/base64.ts';
 import { cidrOverlaps, parseCidr } from '../../base/cidr.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { AssignedTask, HeldObjects } from '../../model/assignment.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
 import type { Change } from '../../model/transaction.ts';
 import type { ConfigObject, NetworkObject, SecretObject, VolumeObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
@@ -22,6 +23,7 @@ import {
   movedAway,
   movedHere,
   noteMissing,
+  pathsMovedAway,
   slotMovedAway,
   slotMovedHere,
 } from './locations/moved-since.ts';
@@ -51,7 +53,10 @@ export function decideAdopt(
     isBehind,
   }: { readonly nodeId: string; readonly held: HeldObjects; readonly isBehind: boolean },
 ): Change[] {
-  const held = isBehind ? reported : knownPart(view, reported);
+  const { paths = [], volumes = [] } = Object.groupBy(reported.volumes, (one) =>
+    isPathVolume(one.name) ? 'paths' : 'volumes',
+  );
+  const held = isBehind ? { ...reported, volumes } : knownPart(view, reported);
   const adoption = { nodeId, held, restore: restoreAwaiting(view, nodeId) };
   const unknown = unknownTasks(view, held);
   const draft = new Draft(view, 0);
@@ -78,6 +83,7 @@ export function decideAdopt(
     const unknownVolumes = held.volumes.filter((one) => get(view, 'volume', one.id) === undefined);
     for (const one of unknownVolumes)
       draft.apply([...movedAway(draft.view, one), ...slotMovedAway(draft.view, one)]);
+    if (isBehind) draft.apply(pathsMovedAway(draft.view, nodeId, paths));
     draft.apply(held.volumes.flatMap((one) => movedHere(draft.view, one, { nodeId, restore })));
   }
   draft.apply(unknown.flatMap((one) => adoptData(draft.view, one)));

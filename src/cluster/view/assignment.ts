@@ -9,6 +9,7 @@ import type {
   PinnedImage,
 } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { leftPathsOf } from '../decide/locations/left-paths.ts';
 import { versionOf } from '../decide/versions.ts';
 import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
 import { isTemplate, volumeIdsOf } from '../lower/templates.ts';
@@ -72,7 +73,8 @@ export function volumesOf({ refs, task }: AssignedTask): string[] {
 }
 
 export function leavingVolumes(view: View, nodeId: string): VolumeObject[] {
-  return allOf(view, 'volume').filter((volume) => isLeavingNode(volume, nodeId));
+  const volumes = allOf(view, 'volume').filter((volume) => isLeavingNode(volume, nodeId));
+  return [...volumes, ...leftPathsOf(get(view, 'node', nodeId))];
 }
 
 /** A volume to remove that the node has, or may have; or the new name of one that a move or a removal leaves there. */

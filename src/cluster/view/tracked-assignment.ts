@@ -1,7 +1,9 @@
 import type { AssignmentUpdate } from '../../model/assignment-update.ts';
 import type { AssignedTask, OwnObjects, SentTask } from '../../model/assignment.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
 import type { SectionVersions } from '../../model/directory/sections.ts';
 import type { ConfigObject, SecretObject, VolumeObject } from '../../model/objects.ts';
+import { leftPathsOf } from '../decide/locations/left-paths.ts';
 import { get, tasksOfNode, type View } from '../state/view.ts';
 import {
   assignedTask,
@@ -61,6 +63,9 @@ export class TrackedAssignment {
     for (const [id, volume] of digest.volumes)
       if (this.#volumes.has(id) || this.#users.has(id) || isLeavingNode(volume, this.#nodeId))
         touched.volumes.add(id);
+    if (digest.nodeIds.has(this.#nodeId))
+      for (const { id, name } of [...this.#volumes.values(), ...this.#leftPaths(view)])
+        if (isPathVolume(name)) touched.volumes.add(id);
     const own = this.#changes(view, touched, digest.hasCertificates);
     const networks = { networkIds: this.#networkIds, touchedIds: touched.networks };
     const changes = { ...own, ...this.#sections.changes(view, news, networks) };
@@ -79,7 +84,7 @@ export class TrackedAssignment {
       if (this.#users.has(id)) this.#networkIds.add(id);
       else this.#networkIds.delete(id);
     const volumes = [...touched.volumes].sort().flatMap((id) => {
-      const volume = get(view, 'volume', id);
+      const volume = get(view, 'volume', id) ?? this.#leftPaths(view).find((one) => one.id === id);
       const concerns =
         volume !== undefined && (this.#users.has(id) || isLeavingNode(volume, this.#nodeId));
       return replace(this.#volumes, id, concerns ? volume : undefined, gone);
@@ -93,6 +98,10 @@ export class TrackedAssignment {
       ...(certificates === null ? {} : { certificates }),
       gone,
     };
+  }
+
+  #leftPaths(view: View): VolumeObject[] {
+    return leftPathsOf(get(view, 'node', this.#nodeId));
   }
 
   /** Each secret is sent once, and only to a node with a task that uses it. */

@@ -22,6 +22,7 @@ import { stableText } from '../stable-text.ts';
 import { endOf } from '../task-history.ts';
 import { isPaused } from '../update.ts';
 import { dataOfGroup, groupOf, hasCopies, servicesOf, slotOf, volumesOf } from './groups.ts';
+import { withLeftPaths } from './left-paths.ts';
 import { boundPaths, isOverlapping } from './mounts.ts';
 import { serviceLabel } from './node-data.ts';
 import { locationsOf, recordOf } from './record.ts';
@@ -195,7 +196,7 @@ export function obstacleOn(view: View, group: DataGroup, to: NodeObject): Obstac
   const next = (): string => `trial${(count += 1)}`;
   const ids = { id: next, containerId: next };
   const draft = new Draft(view, view.timeMs);
-  draft.apply(handOver(view, { group, to }, ids));
+  draft.apply(handOver(view, { group, to, copies: [] }, ids));
   converge(draft, [], ids);
   const moved = new Set(tasksOfGroup(view, group).map((task) => `${task.serviceId}/${task.slot}`));
   const error = services
@@ -225,7 +226,7 @@ export function decideMove(
       hint: 'run the command again',
     });
   planMove(view, group, to);
-  return [...handOver(view, { group, to }, ids), ...leftCopies(view, { group, to, left }, ids)];
+  return handOver(view, { group, to, copies: leftCopies(view, { group, to, left }, ids) }, ids);
 }
 
 /** The records under whose names the former node keeps its volumes. */
@@ -237,24 +238,21 @@ export function leftCopies(
     left,
   }: { readonly group: DataGroup; readonly to: NodeObject; readonly left: readonly LeftVolume[] },
   ids: IdGenerator,
-): Change[] {
+): VolumeObject[] {
   const moved = { [copyLabels.movedTo]: to.id, [copyLabels.movedMs]: String(view.timeMs) };
-  // A path stays where it is, because it is also a directory of the user's.
-  return left
-    .filter(({ name }) => !isPathVolume(name))
-    .map(({ name, createdMs, copyName, slot }) => {
-      const labels = {
-        [copyLabels.of]: name,
-        [copyLabels.createdMs]: String(createdMs),
-        ...moved,
-        ...(slot === undefined ? {} : { [copyLabels.slot]: slot }),
-      };
-      const original = volumesOf(view, group).find((one) => one.name === name);
-      const service = get(view, 'service', slot?.split('/')[0] ?? '');
-      const ownerName =
-        original === undefined ? (service?.projectName ?? null) : recordedOwner(original);
-      return put(keptVolume({ id: ids.id(), name: copyName, labels, nodeId: group.nodeId, ownerName }));
-    });
+  return left.map(({ name, createdMs, copyName, slot }) => {
+    const labels = {
+      [copyLabels.of]: name,
+      // Without this label, the node renames nothing.
+      ...(isPathVolume(name) ? {} : { [copyLabels.createdMs]: String(createdMs) }),
+      ...moved,
+      ...(slot === undefined ? {} : { [copyLabels.slot]: slot }),
+    };
+    const original = volumesOf(view, group).find((one) => one.name === name);
+    const service = get(view, 'service', slot?.split('/')[0] ?? '');
+    const ownerName = original === undefined ? (service?.projectName ?? null) : recordedOwner(original);
+    return keptVolume({ id: ids.id(), name: copyName, labels, nodeId: group.nodeId, ownerName });
+  });
 }
 
 export function keptVolume(
@@ -274,9 +272,14 @@ export function keptVolume(
   };
 }
 
+/** `copies`: the result of `leftCopies`. */
 export function handOver(
   view: View,
-  { group, to }: { readonly group: DataGroup; readonly to: NodeObject },
+  {
+    group,
+    to,
+    copies,
+  }: { readonly group: DataGroup; readonly to: NodeObject; readonly copies: readonly VolumeObject[] },
   ids: IdGenerator,
 ): Change[] {
   const from = get(view, 'node', group.nodeId);
@@ -295,14 +298,19 @@ export function handOver(
       .filter((one) => one.nodeId === group.nodeId && isMoved(one))
       .map(recordOf),
   );
+  const leftPaths = copies.filter((one) => isPathVolume(one.name));
   return [
+    ...copies.flatMap((one) => (isPathVolume(one.name) ? [] : put(one))),
     ...volumesOf(view, group).flatMap((one) =>
       isPathVolume(one.name) ? [] : patch<'volume'>(one, { nodeId: to.id }),
     ),
     ...(from === undefined || records.length === 0
       ? []
       : [
-          patch<'node'>(from, { data: (from.data ?? []).filter((one) => !isMoved(one)) }),
+          patch<'node'>(from, {
+            data: (from.data ?? []).filter((one) => !isMoved(one)),
+            ...(leftPaths.length > 0 && { leftPaths: withLeftPaths(from, leftPaths) }),
+          }),
           patch<'node'>(to, { data: [...(to.data ?? []).filter((one) => !isMoved(one)), ...records] }),
         ]),
     ...tasksOfGroup(view, group).flatMap((task) => [

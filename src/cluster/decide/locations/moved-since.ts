@@ -3,6 +3,7 @@ import type { ClusterRestore } from '../../../model/data/cluster-restore.ts';
 import { copyLabels } from '../../../model/data/data-hold.ts';
 import type { DataRecord } from '../../../model/data/data-record.ts';
 import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { type Templated, volumeIdsOf } from '../../lower/templates.ts';
 import { allOf, get, tasksOfNode, tasksOfService, type View } from '../../state/view.ts';
@@ -13,7 +14,9 @@ import type { Tie } from '../schedule/types.ts';
 import { servicesUsing } from '../users.ts';
 import { asVersionOf } from '../versions.ts';
 import { slotOf } from './groups.ts';
+import { isInLeftPath, withLeftPaths } from './left-paths.ts';
 import { isLocalVolume } from './mounts.ts';
+import { writtenBy } from './record.ts';
 
 /** After a restore, what nodes have tells of the moves since the backup. */
 
@@ -22,11 +25,7 @@ export function movedAway(view: View, { labels, nodeId }: VolumeObject): Change[
   const name = labels[copyLabels.of];
   const volumes = allOf(view, 'volume');
   const known = volumes.find((one) => one.name === name && one.desired === 'present');
-  const movedMs = (one: VolumeObject): number => Number(one.labels[copyLabels.movedMs] ?? 0);
-  const [last] = volumes
-    .filter((one) => one.labels[copyLabels.of] === name)
-    .sort((a, b) => movedMs(b) - movedMs(a));
-  const to = last?.labels[copyLabels.movedTo];
+  const to = lastTargetOf(volumes, name);
   if (known?.nodeId !== nodeId || to === undefined) return [];
   // If its new node was removed after the restore, the volume was given up with that node.
   const isGone =
@@ -82,34 +81,85 @@ export function movedHere(
 }
 
 /** As `movedAway`, for the copy of an anonymous volume. */
-export function slotMovedAway(view: View, copy: VolumeObject): Change[] {
-  const { labels, nodeId } = copy;
-  const [from, to] = [nodeId, labels[copyLabels.movedTo]].map((id) => get(view, 'node', id ?? ''));
+export function slotMovedAway(view: View, { labels, nodeId }: VolumeObject): Change[] {
   const isMoved = isOfSlot(labels[copyLabels.slot] ?? '');
-  const records = from?.data?.filter(isMoved) ?? [];
-  if (from === undefined || records.length === 0) return [];
-  if (to === undefined) {
-    const draft = new Draft(view, view.timeMs);
-    draft.apply(awaitUnknown(view, labels[copyLabels.movedTo] ?? from.id));
-    if (draft.changes().length > 0) draft.apply(slotMovedAway(draft.view, copy));
-    return draft.changes();
-  }
-  return [
-    patch<'node'>(from, { data: (from.data ?? []).filter((one) => !isMoved(one)) }),
-    patch<'node'>(to, { data: [...(to.data ?? []).filter((one) => !isMoved(one)), ...records] }),
-  ];
+  return moveRecords(view, { fromId: nodeId ?? '', toId: labels[copyLabels.movedTo] }, isMoved);
 }
 
-/** A container that is newer than the backup has the anonymous volumes of its slot, so other nodes don't. */
+/** As `movedAway`, for paths. `held`: all that the node has left, which replaces what the backup says. */
+export function pathsMovedAway(view: View, nodeId: string, held: readonly VolumeObject[]): Change[] {
+  const node = get(view, 'node', nodeId);
+  if (node === undefined || held.length + (node.leftPaths?.length ?? 0) === 0) return [];
+  const draft = new Draft(view, view.timeMs);
+  draft.apply([patch<'node'>(node, { leftPaths: withLeftPaths({ ...node, leftPaths: [] }, held) })]);
+  const all = allOf(draft.view, 'node').flatMap((one) => one.leftPaths ?? []);
+  for (const left of held) {
+    const toId = lastTargetOf(all, left.labels[copyLabels.of]);
+    draft.apply(moveRecords(draft.view, { fromId: nodeId, toId }, isInLeftPath(left)));
+  }
+  return draft.changes();
+}
+
+/** The node to which the last move has taken a volume or a path, according to the copies that moves have left. */
+function lastTargetOf(copies: readonly VolumeObject[], name: string | undefined): string | undefined {
+  const movedMs = (one: VolumeObject): number => Number(one.labels[copyLabels.movedMs] ?? 0);
+  const [last] = copies
+    .filter((one) => one.labels[copyLabels.of] === name)
+    .sort((a, b) => movedMs(b) - movedMs(a));
+  return last?.labels[copyLabels.movedTo];
+}
+
+function moveRecords(
+  view: View,
+  { fromId, toId = fromId }: { readonly fromId: string; readonly toId: string | undefined },
+  isMoved: (record: DataRecord) => boolean,
+): Change[] {
+  const from = get(view, 'node', fromId);
+  const records = from?.data?.filter(isMoved) ?? [];
+  if (from === undefined || records.length === 0 || toId === fromId) return [];
+  const draft = new Draft(view, view.timeMs);
+  draft.apply(awaitUnknown(view, toId));
+  const to = get(draft.view, 'node', toId);
+  if (to === undefined) return [];
+  draft.apply([
+    patch<'node'>(from, { data: (from.data ?? []).filter((one) => !isMoved(one)) }),
+    patch<'node'>(to, { data: [...(to.data ?? []).filter((one) => !isMoved(one)), ...records] }),
+  ]);
+  return draft.changes();
+}
+
+/**
+ * A container that is newer than the backup has the anonymous volumes of its slot, so other nodes don't. The same holds
+ * for a path that the backup only knows on other nodes.
+ */
 export function slotMovedHere(view: View, taskId: string): Change[] {
   const task = get(view, 'task', taskId);
   if (task === undefined || isLeaving(task) || !mayHaveRun(task)) return [];
-  const isMoved = isOfSlot(slotOf({ source: task.serviceId, slot: task.slot }));
+  const isOwnVolume = isOfSlot(slotOf({ source: task.serviceId, slot: task.slot }));
+  const isOwnPath = isNewPathOf(view, task);
+  const isMoved = (one: DataRecord): boolean => isOwnVolume(one) || isOwnPath(one);
   return allOf(view, 'node').flatMap((node) =>
     node.id === task.nodeId || node.data?.some(isMoved) !== true
       ? []
       : [patch<'node'>(node, { data: node.data.filter((one) => !isMoved(one)) })],
   );
+}
+
+function isNewPathOf(view: View, task: TaskObject): (record: DataRecord) => boolean {
+  const service = get(view, 'service', task.serviceId);
+  if (service === undefined || service.places !== undefined) return () => false;
+  const known = get(view, 'node', task.nodeId ?? '')?.data ?? [];
+  const paths = writtenBy(view, service, task).filter(
+    ({ kind, source }) => kind === 'path' && !known.some((one) => one.source === source),
+  );
+  return (record) =>
+    paths.some(
+      ({ source, projectName, serviceName, slot }) =>
+        record.source === source &&
+        record.projectName === projectName &&
+        record.serviceName === serviceName &&
+        record.slot === slot,
+    );
 }
 
 /**

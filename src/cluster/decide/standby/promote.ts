@@ -3,6 +3,7 @@ import { copyLabels, type LeftVolume } from '../../../model/data/data-hold.ts';
 import { isPathVolume } from '../../../model/data/path-volume.ts';
 import { ageMsMax, failoverDelayMs, standbyKey } from '../../../model/standby/policy.ts';
 import { ageText, standbyRecords } from '../../../model/standby/standby.ts';
+import type { VolumeObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { hasEnded, isAlive } from '../../state/node-use.ts';
@@ -95,11 +96,9 @@ export function decidePromotion(
   const paths = left.map((one) => one.name).filter(isPathVolume);
   const lost = loss !== null &&
     paths.length > 0 && { lostWrites: { ...loss, paths, nodeId: group.nodeId } };
+  const copies = group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids);
   return [
-    ...handOver(view, { group, to: copy.node }, ids),
-    ...(group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids)).map((one) =>
-      withLoss(one, loss),
-    ),
+    ...handOver(view, { group, to: copy.node, copies: copies.map((one) => withLoss(one, loss)) }, ids),
     ...servicesOf(view, group).flatMap((one) =>
       one.run === undefined ? [] : [patch<'service'>(one, { desired: 'removed' })],
     ),
@@ -113,14 +112,14 @@ function lossOf(view: View, { policy, group, copy }: Promotion): Loss | null {
   return policy.failover === 'auto' && lostMs != null ? { copiedMs: copy.timeMs, lostMs } : null;
 }
 
-function withLoss(change: Change, loss: Loss | null): Change {
-  if (loss === null || change.kind !== 'put' || change.object.kind !== 'volume') return change;
+function withLoss(copy: VolumeObject, loss: Loss | null): VolumeObject {
+  if (loss === null) return copy;
   const labels = {
-    ...change.object.labels,
+    ...copy.labels,
     [copyLabels.copiedMs]: String(loss.copiedMs),
     [copyLabels.lostMs]: String(loss.lostMs),
   };
-  return patch<'volume'>(change.object, { labels });
+  return { ...copy, labels };
 }
 
 /**
