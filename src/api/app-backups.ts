@@ -18,7 +18,7 @@ import { gap, place, readBack } from '../model/backups/records.ts';
 import { copyLabels } from '../model/data/data-hold.ts';
 import { connection, events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
-import { repository, series } from './volume-data.ts';
+import { repository, series, storage } from './volume-data.ts';
 
 export const backUpProject = operation({
   method: 'POST',
@@ -33,6 +33,7 @@ export const backUpProject = operation({
   body: message(
     object({
       repository: optional(repository),
+      storage,
       isToCreate: optional(flag),
       isToStop: optional(flag),
       hasAllImages: optional(flag),
@@ -67,7 +68,7 @@ export const listProjectBackups = operation({
   summary:
     'List the backups of an application, newest first. Without `repository`, that of its schedule is used',
   parameters: { project: text },
-  body: message(object({ repository: optional(repository) })),
+  body: message(object({ repository: optional(repository), storage })),
   response: message(listOf(projectBackup)),
 });
 
@@ -89,6 +90,7 @@ export const restoreProject = operation({
   body: message(
     object({
       repository: optional(repository),
+      storage,
       snapshot: optional(text),
       from: optional(text),
       isToCancel: optional(flag),
@@ -120,7 +122,7 @@ export const backUpStoreToRepository = operation({
   runsOn: 'thisManager',
   summary:
     'Save the state as a snapshot in a restic repository. The keys are as for the backup of a volume',
-  body: message(object({ repository, isToCreate: optional(flag), series: optional(series) })),
+  body: message(object({ repository, storage, isToCreate: optional(flag), series: optional(series) })),
   response: message(
     object({
       snapshot: text,

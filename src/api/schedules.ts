@@ -15,6 +15,7 @@ import {
 import { backupPlan, runShape } from '../model/schedules/schedules.ts';
 import { message, operation } from './operation.ts';
 import { updateParameters, updateSummary } from '../model/kept-settings.ts';
+import { repository, storage } from './volume-data.ts';
 
 const timetable = { nextMs: nullable(number), runs: listOf(runShape) };
 
@@ -57,13 +58,14 @@ export type ListedBackupSchedule = ValueOf<typeof listedBackupSchedule>;
 const listedBackupSchedule = named(
   'BackupSchedule',
   'A scheduled backup with its last runs, newest first. ' +
-    '`target`: the directory or the repository, without passwords. ' +
+    '`target`: the directory or the repository, without passwords. `storage`: the name of that repository. ' +
     '`pausedMs`: when its store was restored; it starts no runs until it is resumed. ' +
     '`plan`: its settings, with an empty `repository`. `projectName`: the application that has the data.',
   object({
     name: text,
     source: text,
     target: text,
+    storage: optional(text),
     schedule: text,
     keep: integer,
     pausedMs: optional(number),
@@ -91,9 +93,9 @@ export const putBackupSchedule = operation({
     'Schedule backups of an application, a volume or the store, or ' +
     'change a schedule. The directory or the repository is checked ' +
     'first. `isToCreate`: creates the repository if there is none. ' +
-    `\`repositoryOf\`: uses the repository of that schedule. ${updateSummary}`,
+    updateSummary,
   parameters: { name: text, ...updateParameters },
-  body: message(object({ plan: backupPlan, isToCreate: optional(flag), repositoryOf: optional(text) })),
+  body: message(object({ plan: backupPlan, isToCreate: optional(flag), storage })),
   response: message(none),
 });
 
@@ -133,6 +135,57 @@ export const acceptBackupLoss = operation({
   permission: 'admin',
   runsOn: 'leader',
   summary: 'Confirm that the loss of data that a schedule has found was intended. No backup is removed',
+  parameters: { name: text },
+  response: message(none),
+});
+
+export type ListedBackupStorage = ValueOf<typeof listedBackupStorage>;
+const listedBackupStorage = named(
+  'BackupStorage',
+  'A repository whose password and keys are stored. `target`: its address, without passwords.',
+  object({ name: text, target: text, schedules: listOf(text) }),
+);
+
+export const listBackupStorages = operation({
+  method: 'GET',
+  path: '/v1/backup-storages',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary:
+    'List the backup storages. A repository that was given no name has that of its first schedule',
+  response: message(listOf(listedBackupStorage)),
+});
+
+export const putBackupStorage = operation({
+  method: 'PUT',
+  path: '/v1/backup-storages/{name}',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary:
+    'Test a repository, and store it under a name. A storage that exists keeps its address and the variables that ' +
+    'the body lacks, and its schedules get the new ones. An empty value removes a variable. ' +
+    '`isToCreate`: creates the repository if there is none',
+  parameters: { name: text },
+  body: message(object({ repository, isToCreate: optional(flag) })),
+  response: message(none),
+});
+
+export const testBackupStorage = operation({
+  method: 'POST',
+  path: '/v1/backup-storages/{name}/test',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary: 'Check that the leader can open a storage, and write to it',
+  parameters: { name: text },
+  response: message(none),
+});
+
+export const removeBackupStorage = operation({
+  method: 'DELETE',
+  path: '/v1/backup-storages/{name}',
+  permission: 'admin',
+  runsOn: 'leader',
+  summary: 'Forget a storage that no schedule uses, with its password. Its backups are kept',
   parameters: { name: text },
   response: message(none),
 });

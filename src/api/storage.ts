@@ -13,7 +13,7 @@ import {
 } from '../base/shape.ts';
 import { bytes, events, message, operation } from './operation.ts';
 import { changeEvent } from './progress.ts';
-import { repository } from './volume-data.ts';
+import { repository, storage } from './volume-data.ts';
 
 export type VolumeEntry = ValueOf<typeof volumeEntry>;
 const volumeEntry = named(
@@ -63,7 +63,7 @@ export const listVolumeSnapshots = operation({
   summary:
     'List the snapshots of a volume, newest first. With an empty `repository`, that of its schedule is used',
   parameters: { name: text },
-  body: message(object({ repository })),
+  body: message(object({ repository, storage })),
   response: message(
     listOf(object({ id: text, timeMs: number, sizeBytes: optional(number), isDump: flag })),
   ),

@@ -49,6 +49,10 @@ export const repository = named(
   mapOf(text),
 );
 
+export const storage = optional(
+  named('BackupStorageName', 'A stored repository, instead of `repository`. Only for admins.', text),
+);
+
 /** A shell command in a running container with the volume; `container` is needed if there are several. */
 const inContainer = { command: optional(text), container: optional(text) };
 
@@ -79,6 +83,7 @@ export const backUpVolume = operation({
   body: message(
     object({
       repository,
+      storage,
       isToCreate: optional(flag),
       series: optional(series),
       isToStop: optional(flag),
@@ -102,6 +107,7 @@ export const restoreVolume = operation({
   body: message(
     object({
       repository,
+      storage,
       snapshot: optional(text),
       from: optional(text),
       node: optional(text),

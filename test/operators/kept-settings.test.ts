@@ -70,7 +70,7 @@ test('a request without `update` still replaces a schedule, and says what it has
   expect(made.plan().timezone).toBeUndefined();
 });
 
-test('a schedule can take the repository of another one, which no list shows', async () => {
+test('a schedule can take the storage of another one, which no list shows', async () => {
   const made = await scheduled();
   made.write({ db: { image: 'db:latest' } }, { name: 'blog' });
   await made.run('compose up -d');
@@ -81,7 +81,7 @@ test('a schedule can take the repository of another one, which no list shows', a
   };
   await callAs(made, { user: root }, putBackupSchedule, {
     name: 't',
-    body: { plan, repositoryOf: 's' },
+    body: { plan, storage: 's' },
   });
   expect(made.plan('t').source['repository']).toMatchObject({ RESTIC_PASSWORD: 'x' });
   expect((await callAs(made, { user: root }, listBackupSchedules)).text).not.toContain('RESTIC_');

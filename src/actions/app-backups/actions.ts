@@ -11,29 +11,43 @@ import {
 import { type Action, action, managerAction } from '../action.ts';
 import { unattended } from '../data-steps/command.ts';
 import { conduct } from '../data-steps/conduct.ts';
+import { withStorage } from '../data-steps/named-storage.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 
 /** Backups of whole applications, and of the store in a repository. Their code is loaded by the first one. */
 export const appBackupActions: readonly Action[] = [
   managerAction(backUpProject, (context, { project, body }, caller) =>
     conduct(context, caller, async (command) =>
-      (await import('./backup.ts')).backUpApplication(command, { ...body, project, user: caller.user }),
+      (await import('./backup.ts')).backUpApplication(command, {
+        ...withStorage(context.queries, body, caller.user),
+        project,
+        user: caller.user,
+      }),
     ),
   ),
   managerAction(restoreProject, (context, { project, body }, caller) =>
     conduct(context, caller, async (command) =>
-      (await import('./restore-backup.ts')).restoreApplication(command, { ...body, project }, caller),
+      (await import('./restore-backup.ts')).restoreApplication(
+        command,
+        { ...withStorage(context.queries, body, caller.user), project },
+        caller,
+      ),
     ),
   ),
   managerAction(listProjectBackups, async (context, { project, body }, { signal, user }) => {
     checkProjectName(project);
     const { archiveOf, listBackups } = await import('./repository.ts');
+    const given = withStorage(context.queries, body, user).repository;
     return listBackups(
-      archiveOf({ context, signal, report: () => undefined }, { project, given: body.repository, user }),
+      archiveOf({ context, signal, report: () => undefined }, { project, given, user }),
     );
   }),
   managerAction(backUpStoreToRepository, async (context, { body }, caller) =>
-    (await import('./store.ts')).backUpStore(context, body, caller),
+    (await import('./store.ts')).backUpStore(
+      context,
+      withStorage(context.queries, body, caller.user),
+      caller,
+    ),
   ),
   managerAction(listClusterVolumes, async (context, _, caller) =>
     (await import('../data-steps/cluster-volumes.ts')).clusterVolumes(context, caller),

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { isLocalRepository, isResticVariable } from '../../model/data/restic-variables.ts';
+import { adviceForUrl, isLocalRepository, isResticVariable } from '../../model/data/restic-variables.ts';
 import { proxyVariables } from '../../os/outbound/proxy-rules.ts';
 import { requireProgram } from '../../os/programs/program-pipe.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
@@ -31,9 +31,11 @@ export function checkInput({
   if (unknown !== undefined)
     throw backupFailure(`${unknown} is not passed to restic`, 'see docs/backup.md');
   if (place === '')
-    throw backupFailure('no repository was given', 'set RESTIC_REPOSITORY, or use --repo', {
+    throw backupFailure('no repository was given', 'use --storage or --repo, or set RESTIC_REPOSITORY', {
       flag: '--repo',
     });
+  const advice = adviceForUrl(place);
+  if (advice !== null) throw backupFailure(advice.message, advice.hint);
   if (password === '')
     throw backupFailure(
       'no password was given',

@@ -2,6 +2,7 @@ import type { ListedBackupSchedule } from '../../api/schedules.ts';
 import { AppError } from '../../base/app-error.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
 import type { Backups } from '../../manager/schedules/backups.ts';
+import { addressOf, type BackupStorage } from '../../model/backups/storages.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
 import { scheduleProblem, scheduleText } from '../../model/schedules/cron.ts';
 import { type BackupPlan, keepAll } from '../../model/schedules/schedules.ts';
@@ -18,10 +19,14 @@ import { Owners } from '../access/owners.ts';
 
 type Named = { readonly name: string; readonly plan: BackupPlan };
 
+/** `stored`: the variables of the storage that the request names. */
 type Change = Named &
-  Update & { readonly repositoryOf?: string | undefined; readonly warn: (warning: string) => void };
+  Update & {
+    readonly stored?: InRepository['repository'] | undefined;
+    readonly warn: (warning: string) => void;
+  };
 
-/** The plan that a request leads to. Errors: DAEMON_BAD_REQUEST, CLUSTER_BACKUP_NOT_FOUND. */
+/** The plan that a request leads to. Errors: DAEMON_BAD_REQUEST. */
 export function changedPlan(change: Change, existing: readonly Named[]): BackupPlan {
   const former = existing.find((one) => one.name === change.name)?.plan;
   const given = withRepository(change, existing);
@@ -39,9 +44,12 @@ function fittingSettings(former: BackupPlan['source'], given: BackupPlan['source
 
 /** A plan without a repository gets that of a schedule for the same data, at best of the schedule that it changes. */
 function withRepository(change: Change, existing: readonly Named[]): BackupPlan {
-  const { name, plan, repositoryOf, update = false, reset = [] } = change;
+  const { name, plan, stored, update = false, reset = [] } = change;
   const { source } = plan;
-  if (source.kind === 'store') return plan;
+  if (source.kind === 'store') {
+    if (stored === undefined) return plan;
+    throw refusal('files of the store go to a directory, not to a storage', 'use --store-snapshot');
+  }
   const sourcesOf = (some: readonly Named[]): InRepository[] =>
     some.flatMap(({ plan: { source: one } }) =>
       one.kind === 'store' || placeOf(one) === '' ? [] : one,
@@ -50,12 +58,7 @@ function withRepository(change: Change, existing: readonly Named[]): BackupPlan 
     ...plan,
     source: { ...source, repository },
   });
-  if (repositoryOf !== undefined) {
-    const [lender] = sourcesOf(existing.filter((one) => one.name === repositoryOf));
-    if (lender !== undefined) return using(lender.repository);
-    const message = `no backup schedule named ${repositoryOf} has a repository`;
-    throw new AppError({ code: 'CLUSTER_BACKUP_NOT_FOUND', message, hint: 'flotilla backup ls' });
-  }
+  if (stored !== undefined) return using(stored);
   const own = sourcesOf(existing.filter((one) => one.name === name));
   if (placeOf(source) === '') {
     const same = [...own, ...sourcesOf(existing)].find((one) => subjectOf(one) === subjectOf(source));
@@ -81,7 +84,7 @@ export function abandonedBy({ name, plan }: Named, existing: readonly Named[]): 
 }
 
 function placeOf({ repository }: InRepository): string {
-  return repository['RESTIC_REPOSITORY'] ?? '';
+  return addressOf(repository);
 }
 
 /** Finds now what would make every backup fail. Errors: CLUSTER_BACKUP_REFUSED; those of `volume backup`. */
@@ -94,11 +97,7 @@ export async function checkPlan(
   }: { readonly name: string; readonly plan: BackupPlan; readonly isToCreate?: boolean | undefined },
   signal: AbortSignal,
 ): Promise<void> {
-  if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}$/.test(name))
-    throw refusal(
-      `${JSON.stringify(name)} is not a valid name`,
-      'use up to 63 letters, digits, "_", "." and "-"',
-    );
+  checkName(name);
   const problem = scheduleProblem(plan);
   if (problem !== null) throw refusal(problem.message, problem.hint);
   if (plan.keep < 1 || plan.keep > keepAll)
@@ -117,6 +116,15 @@ export async function checkPlan(
     throw refusal(
       `${context.facts.hostname}, the leader, has no directory ${source.dir}`,
       'create or mount it on every manager',
+    );
+}
+
+/** Of a schedule or a storage. */
+export function checkName(name: string): void {
+  if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}$/.test(name))
+    throw refusal(
+      `${JSON.stringify(name)} is not a valid name`,
+      'use up to 63 letters, digits, "_", "." and "-"',
     );
 }
 
@@ -164,6 +172,7 @@ function sourceText(source: InRepository): string {
 export function listed(
   context: ManagerContext,
   { name, plan, nextMs, pausedMs, runs }: ReturnType<Backups['list']>[number],
+  storages: readonly BackupStorage[],
 ): ListedBackupSchedule {
   const { source, keep } = plan;
   const places =
@@ -172,6 +181,7 @@ export function listed(
       : {
           source: sourceText(source),
           target: withoutLogins(placeOf(source)),
+          storage: storages.find((one) => one.schedules.includes(name))?.name,
         };
   return {
     name,
@@ -191,6 +201,6 @@ function projectOf(context: ManagerContext, source: BackupPlan['source']): strin
   return source.kind === 'application' ? source.name : undefined;
 }
 
-function refusal(message: string, hint: string): AppError {
+export function refusal(message: string, hint: string): AppError {
   return new AppError({ code: 'CLUSTER_BACKUP_REFUSED', message, hint });
 }

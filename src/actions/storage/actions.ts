@@ -2,6 +2,7 @@ import * as api from '../../api/storage.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import type { Caller } from '../caller.ts';
 import type { Context } from '../context.ts';
+import { withStorage } from '../data-steps/named-storage.ts';
 import type { Node } from '../node.ts';
 import { repositoryToRestore } from '../volume-data/scheduled-repository.ts';
 
@@ -24,7 +25,11 @@ export const storageActions: readonly Action[] = [
     const repository =
       caller.via === 'direct'
         ? body.repository
-        : repositoryToRestore(context.queries, name, body.repository);
+        : repositoryToRestore(
+            context.queries,
+            name,
+            withStorage(context.queries, body, caller.user).repository,
+          );
     // A repository can be a path on the volume's node.
     if (!home.isHere)
       return home.call(api.listVolumeSnapshots, { name, body: { repository } }, caller.signal);

@@ -7,6 +7,7 @@ import {
 } from '../../api/volume-data.ts';
 import { type Action, action, managerAction } from '../action.ts';
 import { conduct } from '../data-steps/conduct.ts';
+import { withStorage } from '../data-steps/named-storage.ts';
 import { repositoryToRestore } from './scheduled-repository.ts';
 
 /** Moves, backups and restores of volumes. Their code is loaded by the first one. */
@@ -21,16 +22,19 @@ export const volumeDataActions: readonly Action[] = [
   ),
   managerAction(backUpVolume, (context, { name, body }, caller) =>
     conduct(context, caller, async (command) =>
-      (await import('./backup.ts')).backUp(command, name, body),
+      (await import('./backup.ts')).backUp(
+        command,
+        name,
+        withStorage(context.queries, body, caller.user),
+      ),
     ),
   ),
   managerAction(restoreVolume, (context, { name, body }, caller) =>
-    conduct(context, caller, async (command) =>
-      (await import('./restore.ts')).restore(command, name, {
-        ...body,
-        repository: repositoryToRestore(context.queries, body.from ?? name, body.repository),
-      }),
-    ),
+    conduct(context, caller, async (command) => {
+      const wanted = withStorage(context.queries, body, caller.user);
+      const repository = repositoryToRestore(context.queries, body.from ?? name, wanted.repository);
+      return (await import('./restore.ts')).restore(command, name, { ...wanted, repository });
+    }),
   ),
   action(takeVolumeStep, async (context, { body }) =>
     (await import('./on-node.ts')).serveStep(context, body),

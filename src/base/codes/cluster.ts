@@ -10,10 +10,10 @@ export const clusterCodes = {
   CLUSTER_JOB_NOT_FOUND: 'No job with this name is deployed.',
   CLUSTER_JOB_REFUSED: "The job can't be started this way, or a run of it is in progress.",
   CLUSTER_RUN_FAILED: 'A run of a job or of a scheduled backup has failed.',
-  CLUSTER_BACKUP_NOT_FOUND: 'There is no backup schedule with this name.',
+  CLUSTER_BACKUP_NOT_FOUND: 'There is no backup schedule or storage with this name.',
   CLUSTER_BACKUP_ABANDONED:
     'A warning: no service mounts the volume of a backup schedule, or data has lost its only schedule.',
-  CLUSTER_BACKUP_REFUSED: 'The backup schedule is invalid; nothing was changed.',
+  CLUSTER_BACKUP_REFUSED: 'The backup schedule or storage is invalid or in use; nothing was changed.',
   CLUSTER_PROJECT_NOT_FOUND: 'There is no application with this name.',
   CLUSTER_REVISION_CHANGED: 'Someone else has deployed the application since its source was read.',
   CLUSTER_REVISION_NOT_FOUND: 'The application never had this revision, or it is no longer stored.',

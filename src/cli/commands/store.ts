@@ -37,6 +37,7 @@ const verbs: readonly (readonly [words: string, about: string, ...flags: string[
     'Write a backup to a repository or a file',
     'stopped',
     'dir',
+    'storage',
     'repo',
     'passwordFile',
     'init',
@@ -46,6 +47,7 @@ const verbs: readonly (readonly [words: string, about: string, ...flags: string[
     'Continue from a backup, as the only manager',
     'dir',
     'wait',
+    'storage',
     'repo',
     'passwordFile',
     'snapshot',
@@ -82,7 +84,7 @@ function refuseOtherFlags({ args: [verb, file], options }: Parsed): void {
   if (other !== undefined) throw usage(`--${other} does not apply to ${verb}`, 'flotilla store --help');
   if (
     file !== undefined &&
-    ['repo', 'passwordFile', 'init', 'snapshot'].some((one) => options[one] !== undefined)
+    ['storage', 'repo', 'passwordFile', 'init', 'snapshot'].some((one) => options[one] !== undefined)
   )
     throw usage('give either a file or a repository', 'flotilla store --help');
   if (file === undefined && options['stopped'] === true)

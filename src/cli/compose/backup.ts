@@ -2,7 +2,7 @@ import { backUpProject, listProjectBackups, restoreProject } from '../../api/app
 import { humanSize } from '../../base/units.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { followRestore } from '../commands/backups/follow-restore.ts';
-import { followData, given, pauseOf, variablesOf } from '../commands/backups/volume-data.ts';
+import { followData, given, pauseOf, repositoryOf } from '../commands/backups/volume-data.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { plainText } from '../print/plain-text.ts';
 import { formatTable } from '../print/table.ts';
@@ -15,7 +15,7 @@ type Options = Readonly<Record<string, unknown>>;
 export async function backup(context: CliContext, flags: ComposeFlags, options: Options): Promise<void> {
   const { name: project } = await projectNameOf(context, flags);
   const body = {
-    repository: await variablesOf(options, context),
+    ...(await repositoryOf(options, context)),
     isToCreate: options['init'] === true,
     ...(options['allImages'] === true && { hasAllImages: true }),
     ...pauseOf(options),
@@ -44,9 +44,7 @@ export async function restore(
   const isToGiveUp = options['giveUp'] === true;
   if (isToGiveUp && Object.keys(chosen).length > 0)
     throw usage('--give-up restores nothing, so it takes no other flag of a restore');
-  const body = isToGiveUp
-    ? { isToGiveUp }
-    : { repository: await variablesOf(options, context), ...chosen };
+  const body = isToGiveUp ? { isToGiveUp } : { ...(await repositoryOf(options, context)), ...chosen };
   const call = (client: ApiClient, signal: AbortSignal): AsyncIterable<ChangeEvent> =>
     client.events(restoreProject, { project, body }, signal);
   if (isToGiveUp) return followData(context, 'restore', call, flags);
@@ -73,7 +71,7 @@ export async function backups(
   if (format !== 'table' && format !== 'json')
     throw usage(`--format takes table or json, not "${String(format)}"`);
   const { name: project } = await projectNameOf(context, flags);
-  const body = { repository: await variablesOf(options, context) };
+  const body = await repositoryOf(options, context);
   const found = await (await context.daemon()).call(listProjectBackups, { project, body });
   if (format === 'json') return context.out.write(`${JSON.stringify(found)}\n`);
   const rows = found.map((one) => [

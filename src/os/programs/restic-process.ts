@@ -177,6 +177,7 @@ const refused = /wrong password|x509:|unauthorized|forbidden|denied|signature|ac
 
 const hints: readonly (readonly [said: RegExp, hint: string, input?: string])[] = [
   [wrongKey, 'check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'],
+  [/wrong password/, 'give the password with which this repository was created'],
   [
     /Permission denied \(|Host key verification failed/,
     "root needs the SSH key and the server's host key on each manager, and on each node with data",

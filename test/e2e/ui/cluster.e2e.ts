@@ -286,11 +286,12 @@ test('a volume is listed with its node, backed up, restored and moved', async ()
     await page.getByRole('dialog').waitFor({ state: 'detached' });
   };
   const fillRepository = async () => {
+    await page.getByLabel('Kind of storage').selectOption('other');
     await page
       .getByRole('dialog')
       .getByLabel(/^Repository/)
       .fill(join(manager.dir, 'backups'));
-    await page.getByLabel('Its password').fill('open sesame');
+    await page.getByLabel(/^Its password/).fill('open sesame');
   };
   await shell('echo first >/data/note');
   const home = (await manager.ok(['service', 'ps', '--format', '{{.Node}}', 'notes_db'])).trim();
@@ -299,7 +300,7 @@ test('a volume is listed with its node, backed up, restored and moved', async ()
   await page.getByRole('row', { name: `notes_data ${home}` }).waitFor();
   await confirm('Back up', async () => {
     await fillRepository();
-    await page.getByLabel('Create the repository').check();
+    await page.getByLabel('I have a copy').check();
     await look('backup');
   });
   await shell('echo second >/data/note');

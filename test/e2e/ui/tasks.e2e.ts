@@ -209,19 +209,24 @@ test("a volume's files are browsed and downloaded, and links lead nowhere", asyn
 test('a refused schedule keeps its input, and the application is restored from a list', async () => {
   await press(page, 'Backups');
   await press(page, 'New schedule');
-  await fill({ Name: 'nightly', Repository: join(world.dir, 'backups'), 'Its password': 'open sesame' });
+  await look('schedule-s3');
+  await field('Kind of storage').selectOption('other');
+  await fill({ Name: 'nightly', Repository: join(world.dir, 'backups') });
+  await field('I have a copy').check();
+  for (const name of ['Rehearse', 'Create the repository']) await field(name).uncheck();
   await press(page, 'Save');
   await see(page, 'tick “Create the repository”');
   await look('schedule-refused');
   await field('Create the repository').check();
   await submit('Save');
-  await press(page, 'Run nightly');
   await row('nightly').getByText('succeeded').waitFor({ timeout: 120_000 });
+  await press(page, 'Test offsite');
+  await page.getByRole('group', { name: 'Test offsite' }).getByText('Done', { exact: true }).waitFor();
   await look('backups');
   await press(page, 'New schedule');
   await fill({ Name: 'nightly' });
   await see(page, 'nightly already backs up the application shop');
-  await field('Name').and(page.locator(':invalid')).waitFor();
+  await field('Name').first().and(page.locator(':invalid')).waitFor();
   await press(page, 'Cancel');
   for (const [cron, isRehearsed] of [
     ['0 3 * * *', true],
@@ -265,12 +270,9 @@ test('dumps of a volume are scheduled, and one is loaded', async () => {
   await fill({
     Name: 'dumps',
     'Command that prints': 'cat /data/docs/note',
-    Repository: join(world.dir, 'backups'),
-    'Its password': 'open sesame',
   });
   await look('schedule-dump');
   await submit('Save');
-  await press(page, 'Run dumps');
   await row('volume shop_data (dump)').getByText('succeeded').waitFor({ timeout: 120_000 });
   await press(page, 'Volumes');
   await row('shop_data.replaced').getByText('Kept from shop_data').waitFor();

@@ -20,6 +20,7 @@ import { listText } from '../../print/rows.ts';
 import { runsText, timetableCells, timetableColumns } from '../../print/run-rows.ts';
 import { confirm } from '../../prompt.ts';
 import { scheduleCommand } from './schedule.ts';
+import { storageCommand } from './storage.ts';
 import { followData } from './volume-data.ts';
 
 const ls = defineCommand('backup ls', runLs, (command) =>
@@ -59,7 +60,7 @@ const rm = defineCommand('backup rm', runRm, (command) =>
 
 export const backupCommand: Definition = defineGroup({
   name: 'backup',
-  about: 'Manage scheduled backups',
+  about: 'Manage scheduled backups and their storage',
   commands: {
     'accept-loss': async () => acceptLoss,
     history: async () => history,
@@ -69,6 +70,7 @@ export const backupCommand: Definition = defineGroup({
     rm: async () => rm,
     run: async () => run,
     schedule: async () => scheduleCommand,
+    storage: async () => storageCommand,
   },
   aliases: { list: 'ls', remove: 'rm' },
 });

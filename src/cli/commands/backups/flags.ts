@@ -1,6 +1,12 @@
 import type { Command } from 'commander';
 
 export function repositoryFlags(command: Command): Command {
+  return addressFlags(
+    command.option('--storage <name>', 'Stored repository; see `flotilla backup storage ls`'),
+  );
+}
+
+export function addressFlags(command: Command): Command {
   return command
     .option(
       '-r, --repo <repository>',

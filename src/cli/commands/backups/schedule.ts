@@ -8,6 +8,7 @@ import type { CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { callUpdating, optionKeyOf, resetFlag, resetsOf } from '../../reset-flag.ts';
 import { backupFlags } from './flags.ts';
+import { saveStorage } from './storage.ts';
 import { given, pauseOf, resticFlags, variablesOf } from './volume-data.ts';
 
 type Source = BackupPlan['source'];
@@ -20,7 +21,8 @@ export const scheduleCommand: Definition = defineCommand('backup schedule', runS
       resetFlag(command, { keep: 'keep', ...backupSettings })
         .description(
           'Schedule backups of an application, a volume or the store, or change a schedule.\n' +
-            'A change keeps the settings that it does not name',
+            'A change keeps the settings that it does not name.\n' +
+            'With --storage and --repo, the repository is stored under that name, as by `backup storage add`',
         )
         .argument('<name>')
         .option('--cron <expression>', 'Minute, hour, day of the month, month and day of the week')
@@ -69,7 +71,10 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
     ...(options['skipWeekly'] === true && { skipsWeekly: true }),
     source,
   };
-  const body = { plan, isToCreate: options['init'] === true };
+  const { storage } = given(options, { storage: 'storage' });
+  const isToSave = storage !== undefined && flagsAmong(options, ['repo', 'password-file']).length > 0;
+  if (isToSave) await saveStorage(context, storage, options);
+  const body = { plan, isToCreate: options['init'] === true, ...(storage !== undefined && { storage }) };
   const others = reset.filter((one) => one !== 'keep');
   if (present === undefined && others.length === 0) await client.call(putBackupSchedule, { name, body });
   else
@@ -77,6 +82,16 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
       client.call(putBackupSchedule, { name, body, ...update }),
     );
   await context.out.write(`${name}\n`);
+  if (present === undefined && storage !== undefined) await context.err.write(nextSteps(name, source));
+}
+
+function nextSteps(name: string, source: Source): string {
+  const canRehearse = source.kind === 'application' && source.rehearsal === undefined;
+  return (
+    (canRehearse
+      ? `To prove that each backup restores: flotilla backup schedule ${name} --rehearse\n`
+      : '') + `To make the first backup now: flotilla backup run ${name}\n`
+  );
 }
 
 function keepOf(options: Parsed['options']): number | undefined {
@@ -108,7 +123,7 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
     ...(subject === 'volume' ? [] : among('dump', 'container')),
     ...(subject === 'application' ? [] : among('rehearse', 'check', 'all-images')),
     ...(subject.startsWith('store') ? among('stop', 'max-pause') : []),
-    ...(subject === 'store' ? among('repo', 'password-file', 'init', 'skip-read-back') : []),
+    ...(subject === 'store' ? among('storage', 'repo', 'password-file', 'init', 'skip-read-back') : []),
   ];
   if (misplaced === 'dump' && subject === 'application')
     throw usage(
@@ -116,7 +131,7 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
     );
   if (misplaced !== undefined) throw usage(`--${misplaced} does not apply to --${subject}`);
   if (subject === 'store') return { kind: 'store', dir: absolutePath(name ?? '', context.cwd) };
-  const repository = await variablesOf(options, context);
+  const repository = options['storage'] === undefined ? await variablesOf(options, context) : {};
   if (name === undefined) return { kind: 'store-snapshot', repository };
   const common = { name, repository, ...pauseOf(options) };
   return subject === 'application'

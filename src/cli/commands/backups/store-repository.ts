@@ -2,6 +2,8 @@ import { join } from 'node:path';
 import { backUpStoreToRepository } from '../../../api/app-backups.ts';
 import { AppError } from '../../../base/app-error.ts';
 import { rootDirOf, runDirOf } from '../../../base/daemon-dirs.ts';
+import { addressOf } from '../../../model/backups/storages.ts';
+import { adviceForUrl } from '../../../model/data/restic-variables.ts';
 import { factOf, isRelated, snapshotText, storeTag } from '../../../model/data/snapshots.ts';
 import { ensureDir, removeTree } from '../../../os/files.ts';
 import { requireProgram } from '../../../os/programs/program-pipe.ts';
@@ -11,12 +13,12 @@ import { localDaemon } from '../../../os/rootless/own-daemon.ts';
 import { usage } from '../../compose/options.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
-import { given, variablesOf } from './volume-data.ts';
+import { given, repositoryOf } from './volume-data.ts';
 
 /** `store backup` without a file. */
 export async function backUpStore(context: CliContext, options: Parsed['options']): Promise<object> {
   const body = {
-    repository: await repositoryOf(context, options),
+    ...(await requireRepository(context, options)),
     isToCreate: options['init'] === true,
   };
   const { warnings, ...made } = await (await context.daemon()).call(backUpStoreToRepository, { body });
@@ -35,7 +37,13 @@ export async function withStoreSnapshot<T>(
   const proxies = Object.entries(env).flatMap(([name, value]) =>
     /^(?:https?|no)_proxy$/i.test(name) && value ? [[name, value]] : [],
   );
-  const variables = { ...Object.fromEntries(proxies), ...(await repositoryOf(context, options)) };
+  const { storage, repository: own } = await requireRepository(context, options);
+  if (storage !== undefined)
+    throw usage(
+      `storage ${storage} is kept in the store, so it can't be used to restore the store`,
+      'give its address with --repo, its password with --password-file, and its keys as variables',
+    );
+  const variables = { ...Object.fromEntries(proxies), ...own };
   requireProgram('restic', 'this machine');
   // The file has all secrets in plain text, and this directory is in memory.
   const dir = join(runDirOf(env), 'restored-store');
@@ -83,12 +91,15 @@ export function chosen(all: readonly Snapshot[], id: string | undefined): Snapsh
   });
 }
 
-async function repositoryOf(
+async function requireRepository(
   context: CliContext,
   options: Parsed['options'],
-): Promise<Record<string, string>> {
-  const variables = await variablesOf(options, context);
-  if ((variables['RESTIC_REPOSITORY'] ?? '') === '')
+): ReturnType<typeof repositoryOf> {
+  const chosen = await repositoryOf(options, context);
+  const address = addressOf(chosen.repository);
+  if (chosen.storage === undefined && address === '')
     throw usage('give a file, or a repository with --repo or RESTIC_REPOSITORY');
-  return variables;
+  const advice = adviceForUrl(address);
+  if (advice !== null) throw usage(advice.message, advice.hint);
+  return chosen;
 }

@@ -72,7 +72,7 @@ export const volumeBackupCommand: Definition = defineCommand('volume backup', ru
 
 async function runBackup({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
   const body = {
-    repository: await variablesOf(options, context),
+    ...(await repositoryOf(options, context)),
     isToCreate: options['init'] === true,
     ...pauseOf(options),
     ...given(options, { command: 'dump', container: 'container' }),
@@ -100,7 +100,7 @@ export const volumeRestoreCommand: Definition = defineCommand('volume restore', 
 
 async function runRestore({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
   const body = {
-    repository: await variablesOf(options, context),
+    ...(await repositoryOf(options, context)),
     ...given(options, {
       command: 'load',
       container: 'container',
@@ -133,6 +133,21 @@ export function given<Key extends string>(
     if (typeof value === 'string') found[key] = value;
   }
   return found;
+}
+
+/** The keys of a request that choose its repository. A storage has its own variables. */
+export async function repositoryOf(
+  options: Parsed['options'],
+  context: CliContext,
+): Promise<{ readonly repository: Record<string, string>; readonly storage?: string }> {
+  const { storage } = given(options, { storage: 'storage' });
+  if (storage === undefined) return { repository: await variablesOf(options, context) };
+  if (options['repo'] !== undefined || options['passwordFile'] !== undefined)
+    throw usage(
+      '--storage has its own repository and password, so it takes neither --repo nor --password-file',
+      `to store them under this name: flotilla backup storage add ${storage} --repo REPOSITORY`,
+    );
+  return { repository: {}, storage };
 }
 
 /** Files are read here, because restic runs on another node. */

@@ -12,22 +12,22 @@ import { Empty, Loaded } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { NewSchedule } from './schedule-form.tsx';
 import { Protection } from './protection.tsx';
-import { nullWithoutSchedule, RepositoryFields, repositoryOf } from './repository-fields.tsx';
 import { Schedules, useSchedules } from './schedules.tsx';
 import { SnapshotChoice } from './snapshot-choice.tsx';
+import { nullWithoutSchedule, repositoryOf, StorageChoice } from './storage-choice.tsx';
 
 type Props = { readonly project: string };
 
 export function ApplicationBackups({ project }: Props): ReactNode {
   const isAdmin = useCan('admin');
   const backUp = (form: FormData): Started => {
-    const body = { repository: repositoryOf(form), isToCreate: form.has('create') };
+    const body = { ...repositoryOf(form), isToCreate: form.has('create') };
     return startChange(`Back up ${project}`, client.events(backUpProject, { project, body }), {
       isKept: true,
     });
   };
   const restore = (form: FormData): Started => {
-    const body = { repository: repositoryOf(form), snapshot: fieldOf(form, 'snapshot') };
+    const body = { ...repositoryOf(form), snapshot: fieldOf(form, 'snapshot') };
     return startChange(`Restore ${project}`, client.events(restoreProject, { project, body }), {
       isKept: true,
     });
@@ -48,7 +48,7 @@ export function ApplicationBackups({ project }: Props): ReactNode {
           verb="Back up"
           onConfirm={backUp}
         >
-          <RepositoryFields isOptional canCreate />
+          {isAdmin ? <AdminStorage project={project} /> : <StorageChoice hasSchedule canCreate />}
         </DialogButton>
         <DialogButton
           label={
@@ -65,9 +65,7 @@ export function ApplicationBackups({ project }: Props): ReactNode {
             This replaces the data and the services of <strong>{project}</strong>. The present data is
             kept in other volumes. Leave this tab open until the restore is done.
           </p>
-          <SnapshotChoice
-            list={(repository) => client.call(listProjectBackups, { project, body: { repository } })}
-          />
+          <SnapshotChoice list={(body) => client.call(listProjectBackups, { project, body })} />
         </DialogButton>
         {isAdmin && <NewSchedule project={project} />}
       </div>
@@ -75,6 +73,12 @@ export function ApplicationBackups({ project }: Props): ReactNode {
       <Protection project={project} />
     </>
   );
+}
+
+/** Begins with the storage of the application's schedule. */
+function AdminStorage({ project }: Props): ReactNode {
+  const own = useSchedules().data?.find((one) => one.source === `application ${project}`);
+  return <StorageChoice present={own?.storage} canCreate />;
 }
 
 function WithSchedules({ project }: Props): ReactNode {

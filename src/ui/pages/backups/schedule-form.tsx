@@ -5,10 +5,12 @@ import {
   listBackupSchedules,
   type ListedBackupSchedule,
   putBackupSchedule,
+  runBackupSchedule,
 } from '../../../api/schedules.ts';
+import { freeName } from '../../../model/backups/storages.ts';
 import { keepUsual } from '../../../model/schedules/backup-settings.ts';
 import { type BackupPlan, keepAll } from '../../../model/schedules/schedules.ts';
-import { type Started, startChange } from '../../data/changes.ts';
+import { startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { useApplications } from '../../data/cluster.ts';
 import { useQuery } from '../../data/query.ts';
@@ -17,7 +19,8 @@ import { Choice, Field } from '../../parts/fields.tsx';
 import { isAnonymous } from '../volumes/volumes.tsx';
 import { DumpFields, dumpOf } from './dump-fields.tsx';
 import { RehearsalFields, rehearsalOf } from './rehearsal-fields.tsx';
-import { RepositoryFields, repositoryOf } from './repository-fields.tsx';
+import { repositoryOf, StorageChoice } from './storage-choice.tsx';
+import { saveStorage, StorageFields } from './storages.tsx';
 
 /** With `project`, only that application and its volumes are offered. */
 type Props = { readonly project?: string | undefined };
@@ -25,11 +28,14 @@ type Props = { readonly project?: string | undefined };
 type Source = BackupPlan['source'];
 
 export function NewSchedule({ project }: Props): ReactNode {
-  const create = (form: FormData): Started => {
+  const create = async (form: FormData): Promise<void> => {
     const name = fieldOf(form, 'name');
     const [kind = '', subject = ''] = fieldOf(form, 'source').split(' ');
-    const body = bodyOf(form, sourceOf(form, kind, subject));
-    return startChange(`Schedule ${name}`, client.call(putBackupSchedule, { name, body }));
+    await client.call(putBackupSchedule, {
+      name,
+      body: await bodyOf(form, sourceOf(form, kind, subject)),
+    });
+    if (form.has('runNow')) await client.call(runBackupSchedule, { name });
   };
   return (
     <DialogButton
@@ -41,12 +47,15 @@ export function NewSchedule({ project }: Props): ReactNode {
       }
       title="New backup schedule"
       verb="Save"
-      onConfirm={create}
+      onConfirm={(form) => startChange(`Schedule ${fieldOf(form, 'name')}`, create(form))}
     >
       <NameField project={project} />
       <SourceFields project={project} />
       <TimeFields />
-      <RepositoryChoice />
+      <StorageChoice newStorage={<StorageFields />} />
+      <Choice name="runNow" defaultChecked>
+        Make the first backup now
+      </Choice>
     </DialogButton>
   );
 }
@@ -55,23 +64,20 @@ export function NewSchedule({ project }: Props): ReactNode {
 export function EditSchedule({
   name,
   plan,
+  storage,
 }: {
   readonly name: string;
   readonly plan: BackupPlan;
+  readonly storage: string | undefined;
 }): ReactNode {
   const { source: present } = plan;
-  const save = (form: FormData): Started => {
+  const save = async (form: FormData): Promise<void> => {
     const source: Source =
       present.kind === 'store'
         ? { kind: 'store', dir: fieldOf(form, 'dir') }
         : sourceOf(form, present.kind, 'name' in present ? present.name : '');
-    const call = client.call(putBackupSchedule, {
-      name,
-      update: true,
-      reset: emptied(source),
-      body: bodyOf(form, source),
-    });
-    return startChange(`Change ${name}`, call);
+    const body = await bodyOf(form, source);
+    await client.call(putBackupSchedule, { name, update: true, reset: emptied(source), body });
   };
   return (
     <DialogButton
@@ -80,7 +86,7 @@ export function EditSchedule({
       name={`Edit schedule ${name}`}
       title={`Edit schedule ${name}`}
       verb="Save"
-      onConfirm={save}
+      onConfirm={(form) => startChange(`Change ${name}`, save(form))}
     >
       <TimeFields plan={plan} />
       {present.kind === 'application' && <RehearsalFields present={present.rehearsal} />}
@@ -88,7 +94,7 @@ export function EditSchedule({
       {present.kind === 'store' ? (
         <Field label="Directory" name="dir" defaultValue={present.dir} required />
       ) : (
-        <RepositoryChoice own={name} />
+        <StorageChoice present={storage} newStorage={<StorageFields />} />
       )}
     </DialogButton>
   );
@@ -100,13 +106,15 @@ function useAllSchedules(): readonly ListedBackupSchedule[] | undefined {
 
 /** All applications share these names, so a second `nightly` would end the backups of the first. */
 function NameField({ project }: Props): ReactNode {
-  const [name, setName] = useState('');
-  const taken = useAllSchedules()?.find((one) => one.name === name);
+  const [typed, setName] = useState<string | null>(null);
+  const all = useAllSchedules() ?? [];
+  const name = typed ?? freeName(project === undefined ? 'nightly' : `${project}-nightly`, all);
+  const taken = all.find((one) => one.name === name);
   return (
     <Field
       label="Name"
       name="name"
-      placeholder={`${project ?? 'shop'}-nightly`}
+      value={name}
       about={
         taken && `${name} already backs up the ${taken.source}. To change it, press Edit in its row.`
       }
@@ -149,7 +157,7 @@ function SourceFields({ project }: Props): ReactNode {
           {group('One volume', 'volume', volumes)}
         </select>
       </label>
-      {kind === 'application' && <RehearsalFields />}
+      {kind === 'application' && <RehearsalFields present={{}} />}
       {kind === 'volume' && <DumpFields verb="print" />}
     </>
   );
@@ -195,49 +203,20 @@ function TimeFields({ plan }: { readonly plan?: BackupPlan }): ReactNode {
   );
 }
 
-/** Offers each repository that a schedule has, so that nobody types its password again. `own` comes first. */
-function RepositoryChoice({ own }: { readonly own?: string }): ReactNode {
-  const [chosen, choose] = useState<string | null>(null);
-  const all = useAllSchedules();
-  if (all === undefined) return null;
-  const offered = all
-    .filter(({ plan }) => plan !== undefined && plan.source.kind !== 'store')
-    .toSorted((a, b) => Number(b.name === own) - Number(a.name === own))
-    .filter((one, index, sorted) => sorted.findIndex(({ target }) => target === one.target) === index);
-  const lender = chosen ?? offered[0]?.name ?? '';
-  return (
-    <>
-      {offered.length > 0 && (
-        <label>
-          Where to
-          <select name="lender" value={lender} onChange={(event) => choose(event.target.value)}>
-            {offered.map(({ name, target }) => (
-              <option key={name} value={name}>
-                {target}
-              </option>
-            ))}
-            <option value="">Somewhere else</option>
-          </select>
-        </label>
-      )}
-      {lender === '' && <RepositoryFields canCreate />}
-    </>
-  );
-}
-
-function bodyOf(form: FormData, source: Source) {
-  const lender = fieldOf(form, 'lender');
+/** Stores a new storage first. */
+async function bodyOf(form: FormData, source: Source) {
   const plan: BackupPlan = {
     cron: fieldOf(form, 'cron'),
     timezone: fieldOf(form, 'timezone').trim(),
     keep: form.has('keep') ? Number(fieldOf(form, 'keep')) : keepAll,
     source,
   };
-  return { plan, isToCreate: form.has('create'), ...(lender !== '' && { repositoryOf: lender }) };
+  const storage = form.has('storageName') ? await saveStorage(form) : repositoryOf(form).storage;
+  return { plan, ...(storage !== undefined && { storage }) };
 }
 
 function sourceOf(form: FormData, kind: string, name: string): Source {
-  const repository = repositoryOf(form);
+  const repository = {};
   if (kind === 'volume') return { kind, name, repository, ...dumpOf(form) };
   if (kind === 'application') return { kind, name, repository, ...rehearsalOf(form) };
   return { kind: 'store-snapshot', repository };

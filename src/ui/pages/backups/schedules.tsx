@@ -11,6 +11,7 @@ import { Empty, Loaded, Page } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { LastRun } from '../jobs.tsx';
 import { EditSchedule, NewSchedule } from './schedule-form.tsx';
+import { NewStorage, Storages } from './storages.tsx';
 
 type Schedule = api.ListedBackupSchedule;
 
@@ -23,7 +24,12 @@ export function BackupsPage(): ReactNode {
     <Page
       title="Backups"
       about="To restore an application, open its tab Backups. To restore a volume, open the page Volumes."
-      actions={<NewSchedule />}
+      actions={
+        <>
+          <NewStorage />
+          <NewSchedule />
+        </>
+      }
     >
       <Loaded result={useSchedules()}>
         {(all) =>
@@ -37,6 +43,7 @@ export function BackupsPage(): ReactNode {
           )
         }
       </Loaded>
+      <Storages />
     </Page>
   );
 }
@@ -61,7 +68,8 @@ export function Schedules({ schedules }: { readonly schedules: readonly Schedule
           kind: 'wide',
           cell: (one) => (
             <>
-              {one.target} <small>keeps {one.keep === keepAll ? 'all' : one.keep}</small>
+              <span title={one.target}>{one.storage ?? one.target}</span>{' '}
+              <small>keeps {one.keep === keepAll ? 'all' : one.keep}</small>
             </>
           ),
         },
@@ -91,7 +99,7 @@ export function Schedules({ schedules }: { readonly schedules: readonly Schedule
 }
 
 function ScheduleActions({
-  schedule: { name, plan, pausedMs, runs },
+  schedule: { name, plan, storage, pausedMs, runs },
 }: {
   readonly schedule: Schedule;
 }): ReactNode {
@@ -109,7 +117,7 @@ function ScheduleActions({
       >
         {verb}
       </button>
-      {plan && <EditSchedule name={name} plan={plan} />}
+      {plan && <EditSchedule name={name} plan={plan} storage={storage} />}
       <RemoveButton
         what={`schedule ${name}`}
         onConfirm={() => startChange(`Remove ${name}`, client.call(api.removeBackupSchedule, { name }))}

@@ -2,16 +2,10 @@ import { type ReactNode, useEffect, useState } from 'react';
 import { listedSize } from '../../../base/units.ts';
 import { problemOf } from '../../data/problem.ts';
 import type { Result } from '../../data/query.ts';
-import { MoreFields } from '../../parts/fields.tsx';
 import { Note } from '../../parts/notes.tsx';
 import { Loaded } from '../../parts/page.tsx';
 import { DumpFields } from './dump-fields.tsx';
-import {
-  nullWithoutSchedule,
-  type Repository,
-  RepositoryFields,
-  repositoryOf,
-} from './repository-fields.tsx';
+import { nullWithoutSchedule, type Repository, repositoryOf, StorageChoice } from './storage-choice.tsx';
 
 type Snapshot = {
   readonly id: string;
@@ -22,38 +16,37 @@ type Snapshot = {
 };
 
 const waiting = { data: undefined, problem: null };
+const scheduled: Repository = { repository: {} };
 
 /** The fields of a restore. It begins with the snapshots in the schedule's repository. */
 export function SnapshotChoice(props: {
   readonly list: (repository: Repository) => Promise<readonly Snapshot[]>;
 }): ReactNode {
   const [result, setResult] = useState<Result<readonly Snapshot[] | null>>(waiting);
-  const [repository, setRepository] = useState<Repository | null>(null);
+  // null: the user is still filling in the fields of a repository.
+  const [repository, setRepository] = useState<Repository | null>(scheduled);
+  const [hasSchedule, setHasSchedule] = useState(true);
   const [chosen, choose] = useState('');
   useEffect(() => {
     let isCurrent = true;
     const show = (next: typeof result): void => (isCurrent ? setResult(next) : undefined);
-    const listed = props.list(repository ?? {});
-    show(waiting);
-    (repository === null ? listed.catch(nullWithoutSchedule) : listed).then(
-      (data) => show({ data, problem: null }),
+    show(repository === null ? { data: null, problem: null } : waiting);
+    if (repository === null) return undefined;
+    const listed = props.list(repository);
+    (repository === scheduled ? listed.catch(nullWithoutSchedule) : listed).then(
+      (data) => {
+        if (data === null) setHasSchedule(false);
+        show({ data, problem: null });
+      },
       (error: unknown) => show({ data: undefined, problem: problemOf(error) }),
     );
     return () => void (isCurrent = false);
   }, [repository]);
   const snapshots = result.data ?? [];
-  // Unknown until the first answer.
-  const isScheduled =
-    repository === null && result === waiting ? undefined : repository === null && snapshots.length > 0;
   return (
     <>
-      <MoreFields
-        title={
-          isScheduled ? 'Use another repository than that of the schedule' : 'Where the snapshots are'
-        }
-        isOpen={isScheduled === false}
-      >
-        <RepositoryFields isOptional />
+      <StorageChoice hasSchedule={hasSchedule} onChoose={setRepository} />
+      {result !== waiting && snapshots.length === 0 && (
         <div>
           <button
             type="button"
@@ -64,7 +57,7 @@ export function SnapshotChoice(props: {
             List the snapshots
           </button>
         </div>
-      </MoreFields>
+      )}
       <Loaded result={result}>
         {(all) => all?.length === 0 && <Note tone="info">This repository has no snapshot of it.</Note>}
       </Loaded>

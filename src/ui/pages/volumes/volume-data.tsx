@@ -11,8 +11,8 @@ import { useQuery } from '../../data/query.ts';
 import { DialogButton, fieldOf } from '../../parts/dialog.tsx';
 import { Loaded } from '../../parts/page.tsx';
 import { DumpFields, dumpOf } from '../backups/dump-fields.tsx';
-import { RepositoryFields, repositoryOf } from '../backups/repository-fields.tsx';
 import { SnapshotChoice } from '../backups/snapshot-choice.tsx';
+import { repositoryOf, StorageChoice } from '../backups/storage-choice.tsx';
 
 /** Their results name snapshots and copies. */
 const kept = { isKept: true };
@@ -132,12 +132,12 @@ function Promotion({ name }: { readonly name: string }): ReactNode {
 
 export function BackupButtons({ name }: { readonly name: string }): ReactNode {
   const backUp = (form: FormData): Started => {
-    const body = { repository: repositoryOf(form), isToCreate: form.has('create'), ...dumpOf(form) };
+    const body = { ...repositoryOf(form), isToCreate: form.has('create'), ...dumpOf(form) };
     return startChange(`Back up ${name}`, client.events(backUpVolume, { name, body }), kept);
   };
   const restore = (form: FormData): Started => {
     const body = {
-      repository: repositoryOf(form),
+      ...repositoryOf(form),
       snapshot: fieldOf(form, 'snapshot'),
       ...dumpOf(form),
     };
@@ -161,7 +161,7 @@ export function BackupButtons({ name }: { readonly name: string }): ReactNode {
           Restic saves the volume from its node. Its services pause meanwhile. Nothing in this form is
           stored.
         </p>
-        <RepositoryFields canCreate />
+        <StorageChoice canCreate />
         <DumpFields verb="print" />
       </DialogButton>
       <DialogButton
@@ -181,9 +181,7 @@ export function BackupButtons({ name }: { readonly name: string }): ReactNode {
           A snapshot of files replaces the files in <strong>{name}</strong>, and restarts its services.
           The present files are kept as another volume.
         </p>
-        <SnapshotChoice
-          list={(repository) => client.call(listVolumeSnapshots, { name, body: { repository } })}
-        />
+        <SnapshotChoice list={(body) => client.call(listVolumeSnapshots, { name, body })} />
       </DialogButton>
     </>
   );
