@@ -114,6 +114,8 @@ export type DaemonControls = {
     readonly runner: () => Promise<GitRuns>;
     /** Opens the port. Errors: DAEMON_GIT_FAILED. */
     readonly webhookUrl: (projectName: string) => Promise<string>;
+    /** Where browsers on other machines reach the web UI; null if they don't. */
+    readonly uiOrigin: () => string | null;
   };
   /** The environment of a child process that calls this daemon as a user would. */
   readonly clientEnv: Readonly<Record<string, string | undefined>>;

@@ -28,10 +28,13 @@ export type GitSettings = ValueOf<typeof gitSettings>;
 export const gitSettings = named(
   'GitSettings',
   'How an application is deployed from a repository. `pollMs` 0: never. `secrets`: variables that logs hide. In an ' +
-    'update, missing keys and variables stay, and null or "" removes one. A limit for builds of 0 is the default.',
+    'update, missing keys and variables stay, and null or "" removes one. A limit for builds of 0 is the default. ' +
+    '`tags`: a pattern, whose highest tag is deployed in place of a branch. `reportsStatus`: runs set the status of ' +
+    'their commits, with `statusToken` or `token`. `statusUrl`: the page of the repository, if `url` does not tell it.',
   object({
     url: optional(text),
     branch: optional(textLike('the name of a branch', branchPattern)),
+    tags: optional(textLike('the name of a tag, with * for any text', /^[^\0- ~^:?[\\]{0,255}$/)),
     files: optional(listOf(text)),
     skipsOverride: optional(flag),
     profiles: optional(listOf(text)),
@@ -57,6 +60,9 @@ export const gitSettings = named(
     username: optional(textLike('one line', /^[^\0\r\n]*$/)),
     token: optional(text),
     sshKey: optional(text),
+    reportsStatus: optional(flag),
+    statusUrl: optional(text),
+    statusToken: optional(text),
     variables: optional(variables),
     secrets: optional(variables),
     logins: optional(listOf(registryLogin)),
@@ -72,6 +78,7 @@ const gitSource = named(
     project: text,
     url: text,
     branch: text,
+    tags: optional(text),
     pollMs: integer,
     hasWebhook: flag,
     files: optional(listOf(text)),
@@ -84,6 +91,9 @@ const gitSource = named(
     previewDomain: optional(text),
     publicKey: optional(text),
     problem: optional(text),
+    reportsStatus: optional(flag),
+    statusUrl: optional(text),
+    statusProblem: optional(text),
     pausedMs: optional(number),
     lastRun: nullable(gitRun),
   }),

@@ -191,7 +191,11 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     log,
     restart,
     env,
-    git: { runner: () => git.runner(), webhookUrl: (name) => git.webhookUrl(name) },
+    git: {
+      runner: () => git.runner(),
+      webhookUrl: (name) => git.webhookUrl(name),
+      uiOrigin: () => git.uiOrigin(),
+    },
     createUiLink: (token, warn) => web.createLink(token, warn),
   });
   const { queries } = parts;

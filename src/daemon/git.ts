@@ -78,6 +78,7 @@ export function gitOnDemand(config: DaemonConfig, parts: Context, dispatch: Disp
   };
   return {
     runner: openRunner,
+    uiOrigin: () => publishedUrl(parts) ?? config.ui.network?.origin ?? null,
     webhookUrl: async (project) => {
       const { network } = config.ui;
       const published = publishedUrl(parts);

@@ -24,6 +24,15 @@ export function parseGitUrl(text: string): Parsed<GitRemote> {
   return parsed({ kind, host: url.hostname.toLowerCase(), server: `${url.protocol}//${url.host}` });
 }
 
+/** The address of a repository in a browser. For an ssh URL, that is a guess. null: the URL is invalid. */
+export function webPageOf(url: string): string | null {
+  const remote = parseGitUrl(url);
+  if (!remote.ok) return null;
+  const { kind, host, server } = remote.value;
+  const path = partsOf(url).path.replace(/(?:\.git)?\/*$/, '');
+  return `${kind === 'http' ? server : `https://${host}`}/${path}`;
+}
+
 /** The URL of a submodule; one that begins with a dot is relative to that of its repository. */
 export function submoduleUrl(parent: string, given: string): string {
   if (!/^\.\.?\//.test(given)) return given;

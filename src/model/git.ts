@@ -33,6 +33,8 @@ export type GitRun = {
   /** The tag or commit that it deploys in place of the branch, and what the branch had then. */
   readonly ref?: string | undefined;
   readonly tip?: string | undefined;
+  /** The tag that it has fetched, if the repository follows tags. */
+  readonly tag?: string | undefined;
   /** The release that it has begun. */
   readonly releaseId?: string | undefined;
   readonly createdMs: number;
@@ -59,6 +61,7 @@ export const gitRun: Shape<GitRun> = named(
     user: optional(text),
     ref: optional(text),
     tip: optional(text),
+    tag: optional(text),
     releaseId: optional(text),
     createdMs: number,
     startedMs: optional(number),
@@ -176,7 +179,7 @@ export function withRollback(
   return runs.map((one) => (isUndone(one) ? { ...one, ending: 'rolled-back' } : one));
 }
 
-/** What a change of settings is about. `source`: the URL or the branch. `content`: files, variables and the test. */
+/** What a change of settings is about. `source`: the URL, the branch or the tags. `content`: files, variables and the test. */
 export type SettingsChange = 'source' | 'content' | 'credentials' | 'triggers';
 
 /** The run that a change of settings starts, or why it starts none. In: runs from `withRollback`. */

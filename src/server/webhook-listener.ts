@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { NodeParts } from '../actions/context.ts';
 import type { Dispatch } from '../actions/dispatch.ts';
 import { sourceRecords } from '../actions/git/records.ts';
-import { pushesOf, verifyWebhook, wrongSignature } from '../actions/git/webhooks.ts';
+import { followedPush, verifyWebhook, wrongSignature } from '../actions/git/webhooks.ts';
 import { noteGitPush, syncGitPreviews, webhookPath } from '../api/git.ts';
 import { AppError, isAppError } from '../base/app-error.ts';
 import { timeout } from '../base/clock.ts';
@@ -101,13 +101,12 @@ export class Webhooks {
       webhookSecret,
       hasWebhook,
       branch,
+      tags,
       previews = [],
     } = queries.record(sourceRecords, project)?.value.settings ?? {};
     if (hasWebhook !== true || webhookSecret === undefined) throw wrongSignature();
     const delivery = verifyWebhook({ headers: request.headers, body }, webhookSecret, clock.nowMs());
-    const push = pushesOf(body).find(
-      (one) => one.branch === (branch || one.defaultBranch || one.branch),
-    );
+    const push = followedPush(body, { branch, tags });
     const signal = timeout(clock, requestMsMax);
     const caller = {
       via: 'socket',
@@ -128,12 +127,8 @@ export class Webhooks {
         async () => ({ parameters: { project }, body: undefined }),
         caller,
       );
-    if (push === undefined) return previews.length > 0 ? {} : null;
-    const parameters = {
-      project,
-      delivery,
-      commit: branch || push.defaultBranch ? push.commit : undefined,
-    };
+    if (push === null) return previews.length > 0 ? {} : null;
+    const parameters = { project, delivery, commit: push.commit };
     return dispatch(noteGitPush, async () => ({ parameters, body: undefined }), caller);
   }
 

@@ -96,9 +96,18 @@ LEVEL = Error
     const git = async (...words: string[]) =>
       (await promisify(execFile)('git', [...identity, ...words], { cwd, env })).stdout.trim();
     await git('init', '-q', '-b', 'main');
+    const pushRef = (ref: string) =>
+      git('push', '-q', `http://team:${token}@127.0.0.1:${port}/team/${name}.git`, ref);
     return {
       dir: cwd,
       git,
+      pushRef,
+      /** The newest first. */
+      statuses: async (commit: string) => {
+        const path = `/api/v1/repos/team/${name}/statuses/${commit}`;
+        const response = await fetch(`${url}${path}`, { headers: { authorization: `token ${token}` } });
+        return (await response.json()).sort((a, b) => b.id - a.id);
+      },
       /** Commits these files and all other changes, and returns the commit. */
       push: async (files: Readonly<Record<string, string>> = {}): Promise<string> => {
         for (const [path, text] of Object.entries(files)) {
@@ -107,7 +116,7 @@ LEVEL = Error
         }
         await git('add', '-A');
         await git('commit', '-q', '--allow-empty', '-m', `Change ${Object.keys(files).join(', ')}`);
-        await git('push', '-q', `http://team:${token}@127.0.0.1:${port}/team/${name}.git`, 'main');
+        await pushRef('main');
         return git('rev-parse', 'HEAD');
       },
       addWebhook: (to: string, secret: string) =>

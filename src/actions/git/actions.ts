@@ -33,6 +33,7 @@ export const gitActions: readonly Action[] = [
         project,
         url,
         branch,
+        tags: settings.tags || undefined,
         pollMs,
         hasWebhook,
         files: settings.files,
@@ -46,6 +47,9 @@ export const gitActions: readonly Action[] = [
         publicKey,
         pausedMs: queries.record(pauseRecords, project)?.value,
         problem: runner?.problemOf(project),
+        reportsStatus: settings.reportsStatus,
+        statusUrl: settings.statusUrl || undefined,
+        statusProblem: runner?.statusProblemOf(project),
         lastRun,
       };
     });

@@ -29,6 +29,7 @@ export type FetchedCommit = {
   readonly subject: string;
   readonly author: string;
   readonly tip: string | undefined;
+  readonly tag: string | undefined;
   readonly knownHosts: string;
 };
 

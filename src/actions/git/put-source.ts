@@ -8,6 +8,7 @@ import { isPermitted } from '../../model/confine/permits.ts';
 import { pauseRecords, runAfterUpdate, type SettingsChange } from '../../model/git.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
 import { parseGitUrl } from '../../model/git-urls.ts';
+import { isBeforeVersion5 } from '../../model/node-version.ts';
 import type { Caller } from '../caller.ts';
 import { permitsOf } from '../confine/holdings.ts';
 import { notPermitted } from '../confine/refusal.ts';
@@ -15,6 +16,7 @@ import type { ManagerContext } from '../context.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import { found, requestRun, shownRuns, sourceRecords, type StoredSource } from './records.ts';
 import { generateKey } from './remote.ts';
+import { statusTargetOf } from './statuses/git-hosts.ts';
 import { newWebhookSecret } from './webhooks.ts';
 import { editVariables, type VariablesEdit } from '../revisions/variables.ts';
 
@@ -55,10 +57,14 @@ export async function putSource(
   if (user?.role === 'deployer' && isNewDomain && !isPermitted(permitsOf(context, project), domain))
     throw notPermitted(project, domain, 'the previews');
   checkValues(body);
+  checkStatusUrl(context, { project, body, user });
+  checkTags(context, body);
   const isSsh = remote.value.kind === 'ssh';
   if (body.token && remote.value.kind !== 'http') throw badRequest('a token needs an http or https URL');
   if (body.sshKey && !isSsh) throw badRequest('a deploy key needs an ssh URL');
   const wanted = changed(before, body);
+  if (body.reportsStatus === true && statusTargetOf(wanted.settings) === null)
+    throw badRequest('setting the status of commits needs a token', 'give one with --status-token-file');
   const key = isSsh && !wanted.settings.sshKey ? await generateKey(context, project) : null;
   const isNewHook = wanted.settings.hasWebhook === true && wanted.settings.webhookSecret === undefined;
   const webhookSecret = isNewHook ? newWebhookSecret() : undefined;
@@ -104,11 +110,41 @@ export async function putSource(
   return { ...started, webhookUrl, webhookSecret, publicKey: key?.publicKey };
 }
 
+function checkStatusUrl(
+  context: ManagerContext,
+  { project, body, user }: Pick<Put, 'project' | 'body'> & Pick<Caller, 'user'>,
+): void {
+  if (!body.statusUrl) return;
+  const page = parseGitUrl(body.statusUrl);
+  if (!page.ok || page.value.kind !== 'http')
+    throw badRequest(
+      'the URL for statuses must be the page of the repository, such as https://example.com/team/shop',
+    );
+  // Otherwise, whoever may change the settings could have a stored token sent to them.
+  if (!body.statusToken)
+    throw badRequest('a URL for statuses needs its token', 'add --status-token-file');
+  const download = { kind: 'download', value: page.value.host } as const;
+  if (user?.role === 'deployer' && !isPermitted(permitsOf(context, project), download))
+    throw notPermitted(project, download, 'the statuses of commits');
+}
+
+function checkTags({ queries }: ManagerContext, { branch, tags }: GitSettings): void {
+  if (!tags) return;
+  if (branch) throw badRequest('a repository follows either a branch or tags');
+  const outdated = queries.all('node').find((one) => one.role === 'manager' && isBeforeVersion5(one));
+  if (outdated !== undefined)
+    throw badRequest(
+      `manager ${outdated.hostname} has a version before 0.5.0, which would deploy the default branch`,
+      `upgrade ${outdated.hostname}`,
+    );
+}
+
 function checkValues(body: GitSettings): void {
   // NOTE: not in the shape, whose errors quote the value.
   if (body.webhookSecret !== undefined && !/^[!-~]{16,256}$/.test(body.webhookSecret))
     throw badRequest('the webhook secret must have 16 to 256 characters, without spaces');
-  if (/[\0\r\n]/.test(body.token ?? '')) throw badRequest('the token must be one line');
+  if (/[\0\r\n]/.test(`${body.token}${body.statusToken}`))
+    throw badRequest('the token must be one line');
   // The labels of a branch and of its routes have to fit in front of it.
   if ((body.previewDomain ?? '').length > 140)
     throw badRequest('the domain of previews has at most 140 characters');
@@ -137,11 +173,15 @@ const triggerKeys: readonly string[] = [
   'previews',
   'previewDomain',
   'previewsMax',
+  'reportsStatus',
+  'statusUrl',
+  'statusToken',
 ];
 /** These only matter to a run that has failed without them. The same URL again renews the key of its server. */
 const credentialKeys: readonly string[] = [
   'url',
   'branch',
+  'tags',
   'username',
   'token',
   'sshKey',
@@ -153,8 +193,9 @@ const credentialKeys: readonly string[] = [
 
 /** The most far-reaching part of an update. One without any settings asks for a run. */
 function changeOf(before: GitSettings, body: GitSettings): SettingsChange {
-  const { url = before.url, branch = before.branch } = body;
+  const { url = before.url, branch = before.branch, tags = before.tags } = body;
   if (url !== before.url || (branch ?? '') !== (before.branch ?? '')) return 'source';
+  if ((tags ?? '') !== (before.tags ?? '')) return 'source';
   const isEmpty = (key: string, value: unknown): boolean =>
     value === undefined ||
     (['variables', 'secrets', 'logins'].includes(key) && Object.keys(Object(value)).length === 0);
@@ -167,7 +208,12 @@ function changeOf(before: GitSettings, body: GitSettings): SettingsChange {
 
 /** A URL starts afresh with what was known of its server. Credentials never follow it to another one. */
 function changed(before: StoredSource | null, body: GitSettings): Omit<StoredSource, 'id'> {
-  const old = before?.settings ?? { pollMs: 60_000, skipsOverride: true, testHasEgress: false };
+  const old: GitSettings = before?.settings ?? {
+    pollMs: 60_000,
+    skipsOverride: true,
+    testHasEgress: false,
+    reportsStatus: true,
+  };
   const serverOf = (url: string = ''): string => {
     const remote = parseGitUrl(url);
     return remote.ok ? remote.value.server : '';
@@ -178,7 +224,11 @@ function changed(before: StoredSource | null, body: GitSettings): Omit<StoredSou
   );
   const settings = {
     ...old,
-    ...(isMoved ? { token: '', username: '', sshKey: '' } : {}),
+    ...(isMoved ? { token: '', username: '', sshKey: '', statusUrl: '', statusToken: '' } : {}),
+    ...(body.statusUrl === '' && old.statusUrl ? { statusToken: '' } : {}),
+    ...(body.statusToken ? { reportsStatus: true } : {}),
+    ...(body.tags ? { branch: '' } : {}),
+    ...(body.branch ? { tags: '' } : {}),
     ...body,
     ...(body.hasWebhook === false ? { webhookSecret: undefined } : {}),
     variables: {},

@@ -1,5 +1,6 @@
 import { randomHexId } from '../../base/ids.ts';
 import { gitEnvironment } from '../../engine/build/fetch-git.ts';
+import { newestTag } from '../../model/git-names.ts';
 import { ensureDir, readTextIfThere, removeTree, writeFileWhole } from '../../os/files.ts';
 import { proxyVariables } from '../../os/outbound/proxy-rules.ts';
 import { run } from '../../os/spawn.ts';
@@ -20,10 +21,12 @@ export type Branches = {
 export class Remote {
   readonly #access: GitAccess;
   readonly #branch: string;
+  readonly #tags: string;
 
-  private constructor(access: GitAccess, branch: string) {
+  private constructor(access: GitAccess, { branch = '', tags = '' }: StoredSource['settings']) {
     this.#access = access;
     this.#branch = branch;
+    this.#tags = tags;
   }
 
   /** `knownHosts`: with the key of the server, if this was the first connection. */
@@ -34,18 +37,20 @@ export class Remote {
   ): Promise<{ readonly result: T; readonly knownHosts: string }> {
     return withKeyDir(parts, async (keyDir) => {
       const { settings } = source;
-      const { sshKey = '', branch = '' } = settings;
+      const { sshKey = '' } = settings;
       if (sshKey !== '') {
         await writeFileWhole(`${keyDir}/key`, `${sshKey.replaceAll('\r', '').trim()}\n`, 0o600);
         await writeFileWhole(`${keyDir}/known_hosts`, source.knownHosts ?? '');
       }
       const environment = { ...gitEnvironment, ...proxyVariables(parts.proxies) };
-      const result = await work(new Remote({ settings, keyDir, environment, signal }, branch));
+      const result = await work(new Remote({ settings, keyDir, environment, signal }, settings));
       return { result, knownHosts: (await readTextIfThere(`${keyDir}/known_hosts`)) ?? '' };
     });
   }
 
-  async tip(): Promise<string> {
+  /** The commit to deploy. undefined: the repository follows tags, and has none yet. */
+  async tip(): Promise<string | undefined> {
+    if (this.#tags !== '') return (await this.#newestTag())?.commit;
     const { url = '' } = this.#access.settings;
     const ref = this.#branchRef();
     const { code, stdout, stderr } = await runGit(this.#access, ['ls-remote', '--', url, ref]);
@@ -76,14 +81,37 @@ export class Remote {
     };
   }
 
-  /** The newest files of the branch, or those of `ref`. */
-  checkOut({
+  /** The newest files of the branch or of the followed tags, or those of `ref`. */
+  async checkOut({
     ref,
     ...options
-  }: Omit<CheckOutOptions, 'wanted'> & { readonly ref: string | undefined }): ReturnType<
-    CheckOut['perform']
+  }: Omit<CheckOutOptions, 'wanted'> & { readonly ref: string | undefined }): Promise<
+    Awaited<ReturnType<CheckOut['perform']>> & { readonly tag: string | undefined }
   > {
-    return new CheckOut(this.#access, { ...options, wanted: ref ?? this.#branchRef() }).perform();
+    const followsTags = ref === undefined && this.#tags !== '';
+    const tag = followsTags ? (await this.#newestTag())?.name : undefined;
+    if (followsTags && tag === undefined)
+      throw gitFailed(
+        `the repository has no release with a tag like ${this.#tags}`,
+        'push such a tag, and it is deployed',
+      );
+    const wanted = tag === undefined ? (ref ?? this.#branchRef()) : `refs/tags/${tag}`;
+    return { ...(await new CheckOut(this.#access, { ...options, wanted }).perform()), tag };
+  }
+
+  async #newestTag(): Promise<Readonly<Record<'name' | 'commit', string>> | undefined> {
+    const { url = '' } = this.#access.settings;
+    const ref = `refs/tags/${this.#tags}`;
+    const words = ['ls-remote', '--tags', '--', url, ref, `${ref}^{}`];
+    const { code, stdout, stderr, isCut } = await runGit(this.#access, words);
+    if (code !== 0) throw new FetchError(url, stderr);
+    if (isCut)
+      throw gitFailed('the list of tags is larger than 1 MiB', 'give --tags a narrower pattern');
+    // The commit of an annotated tag is in a second line, which ends with ^{}.
+    const lines = [...stdout.matchAll(/^([\da-f]{40})\trefs\/tags\/(.+?)(?:\^\{\})?$/gm)];
+    const commits = new Map(lines.map(([, commit = '', name = '']) => [name, commit]));
+    const name = newestTag(this.#tags, [...commits.keys()]);
+    return name === undefined ? undefined : { name, commit: commits.get(name) ?? '' };
   }
 
   #branchRef(): string {

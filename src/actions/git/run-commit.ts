@@ -152,7 +152,8 @@ export class CommitRun {
         say: (line) => this.log.add(line),
         signal: AbortSignal.any([this.#term, this.#stop.signal]),
       });
-      const { commit, subject } = fetched;
+      const { commit, subject, tag } = fetched;
+      if (tag !== undefined) this.log.add(`Tag ${tag}`);
       this.log.add(`Commit ${commit.slice(0, 12)}: ${subject}`);
       await this.#store(fetched, knownHosts);
       this.#commit = commit;

@@ -6,6 +6,8 @@ export type GitRuns = {
   readonly logOf: (project: string, number: number) => RunLog | undefined;
   /** Why polling fails. */
   readonly problemOf: (project: string) => string | undefined;
+  /** Why commits get no status at their git host. */
+  readonly statusProblemOf: (project: string) => string | undefined;
   /** By application: why polling has failed at least twice in a row. */
   readonly lastingProblems: () => ReadonlyMap<string, string>;
   /** Makes the previews of a repository follow its branches soon. */
@@ -22,8 +24,8 @@ export class RunLog {
   readonly #lines: string[] = [];
   #dropped = 0;
 
-  constructor({ secrets = {}, logins = [], token, sshKey, webhookSecret }: GitSettings) {
-    const all = [...Object.values(secrets), token, sshKey, webhookSecret];
+  constructor({ secrets = {}, logins = [], token, statusToken, sshKey, webhookSecret }: GitSettings) {
+    const all = [...Object.values(secrets), token, statusToken, sshKey, webhookSecret];
     this.addSecrets([...all, ...logins.flatMap((one) => [one.password, one.identityToken])]);
   }
 

@@ -16,6 +16,7 @@ import { requestRun, gitSourceOf, keyOfSource, sourceRecords, type StoredSource 
 import { Remote } from './remote.ts';
 import { CommitRun, type GitParts, noteServer } from './run-commit.ts';
 import type { RunLog } from './run-log.ts';
+import { StatusReporter } from './statuses/status-reporter.ts';
 
 const runsAtOnceMax = 4;
 /** So that production never waits for previews alone. */
@@ -40,6 +41,7 @@ export class GitRunner {
   readonly #problems = new Map<string, { readonly message: string; readonly isLasting: boolean }>();
   #wake: Term['wake'] = () => undefined;
   #previews: PreviewWatcher | null = null;
+  #statuses: StatusReporter | null = null;
 
   constructor(parts: GitParts) {
     this.#parts = parts;
@@ -51,6 +53,7 @@ export class GitRunner {
     this.#previews = new PreviewWatcher(this.#parts, term, (project) =>
       [...this.#running].filter((one) => one.project === project),
     );
+    this.#statuses = new StatusReporter(this.#parts, () => this.#repositories());
     term.signal.addEventListener('abort', () => this.#problems.clear());
     const runs: Controller<Repository & { readonly run: GitRun }> = {
       name: 'git runs',
@@ -86,7 +89,12 @@ export class GitRunner {
       noteFailure: ({ key }, { error, count }) =>
         void this.#problems.set(key, { message: messageOf(error), isLasting: count > 1 }),
     };
-    return [runs, polls, ...this.#previews.controllers(changesGit)];
+    return [
+      runs,
+      polls,
+      this.#statuses.controller(changesGit),
+      ...this.#previews.controllers(changesGit),
+    ];
   }
 
   logOf(project: string, number: number): RunLog | undefined {
@@ -98,6 +106,11 @@ export class GitRunner {
     if (source === null) return undefined;
     const key = keyOfSource(project, source);
     return this.#problems.get(key)?.message ?? this.#previews?.problemOf(key);
+  }
+
+  statusProblemOf(project: string): string | undefined {
+    const source = gitSourceOf(this.#parts.queries, project);
+    return source === null ? undefined : this.#statuses?.problemOf({ project, source });
   }
 
   lastingProblems(): ReadonlyMap<string, string> {
@@ -175,6 +188,7 @@ export class GitRunner {
     const { result: commit, knownHosts } = await Remote.use(this.#parts, { source, signal }, (one) =>
       one.tip(),
     );
+    if (commit === undefined) return;
     const isNew = requestAfterPoll(this.#runsOf(project), commit) !== null;
     if (!isNew && knownHosts === (source.knownHosts ?? '')) return;
     await manager.records.edit((table) => {

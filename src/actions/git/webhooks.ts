@@ -1,6 +1,8 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import type { GitSettings } from '../../api/git.ts';
 import { AppError } from '../../base/app-error.ts';
 import { isRecord } from '../../base/record.ts';
+import { isFollowedTag } from '../../model/git-names.ts';
 
 export type Webhook = {
   /** By their names in lower case. */
@@ -54,33 +56,47 @@ export function verifyWebhook({ headers, body }: Webhook, secret: string, nowMs:
   throw wrongSignature();
 }
 
-type Push = { readonly branch: string; readonly commit: string; readonly defaultBranch: unknown };
+/** `ref`: such as refs/heads/main. `commit`: for an annotated tag, it may be the ID of the tag. */
+type Push = { readonly ref: string; readonly commit: string; readonly defaultBranch: unknown };
 
-/** The branches that got a commit; none for all other events. */
-export function pushesOf(body: Buffer): Push[] {
+/** The push that concerns a repository, with the commit that its run is expected to get; null if there is none. */
+export function followedPush(
+  body: Buffer,
+  { branch, tags }: Pick<GitSettings, 'branch' | 'tags'>,
+): { readonly commit: string | undefined } | null {
+  for (const { ref, commit, defaultBranch } of pushesOf(body)) {
+    const [, kind, name = ''] = /^refs\/(heads|tags)\/(.+)$/.exec(ref) ?? [];
+    const wanted = branch || defaultBranch;
+    if (
+      tags ? kind === 'tags' && isFollowedTag(tags, name) : kind === 'heads' && name === (wanted || name)
+    )
+      return { commit: !tags && wanted ? commit : undefined };
+  }
+  return null;
+}
+
+/** The branches and tags that got a commit; none for all other events. */
+function pushesOf(body: Buffer): Push[] {
   const event = parseJson(payloadOf(body).toString('utf8'));
   const { ref, after, project, repository, push } = isRecord(event) ? event : {};
   // GitHub, Gitea and GitLab use the same keys. Bitbucket lists all branches of a push.
   const changes = isRecord(push) && Array.isArray(push['changes']) ? push['changes'] : null;
-  const moved = changes?.map(bitbucketChange) ?? [
-    {
-      branch: typeof ref === 'string' ? /^refs\/heads\/(.+)$/.exec(ref)?.[1] : undefined,
-      commit: after,
-    },
-  ];
+  const moved = changes?.map(bitbucketChange) ?? [{ ref, commit: after }];
   const defaultBranch = [project, repository].find(isRecord)?.['default_branch'];
-  return moved.flatMap(({ branch, commit }) =>
-    // Zeros: the branch was deleted.
-    typeof branch === 'string' && typeof commit === 'string' && /^(?!0+$)[\da-f]{40}$/.test(commit)
-      ? { branch, commit, defaultBranch }
+  return moved.flatMap((one) =>
+    // Zeros: it was deleted.
+    typeof one.ref === 'string' &&
+    typeof one.commit === 'string' &&
+    /^(?!0+$)[\da-f]{40}$/.test(one.commit)
+      ? { ref: one.ref, commit: one.commit, defaultBranch }
       : [],
   );
 }
 
-function bitbucketChange(change: unknown): Record<'branch' | 'commit', unknown> {
+function bitbucketChange(change: unknown): Record<'ref' | 'commit', unknown> {
   const { type, name, target } = isRecord(change) && isRecord(change['new']) ? change['new'] : {};
   return {
-    branch: type === 'branch' ? name : undefined,
+    ref: typeof name === 'string' ? `refs/${type === 'branch' ? 'heads' : 'tags'}/${name}` : undefined,
     commit: isRecord(target) ? target['hash'] : undefined,
   };
 }

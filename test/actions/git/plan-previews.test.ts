@@ -7,7 +7,8 @@ import {
   previewProjectOf,
 } from '../../../src/model/confine/names.ts';
 import { hostPattern } from '../../../src/model/ingress/routes.ts';
-import { matchesBranch, planPreviews } from '../../../src/actions/git/previews/plan-previews.ts';
+import { matchesName } from '../../../src/model/git-names.ts';
+import { planPreviews } from '../../../src/actions/git/previews/plan-previews.ts';
 import { fc } from '../../property.ts';
 
 const branch = fc.string({
@@ -23,7 +24,7 @@ test('a pattern matches what the same regular expression matches', () => {
   fc.assert(
     fc.property(text('a', '/', '*'), text('a', '/', 'b'), (pattern, name) => {
       const expected = new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(name);
-      expect(matchesBranch([pattern], name)).toBe(expected);
+      expect(matchesName([pattern], name)).toBe(expected);
     }),
     { numRuns: 2000 },
   );

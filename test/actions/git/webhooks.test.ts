@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { RunLog } from '../../../src/actions/git/run-log.ts';
-import { newWebhookSecret, pushesOf, verifyWebhook } from '../../../src/actions/git/webhooks.ts';
+import { followedPush, newWebhookSecret, verifyWebhook } from '../../../src/actions/git/webhooks.ts';
 import { type GitRun, gitRunsMax, repeatedEnd, withRequest } from '../../../src/model/git.ts';
 import { fc } from '../../property.ts';
 import { parseGitUrl, submoduleUrl } from '../../../src/model/git-urls.ts';
@@ -61,18 +61,19 @@ test('a changed body, no signature and an old time are refused', () => {
 });
 
 test('only a new commit on a branch is a push, as JSON or as a form', () => {
-  const push = [{ branch: 'a/b', commit, defaultBranch: 'main' }];
-  expect(pushesOf(body)).toEqual(push);
-  expect(pushesOf(Buffer.from(new URLSearchParams({ payload: body.toString() }).toString()))).toEqual(
-    push,
-  );
+  const settings = { branch: 'a/b' };
+  const form = Buffer.from(new URLSearchParams({ payload: body.toString() }).toString());
+  expect(followedPush(body, settings)).toEqual({ commit });
+  expect(followedPush(form, settings)).toEqual({ commit });
+  expect(followedPush(body, {})).toBeNull();
+  expect(followedPush(body, { tags: '*' })).toBeNull();
   for (const other of [
     { zen: 'ping' },
-    { ...event, ref: 'refs/tags/v1' },
+    { ...event, ref: 'refs/tags/a/b' },
     { ...event, after: '0'.repeat(40) },
     null,
   ])
-    expect(pushesOf(Buffer.from(JSON.stringify(other)))).toEqual([]);
+    expect(followedPush(Buffer.from(JSON.stringify(other)), settings)).toBeNull();
 });
 
 test('Gitea signs the field of a form, and GitHub the whole form', () => {
@@ -89,13 +90,13 @@ test('Gitea signs the field of a form, and GitHub the whole form', () => {
   expect(verifyWebhook({ headers: gitea, body: longer }, secret, nowMs)).toBe(delivery);
 });
 
-test('a push to Bitbucket has all its branches, but no tags and no deletions', () => {
+test('a push to Bitbucket has all its branches and tags, but no deletions', () => {
   const moved = (type: string, name: string) => ({ new: { type, name, target: { hash: commit } } });
   const changes = [moved('tag', 'v1'), { new: null }, moved('branch', 'dev'), moved('branch', 'main')];
-  expect(pushesOf(Buffer.from(JSON.stringify({ push: { changes } })))).toMatchObject([
-    { branch: 'dev', commit },
-    { branch: 'main', commit },
-  ]);
+  const pushed = Buffer.from(JSON.stringify({ push: { changes } }));
+  for (const branch of ['dev', 'main']) expect(followedPush(pushed, { branch })).toEqual({ commit });
+  expect(followedPush(pushed, { branch: 'v1' })).toBeNull();
+  expect(followedPush(pushed, { tags: 'v*' })).toEqual({ commit: undefined });
 });
 
 test('only the URL of a server is a repository', () => {

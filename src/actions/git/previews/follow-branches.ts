@@ -2,7 +2,8 @@ import { randomId } from '../../../base/ids.ts';
 import type { RecordTable } from '../../../manager/records.ts';
 import { previewProjectOf } from '../../../model/confine/names.ts';
 import { pauseRecords, requestAfterPoll, runRecords } from '../../../model/git.ts';
-import { matchesBranch, planPreviews } from './plan-previews.ts';
+import { matchesName } from '../../../model/git-names.ts';
+import { planPreviews } from './plan-previews.ts';
 import { clusterPreviewsMax, previewRecords, previewsUsual } from '../../../model/git-previews.ts';
 import { previewsOf, requestRun, sourceRecords, type StoredSource } from '../records.ts';
 import type { Branches } from '../remote.ts';
@@ -21,7 +22,7 @@ export function followBranches(
 ): readonly string[] {
   const { previews: patterns = [], previewDomain = '', previewsMax = previewsUsual } = settings;
   const wanted = [...commits.keys()].filter(
-    (one) => one !== (settings.branch || defaultBranch) && matchesBranch(patterns, one),
+    (one) => one !== (settings.branch || defaultBranch) && matchesName(patterns, one),
   );
   const present = previewsOf(queries, project);
   const elsewhere = queries.records(previewRecords).length - present.length;

@@ -12,21 +12,6 @@ export type PreviewPlan = {
   readonly waiting: readonly string[];
 };
 
-/** `*` stands for any text, also with slashes. Bound: O(pattern × branch). */
-export function matchesBranch(patterns: readonly string[], branch: string): boolean {
-  return patterns.some((pattern) => {
-    const [first = '', ...middle] = pattern.split('*');
-    const last = middle.pop();
-    if (last === undefined) return branch === first;
-    let at = branch.startsWith(first) ? first.length : -1;
-    for (const part of middle) {
-      const found = at < 0 ? -1 : branch.indexOf(part, at);
-      at = found < 0 ? -1 : found + part.length;
-    }
-    return at >= 0 && branch.slice(at).endsWith(last);
-  });
-}
-
 /**
  * Which previews to add and to remove. A preview is never removed to make room for another one.
  * In: `present`, the oldest first; `wanted`, the branches that match; `room`, how many previews there may be;

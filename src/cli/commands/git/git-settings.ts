@@ -17,6 +17,7 @@ import { ramInBytes } from '../../../base/units.ts';
 export function declareSettings(command: Command): Command {
   return command
     .option('-b, --branch <name>', "The branch to deploy; by default, the repository's default branch")
+    .option('--tags <pattern>', "Deploy the highest tag that matches, such as 'v*', instead of a branch")
     .option('-f, --file <path>', 'Compose files, relative to the root of the repository', collectText)
     .option('--profile <name>', 'Profiles to enable', collectText)
     .option('--test <service>', 'A service that has to exit with 0 before anything is deployed')
@@ -54,6 +55,10 @@ export function declareSettings(command: Command): Command {
       '--ssh-key-file <file>',
       'The private deploy key for an ssh URL; by default, one is generated',
     )
+    .option('--status', 'Set the status of commits at the git host (default, if there is a token)')
+    .option('--no-status', "Don't set the status of commits")
+    .option('--status-token-file <file>', 'The token for statuses; by default, that of --token-file')
+    .option('--status-url <url>', "The repository's page in a browser, if an ssh URL doesn't tell it")
     .option(
       '-e, --env <name=value>',
       'Variables of the application, as with `flotilla env set`',
@@ -118,6 +123,7 @@ async function settingsOf(
   return {
     url,
     branch: branchOf(text('branch'), project),
+    tags: text('tags'),
     files: list('file'),
     profiles: list('profile')?.filter((one) => one !== ''),
     testService: text('test'),
@@ -135,6 +141,9 @@ async function settingsOf(
     username: text('username'),
     token: await trimmed(text('tokenFile')),
     sshKey: await trimmed(text('sshKeyFile')),
+    reportsStatus: flag('status'),
+    statusUrl: text('statusUrl'),
+    statusToken: await trimmed(text('statusTokenFile')),
     variables: {
       ...removed,
       ...readDotenvFiles(list('envFile') ?? [], context),
@@ -157,7 +166,7 @@ function branchOf(given: string | undefined, project: string): string | undefine
     code: 'CLI_USAGE',
     message: `--branch takes the name of one branch, not "${given}"`,
     hint: /[*?[]/.test(given)
-      ? `to deploy a tag: flotilla git sync ${project} --ref TAG; for a pattern of branches, use --previews`
+      ? 'for a pattern of tags, use --tags; for a pattern of branches, use --previews'
       : `to deploy a tag or a commit: flotilla git sync ${project} --ref REF`,
   });
 }

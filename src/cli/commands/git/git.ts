@@ -94,7 +94,7 @@ async function list({ options }: Parsed, context: CliContext): Promise<void> {
   const rows = sources.map((one) => ({
     Name: one.project,
     URL: one.url,
-    Branch: one.branch || '(default)',
+    Branch: one.tags === undefined ? one.branch || '(default)' : `tags ${one.tags}`,
     Triggers: triggersOf(one),
     Commit: one.lastRun?.commit?.slice(0, 12) ?? '',
     State: one.lastRun === null ? '' : stateText(one.lastRun),
@@ -104,8 +104,9 @@ async function list({ options }: Parsed, context: CliContext): Promise<void> {
   const all = { ...columns, Builds: 'BUILDS', PublicKey: 'PUBLIC KEY' };
   const shown = [...Object.keys(columns), ...(rows.some((one) => one.Builds !== '') ? ['Builds'] : [])];
   await context.out.write(listText(options, { columns: all, shown, rows }));
-  for (const { project, problem } of sources)
-    if (problem !== undefined) await context.err.write(`warning: ${project}: ${plainLine(problem)}\n`);
+  for (const { project, problem, statusProblem } of sources)
+    for (const text of [problem, statusProblem])
+      if (text !== undefined) await context.err.write(`warning: ${project}: ${plainLine(text)}\n`);
 }
 
 function buildSettingsOf({
@@ -160,7 +161,7 @@ async function runs({ args: [project = ''], options }: Parsed, context: CliConte
     Commit: run.commit?.slice(0, 12) ?? '',
     Trigger: run.trigger,
     Created: `${spanText(context.nowMs() - run.createdMs)} ago`,
-    Subject: plainLine(run.subject ?? ''),
+    Subject: plainLine(`${run.tag === undefined ? '' : `${run.tag}: `}${run.subject ?? ''}`),
     Error: plainLine(run.message?.split('\n')[0] ?? ''),
   });
   const rows = (await (await context.daemon()).call(listGitRuns, { project })).map(rowOf);

@@ -57,8 +57,12 @@ export async function saveRepository(
     fieldOf(form, 'username').trim(),
     loginsOf(form),
   ];
+  const statusToken = fieldOf(form, 'statusToken');
+  const hadStatus = present === undefined || present.reportsStatus === true;
   // Only what has changed is sent, because some settings start a run.
-  const changedText = (name: 'url' | 'branch' | 'testService' | 'previewDomain'): string | undefined => {
+  const changedText = (
+    name: 'url' | 'branch' | 'tags' | 'statusUrl' | 'testService' | 'previewDomain',
+  ): string | undefined => {
     const text = fieldOf(form, name).trim();
     return !form.has(name) || text === (present?.[name] ?? '') ? undefined : text;
   };
@@ -67,12 +71,16 @@ export async function saveRepository(
   const body: GitSettings = {
     url: changedText('url'),
     branch: changedText('branch'),
+    tags: changedText('tags'),
+    statusUrl: changedText('statusUrl'),
     testService: changedText('testService'),
     previewDomain: changedText('previewDomain'),
     files: changedWords('files'),
     profiles: changedWords('profiles'),
     previews: changedWords('previews'),
     hasWebhook: form.has('webhook'),
+    ...(form.has('status') !== hadStatus && { reportsStatus: !hadStatus }),
+    ...(statusToken !== '' && { statusToken }),
     ...(token !== '' && { token }),
     ...(username !== '' && { username }),
     ...(logins.length > 0 && { logins }),
@@ -142,6 +150,32 @@ export function GitFields({
       <Choice name="webhook" defaultChecked={present?.hasWebhook}>
         Create a webhook, so that a push is noticed at once
       </Choice>
+      <MoreFields title="Releases and commit statuses">
+        <Field
+          label="Follow tags"
+          name="tags"
+          defaultValue={present?.tags}
+          placeholder="v*"
+          about="The highest tag that matches is deployed, instead of a branch."
+        />
+        <Choice name="status" defaultChecked={present === undefined || present.reportsStatus === true}>
+          Set the status of commits at GitHub, GitLab or Gitea, if there is a token
+        </Choice>
+        <div className="pair">
+          <Field
+            label="Token for statuses"
+            name="statusToken"
+            type="password"
+            placeholder={unchanged ?? 'The access token'}
+          />
+          <Field
+            label="Page of the repository"
+            name="statusUrl"
+            defaultValue={present?.statusUrl}
+            about="Only needed if an ssh URL doesn't tell it."
+          />
+        </div>
+      </MoreFields>
       <MoreFields title="Tests, profiles and logins">
         <div className="pair">
           <Field

@@ -1,4 +1,5 @@
 import { type ReactNode, useEffect, useState } from 'react';
+import { useSearch } from 'wouter';
 import { readGitLog } from '../../../api/git.ts';
 import { client } from '../../data/client.ts';
 import { type Problem, problemOf } from '../../data/problem.ts';
@@ -16,6 +17,22 @@ export function OutputButton({ name, ...props }: Props & { readonly name: string
     <DialogButton label="Output" name={name} title={`Run ${props.run} of ${props.project}`}>
       <Output {...props} />
     </DialogButton>
+  );
+}
+
+/** The output of the run that the status of a commit links to. `of` in the address names a preview. */
+export function LinkedOutput({ project }: Pick<Props, 'project'>): ReactNode {
+  const query = new URLSearchParams(useSearch());
+  const run = Number(query.get('run'));
+  const owner = query.get('of') ?? project;
+  if (!Number.isSafeInteger(run) || run < 1) return null;
+  return (
+    <section>
+      <h2>
+        Run {run} of {owner}
+      </h2>
+      <Output key={`${owner} ${run}`} project={owner} run={run} />
+    </section>
   );
 }
 

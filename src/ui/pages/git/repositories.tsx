@@ -37,7 +37,7 @@ export function RepositoriesPage(): ReactNode {
                 {
                   title: 'Repository',
                   kind: 'wide',
-                  cell: (one) => one.problem ?? `${one.url} ${one.branch}`,
+                  cell: (one) => one.problem ?? `${one.url} ${one.tags ?? one.branch}`,
                 },
                 {
                   title: 'Last run',

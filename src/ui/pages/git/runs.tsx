@@ -13,7 +13,7 @@ import { Command, Note, ProblemNote, withCode } from '../../parts/notes.tsx';
 import { Loaded } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { DeployAgain, GitFields, lastSaved, RunBadge, saveRepository } from './controls.tsx';
-import { OutputButton } from './output.tsx';
+import { LinkedOutput, OutputButton } from './output.tsx';
 
 type Props = { readonly source: api.GitSource };
 
@@ -25,7 +25,7 @@ export function Runs({ source }: Props): ReactNode {
     <>
       <div className="toolbar">
         <span className="muted grow breaks">
-          {url} · {branch || 'default branch'}
+          {url} · {source.tags === undefined ? branch || 'default branch' : `tags ${source.tags}`}
         </span>
         {canChange && <Controls source={source} />}
       </div>
@@ -36,7 +36,9 @@ export function Runs({ source }: Props): ReactNode {
         </Note>
       )}
       {problem !== undefined && <ProblemNote problem={{ message: problem }} />}
+      {source.statusProblem !== undefined && <Note tone="warn">{withCode(source.statusProblem)}</Note>}
       {canChange && <ServerSetup source={source} />}
+      {canChange && <LinkedOutput project={project} />}
       <Loaded result={useQuery(api.listGitRuns, { project }, { kinds: ['record'] })}>
         {(runs) =>
           runs.length > 0 && (
@@ -64,10 +66,10 @@ export function Runs({ source }: Props): ReactNode {
   );
 }
 
-function summaryOf({ number, commit, subject, message }: GitRun): ReactNode {
+function summaryOf({ number, commit, tag, subject, message }: GitRun): ReactNode {
   return (
     <>
-      #{number} <span className="mono">{commit?.slice(0, 7)}</span> {subject}
+      #{number} <span className="mono">{tag ?? commit?.slice(0, 7)}</span> {subject}
       {message !== undefined && <small>{withCode(message.split('\n', 1)[0] ?? '')}</small>}
     </>
   );
