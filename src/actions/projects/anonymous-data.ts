@@ -1,11 +1,11 @@
 import { type ListedVolume, listVolumes } from '../../api/volumes.ts';
 import { cleanPath } from '../../base/clean-path.ts';
-import { timeout } from '../../base/clock.ts';
 import { ownerLabel, slotLabel, targetLabel } from '../../engine/volume/local-volumes.ts';
 import type { AnonymousVolume } from '../../model/data/data-hold.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Change } from '../../model/transaction.ts';
+import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 
 /** An anonymous volume whose service was removed. `owner`: `PROJECT/SERVICE/SLOT`. */
@@ -29,22 +29,21 @@ export async function protectedVolumesOf(
 }
 
 /** Those of the nodes that answer, oldest first. */
-export async function abandonedVolumes({
-  queries,
-  node,
-  clock,
-}: ManagerContext): Promise<AbandonedVolume[]> {
-  using late = timeout(clock, listMsMax);
-  const nodes = queries.all('node').filter((one) => one.status === 'ready');
-  const answers = nodes.map(async ({ id: nodeId }) =>
-    (await node(nodeId).call(listVolumes, {}, late)).flatMap(({ name, createdMs, labels, isInUse }) => {
-      const { [ownerLabel]: owner, [targetLabel]: target = '', [slotLabel]: slot = '' } = labels;
-      const isAbandoned = !isInUse && queries.get('service', slot.split('/')[0] ?? '') === null;
-      return owner !== undefined && isAbandoned ? { name, createdMs, nodeId, owner, target } : [];
-    }),
-  );
-  return (await Promise.allSettled(answers))
-    .flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
+export async function abandonedVolumes(context: ManagerContext): Promise<AbandonedVolume[]> {
+  const { queries } = context;
+  const lists = await askNodes(context, {
+    nodes: queries.all('node'),
+    msMax: listMsMax,
+    ask: (node, late) => node.call(listVolumes, {}, late),
+  });
+  return [...answersOf(lists)]
+    .flatMap(([nodeId, volumes]) =>
+      volumes.flatMap(({ name, createdMs, labels, isInUse }) => {
+        const { [ownerLabel]: owner, [targetLabel]: target = '', [slotLabel]: slot = '' } = labels;
+        const isAbandoned = !isInUse && queries.get('service', slot.split('/')[0] ?? '') === null;
+        return owner !== undefined && isAbandoned ? { name, createdMs, nodeId, owner, target } : [];
+      }),
+    )
     .sort((a, b) => a.createdMs - b.createdMs);
 }
 
