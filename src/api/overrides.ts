@@ -23,7 +23,8 @@ export const changeOverride = operation({
   runsOn: 'manager',
   summary:
     'Edit the override file of an application, and deploy the running revision with it. If that fails, the former ' +
-    'file stays. A new route gets its permit, and by default the service and the port that the files suggest',
+    'file stays. A new route gets its permit, and by default the service and the port that the files suggest. ' +
+    'A new database gets a generated password',
   parameters: { project: text },
   body: message(overrideEdit),
   response: events(sourceEvent),

@@ -1,4 +1,4 @@
-import { flag, integer, mapOf, nullable, object, optional, text } from '../base/shape.ts';
+import { flag, integer, listOf, mapOf, nullable, object, optional, text } from '../base/shape.ts';
 import { storedRevision } from '../model/revisions/stored-revision.ts';
 import { variableName, variables, variableSet } from '../model/revisions/variables.ts';
 import { message, operation } from './operation.ts';
@@ -66,6 +66,21 @@ export const changeVariables = operation({
         variableName,
       ),
     }),
+  ),
+  response: message(object({})),
+});
+
+export const generateVariables = operation({
+  method: 'POST',
+  path: '/v1/projects/{project}/variables/generated',
+  permission: 'change',
+  runsOn: 'leader',
+  summary:
+    'Give those of these variables that have no value a random secret one. Refused if one of the volumes exists, or ' +
+    'one of the services has run, because their data may need an earlier value',
+  parameters,
+  body: message(
+    object({ names: listOf(variableName), volumes: listOf(text), servicesWithPaths: listOf(text) }),
   ),
   response: message(object({})),
 });

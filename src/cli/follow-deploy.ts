@@ -60,6 +60,8 @@ class DeployPrinter {
         return warn(context, event);
       case 'warning':
         return context.err.write(`warning: ${event.message}\n`);
+      case 'generated':
+        return context.err.write(`${event.text}\n`);
       case 'note':
       case 'output':
         return context.out.write(`${event.text}\n`);

@@ -6,6 +6,10 @@ export const commands: Subcommands = {
     summary: 'Run Compose applications',
     load: async () => (await import('./compose/program.ts')).composeCommand,
   },
+  init: {
+    summary: 'Write a compose file for the project in this directory',
+    load: async () => (await import('./commands/init.ts')).initCommand,
+  },
   run: {
     summary: 'Create and run a new container from an image',
     load: async () => (await import('./commands/run.ts')).runCommand,
@@ -224,6 +228,10 @@ export const commands: Subcommands = {
   env: {
     summary: 'Manage the variables of applications',
     load: async () => (await import('./commands/env/env.ts')).envCommand,
+  },
+  database: {
+    summary: 'Add PostgreSQL, MariaDB or Redis to an application',
+    load: async () => (await import('./commands/database.ts')).databaseCommand,
   },
   override: {
     summary: 'Manage the compose file that every deployment of an application merges last',

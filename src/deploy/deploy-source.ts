@@ -6,12 +6,13 @@ import { hasText, overwriteText } from '../os/paths/overwrite-text.ts';
 import { givenLogins, type Logins } from './access.ts';
 import { deploy } from './deploy.ts';
 import type { DeployEvent } from './events.ts';
-import { loadProject, type ProjectSource } from './load-project.ts';
+import type { ProjectSource } from './load-project.ts';
 import { ProjectError } from './project-error.ts';
 import type { StoredRevision } from '../model/revisions/stored-revision.ts';
 import type { Variables } from '../model/revisions/variables.ts';
 import { fromRevision, opened, textAt } from './revisions/from-revision.ts';
 import { changeOverrideFile, type OverrideJob } from './revisions/change-override.ts';
+import { loadGenerating } from './revisions/generated-variables.ts';
 import { variablesOf } from './revisions/open-source.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 
@@ -74,7 +75,8 @@ async function* eventsOf(
   const { files, otherFiles = [], baseRevision, mode, isStack } = job;
   const source = sourceOf(job);
   if (mode === 'check') {
-    yield* loadProject(source, { services: [], isStack, contents: { withDependencies: true } });
+    const options = { services: [], isStack, contents: { withDependencies: true } };
+    yield* loadGenerating(source, options, { client: null });
     return;
   }
   const isLeaderOlder = (await variablesOf(job.projectName, client)) === null;
@@ -128,6 +130,13 @@ function translate(event: DeployEvent): readonly SourceEvent[] {
       return [event];
     case 'warning':
       return [{ kind: 'change', event: { kind: 'warning', code: '', message: event.message } }];
+    case 'generated':
+      return [
+        {
+          kind: 'change',
+          event: { kind: 'progress', id: 'Variables', status: 'done', text: event.text },
+        },
+      ];
     case 'progress':
       return event.step === 'change' || event.event.kind !== 'done'
         ? [{ kind: 'change', event: event.event }]

@@ -7,9 +7,10 @@ import type { Access } from './access.ts';
 import { asStack } from './as-stack.ts';
 import type { Reporting } from './events.ts';
 import { deployedJobs, refuseManualJobs } from './job-runs.ts';
-import { type LoadedProject, loadProject, type ProjectSource } from './load-project.ts';
+import type { LoadedProject, ProjectSource } from './load-project.ts';
 import { prepare, type Prepared, type PrepareOptions } from './prepare.ts';
 import { locatedError } from './project-error.ts';
+import { loadGenerating } from './revisions/generated-variables.ts';
 import { keptScale, withSource } from './revisions/keep-source.ts';
 import { openSource } from './revisions/open-source.ts';
 import { planWithLogins } from './older-leader.ts';
@@ -37,11 +38,11 @@ export async function* deploy(
   const deployment = optionsOf(options);
   const opened = yield* openSource(source, client);
   const isStack = options.isStack === true || opened.revision?.source.isStack === true;
-  const loaded = yield* loadProject(opened, {
-    ...deployment,
-    isStack,
-    contents: { withDependencies: !deployment.noDeps },
-  });
+  const loaded = yield* loadGenerating(
+    opened,
+    { ...deployment, isStack, contents: { withDependencies: !deployment.noDeps } },
+    { client: (options.mode ?? 'change') === 'change' ? client : null },
+  );
   yield* deployLoaded(loaded, { ...options, isStack }, client);
 }
 

@@ -10,6 +10,8 @@ import type { Project } from '../model/project.ts';
 export type DeployEvent =
   /** A line for the log of a run. */
   | { readonly kind: 'note'; readonly text: string }
+  /** The cluster has stored new secrets, whose names are in the text. */
+  | { readonly kind: 'generated'; readonly text: string }
   /** Warnings about the files. */
   | ({ readonly kind: 'diagnostics' } & FileDiagnostics)
   | { readonly kind: 'loaded'; readonly project: Project }
@@ -67,3 +69,10 @@ export type BuildTrace = {
   /** The failed step, and the last lines of its output. */
   readonly step: { readonly title: string; readonly output: readonly string[] } | null;
 };
+
+/** The result, without the events. */
+export async function lastOf<T>(events: Reporting<T>): Promise<T> {
+  let step = await events.next();
+  while (step.done !== true) step = await events.next();
+  return step.value;
+}

@@ -237,7 +237,7 @@ export function findFiles(context: ReadContext, flags: ProjectFlags, earlier?: R
       code: 'CLI_NO_COMPOSE_FILE',
       message: `no compose file found in ${context.cwd} or its parent directories`,
       fact: { kind: 'no-compose-file', directory: context.cwd },
-      hint: 'create a compose.yaml, or name a file: flotilla compose -f FILE …',
+      hint: 'create a compose.yaml with flotilla init, or name a file: flotilla compose -f FILE …',
     });
   }
   return { found, reader: readerOf(context, found, earlier) };

@@ -232,4 +232,6 @@ export type CommitJob = {
 export type CommitEvent =
   | { readonly kind: 'line'; readonly text: string }
   | { readonly kind: 'built'; readonly image: string }
+  /** The application has new secret variables. */
+  | { readonly kind: 'generated' }
   | { readonly kind: 'deployed' };

@@ -60,8 +60,9 @@ export function writeFresh(path: string, content: Uint8Array | string, mode: num
   writeFileSync(path, content, { mode });
 }
 
-export function appendTextSync(path: string, content: string): void {
-  appendFileSync(path, content);
+/** `mode` is for a new file. */
+export function appendTextSync(path: string, content: string, mode: number = 0o666): void {
+  appendFileSync(path, content, { mode });
 }
 
 /** Overwrites the content and keeps the inode, because the file is mounted elsewhere. */

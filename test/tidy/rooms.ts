@@ -18,6 +18,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
   graph: ['base', 'model'],
   dockerfile: ['base', 'model'],
   kubernetes: ['base', 'model'],
+  init: ['base', 'model', 'spec', 'dockerfile'],
   cluster: ['base', 'model', 'graph', 'spec/hash'],
   api: ['base', 'model'],
   rpc: ['os'],
@@ -65,7 +66,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'actions',
     'server',
   ],
-  deploy: ['base', 'model', 'api', 'spec', 'graph', 'dockerfile', 'os'],
+  deploy: ['base', 'model', 'api', 'spec', 'graph', 'dockerfile', 'init', 'os'],
   cli: [
     'base',
     'model',
@@ -73,6 +74,7 @@ export const mayImport: Readonly<Record<string, readonly string[]>> = {
     'spec',
     'graph',
     'dockerfile',
+    'init',
     'os',
     'wire',
     'docker',
@@ -111,6 +113,7 @@ export const brains: readonly string[] = [
   'cluster',
   'raft',
   'kubernetes',
+  'init',
 ];
 
 export type SourceFile = {

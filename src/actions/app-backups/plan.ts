@@ -4,7 +4,7 @@ import { type Manifest, partText } from '../../model/backups/manifest.ts';
 import { copyLabels, isSetAside, keptAdvice } from '../../model/data/data-hold.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
-import { variableSets } from '../../model/revisions/variables.ts';
+import { type Variables, variableSets } from '../../model/revisions/variables.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
@@ -14,7 +14,7 @@ import { claimedFor } from './targets.ts';
 
 /** The saved variables of production that the application has with another value. */
 export function differingVariables({ context }: Command, { deployment, variables }: Manifest): string[] {
-  const present = variablesOf(context.queries, { project: deployment.project.name });
+  const present = chosenVariables(context.queries, deployment.project.name);
   return Object.entries(variables['production'] ?? {}).flatMap(([name, { value }]) =>
     Object.hasOwn(present, name) && present[name]?.value !== value ? name : [],
   );
@@ -31,11 +31,20 @@ export function variablesToAdd(
     variableSets.every((set) => Object.keys(variablesOf(queries, { project, set })).length === 0);
   if (isNew) return variables;
   const present = variablesOf(queries, { project });
+  const chosen = chosenVariables(queries, project);
   return {
     production: Object.fromEntries(
-      Object.entries(variables['production'] ?? {}).filter(([name]) => !Object.hasOwn(present, name)),
+      Object.entries(variables['production'] ?? {}).filter(
+        ([name, { value }]) => !Object.hasOwn(chosen, name) && present[name]?.value !== value,
+      ),
     ),
   };
+}
+
+/** Without the generated passwords. Those belong to the data, so they are replaced with it. */
+function chosenVariables(queries: Command['context']['queries'], project: string): Variables {
+  const all = Object.entries(variablesOf(queries, { project }));
+  return Object.fromEntries(all.filter(([, one]) => one.isGenerated !== true));
 }
 
 /** In: `COMMAND` or `VOLUME=COMMAND`. Errors: ENGINE_VOLUME_BACKUP. */

@@ -1,5 +1,5 @@
 import type { DnsNameRequest } from '../../api/dns-records.ts';
-import { AppError } from '../../base/app-error.ts';
+import { badRequest } from '../../base/bad-request.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { nodeOfAddress, type PublicAddress } from '../../model/dns-records/kept-name.ts';
 import { otherAddressesOf, usableAddresses } from '../../model/node-addresses.ts';
@@ -80,8 +80,4 @@ function checkedIp(given: string): string {
     `${JSON.stringify(given.slice(0, 60))} is not an address that visitors can use`,
     'write for example --address node1=203.0.113.7',
   );
-}
-
-function badRequest(message: string, hint: string): AppError {
-  return new AppError({ code: 'DAEMON_BAD_REQUEST', message, hint });
 }

@@ -1,5 +1,6 @@
 import type { GitSettings, putGitSource } from '../../api/git.ts';
 import { AppError } from '../../base/app-error.ts';
+import { badRequest } from '../../base/bad-request.ts';
 import { randomId } from '../../base/ids.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { chooseBuildNode, constraintProblem } from '../../manager/build-nodes.ts';
@@ -263,8 +264,4 @@ function checkNew(project: string, exists: boolean, count: number): void {
     });
   if (count >= sourcesMax)
     throw new AppError({ code: 'BASE_LIMIT', message: `there can be ${sourcesMax} repositories` });
-}
-
-function badRequest(message: string, hint?: string): AppError {
-  return new AppError({ code: 'DAEMON_BAD_REQUEST', message, hint });
 }

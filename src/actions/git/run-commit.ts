@@ -11,11 +11,11 @@ import {
 } from '../../model/git.ts';
 import { previewRecords } from '../../model/git-previews.ts';
 import type { Release } from '../../model/revisions/release.ts';
-import type { Variable } from '../../model/revisions/variables.ts';
 import type { Context, ManagerParts } from '../context.ts';
 import { missingPermits, permitCommand } from '../../model/confine/permits.ts';
 import { defaultDirOf } from '../confine/own-dir.ts';
 import { openJail, startSourceProcess } from '../projects/source-process.ts';
+import { variablesOf } from '../revisions/variables.ts';
 import { commitJobOf } from './commit-job.ts';
 import { fetchCommit, isUnreachable } from './fetch-commit.ts';
 import { noteImage, removeOldImages } from './old-images.ts';
@@ -177,11 +177,7 @@ export class CommitRun {
     const { access, clock, queries } = this.#parts;
     const { settings } = gitSourceOf(queries, project) ?? this.#subject.source;
     const job = commitJobOf(this.#parts, { project, settings }, place);
-    this.log.addSecrets(
-      [job.variables, job.testVariables]
-        .flatMap(Object.values)
-        .flatMap((one: Variable) => (one.isSecret === true ? one.value : [])),
-    );
+    this.#hideVariables();
     const lent = access.lend({
       name: `git:${project}`,
       role: 'deployer',
@@ -201,6 +197,7 @@ export class CommitRun {
       for await (const event of child.events) {
         if (event.kind === 'deployed') return { state: 'deployed' };
         if (event.kind === 'built') await noteImage(this.#parts, project, event.image);
+        else if (event.kind === 'generated') this.#hideVariables();
         else this.log.add(event.text);
       }
       throw this.#stop.signal.reason ?? new Error('the process of the run has ended without a result');
@@ -208,6 +205,15 @@ export class CommitRun {
       for (const cancel of timers) cancel();
       lent.end();
     }
+  }
+
+  #hideVariables(): void {
+    const { project } = this;
+    this.log.addSecrets(
+      (['production', 'tests'] as const)
+        .flatMap((set) => Object.values(variablesOf(this.#parts.queries, { project, set })))
+        .flatMap((one) => (one.isSecret === true ? one.value : [])),
+    );
   }
 
   /** Errors: those of the release. */

@@ -1,5 +1,6 @@
 import type { VerifiedImage } from '../../api/image-policies.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
+import { badRequest } from '../../base/bad-request.ts';
 import { putRecord, recordOf, recordsOf, removeRecord } from '../../cluster/state/records.ts';
 import {
   imagePolicies,
@@ -110,10 +111,6 @@ function patternOf(given: string): string {
   const pattern = parsePattern(given);
   if (pattern.ok) return pattern.value;
   throw badRequest(pattern.message);
-}
-
-function badRequest(message: string): AppError {
-  return new AppError({ code: 'DAEMON_BAD_REQUEST', message });
 }
 
 function tooMany(what: string, max: number): AppError {

@@ -1,4 +1,10 @@
-import { changeVariables, listVariables, readRevision, readVariables } from '../../api/revisions.ts';
+import {
+  changeVariables,
+  generateVariables,
+  listVariables,
+  readRevision,
+  readVariables,
+} from '../../api/revisions.ts';
 import { isLimited } from '../../model/access/user.ts';
 import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
 import { type Action, managerAction } from '../action.ts';
@@ -20,6 +26,11 @@ export const revisionActions: readonly Action[] = [
       editVariables(table, queries, { project, set, changes: body.variables, user });
       return {};
     });
+  }),
+  managerAction(generateVariables, async (context, input, caller) => {
+    checkProjectName(input.project);
+    await (await import('./generate-variables.ts')).storeGenerated(context, input, caller);
+    return {};
   }),
 ];
 

@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { badRequest } from '../../base/bad-request.ts';
 import type { Queries } from '../../manager/queries.ts';
 import type { RecordTable } from '../../manager/records.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
@@ -124,6 +125,7 @@ export function editVariables(table: RecordTable, queries: Queries, edit: Variab
     after.set(name, {
       ...(one.isInherited === true ? { value: '', isInherited: true } : { value: one.value }),
       ...((one.isSecret ?? before.get(name)?.isSecret) === true ? { isSecret: true } : {}),
+      ...(one.isGenerated === true ? { isGenerated: true } : {}),
       ...(isLimited(user) ? { isOfDeployer: true } : {}),
     });
   }
@@ -220,8 +222,4 @@ function unknown(
     message: `${project} has no variable or secret ${name}${set === 'production' ? '' : ` for ${set}`}`,
     hint: `it has: ${known.join(', ') || 'none'}`,
   });
-}
-
-function badRequest(message: string): AppError {
-  return new AppError({ code: 'DAEMON_BAD_REQUEST', message });
 }

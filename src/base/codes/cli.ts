@@ -4,6 +4,9 @@ export const cliCodes = {
   CLI_USAGE: 'The arguments or flags are invalid.',
   CLI_NOT_YET: 'A command or flag of Docker that is not supported yet.',
   CLI_NO_COMPOSE_FILE: 'No compose file was given or found.',
+  CLI_HAS_COMPOSE_FILE: 'The directory has a compose file already, and `init` overwrites nothing.',
+  CLI_UNKNOWN_PROJECT:
+    'No compose file can be generated, because the files do not show how to run the project.',
   CLI_INVALID_PROJECT: 'The compose file has errors, which are printed above.',
   CLI_NO_SUCH_SERVICE: 'The project has no service with that name.',
   CLI_NO_SERVICE_SELECTED: 'The file has no services, or none of their profiles is active.',

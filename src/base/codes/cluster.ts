@@ -95,6 +95,8 @@ export const clusterCodes = {
     'A deployment has failed, and some services stay on the new version (warning).',
   CLUSTER_RELEASE_CANCELLED:
     'An atomic deployment was cancelled, and its services return to the previous revision.',
+  CLUSTER_PASSWORD_MISSING:
+    'A variable of `x-generate` is not set, and its service has data that needs the earlier value.',
   CLUSTER_OVERRIDE_NOT_FOUND: 'The application has no stored override file.',
   CLUSTER_OVERRULED: 'Another command replaced, stopped or removed what this one was waiting for.',
   CLUSTER_REPLICAS_APART:

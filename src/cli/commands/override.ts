@@ -27,7 +27,7 @@ const set = defineCommand(
     });
     if (given.trim() === '')
       throw usage(`the file is empty; to remove the stored one: flotilla override rm ${project}`);
-    await edit(context, project, { kind: 'replace', text: given });
+    await editOverride(context, project, { kind: 'replace', text: given });
   },
   (command) =>
     command
@@ -40,7 +40,7 @@ const rm = defineCommand(
   'override rm',
   async ({ args: [project = ''] }, context) => {
     await storedText(context, project);
-    await edit(context, project, { kind: 'replace', text: '' });
+    await editOverride(context, project, { kind: 'replace', text: '' });
   },
   (command) =>
     command
@@ -62,7 +62,7 @@ export const ingressAddCommand: Definition = defineCommand(
     if (port !== null && !(/^[1-9]\d*$/.test(port) && Number(port) <= 65_535))
       throw usage(`--port takes a number from 1 to 65535, not "${port}"`);
     const service = text(options['service']) ?? undefined;
-    return edit(context, project, {
+    return editOverride(context, project, {
       kind: 'add-route',
       host,
       service,
@@ -86,7 +86,7 @@ export const ingressAddCommand: Definition = defineCommand(
 export const ingressRmCommand: Definition = defineCommand(
   'ingress rm',
   ({ args: [project = '', host = ''] }, context) =>
-    edit(context, project, { kind: 'remove-route', host }),
+    editOverride(context, project, { kind: 'remove-route', host }),
   (command) =>
     command
       .description('Remove a domain from the override file of an application')
@@ -104,7 +104,11 @@ async function storedText(context: CliContext, project: string): Promise<string>
   });
 }
 
-async function edit(context: CliContext, project: string, body: OverrideEdit): Promise<void> {
+export async function editOverride(
+  context: CliContext,
+  project: string,
+  body: OverrideEdit,
+): Promise<void> {
   const client = await context.daemon();
   let findings = '';
   try {

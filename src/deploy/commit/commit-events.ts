@@ -18,6 +18,7 @@ export async function* commitEvents(
   try {
     for await (const event of deployCommit(job, { client, logins, signal })) {
       yield* linesOf(event).map(asEvent);
+      if (event.kind === 'generated') yield { kind: 'generated' };
       if (event.kind === 'build-progress' && event.event.kind === 'built')
         yield { kind: 'built', image: event.event.image };
     }

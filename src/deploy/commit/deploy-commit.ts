@@ -8,9 +8,11 @@ import type { Access } from '../access.ts';
 import { deployLoaded } from '../deploy.ts';
 import type { Reporting } from '../events.ts';
 import { pushWithLogin } from '../images.ts';
-import { type LoadedProject, loadProject, type ProjectSource } from '../load-project.ts';
+import type { LoadedProject, ProjectSource } from '../load-project.ts';
+import { type Generating, loadGenerating } from '../revisions/generated-variables.ts';
+import { overrideOf } from '../revisions/open-source.ts';
 import { Candidates } from './candidates.ts';
-import { noComposeFile } from './no-compose-file.ts';
+import { withComposeFile } from './commit-files.ts';
 import { withHints } from './log-lines.ts';
 import { runTest } from './run-test.ts';
 import { namesIn } from '../../os/compose-host.ts';
@@ -26,7 +28,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   const { projectName, dir, commit } = job;
   // A test may have variables of production, which the code of a branch must not see.
   const testService = isPreview(projectName, job.variables) ? null : job.testService;
-  const source: ProjectSource = {
+  const checkout: ProjectSource = {
     cwd: dir,
     checkoutDir: dir,
     env: { FLOTILLA_COMMIT: commit },
@@ -40,11 +42,10 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     isJailed: true,
   };
   const parent = isPreview(projectName, job.variables) ? parentInName(projectName) : null;
-  const loaded = yield* loadCheckout(
-    source,
-    [],
-    parent === null ? projectName : `${parent} --for previews`,
-  );
+  const { client } = access;
+  const source = yield* withComposeFile(checkout, { owner: parent ?? projectName, client });
+  const owner = parent === null ? projectName : `${parent} --for previews`;
+  const loaded = yield* loadCheckout(source, [], { owner, client });
   yield* describeFiles(job, loaded, parent ?? projectName);
   // A test that has no variables gets an empty `.env`, where the application gets its own.
   const forTest = {
@@ -52,7 +53,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     variables: job.testVariables,
     hasDotenv: Object.keys(job.variables).length > 0,
   };
-  if (testService !== null && forTest.hasDotenv && Object.keys(job.testVariables).length === 0)
+  if (testService !== null && hasChosen(job.variables) && !hasChosen(job.testVariables))
     yield {
       kind: 'warning',
       message:
@@ -62,31 +63,44 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
   const tested =
     testService === null
       ? null
-      : yield* loadCheckout(forTest, [testService], `${projectName} --for tests`);
+      : yield* loadCheckout(forTest, [testService], {
+          owner: `${projectName} --for tests`,
+          client,
+          set: 'tests',
+        });
   const candidates = new Candidates(loaded, tested, access);
+  let newest = loaded;
   try {
     yield* checkCommit({ loaded, tested }, access);
     yield* candidates.build(job);
     if (tested !== null && testService !== null)
       yield* runTest(candidates.rename(tested), { ...job, testService }, access);
+    // A domain or a database may have been added during the build.
+    const override = await overrideOf(projectName, client);
+    if (override !== job.override)
+      newest = yield* loadCheckout({ ...loaded.source, override }, [], { owner, client });
     access.signal?.throwIfAborted();
   } catch (error) {
     await candidates.remove();
     throw access.signal?.aborted === true ? access.signal.reason : error;
   }
-  yield* rollOut(job, { loaded, candidates }, { ...access, signal: undefined });
+  yield* rollOut(job, { loaded: newest, candidates }, { ...access, signal: undefined });
+}
+
+/** Whether somebody has set a variable. */
+function hasChosen(variables: CommitJob['variables']): boolean {
+  return Object.values(variables).some((one) => one.isGenerated !== true);
 }
 
 /** A run has no shell, and `.env` is not to be committed, so its hints name `env set` with the words in `owner`. */
 async function* loadCheckout(
   source: ProjectSource,
   services: readonly string[],
-  owner: string,
+  { owner, ...generating }: Generating & { readonly owner: string },
 ): Reporting<LoadedProject> {
   try {
-    return yield* loadProject(source, { services, contents: { withDependencies: true } });
+    return yield* loadGenerating(source, { services, contents: { withDependencies: true } }, generating);
   } catch (error) {
-    if (isAppError(error, 'CLI_NO_COMPOSE_FILE')) throw await noComposeFile(source.cwd, owner);
     if (!isAppError(error) || error.reasons.length === 0) throw error;
     const set = `flotilla env set ${owner}`;
     throw withHints(error, (hint, fact) => {

@@ -11,6 +11,7 @@ export function linesOf(event: DeployEvent): readonly string[] {
       return event.diagnostics.map(diagnosticText);
     case 'warning':
       return [`warning: ${event.message}`];
+    case 'generated':
     case 'note':
       return [event.text];
     case 'progress':

@@ -8,10 +8,11 @@ import { type OverrideEdit, overridePath } from '../../model/revisions/override.
 import { yamlOf } from '../../spec/session.ts';
 import type { Logins } from '../access.ts';
 import { deploy } from '../deploy.ts';
-import type { Reporting } from '../events.ts';
-import { loadProject, type ProjectSource } from '../load-project.ts';
+import { lastOf, type Reporting } from '../events.ts';
+import type { ProjectSource } from '../load-project.ts';
 import { hasError, invalidProject, ProjectError } from '../project-error.ts';
 import { newReader } from '../read-project.ts';
+import { loadGenerating } from './generated-variables.ts';
 import { openSource } from './open-source.ts';
 import { editedOverride } from './override-edits.ts';
 
@@ -36,7 +37,7 @@ export async function* changeOverrideFile(
   const { text, host } = await editedOverride(edit, {
     projectName: project,
     text: stored ?? '',
-    loadServices: async () => (revision === null ? null : servicesOf(source, client)),
+    loadRunning: async () => (revision === null ? null : projectOf(source, client)),
   });
   const next = text.trim() === '' ? null : text;
   const undoing: (() => Promise<unknown>)[] = [];
@@ -70,17 +71,19 @@ export async function* changeOverrideFile(
   }
 }
 
-async function servicesOf(source: ProjectSource, client: Client<unknown>): Promise<Project['services']> {
+async function projectOf(source: ProjectSource, client: Client<unknown>): Promise<Project> {
   const opened = await lastOf(openSource(source, client));
   const isStack = opened.revision?.source.isStack;
-  return (await lastOf(loadProject(opened, { services: [], isStack }))).deployment.project.services;
+  const loading = loadGenerating(opened, { services: [], isStack }, { client: null });
+  return (await lastOf(loading)).deployment.project;
 }
 
 /** Whether services are deployed that the running revision's files lack. Files with errors may lack any. */
 async function hasOrphans(source: ProjectSource, client: Client<unknown>): Promise<boolean> {
   const deployed = await client.call(listServices, { project: source.projectName });
-  const known = await servicesOf(source, client).catch((error: unknown) =>
-    error instanceof ProjectError ? {} : Promise.reject(error),
+  const known = await projectOf(source, client).then(
+    (project) => project.services,
+    (error: unknown) => (error instanceof ProjectError ? {} : Promise.reject(error)),
   );
   return deployed.some((one) => !Object.hasOwn(known, one.serviceName));
 }
@@ -105,11 +108,4 @@ function checkSyntax(text: string): void {
   reader.provided.set(overridePath, file);
   const { diagnostics } = yamlOf(overridePath, file);
   if (hasError(diagnostics)) throw invalidProject(diagnostics, reader);
-}
-
-/** The result, without the events. */
-async function lastOf<T>(events: Reporting<T>): Promise<T> {
-  let step = await events.next();
-  while (step.done !== true) step = await events.next();
-  return step.value;
 }

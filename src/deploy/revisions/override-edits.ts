@@ -1,15 +1,17 @@
 import { AppError } from '../../base/app-error.ts';
+import { badRequest } from '../../base/bad-request.ts';
 import { hostOfPasted, hostPattern, routesOf } from '../../model/ingress/routes.ts';
 import type { Project, Service } from '../../model/project.ts';
 import type { OverrideEdit } from '../../model/revisions/override.ts';
 import { withoutHost, withRoute } from '../../spec/print/edit-routes.ts';
 import { checkServiceNames } from '../load-project.ts';
+import { withDatabase } from './add-database.ts';
 
 type Present = {
   readonly projectName: string;
   readonly text: string;
-  /** The services of the running revision; null if there is none. */
-  readonly loadServices: () => Promise<Project['services'] | null>;
+  /** The project of the running revision; null if there is none. */
+  readonly loadRunning: () => Promise<Project | null>;
 };
 
 type Edited = {
@@ -21,6 +23,8 @@ type Edited = {
 /** The override file after an edit. Errors: DAEMON_BAD_REQUEST, INGRESS_NO_ROUTE, CLI_NO_SUCH_SERVICE. */
 export async function editedOverride(edit: OverrideEdit, present: Present): Promise<Edited> {
   if (edit.kind === 'replace') return { text: edit.text };
+  if (edit.kind === 'add-database')
+    return { text: withDatabase(edit, { ...present, project: await present.loadRunning() }) };
   const { projectName } = present;
   const host = hostOf(edit.host);
   if (edit.kind === 'remove-route') {
@@ -34,7 +38,7 @@ export async function editedOverride(edit: OverrideEdit, present: Present): Prom
   }
   const text = withRoute(present.text, {
     host,
-    ...targetOf(edit, await present.loadServices(), projectName),
+    ...targetOf(edit, (await present.loadRunning())?.services ?? null, projectName),
   });
   if (text !== null) return { text, host };
   throw badRequest(
@@ -99,8 +103,4 @@ function portsOf(service: Service): number[] {
     .flatMap((one) => /^(\d+)(?:\/tcp)?$/.exec(one)?.[1] ?? [])
     .map(Number);
   return [...new Set(routed.length > 0 ? routed : [...published, ...exposed])];
-}
-
-function badRequest(message: string, hint: string): AppError {
-  return new AppError({ code: 'DAEMON_BAD_REQUEST', message, hint });
 }

@@ -12,6 +12,9 @@ export const overridePath = '/flotilla/override.yaml';
 
 export const overrideCharsMax: number = 64 * 1024;
 
+export const databaseKinds = ['postgres', 'mariadb', 'redis'] as const;
+export type DatabaseKind = (typeof databaseKinds)[number];
+
 export type OverrideEdit = ValueOf<typeof overrideEdit>;
 export const overrideEdit = variants('kind', {
   replace: object({ kind: oneOf('replace'), text }),
@@ -20,6 +23,11 @@ export const overrideEdit = variants('kind', {
     host: text,
     service: optional(text),
     port: optional(integer),
+  }),
+  'add-database': object({
+    kind: oneOf('add-database'),
+    database: oneOf(...databaseKinds),
+    service: optional(text),
   }),
   'remove-route': object({ kind: oneOf('remove-route'), host: text }),
 });

@@ -49,6 +49,7 @@ export const projectRules: readonly Rule[] = [
   ofProject(revisions.listVariables),
   ofProject(revisions.readVariables),
   ofProject(revisions.changeVariables),
+  ofProject(revisions.generateVariables),
   ofProject(revisions.readOverride, {
     show: (found, { isViewer }) => (isViewer ? {} : found),
   }),

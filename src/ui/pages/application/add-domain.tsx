@@ -90,7 +90,7 @@ export function AddDomain({
 }
 
 /** If the files are refused, the error has the reasons, because no editor shows them. */
-async function* editOverride(
+export async function* editOverride(
   project: string,
   body: OverrideEdit,
 ): AsyncGenerator<ChangeEvent, void, undefined> {

@@ -20,6 +20,7 @@ import { applicationPath, servicePath } from '../../paths.ts';
 import { useGitSources } from '../git/controls.tsx';
 import { usePreviewParent } from '../git/preview-parent.ts';
 import { JobRuns, Jobs } from '../jobs.tsx';
+import { AddDatabase } from './add-database.tsx';
 import { AddDomain } from './add-domain.tsx';
 import { RemoveApplication, RunButtons, ScaleButton } from './controls.tsx';
 import { Mounts } from './mounts.tsx';
@@ -71,6 +72,7 @@ export function ApplicationPage({
         {canEdit && tab !== 'edit' && (
           <AddDomain application={found} hasRepository={source !== undefined} />
         )}
+        {tab !== 'edit' && <AddDatabase application={found} />}
         <RunButtons project={project} services={found.services} />
         {canEdit && <RemoveApplication application={found} hasRepository={source !== undefined} />}
       </>

@@ -1,0 +1,24 @@
+import { join } from 'node:path';
+import { AppError } from '../base/app-error.ts';
+import { cleanSaved, decodeSaved } from '../base/saved-text.ts';
+import type { Folder } from '../init/recipe.ts';
+import { namesIn } from '../os/compose-host.ts';
+import { readPlainFile } from '../os/plain-file.ts';
+import { whyUnread } from '../spec/unread-file.ts';
+
+/** Lock files are the largest. */
+const fileBytesMax = 32 * 1024 * 1024;
+
+/** A directory, as the generator of compose files reads it. Errors of `text`: CLI_FILE_UNREADABLE. */
+export function sourceFolder(dir: string): Folder {
+  return {
+    names: (path) => [...namesIn(join(dir, path))].sort(),
+    text: (path) => {
+      const found = readPlainFile(join(dir, path), { maxBytes: fileBytesMax });
+      if (found.kind === 'file') return cleanSaved(decodeSaved(found.content)).replaceAll('\r\n', '\n');
+      // The generator also searches subdirectories, which may belong to a container.
+      if (found.kind === 'missing' || found.kind === 'directory' || path.includes('/')) return null;
+      throw new AppError({ code: 'CLI_FILE_UNREADABLE', message: `${path} ${whyUnread(found).reason}` });
+    },
+  };
+}

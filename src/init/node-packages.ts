@@ -1,0 +1,149 @@
+import { type JsonRecord, recordIn, textIn, textMapIn } from '../base/record.ts';
+import { firstFile, type Folder } from './recipe.ts';
+
+/** How the packages of a Node.js project are installed. */
+export type Packages = {
+  readonly manager: string;
+  /** The instruction that installs the manager; '' if the image has it. */
+  readonly tool: string;
+  /** The files that decide what is installed. null: installing needs the sources, too. */
+  readonly files: readonly string[] | null;
+  readonly install: string;
+  /** Removes the packages for development. null: that isn't safe. */
+  readonly prune: string | null;
+  readonly notes: readonly string[];
+};
+
+const managersByLock: Readonly<Record<string, string>> = {
+  'pnpm-lock.yaml': 'pnpm',
+  'yarn.lock': 'yarn',
+  'npm-shrinkwrap.json': 'npm',
+  'package-lock.json': 'npm',
+};
+
+export function packagesOf(folder: Folder, manifest: JsonRecord): Packages {
+  const names = folder.names('.');
+  const locks = Object.keys(managersByLock).filter((one) => names.includes(one));
+  const [, named, version] =
+    /^(npm|pnpm|yarn)@(\d+[\w.-]*)/.exec(textIn(manifest, 'packageManager')) ?? [];
+  const manager = named ?? managersByLock[locks[0] ?? ''] ?? 'npm';
+  const lock = locks.find((one) => managersByLock[one] === manager);
+  const lockText = lock === undefined ? null : (folder.text(lock) ?? '');
+  const commands = commandsOf(manager, { version, lockText });
+  const hasWorkspaces =
+    manifest['workspaces'] !== undefined || /^packages:/m.test(folder.text('pnpm-workspace.yaml') ?? '');
+  const settings = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', '.pnpmfile.cjs'];
+  const others = locks.filter((one) => one !== lock);
+  return {
+    ...commands,
+    manager,
+    files:
+      hasWorkspaces || needsSources(names, manifest)
+        ? null
+        : [
+            'package.json',
+            lock ?? `${usualLocks[manager]}*`,
+            ...settings.filter((one) => names.includes(one)),
+          ],
+    prune: hasWorkspaces ? null : commands.prune,
+    notes: [
+      ...(lock === undefined
+        ? [
+            `There is no lock file, so builds may get other versions. Run ${manager} install, and commit it.`,
+          ]
+        : []),
+      ...(others.length > 0 ? [`The build uses ${manager}, and ignores ${others.join(' and ')}.`] : []),
+    ],
+  };
+}
+
+const usualLocks: Readonly<Record<string, string>> = {
+  npm: 'package-lock.json',
+  pnpm: 'pnpm-lock.yaml',
+  yarn: 'yarn.lock',
+};
+
+/** Each manager keeps its downloads in /cache. They come from npm, because Node.js 25 has dropped Corepack. */
+function commandsOf(
+  manager: string,
+  { version, lockText }: { readonly version: string | undefined; readonly lockText: string | null },
+): Pick<Packages, 'tool' | 'install' | 'prune'> {
+  const ifLocked = (flag: string): string => (lockText === null ? '' : ` ${flag}`);
+  if (manager === 'npm')
+    return {
+      tool: '',
+      install: `npm ${lockText === null ? 'install' : 'ci'} --cache /cache --no-audit --no-fund`,
+      prune: 'npm prune --omit=dev --cache /cache --no-audit --no-fund',
+    };
+  if (manager === 'pnpm') {
+    const format = /^lockfileVersion: '?(\d+)/m.exec(lockText ?? '')?.[1];
+    return {
+      tool: `RUN npm install --global pnpm@${version ?? { 5: '7', 6: '8' }[format ?? ''] ?? '10'}`,
+      install: `pnpm install --store-dir /cache${ifLocked('--frozen-lockfile')}`,
+      prune: 'CI=true npm_config_store_dir=/cache pnpm prune --prod --ignore-scripts',
+    };
+  }
+  if (version?.startsWith('1.') ?? !/^__metadata:/m.test(lockText ?? '')) {
+    const install = `yarn install --cache-folder /cache${ifLocked('--frozen-lockfile')}`;
+    return {
+      tool: `RUN npm install --global --force yarn@${version ?? '1'}`,
+      install,
+      prune: `${install} --production --ignore-scripts`,
+    };
+  }
+  return {
+    tool:
+      `RUN npm install --global --force @yarnpkg/cli-dist@${version ?? '4'}\n` +
+      'ENV YARN_NODE_LINKER=node-modules YARN_GLOBAL_FOLDER=/cache',
+    install: `yarn install${ifLocked('--immutable')}`,
+    prune: null,
+  };
+}
+
+/** Whether scripts, patches or local packages take part in installing. */
+function needsSources(names: readonly string[], manifest: JsonRecord): boolean {
+  const scripts = textMapIn(manifest, 'scripts');
+  const ranges = ['dependencies', 'devDependencies'].flatMap((key) =>
+    Object.values(textMapIn(manifest, key)),
+  );
+  return (
+    ['preinstall', 'install', 'postinstall', 'prepare'].some((one) => Object.hasOwn(scripts, one)) ||
+    ['patches', '.yarn', 'prisma'].some((one) => names.includes(one)) ||
+    ranges.some((one) => /^(?:file:|link:|portal:|\.)/.test(one))
+  );
+}
+
+/** The releases with long-term support, with the preferred one first. */
+const nodeVersions: readonly number[] = [24, 22, 20, 26, 18, 16, 14];
+const codeNames: Readonly<Record<string, string>> = {
+  gallium: '16',
+  hydrogen: '18',
+  iron: '20',
+  jod: '22',
+};
+
+/** The major version of Node.js that the project asks for. */
+export function nodeVersionOf(folder: Folder, manifest: JsonRecord): string {
+  const pinned = folder.text(firstFile(folder, ['.nvmrc', '.node-version']) ?? '.nvmrc') ?? '';
+  const major =
+    /^\s*v?(\d+)/m.exec(pinned)?.[1] ??
+    codeNames[/^\s*lts\/([a-z]+)/m.exec(pinned.toLowerCase())?.[1] ?? ''] ??
+    /^node(?:js)? +(\d+)/m.exec(folder.text('.tool-versions') ?? '')?.[1] ??
+    /^\d+/.exec(textIn(recordIn(manifest, 'volta') ?? {}, 'node'))?.[0];
+  if (major !== undefined) return major;
+  const range = textIn(recordIn(manifest, 'engines') ?? {}, 'node');
+  return String(nodeVersions.find((one) => isInRange(one, range)) ?? /\d+/.exec(range)?.[0] ?? 24);
+}
+
+/** Whether a range of npm allows the last release of a major version. */
+function isInRange(major: number, range: string): boolean {
+  return range.split('||').some((part) =>
+    [...part.replace(/(\S+) - (\S+)/, '>=$1 <=$2').matchAll(/([<>]=?|)\s*v?(\d+)[\w.*]*/g)].every(
+      ([, operator, number]) => {
+        if (operator === '<') return major < Number(number);
+        if (operator === '<=') return major <= Number(number);
+        return operator === '' ? major === Number(number) : major >= Number(number);
+      },
+    ),
+  );
+}

@@ -1,0 +1,67 @@
+import type { Dockerfile, Stage } from '../dockerfile/ast.ts';
+import { parseDockerfile } from '../dockerfile/parse.ts';
+import { exposedPorts } from '../dockerfile/ports.ts';
+import { expandWord } from '../dockerfile/words.ts';
+import { portIn, type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
+import { fill } from './template.ts';
+
+/** For a project that has a Dockerfile. Errors: CLI_UNKNOWN_PROJECT. */
+export function dockerfileRecipe(text: string, options: RecipeOptions): Recipe {
+  const parsed = parseDockerfile(text, 'Dockerfile');
+  const error = parsed.diagnostics.find((one) => one.severity === 'error');
+  if (error !== undefined)
+    throw unknownProject(`Dockerfile:${error.line}: ${error.message}`, error.hint ?? 'correct the file');
+  const stages = finalStages(parsed);
+  const ports = options.port === undefined ? portsOf(parsed, stages) : [options.port];
+  const [port = null] = [...ports.filter((one) => webPorts.includes(one)), ...ports];
+  return {
+    title: 'a Dockerfile',
+    dockerfile: null,
+    port,
+    // s6 refuses to run unless it is the first process.
+    needsInit: !/\bs6\b|linuxserver|"\/init"/i.test(text),
+    additions: [fill('variables.yaml')],
+    notes:
+      ports.length > 1
+        ? [`The Dockerfile exposes ${ports.join(', ')}. Port ${port} gets the requests.`]
+        : [],
+  };
+}
+
+const webPorts: readonly number[] = [80, 3000, 5000, 8000, 8080];
+
+/** The last stage, after the stages that it is based on. */
+function finalStages({ stages }: Dockerfile): Stage[] {
+  const chain: Stage[] = [];
+  for (const stage of stages.toReversed())
+    if (chain[0] === undefined || stage.from.as?.toLowerCase() === chain[0].from.base.text.toLowerCase())
+      chain.unshift(stage);
+  return chain;
+}
+
+/** Those of EXPOSE, or else that of `ENV PORT`, or else that of a well-known web server. */
+function portsOf({ globals, escape }: Dockerfile, stages: readonly Stage[]): number[] {
+  const values = new Map<string, string>();
+  const expand = (text: string): string => {
+    const expanded = expandWord(text, { lookup: (name) => values.get(name), escape });
+    return expanded.ok ? expanded.value.word : '';
+  };
+  const exposed: string[] = [];
+  for (const one of [...globals, ...stages.flatMap((stage) => stage.instructions)]) {
+    if (one.name === 'arg' || one.name === 'env')
+      for (const { key, value } of one.name === 'arg' ? one.args : one.pairs)
+        if (value !== null) values.set(key, expand(value));
+    if (one.name === 'expose')
+      exposed.push(...one.values.flatMap(({ text }) => expand(text).split(' ')));
+  }
+  const ports = exposed.flatMap((text) => {
+    const found = exposedPorts(text);
+    return (found.ok ? portIn(found.value[0]?.replace('/tcp', '')) : null) ?? [];
+  });
+  if (ports.length > 0) return [...new Set(ports)];
+  const isWebServer = /(?:^|\/)(?:nginx|httpd|caddy)(?:[:@]|$)|^php:.*apache/.test(
+    expand(stages[0]?.from.base.text ?? ''),
+  );
+  const port = portIn(values.get('PORT')) ?? (isWebServer ? 80 : null);
+  return port === null ? [] : [port];
+}

@@ -1,0 +1,180 @@
+import { commandOf, portOfCommand, procfileCommand } from './command.ts';
+import {
+  pipInstall,
+  type PythonPackages,
+  pythonPackagesOf,
+  pythonVersionOf,
+} from './python-packages.ts';
+import { type Folder, type Recipe, type RecipeOptions, unknownProject } from './recipe.ts';
+import { fill, installLine, listOf } from './template.ts';
+
+/** What differs between Django and other frameworks. */
+type Server = {
+  readonly title: string;
+  readonly version: string;
+  readonly packages: PythonPackages;
+  /** Requirements of the server. pip keeps the version that the project has chosen. */
+  readonly extras: readonly string[];
+  readonly start: string;
+  /** The directories to import from. */
+  readonly path: readonly string[];
+  /** More instructions for the final image. */
+  readonly settings: string;
+  readonly additions: readonly string[];
+  readonly notes: readonly string[];
+};
+
+const gunicorn = 'gunicorn --bind 0.0.0.0:$PORT --workers 2 --threads 4 --access-logfile -';
+const uvicorn = "uvicorn --host 0.0.0.0 --port $PORT --forwarded-allow-ips '*'";
+
+/** null: it is no Python project. Errors: CLI_UNKNOWN_PROJECT. */
+export function pythonRecipe(folder: Folder, options: RecipeOptions): Recipe | null {
+  const server = djangoServer(folder, options) ?? otherServer(folder);
+  if (server === null) return null;
+  const { packages, version, start, extras } = server;
+  const port = options.port ?? portOfCommand(start) ?? 8000;
+  const libraries = [
+    ...(/\bpsycopg2?(?![\w-]|\[[^\]]*binary)/.test(packages.listed) ? ['libpq5'] : []),
+    ...(packages.listed.includes('mysqlclient') ? ['libmariadb3'] : []),
+  ];
+  const check =
+    `import http.client as h; c = h.HTTPConnection('127.0.0.1', ${port}); ` +
+    "c.request('GET', '/'); assert c.getresponse().status < 500";
+  return {
+    title: `${server.title} (Python ${version}, ${packages.file ?? 'no list of packages'})`,
+    dockerfile: fill('python.dockerfile', {
+      version,
+      tool: packages.tool,
+      install: [...packages.instructions, ...(extras.length > 0 ? [pipInstall(extras)] : [])].join('\n'),
+      libraries: installLine(libraries),
+      path: server.path.join(':'),
+      settings: server.settings,
+      port: String(port),
+      command: commandOf(start),
+    }),
+    port,
+    needsInit: true,
+    additions: [
+      fill('variables.yaml'),
+      fill('port.yaml', { port: String(port) }),
+      ...server.additions,
+      fill('healthcheck.yaml', { test: listOf(['CMD', 'python', '-c', check]) }),
+    ],
+    notes: server.notes,
+  };
+}
+
+function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server | null {
+  const dirs = ['', ...folder.names('.').flatMap((one) => (/^\w[\w-]*$/.test(one) ? `${one}/` : []))];
+  const dir = dirs.find((one) => folder.text(`${one}manage.py`)?.includes('DJANGO_SETTINGS_MODULE'));
+  if (dir === undefined || (dir !== '' && !isBackEnd(folder))) return null;
+  const module = /DJANGO_SETTINGS_MODULE['"]\s*(?:,|\]\s*=)\s*['"]([\w.]+)['"]/.exec(
+    folder.text(`${dir}manage.py`) ?? '',
+  )?.[1];
+  if (module === undefined)
+    throw unknownProject(
+      `${dir}manage.py names no module with settings`,
+      'give DJANGO_SETTINGS_MODULE a default there, or add a Dockerfile',
+    );
+  const path = `${dir}${module.replaceAll('.', '/')}`;
+  const settings = [`${path}.py`, `${path}/base.py`, path.replace(/\w+$/, 'base.py')]
+    .map((one) => folder.text(one) ?? '')
+    .join('\n');
+  const { file, listed } = pythonPackagesOf(folder, '3.13');
+  const generatedBy = /using Django (\d+\.\d+)/.exec(settings)?.[1];
+  const release =
+    /(?<![\w-])django\s*[=~]=\s*(\d+\.\d+)/.exec(listed)?.[1] ?? (file ? undefined : generatedBy);
+  const version = pythonVersionOf(folder, Number(release) < 5.1 ? 11 : Infinity);
+  const django = file === undefined && release !== undefined ? `Django~=${release}.0` : 'Django';
+  const driver = Number(release) < 4.2 ? 'psycopg2-binary' : 'psycopg[binary]';
+  const manage = `python ${dir}manage.py`;
+  return {
+    title: 'Django',
+    version,
+    packages: pythonPackagesOf(folder, version),
+    extras: [
+      // Without a range, the other packages could replace an old Django.
+      release === undefined || file === undefined ? django : `Django==${release.split('.')[0]}.*`,
+      'gunicorn',
+      'whitenoise',
+      'dj-database-url',
+      ...(listed.includes('psycopg') ? [] : [driver]),
+      'PyMySQL',
+    ],
+    start:
+      `${manage} migrate --noinput && ${manage} collectstatic --noinput && ` +
+      `${gunicorn} 'django.core.wsgi:get_wsgi_application()'`,
+    path: [`/app/${dir}`.replace(/\/$/, ''), '/opt/settings'],
+    settings: fill('django.dockerfile', { module }),
+    additions: [
+      ...(/^SECRET_KEY\s*=\s*['"]/m.test(settings) ? [fill('django-secret.yaml')] : []),
+      ...(hasSqlServer || !settings.includes('sqlite3') ? [] : [fill('django-sqlite.yaml')]),
+    ],
+    notes: [
+      'DEBUG is off in the container, so a new project only has the page /admin/.',
+      ...(file === undefined
+        ? ['There is no requirements.txt, so the image only gets Django and its server.']
+        : []),
+    ],
+  };
+}
+
+/** Whether a Django project in a subdirectory is what the folder is about. */
+function isBackEnd(folder: Folder): boolean {
+  return folder.text('package.json') === null || pythonPackagesOf(folder, '3.13').file !== undefined;
+}
+
+function otherServer(folder: Folder): Server | null {
+  const version = pythonVersionOf(folder, Infinity);
+  const packages = pythonPackagesOf(folder, version);
+  const found = applicationIn(folder);
+  if (packages.file === undefined) {
+    if (found === null) return null;
+    throw unknownProject(
+      'this Python project has no list of its packages',
+      'add a requirements.txt or a pyproject.toml, for example with: pip freeze >requirements.txt',
+    );
+  }
+  const own = procfileCommand(folder);
+  const start = own === undefined || /^(?:node|npm|pnpm|yarn) /.test(own) ? found : own;
+  if (start === null)
+    throw unknownProject(
+      `there is a ${packages.file}, but no application of Django, Flask or FastAPI`,
+      "name the command of its server: echo 'web: python server.py --port $PORT' >Procfile; or add a Dockerfile",
+    );
+  return {
+    title: `a Python server: ${start}`,
+    version,
+    packages,
+    extras: ['gunicorn', 'uvicorn'].filter((one) => start.includes(one)),
+    start,
+    path: folder.names('src').length > 0 ? ['/app', '/app/src'] : ['/app'],
+    settings: '',
+    additions: [],
+    notes: [],
+  };
+}
+
+/** The line that serves an application of WSGI or ASGI, from one of the usual files. */
+function applicationIn(folder: Folder): string | null {
+  const below = (dir: string): string[] =>
+    folder.names(`${dir}.`).flatMap((one) => (/^(?!tests?$)\w+$/.test(one) ? `${dir}${one}/` : []));
+  const paths = ['', ...below(''), ...below('src/')].flatMap((dir) =>
+    ['wsgi', 'asgi', 'app', 'main', 'server', 'application', 'api', '__init__'].map(
+      (one) => `${dir}${one}.py`,
+    ),
+  );
+  for (const path of paths) {
+    const text = folder.text(path) ?? '';
+    const module = path.replace(/^src\/|(?:\/__init__)?\.py$/g, '').replaceAll('/', '.');
+    const [, name, kind] =
+      /^(\w+)(?:: *\w+)? *= *(?:\w+\.)?(Flask|Bottle|FastAPI|Starlette|Quart)\(/m.exec(text) ?? [];
+    const factory = /^def (create_app)\(/m.exec(text)?.[1];
+    if (name !== undefined)
+      return `${kind === 'Flask' || kind === 'Bottle' ? gunicorn : uvicorn} ${module}:${name}`;
+    if (factory !== undefined && text.includes('Flask(')) return `${gunicorn} '${module}:${factory}()'`;
+    if (factory !== undefined && text.includes('FastAPI('))
+      return `${uvicorn} --factory ${module}:${factory}`;
+  }
+  return null;
+}

@@ -1,0 +1,5 @@
+services:
+  web:
+    volumes: ["web-data:/data"]
+volumes:
+  web-data: {}

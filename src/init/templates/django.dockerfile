@@ -1,0 +1,35 @@
+# Your settings, with what production needs on top.
+COPY <<'END' /opt/settings/container_settings.py
+import os
+import dj_database_url
+from {{module}} import *
+
+DEBUG = os.environ.get("DJANGO_DEBUG") == "1"
+SECRET_KEY = os.environ.get("DJANGO_SECRET_KEY") or SECRET_KEY
+# The proxy only passes on requests for the application's own domains, and says which of them came by HTTPS.
+ALLOWED_HOSTS = os.environ.get("DJANGO_ALLOWED_HOSTS", "").split() or globals().get("ALLOWED_HOSTS") or ["*"]
+SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
+if "LOGGING" not in globals():
+    LOGGING = {
+        "version": 1,
+        "disable_existing_loggers": False,
+        "handlers": {"stderr": {"class": "logging.StreamHandler", "level": "ERROR"}},
+        "root": {"handlers": ["stderr"]},
+    }
+
+STATIC_URL = globals().get("STATIC_URL") or "/static/"
+STATIC_ROOT = globals().get("STATIC_ROOT") or "/home/app/static"
+if not any("whitenoise" in one for one in MIDDLEWARE):
+    MIDDLEWARE = [*MIDDLEWARE[:1], "whitenoise.middleware.WhiteNoiseMiddleware", *MIDDLEWARE[1:]]
+
+DATABASES = globals().get("DATABASES", {})
+if os.environ.get("DATABASE_URL", "").startswith("mysql:"):
+    import pymysql
+    pymysql.version_info = (2, 2, 1, "final", 0)  # Django asks for the version of mysqlclient.
+    pymysql.install_as_MySQLdb()
+if os.environ.get("DATABASE_URL"):
+    DATABASES["default"] = dj_database_url.config()
+elif DATABASES.get("default", {}).get("ENGINE", "").endswith("sqlite3"):
+    DATABASES["default"]["NAME"] = "/data/db.sqlite3"
+END
+ENV DJANGO_SETTINGS_MODULE=container_settings

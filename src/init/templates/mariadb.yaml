@@ -1,0 +1,27 @@
+services:
+  {{service}}:
+    environment:
+      DATABASE_URL: mysql://app:${DB_PASSWORD:?}@db:3306/app
+    depends_on:
+      db: {condition: service_healthy}
+  db:
+    image: mariadb:11.4
+    restart: unless-stopped
+    environment:
+      MARIADB_USER: app
+      MARIADB_DATABASE: app
+      MARIADB_PASSWORD: ${DB_PASSWORD:?}
+      MARIADB_ROOT_PASSWORD: ${DB_ROOT_PASSWORD:?}
+    # A push generates these variables, and stores them as secrets. On your own machine, they are in .env.
+    x-generate: [DB_PASSWORD, DB_ROOT_PASSWORD]
+    volumes: ["db-data:/var/lib/mysql"]
+    stop_grace_period: 1m
+    healthcheck: {test: "mariadb-admin ping -h 127.0.0.1", interval: 5s, start_period: 5m}
+volumes:
+  db-data:
+    # A backup saves a dump, which also suits a later version of MariaDB.
+    x-backup:
+      dump: >
+        MYSQL_PWD=$$MARIADB_ROOT_PASSWORD mariadb-dump -u root
+        --all-databases --single-transaction --routines --events --flush-privileges
+      load: MYSQL_PWD=$$MARIADB_ROOT_PASSWORD mariadb -u root

@@ -1,0 +1,31 @@
+services:
+  {{service}}:
+    environment:
+      DATABASE_URL: postgresql://app:${DB_PASSWORD:?}@db:5432/app
+    depends_on:
+      db: {condition: service_healthy}
+  db:
+    image: postgres:17
+    restart: unless-stopped
+    environment:
+      POSTGRES_USER: app
+      POSTGRES_DB: app
+      POSTGRES_PASSWORD: ${DB_PASSWORD:?}
+    # A push generates this variable, and stores it as a secret. On your own machine, it is in .env.
+    x-generate: [DB_PASSWORD]
+    volumes: ["db-data:/var/lib/postgresql/data"]
+    shm_size: 128m
+    stop_grace_period: 1m
+    healthcheck: {test: "pg_isready -h 127.0.0.1 -U app", interval: 5s, start_period: 5m}
+volumes:
+  db-data:
+    # A backup saves a dump, which also suits a later version of PostgreSQL.
+    x-backup:
+      dump: pg_dumpall -U "$${POSTGRES_USER:-postgres}" --clean --if-exists
+      load: |
+        user=$${POSTGRES_USER:-postgres}
+        sed -E "1,/^.connect/{/^(DROP ROLE IF EXISTS|CREATE ROLE) \"?$$user\"?;/d}" |
+          psql -q -U "$$user" -v ON_ERROR_STOP=1 postgres
+        # The dump may come from another application, such as production for staging.
+        echo "ALTER ROLE CURRENT_USER PASSWORD :'own'" |
+          psql -q -U "$$user" -v ON_ERROR_STOP=1 -v own="$$POSTGRES_PASSWORD" postgres

@@ -1,0 +1,18 @@
+FROM python:{{version}} AS build
+{{tool}}
+RUN python -m venv /opt/venv
+ENV VIRTUAL_ENV=/opt/venv PATH=/opt/venv/bin:$PATH
+WORKDIR /app
+{{install}}
+
+FROM python:{{version}}-slim
+{{libraries}}
+RUN install -d -o 1000 -g 1000 /app /data /home/app
+ENV PATH=/opt/venv/bin:$PATH PYTHONPATH={{path}} PYTHONUNBUFFERED=1 HOME=/home/app PORT={{port}}
+COPY --from=build /opt/venv /opt/venv
+WORKDIR /app
+{{settings}}
+COPY --chown=1000:1000 . .
+USER 1000:1000
+EXPOSE {{port}}
+CMD {{command}}

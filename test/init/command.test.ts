@@ -1,0 +1,77 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { initCommand } from '../../src/cli/commands/init.ts';
+import { loadProject } from '../../src/deploy/load-project.ts';
+
+function project(files: Record<string, string | Uint8Array>) {
+  const cwd = mkdtempSync(join(tmpdir(), 'init-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+  const init = async (...args: string[]) => {
+    let text = '';
+    const out = { write: (more) => void (text += more) };
+    await initCommand.run(args, { cwd, env: {}, out, err: out, stdin: { isTTY: false } });
+    return text;
+  };
+  return { cwd, init, read: (name: string) => readFileSync(join(cwd, name), 'utf8') };
+}
+
+const server = { 'package.json': '{"scripts": {"start": "node a.js"}}' };
+
+test.for(['postgres,redis', 'mariadb'])('the files with %s load without a warning', async (kinds) => {
+  const { cwd, init, read } = project(server);
+  await init('--with', kinds);
+  const first = await loadProject({ cwd, env: {} }, { services: [] }).next();
+  expect(first.done).toBe(true);
+  const password = /^DB_PASSWORD=(\w{64})$/m.exec(read('.env'))[1];
+  expect(first.value.deployment.project.services.web.environment.DATABASE_URL).toContain(
+    `:${password}@db:`,
+  );
+  expect(readdirSync(cwd).filter((name) => read(name).includes(password))).toEqual(['.env']);
+  expect([statSync(join(cwd, '.env')).mode & 0o777, read('.gitignore')]).toEqual([0o600, '.env\n']);
+});
+
+test('existing files only get the lines that they lack', async () => {
+  const { init, read } = project({
+    Dockerfile: 'FROM a\n',
+    '.env': 'DB_PASSWORD=mine',
+    '.gitignore': '.env/\ndist',
+    '.dockerignore': '.git\n',
+  });
+  expect(await init('--with', 'postgres', '--with', 'redis')).toContain('has no EXPOSE');
+  expect(read('.env')).toMatch(/^DB_PASSWORD=mine\nREDIS_PASSWORD=\w+\n$/);
+  expect(['Dockerfile', '.gitignore', '.dockerignore'].map(read)).toEqual([
+    'FROM a\n',
+    '.env/\ndist\n.env\n',
+    '.git\n.env\n',
+  ]);
+});
+
+test('a .env that is in git gets no password', async () => {
+  const { cwd, init, read } = project({ ...server, '.env': 'TITLE=Shop\n' });
+  execFileSync('sh', ['-c', 'git init -q && git add .env'], { cwd, env: { PATH: process.env['PATH'] } });
+  expect(await init('--with', 'postgres')).toContain('warning: .env is in git');
+  expect(read('.env')).toBe('TITLE=Shop\n');
+});
+
+test("PowerShell's requirements.txt is read", async () => {
+  const list = Buffer.from('\ufeffFlask==3.1\r\npsycopg2==2.9\r\n', 'utf16le');
+  const { init, read } = project({ 'requirements.txt': list, 'app.py': 'app = Flask(__name__)\r\n' });
+  await init();
+  expect(read('Dockerfile')).toContain('libpq5');
+});
+
+test.for([
+  [{ ...server, 'docker-compose.yml': '' }, '--with postgres', 'docker-compose.yml exists'],
+  [server, '--with mongo', 'postgres, mariadb or redis'],
+  [server, '--with postgres,mariadb', 'both set DATABASE_URL'],
+  [server, '--port 70000', 'from 1 to 65535'],
+  [{ 'index.html': '' }, '--port 81', '--port is for servers'],
+] as const)('%j with %s is refused, and nothing is written', async ([files, line, text]) => {
+  const { cwd, init } = project(files);
+  await expect(init(...line.split(' '))).rejects.toThrow(text);
+  expect(readdirSync(cwd).sort()).toEqual(Object.keys(files).sort());
+});

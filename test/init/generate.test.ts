@@ -1,0 +1,217 @@
+import { execFileSync } from 'node:child_process';
+import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { isAppError } from '../../src/base/app-error.ts';
+import { chooseFile, composeFilesIn } from '../../src/deploy/commit/commit-files.ts';
+import { parseDockerfile } from '../../src/dockerfile/parse.ts';
+import { commandOf } from '../../src/init/command.ts';
+import { generate } from '../../src/init/generate.ts';
+import { fc } from '../property.ts';
+import { folderOf } from './folder.ts';
+
+const generated = (files, options = {}) => generate(folderOf(files), { databases: [], ...options });
+const node = (manifest = {}, others = {}) => ({
+  'package.json': { scripts: { start: 'node server.js' }, ...manifest },
+  ...others,
+});
+const vite = { scripts: { dev: 'vite', build: 'vite build' }, devDependencies: { vite: '8' } };
+const django = (release = '5.2') => ({
+  'manage.py': "os.environ.setdefault('DJANGO_SETTINGS_MODULE', 'shop.settings')",
+  'shop/settings.py': `"""using Django ${release}.1."""\nSECRET_KEY = 'x'\nENGINE = 'django.db.backends.sqlite3'`,
+});
+const flask = { 'app.py': 'app = Flask(__name__)' };
+
+describe('the Dockerfile', () => {
+  test.for([
+    ['npm with a lock file', node({}, { 'package-lock.json': '' }), 'npm ci'],
+    ['npm without one', node(), 'npm install --cache'],
+    ['an old pnpm', node({}, { 'pnpm-lock.yaml': "lockfileVersion: '6.0'" }), 'pnpm@8'],
+    [
+      'the named manager among leftovers',
+      node({ packageManager: 'yarn@1.22.1+sha1.a' }, { 'pnpm-lock.yaml': '', 'yarn.lock': '' }),
+      'yarn@1.22.1\n',
+    ],
+    ['a new yarn', node({}, { 'yarn.lock': '__metadata:\n' }), 'yarn install --immutable'],
+    ['workspaces', node({ workspaces: ['a'] }), 'WORKDIR /app\nCOPY . .\nRUN'],
+    [
+      '.nvmrc before engines',
+      node({ engines: { node: '20' } }, { '.nvmrc': 'v22.1.0\n' }),
+      'node:22-slim',
+    ],
+    ['a code name', node({}, { '.nvmrc': 'lts/iron' }), 'node:20-slim'],
+    ['an open range', node({ engines: { node: '>=18.17' } }), 'node:24-slim'],
+    ['a closed range', node({ engines: { node: '>= 18 < 22' } }), 'node:20-slim'],
+    ['alternatives', node({ engines: { node: '^20.19.0 || ^22.12.0' } }), 'node:22-slim'],
+    [
+      'a port in the source',
+      node({}, { 'server.js': 'const port = 4000; app.listen(port)' }),
+      'EXPOSE 4000',
+    ],
+    [
+      'a server that reads PORT',
+      node({}, { 'server.js': 'port = process.env.PORT || 1' }),
+      'EXPOSE 3000',
+    ],
+    ['a port in the script', node({ scripts: { start: 'next start -p 4100' } }), 'EXPOSE 4100'],
+    [
+      'scripts that call scripts',
+      node({ scripts: { prestart: 'npm run up', up: 'knex up', start: 'A=1 node x.js' } }),
+      '"knex up && A=1 exec node x.js"',
+    ],
+    [
+      'a server without a script',
+      node({ scripts: {} }, { 'app.js': 'a.listen(80)' }),
+      '["node", "app.js"]',
+    ],
+    ['Vite', node(vite, { 'index.html': '' }), '--from=build /app/dist '],
+    ['another outDir', node(vite, { 'vite.config.ts': "build: { outDir: 'web' }" }), '/app/web '],
+    [
+      'a start script for development',
+      node({
+        scripts: { start: 'react-scripts start', build: 'b' },
+        dependencies: { 'react-scripts': '5' },
+      }),
+      '/app/build ',
+    ],
+    [
+      'an export of Next.js',
+      node({ scripts: { start: 'next start', build: 'b' } }, { 'next.config.ts': 'output: "export"' }),
+      '/app/out ',
+    ],
+    [
+      'HTML with tools',
+      { 'index.html': '', 'package.json': { devDependencies: { a: '1' } } },
+      ' . /srv/site',
+    ],
+    ['HTML in a directory', { 'public/index.html': '' }, ' public /srv/site'],
+    ['Django without a list', django(), "'Django~=5.2.0' gunicorn"],
+    ['an old Django', django('3.2'), 'psycopg2-binary'],
+    ['Django with assets', { ...django(), ...node(vite) }, 'from shop.settings import *'],
+    ['a driver that needs a library', { ...django(), 'requirements.txt': 'psycopg2==2.9' }, 'libpq5'],
+    ['Flask', { ...flask, 'requirements.txt': 'flask' }, ' app:app"]'],
+    ['included lists', { ...flask, 'requirements.txt': '-r base.txt' }, 'WORKDIR /app\nCOPY . .\n'],
+    [
+      'FastAPI in a package',
+      {
+        'src/shop/main.py': 'api = FastAPI()',
+        'pyproject.toml': '[project]\nrequires-python = ">=3.9,<3.13"',
+      },
+      /python:3.12-slim[^]*exec uvicorn .* shop.main:api/,
+    ],
+    ['uv', { ...flask, 'pyproject.toml': '[project]', 'uv.lock': '' }, 'uv sync'],
+    ['Poetry', { ...flask, 'pyproject.toml': '[tool.poetry]' }, 'poetry install'],
+    ['a Procfile', { 'requirements.txt': '', Procfile: 'web: python run.py' }, '["python", "run.py"]'],
+    ['a server with scripts in Python', node({}, { 'requirements.txt': '' }), 'FROM node:'],
+  ] as const)('suits %s, and runs without root', ([, files, expected]) => {
+    const { dockerfile } = generated(files);
+    expect(dockerfile).toMatch(expected);
+    expect(dockerfile).toMatch(/^USER (?!root)/m);
+    expect(parseDockerfile(dockerfile, 'Dockerfile').diagnostics).toEqual([]);
+    const inline = parse(generated(files, { isOneFile: true }).compose).services.web.build
+      .dockerfile_inline;
+    expect(inline.replaceAll('$$', '$')).toBe(dockerfile);
+  });
+
+  test.for([
+    ['exec in front of the last command', 'echo "a && b"; X=1 sh -c \'echo $PPID\''],
+    ['a plain command with a variable', "sh -c 'echo $PPID'"],
+  ])('leaves no shell above the server: %s', ([, line]) => {
+    const [program, ...words] = JSON.parse(commandOf(line));
+    const lines = execFileSync(program, words, { encoding: 'utf8' }).trim().split('\n');
+    expect(lines.at(-1)).toBe(String(process.pid));
+  });
+});
+
+test.for([
+  ['FROM a\nEXPOSE 9229 3000/tcp 53/udp', 3000],
+  ['ARG P=4000\nFROM a\nENV PORT=$P\nEXPOSE ${PORT}', 4000],
+  ['FROM a AS dev\nEXPOSE 5173\nFROM nginx:1', 80],
+  ['FROM a AS base\nexpose 81\nFROM b AS other\nEXPOSE 82\nFROM base', 81],
+  ['FROM a', null],
+] as const)('the port of %j is %s', ([Dockerfile, port]) => {
+  expect(generated({ Dockerfile })).toMatchObject({ port, dockerfile: null });
+});
+
+test.for([
+  [{}, 'add a Dockerfile'],
+  [{ 'go.mod': '', 'index.html': '' }, 'no template for Go'],
+  [{ 'composer.json': '', ...node(vite) }, 'no template for PHP'],
+  [{ 'package.json': '{' }, 'not valid JSON'],
+  [node({ scripts: { build: 'tsc' } }, { 'index.html': '' }), 'scripts.start'],
+  [flask, 'requirements.txt'],
+  [{ 'requirements.txt': '', 'index.html': '' }, 'Procfile'],
+  [{ 'api/package.json': '{}', 'site/Dockerfile': '' }, 'of the application: api, site'],
+  [{ Dockerfile: 'FROM a\nEXPOS 80' }, 'Dockerfile:2'],
+] as const)('%j is refused with advice', ([files, advice]) => {
+  expect(() => generated(files)).toThrow(
+    expect.toSatisfy((error) => `${error.message} ${error.hint}`.includes(advice)),
+  );
+});
+
+test("Django's SQLite gets a volume, unless a server takes its place", () => {
+  const volumes = (databases) => Object.keys(parse(generated(django(), { databases }).compose).volumes);
+  expect([volumes(['redis']), volumes(['postgres'])]).toEqual([['web-data', 'redis-data'], ['db-data']]);
+});
+
+test('any script gives a valid Dockerfile and compose file, or a refusal', () => {
+  const words = [
+    'node',
+    'a.js',
+    '&&',
+    ';',
+    '"',
+    "'",
+    '$A',
+    'npm run start',
+    'A=1',
+    '\n',
+    '{{port}}',
+    '#',
+    '\\',
+    '-p 0',
+  ];
+  const script = fc.array(fc.constantFrom(...words), { maxLength: 6 }).map((all) => all.join(' '));
+  fc.assert(
+    fc.property(script, fc.string(), (start, range) => {
+      try {
+        const files = node({ scripts: { start }, engines: { node: range } });
+        const { compose } = generated(files, { isOneFile: true });
+        const text = parse(compose).services.web.build.dockerfile_inline;
+        expect(parseDockerfile(text, 'Dockerfile').diagnostics).toEqual([]);
+      } catch (error) {
+        if (!isAppError(error, 'CLI_UNKNOWN_PROJECT')) throw error;
+      }
+    }),
+  );
+});
+
+describe('a commit without a compose file at its top', () => {
+  const choose = (paths: readonly string[], running: string | null) =>
+    chooseFile(composeFilesIn(folderOf(Object.fromEntries(paths.map((one) => [one, ''])))), {
+      running,
+      owner: 'shop',
+    });
+
+  test.for([
+    [
+      ['deploy/docker-compose.yml', 'deploy/docker-compose.override.yml'],
+      null,
+      'deploy/docker-compose.yml',
+    ],
+    [['.devcontainer/compose.yaml', 'examples/a/compose.yaml'], null, null],
+    [['a/compose.yaml', 'b/compose.yaml'], 'b/compose.yaml', 'b/compose.yaml'],
+    [['a/compose.yaml'], 'compose.generated.yaml', 'a/compose.yaml'],
+    [[], 'compose.generated.yaml', null],
+  ] as const)('with %j, after %s, uses %s', ([paths, running, file]) => {
+    expect(choose(paths, running)).toBe(file);
+  });
+
+  test.for([
+    [['a/compose.yaml', 'b/compose.yaml'], null, 'but it has a/compose.yaml, b/compose.yaml'],
+    [['compose.dev.yaml'], null, 'but it has compose.dev.yaml'],
+    [['monitoring/compose.yaml'], 'compose.yaml', 'but it has monitoring/compose.yaml'],
+    [[], 'compose.yaml', 'would replace the services'],
+  ] as const)('with %j, after %s, is refused', ([paths, running, text]) => {
+    expect(() => choose(paths, running)).toThrow(text);
+  });
+});
