@@ -184,6 +184,10 @@ lab-week: build  ## Play a company's week of pushes, rollbacks and a bad night o
 lab-apps: build  ## Import five real applications from Docker, and spread, update, reboot and restore them; recover a company: [ONLY=name,…] (root)
 	$(recorded) scripts/lab.sh apps/main $(ONLY)
 
+.PHONY: lab-first-hour
+lab-first-hour: build  ## Take Express, Django, Vite and Next.js from a fresh repository to HTTPS, PostgreSQL and a proved backup: [ONLY=name,…] (root)
+	$(recorded) scripts/lab.sh first-hour/main "$(ONLY)"
+
 .PHONY: lab-routes
 lab-routes: build  ## Update three applications behind a load balancer, with a wildcard certificate, under load (root)
 	$(recorded) scripts/lab.sh routes

@@ -1,6 +1,6 @@
 #!/bin/bash
 # lab.sh main NODES | lab.sh demo STORE | lab.sh soak MINUTES SEED | lab.sh limits|standby|networks/main [NAME,…] |
-# lab.sh apps/main [NAME,…] | lab.sh faults [--minutes=N] [--faults=N] [--seed=N] [--only=NAME,…] [--release=COMMIT] |
+# lab.sh apps/main|first-hour/main [NAME,…] | lab.sh faults [--minutes=N] [--faults=N] [--seed=N] [--only=NAME,…] [--release=COMMIT] |
 # lab.sh mounts/main [--seeds=N] [--seed=N] [--only=WAY,…] [--steps=NAME,…] [--files=DIR] [--release=COMMIT] |
 # lab.sh restarts ROUNDS [BURNERS] | lab.sh week|routes|kubernetes: simulates the machines of a cluster on this one,
 # with the examples' base images available. FLOTILLA_TEST_MIRROR names a registry that has them already. Needs root.
@@ -12,6 +12,10 @@ scripts/need.sh docker-registry=docker-registry tini=tini unshare=util-linux rsy
 [ -n "${FLOTILLA_TEST_MIRROR:-}" ] || node examples/images/build.ts >&2
 if [ "$1" = apps/main ] && [ "${2-}" != company ] && [ -z "${FLOTILLA_TEST_MIRROR:-}" ]; then
   node examples/images/build.ts mariadb wordpress rabbitmq eclipse-mosquitto prometheus >&2
+fi
+if [ "$1" = first-hour/main ]; then
+  scripts/need.sh curl=curl git=git /usr/sbin/haproxy=haproxy pebble=pebble >&2
+  [ -n "${FLOTILLA_TEST_MIRROR:-}" ] || node examples/images/build.ts python >&2
 fi
 more=()
 if [ "$1" = apps/main ]; then scripts/need.sh curl=curl mkfs.ext4=e2fsprogs >&2; fi

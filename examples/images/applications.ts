@@ -4,6 +4,7 @@ import { mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ImageSettings } from './push.ts';
+import { pythonRecipe } from './python.ts';
 import { byRoot, maintenance, path, type Recipe, under, versionTags } from './recipes.ts';
 import { addAccounts, addScript } from './tree.ts';
 
@@ -88,7 +89,7 @@ fi`,
   },
 ];
 
-export const applicationRecipes: readonly Recipe[] = applications.map(recipeOf);
+export const applicationRecipes: readonly Recipe[] = [...applications.map(recipeOf), pythonRecipe];
 
 function recipeOf(application: Application): Recipe {
   const { name, packages, dropped = [], dataDir, user, setup = '', finish, ...settings } = application;

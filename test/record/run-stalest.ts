@@ -14,7 +14,7 @@ const smallest: Record<string, { variable: string; seconds: number }> = {
   'lab-soak': { variable: 'MINUTES=12', seconds: 800 },
   'bench/year': { variable: 'DAYS=30', seconds: 900 },
 };
-const labsWithDocker = ['lab-apps', 'lab-import'];
+const labsWithDocker = ['lab-apps', 'lab-first-hour', 'lab-import'];
 
 // The commands below have their own meaning for these variables.
 const { MINUTES, ONLY, SHARD, MAKEFLAGS: _flags, MAKEOVERRIDES: _overrides, ...env } = process.env;
