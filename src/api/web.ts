@@ -98,7 +98,7 @@ export const watchChanges = operation({
 /** What all paths of operations begin with. */
 export const apiPrefix = '/v1/';
 
-/** Signing in is a matter of the web listeners, not of the dispatcher: docs/ui.md describes it. */
+/** Signing in is a matter of the web listeners, not of the dispatcher: docs/users.md describes it. */
 export const signIn = {
   /** GET: the `Session`. POST with a `code`, an `invitation` or a `token`: starts one. DELETE: ends it. */
   sessionPath: '/auth/session',

@@ -19,10 +19,11 @@ type Place = {
   readonly log: (lines: number) => string;
 };
 
-/** A reader's shell with a copy of examples/. It keeps the working directory from one command to the next. */
+/** A reader's shell with a copy of examples/. It keeps the working directory and the exported variables. */
 export class Shell {
   readonly #machine: Place;
   readonly #commandMsMax: number;
+  #exports = '';
   cwd: string;
 
   constructor(machine: Place, commandMsMax: number = 180_000) {
@@ -49,11 +50,15 @@ export class Shell {
   }
 
   async #run(text: string): Promise<Ran> {
-    const script = `{ ${text}\n} 2>&1; code=$?; pwd >&2; exit $code`;
+    const script = `${this.#exports}\n{ ${text}\n} 2>&1; code=$?; { pwd; export -p; } >&2; exit $code`;
     const ran = await runProcess(() => this.#machine.start(['sh', '-c', script], { cwd: this.cwd }), {
       timeoutMs: this.#commandMsMax,
     });
-    this.cwd = ran.stderr.trim() || this.cwd;
+    const [cwd = '', ...exports] = ran.stderr.split('\n');
+    if (cwd.startsWith('/')) {
+      this.cwd = cwd;
+      this.#exports = exports.join('\n');
+    }
     return ran;
   }
 }

@@ -95,6 +95,16 @@ describe('the documentation matches the code', () => {
   });
 });
 
+test('the guide can be read in an evening', () => {
+  const guide = pages.filter((page) => page.startsWith('docs/guide/'));
+  expect(guide.length).toBeGreaterThan(0);
+  expect(guide.length, 'pages: merge two, or move one to the reference').toBeLessThanOrEqual(15);
+  const words = guide.flatMap((page) => read(page).trim().split(/\s+/));
+  expect(words.length, 'words: move rules and corner cases to the reference').toBeLessThanOrEqual(
+    20_000,
+  );
+});
+
 describe('links and paths', () => {
   test('links to files are valid', () => {
     const broken = pages.flatMap((page) =>

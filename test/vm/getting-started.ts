@@ -1,4 +1,4 @@
-// Follows docs/getting-started.md as the current user, who has no root. Prints a line for run.sh after each command.
+// Follows docs/guide/getting-started.md as the current user, who has no root. Prints a line for run.sh after each command.
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -8,7 +8,7 @@ import { stepsOf } from '../manual/tutorial.ts';
 
 const home = homedir();
 const log = join(home, '.local/share/flotilla/daemon.log');
-const page = readFileSync(join(import.meta.dirname, '../../docs/getting-started.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../docs/guide/getting-started.md'), 'utf8');
 const shell = new Shell(
   {
     name: 'vm',

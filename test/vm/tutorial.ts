@@ -1,4 +1,4 @@
-// Follows docs/tutorial.md word for word. It runs in the namespace of guest-tutorial.sh, where it is the git host,
+// Follows docs/guide/tutorial.md. It runs in the namespace of guest-tutorial.sh, where it is the git host,
 // Slack and the CA. Prints a line for run.sh after each command.
 import { execSync, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,11 @@ import { startGitServer } from '../e2e/git-server.ts';
 import { Shell } from '../manual/shell.ts';
 import { stepsOf } from '../manual/tutorial.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../../docs/tutorial.md'), 'utf8');
+// The machine has no S3 server, so its backups go into a directory.
+const page = readFileSync(join(import.meta.dirname, '../../docs/guide/tutorial.md'), 'utf8').replaceAll(
+  's3:https://s3.example.com/backups',
+  '/mnt/backup/restic',
+);
 process.chdir('/srv/internet');
 
 execSync(

@@ -1,6 +1,6 @@
 import type { Rank } from '../../model/access/user.ts';
 
-/** The setting `ui`: docs/ui.md. */
+/** The setting `ui`: docs/users.md. */
 export type WebSettings = {
   /** On loopback. */
   readonly port: number;

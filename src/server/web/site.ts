@@ -171,7 +171,7 @@ function refuseLostUpgrade(request: IncomingMessage): void {
   throw new AppError({
     code: 'DAEMON_BAD_REQUEST',
     message: "Docker's client can't run a command through the proxy in front of the daemon",
-    hint: 'use `flotilla exec`, or an address from the setting ui.url (docs/ui.md)',
+    hint: 'use `flotilla exec`, or an address from the setting ui.url (docs/users.md)',
   });
 }
 

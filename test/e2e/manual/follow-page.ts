@@ -29,13 +29,19 @@ export async function labOfTest(nodes: number): Promise<Lab> {
   return lab;
 }
 
-/** Like `followPage`, for a test that prepares the machines, or replaces the addresses in a page. */
-export async function followText(page: string, lab: Lab): Promise<void> {
+/** A page abbreviates these texts, and a reader pastes the one that was printed last. */
+const pasted = [/flotilla swarm join --token .*/g, /FLTKU-1-\S+/g];
+
+/**
+ * Like `followPage`, for a test that prepares the machines, or replaces the addresses in a page. Returns all that
+ * the commands have printed.
+ */
+export async function followText(page: string, lab: Lab): Promise<string> {
   const steps = stepsOf(page);
   expect(steps).not.toEqual([]);
   const shells = new Map(lab.machines.map((machine) => [machine.name, new Shell(machine)]));
   let shell = shells.get('node1');
-  let joinCommand = '';
+  let printed = '';
   for (const step of steps) {
     if (step.kind === 'command') shell = shells.get(step.machine || 'node1');
     if (shell === undefined) throw new Error(`the page needs more machines than ${shells.size}`);
@@ -43,9 +49,9 @@ export async function followText(page: string, lab: Lab): Promise<void> {
       writeFileSync(join(shell.cwd, step.name), step.text);
       continue;
     }
-    // The page abbreviates the join command: a reader pastes the one that was printed last.
-    const text = step.text.startsWith('flotilla swarm join --token') ? joinCommand : step.text;
-    const printed = await shell.check({ ...step, text });
-    joinCommand = /flotilla swarm join --token .*/.exec(printed)?.[0] ?? joinCommand;
+    let { text } = step;
+    for (const pattern of pasted) text = text.replace(pattern, printed.match(pattern)?.at(-1) ?? '$&');
+    printed += await shell.check({ ...step, text });
   }
+  return printed;
 }

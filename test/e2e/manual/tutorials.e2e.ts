@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { followPage, followText, labOfTest, readPage } from './follow-page.ts';
 
-test.for(['docs/getting-started.md', 'docs/updates.md', 'docs/builds.md'])(
+test.for(['docs/guide/getting-started.md', 'docs/updates.md', 'docs/builds.md'])(
   'the commands of %s print what the page shows, and leave no container behind',
   { timeout: 300_000 },
   async (page) => {
@@ -12,8 +12,12 @@ test.for(['docs/getting-started.md', 'docs/updates.md', 'docs/builds.md'])(
   },
 );
 
-test('the commands of docs/cluster.md make a cluster of three, which publishes a port on every node', async () => {
-  const machines = await followPage('docs/cluster.md', 3);
+test('the commands of docs/cluster.md publish a port on every node of a cluster', async () => {
+  const lab = await labOfTest(3);
+  const { machines } = lab;
+  const [creation] = readPage('docs/guide/servers.md').split('\n## ');
+  await followText(creation.replaceAll('server$', 'node1$$').replaceAll(/server(?=\d)/g, 'node'), lab);
+  await followText(readPage('docs/cluster.md'), lab);
   for (const machine of machines)
     expect(
       machine.shell(`curl -s --retry 5 --retry-connrefused http://${machine.address}:8081`),
