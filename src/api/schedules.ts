@@ -60,7 +60,8 @@ const listedBackupSchedule = named(
   'A scheduled backup with its last runs, newest first. ' +
     '`target`: the directory or the repository, without passwords. `storage`: the name of that repository. ' +
     '`pausedMs`: when its store was restored; it starts no runs until it is resumed. ' +
-    '`plan`: its settings, with an empty `repository`. `projectName`: the application that has the data.',
+    '`plan`: its settings, with an empty `repository`. `projectName`: the application that has the data. ' +
+    '`provedMs`: when a restore of its application last became healthy.',
   object({
     name: text,
     source: text,
@@ -71,6 +72,7 @@ const listedBackupSchedule = named(
     pausedMs: optional(number),
     plan: optional(backupPlan),
     projectName: optional(text),
+    provedMs: optional(number),
     ...timetable,
   }),
 );

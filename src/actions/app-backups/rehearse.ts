@@ -6,6 +6,7 @@ import { changesCollection } from '../../cluster/state/records.ts';
 import type { Controller } from '../../manager/runner.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import { copyRecords, restoreRecords } from '../../model/backups/records.ts';
+import { rehearsalName } from '../../model/backups/rehearsal-name.ts';
 import { backupRecords, type RehearsalPlan } from '../../model/schedules/schedules.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
@@ -38,7 +39,7 @@ export async function rehearseRestore(
 ): Promise<void> {
   const { context } = command;
   const quiet = { ...command, report: () => undefined };
-  const project = `${from.slice(0, 30)}-rehearsal-${randomHexId(context.random).slice(0, 6)}`;
+  const project = rehearsalName(from, randomHexId(context.random).slice(0, 6));
   using reading = await lockRepository(command, 'reading', repository);
   // The copy has volumes in the place of paths, so it can't show what the real restore would refuse.
   const real = await sourceOf(quiet, { project: from, repository }, caller);

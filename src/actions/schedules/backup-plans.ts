@@ -2,6 +2,7 @@ import type { ListedBackupSchedule } from '../../api/schedules.ts';
 import { AppError } from '../../base/app-error.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
 import type { Backups } from '../../manager/schedules/backups.ts';
+import { lastBackupRecords } from '../../model/backups/records.ts';
 import { addressOf, type BackupStorage } from '../../model/backups/storages.ts';
 import { isOfEarlierRelease } from '../../model/node-version.ts';
 import { scheduleProblem, scheduleText } from '../../model/schedules/cron.ts';
@@ -192,6 +193,10 @@ export function listed(
     runs,
     plan: source.kind === 'store' ? plan : { ...plan, source: { ...source, repository: {} } },
     projectName: projectOf(context, source),
+    provedMs:
+      source.kind === 'application'
+        ? context.queries.record(lastBackupRecords, `proved/${source.name}`)?.value.timeMs
+        : undefined,
     ...(pausedMs === undefined ? {} : { pausedMs }),
   };
 }

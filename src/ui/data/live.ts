@@ -14,13 +14,6 @@ export const daemonTime = new Store(Date.now());
 const silenceMsMax = 7_000;
 const lost: Problem = { code: 'WIRE_LOST', message: 'the connection to the daemon is lost' };
 
-let latestMs: number | null = null;
-
-/** The daemon's time at its last message: all events up to it have happened. */
-export function lastHeardMs(): number | null {
-  return latestMs;
-}
-
 /** Refreshes queries as objects change, and connects again by itself. Returns the function that ends it. */
 export function followChanges(): () => void {
   let isEnded = false;
@@ -57,7 +50,6 @@ async function follow(attempt: AbortController, isFirst: boolean): Promise<void>
     for await (const { nowMs, kinds, problem } of client.events(watchChanges, {}, attempt.signal)) {
       clearTimeout(timer);
       timer = watch();
-      latestMs = nowMs;
       if (isNew || Math.abs(nowMs - daemonTime.get()) > 1000) daemonTime.set(nowMs);
       const hasRecovered = problem === null && staleness.get() !== null;
       noteProblem(problem);

@@ -2,7 +2,8 @@ import { type ReactNode, useEffect, useRef } from 'react';
 import UPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
 import type { Episode } from '../../model/history/story.ts';
-import { type Period, timeText } from './period.ts';
+import type { Period } from './period.ts';
+import { clockText, dateText, dayText } from '../data/format.ts';
 
 export type Scale = {
   readonly title: string;
@@ -117,7 +118,7 @@ function optionsOf(props: () => Props, width: number): UPlot.Options {
       { ...axis, size: 68, space: 24, values: (_, all) => all.map(format) },
     ],
     series: [
-      { value: (_, seconds: number | null) => (seconds === null ? '' : timeText(seconds * 1000)) },
+      { value: (_, seconds: number | null) => (seconds === null ? '' : dateText(seconds * 1000)) },
       ...lines.map(({ name, colour }, index) => ({
         label: name,
         stroke: colour ?? colours[index] ?? grey,
@@ -140,9 +141,7 @@ function singlePoints({ data }: UPlot, line: number): number[] {
 
 function tickText(seconds: number): string {
   const date = new Date(seconds * 1000);
-  return date.getHours() + date.getMinutes() === 0
-    ? date.toLocaleDateString([], { month: 'short', day: 'numeric' })
-    : date.toLocaleTimeString([], { timeStyle: 'short', hourCycle: 'h23' });
+  return (date.getHours() + date.getMinutes() === 0 ? dayText : clockText)(date.getTime());
 }
 
 function drawMarks(plot: UPlot, marks: readonly Episode[]): void {

@@ -2,21 +2,21 @@ import { ChartLine } from 'lucide-react';
 import { type ReactNode, useRef } from 'react';
 import UPlot from 'uplot';
 import { listUsageSamples, type UsageSample } from '../../api/usage-samples.ts';
-import { listedSize } from '../../base/units.ts';
 import { client } from '../data/client.ts';
 import { useRead } from '../data/query.ts';
 import { type Rates, ratesOf } from '../data/rates.ts';
 import type { Replica } from '../data/status.ts';
 import { Empty, Loaded } from '../parts/page.tsx';
 import { Chart, colours, type Scale } from './chart.tsx';
+import { sizeText } from '../data/format.ts';
 
 type Line = { readonly name: string; readonly rates: readonly Rates[] };
 type Measure = Scale & { readonly key: Exclude<keyof Rates, 'seconds'> };
 
-const perSecond = (value: number): string => `${listedSize(Math.round(value))}/s`;
+const perSecond = (value: number): string => `${sizeText(Math.round(value))}/s`;
 const measures: readonly Measure[] = [
   { title: 'CPU', key: 'cpu', format: (value) => `${Number(value.toFixed(1))}%`, top: 4 },
-  { title: 'Memory', key: 'memory', format: listedSize, top: 1e6 },
+  { title: 'Memory', key: 'memory', format: sizeText, top: 1e6 },
   { title: 'Network in', key: 'received', format: perSecond, top: 1000 },
   { title: 'Network out', key: 'sent', format: perSecond, top: 1000 },
 ];

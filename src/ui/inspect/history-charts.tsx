@@ -1,6 +1,5 @@
 import type { ReactNode } from 'react';
 import type { History } from '../../api/history.ts';
-import { listedSize } from '../../base/units.ts';
 import {
   type Measure,
   minuteMs,
@@ -13,6 +12,7 @@ import {
 import { type Episode, responseTimeText } from '../../model/history/story.ts';
 import { Chart, colours, red, type Scale } from './chart.tsx';
 import type { Period } from './period.ts';
+import { sizeText } from '../data/format.ts';
 
 type Line = { readonly name: string; readonly values: Values; readonly colour?: string };
 type Graph = Scale & { readonly linesOf: (history: History) => readonly Line[] };
@@ -49,14 +49,14 @@ const graphs: readonly Graph[] = [
     },
   },
   { title: 'CPU', format: (value) => `${rounded(value)}%`, top: 4, linesOf: largest('cpuMs', 100) },
-  { title: 'Memory', format: listedSize, top: 1e6, linesOf: largest('memoryBytes') },
+  { title: 'Memory', format: sizeText, top: 1e6, linesOf: largest('memoryBytes') },
   {
     title: 'Disk I/O',
-    format: (value) => `${listedSize(Math.round(value))}/s`,
+    format: (value) => `${sizeText(Math.round(value))}/s`,
     top: 1e4,
     linesOf: largest('ioBytes', 1000),
   },
-  { title: 'Used disk space', format: listedSize, top: 1e9, linesOf: largest('diskBytes') },
+  { title: 'Used disk space', format: sizeText, top: 1e9, linesOf: largest('diskBytes') },
 ];
 
 /** A line for each of the services or nodes that have the highest peaks. */

@@ -7,12 +7,10 @@ import { download } from '../parts/download.ts';
 import { ProblemNote } from '../parts/notes.tsx';
 import { useParameter } from '../parts/page.tsx';
 import { type LogSource, useLog } from './log-stream.ts';
+import { clockText, dayText } from '../data/format.ts';
 
 const lineHeight = 20;
 const tails = [1000, 10_000, logLinesMax];
-const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
-
-const calendar = new Intl.DateTimeFormat(undefined, { dateStyle: 'full' });
 
 export function Logs({ source }: { readonly source: LogSource }): ReactNode {
   const [search, setSearch] = useParameter('search');
@@ -158,14 +156,17 @@ function Lines(props: LinesProps): ReactNode {
         {items.map(({ index }) => {
           const entry = entries[index];
           if (entry === undefined) return null;
-          const [day, before] = [calendar.format(entry.timeMs), entries[index - 1]];
+          const day = dayText(entry.timeMs, { hasYear: true });
+          const before = entries[index - 1];
           return (
             <div key={index} data-index={index} ref={list.measureElement}>
-              {(before === undefined || calendar.format(before.timeMs) !== day) && (
+              {(before === undefined || dayText(before.timeMs, { hasYear: true }) !== day) && (
                 <div className="day">{day}</div>
               )}
               <div className={`line ${entry.stream}`}>
-                <time title={new Date(entry.timeMs).toISOString()}>{clock.format(entry.timeMs)}</time>
+                <time title={new Date(entry.timeMs).toISOString()}>
+                  {clockText(entry.timeMs, { hasSeconds: true })}
+                </time>
                 {hasNames && (
                   <b
                     className={`series-${names.get(entry.container) ?? 0}`}

@@ -5,18 +5,6 @@ export type Period = { readonly since: number; readonly until: number };
 /** A fixed period, or the hours up to now. null leaves it to the daemon. */
 export type Choice = Period | number | null;
 
-const format = new Intl.DateTimeFormat(undefined, {
-  month: 'short',
-  day: 'numeric',
-  hour: '2-digit',
-  minute: '2-digit',
-  hourCycle: 'h23',
-});
-
-export function timeText(ms: number, endMs: number = ms): string {
-  return format.formatRange(ms, endMs);
-}
-
 /** The choice is in the URL, so the browser's Back button returns to the one before. */
 export function usePeriod(): readonly [Choice, (choice: Choice) => void] {
   const [parameters, setParameters] = useSearchParams();

@@ -1,5 +1,6 @@
 import { lazy, type ReactNode, Suspense, useState } from 'react';
 import { type History, readHistory } from '../../api/history.ts';
+import type { NodeSummary } from '../../api/nodes.ts';
 import { type BadRequest, differentFirst, isRequest } from '../../model/history/incident.ts';
 import {
   type Episode,
@@ -15,7 +16,9 @@ import { Note } from '../parts/notes.tsx';
 import { Loaded, Loading, Section, useParameter } from '../parts/page.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { HistoryCharts } from './history-charts.tsx';
-import { type Choice, type Period, timeText, usePeriod } from './period.ts';
+import { type Choice, type Period, usePeriod } from './period.ts';
+import { dateText, withLocalDates } from '../data/format.ts';
+import { useNodes } from '../data/cluster.ts';
 
 const Logs = lazy(async () => ({ default: (await import('./logs.tsx')).Logs }));
 
@@ -47,6 +50,7 @@ export function Timeline({ project }: { readonly project?: string }): ReactNode 
     kinds: ['revision'],
     everyMs: 15_000,
   });
+  const nodes = useNodes().data ?? [];
   const names = new Set([
     ...(result.data?.series.map((one) => one.name) ?? []),
     ...(only === '' ? [] : [only]),
@@ -63,13 +67,18 @@ export function Timeline({ project }: { readonly project?: string }): ReactNode 
         </select>
         <small className="grow">
           {project === undefined
-            ? 'Red marks problems. 100% CPU is one core.'
+            ? 'Red marks problems.'
             : 'Grey marks deployments, red marks problems. For logs, drag over a graph or press a time.'}
         </small>
       </div>
       <Loaded result={result}>
         {(history) => (
-          <Recorded history={history} only={only} hasRequests={period !== null} choose={choose} />
+          <Recorded
+            history={project === undefined ? withCpuShares(history, nodes) : history}
+            only={only}
+            hasRequests={period !== null}
+            choose={choose}
+          />
         )}
       </Loaded>
       {project !== undefined && period !== null && (
@@ -86,6 +95,15 @@ export function Timeline({ project }: { readonly project?: string }): ReactNode 
   );
 }
 
+/** As on the node's card, 100% is all its cores. */
+function withCpuShares(history: History, nodes: readonly NodeSummary[]): History {
+  const series = history.series.map((one) => {
+    const cores = nodes.find(({ hostname }) => hostname === one.name)?.cpuCount || 1;
+    return one.measure === 'cpuMs' ? { ...one, values: one.values.map((ms) => ms && ms / cores) } : one;
+  });
+  return { ...history, series };
+}
+
 function PeriodSelect({
   choice,
   choose,
@@ -100,7 +118,7 @@ function PeriodSelect({
       value={isFixed ? 'fixed' : (choice ?? '')}
       onChange={(event) => choose(Number(event.target.value) || null)}
     >
-      {isFixed && <option value="fixed">{timeText(choice.since, choice.until)}</option>}
+      {isFixed && <option value="fixed">{dateText(choice.since, choice.until)}</option>}
       <option value="">Recent, up to a day</option>
       {Object.entries(spans).map(([hours, title]) => (
         <option key={hours} value={hours}>
@@ -127,12 +145,12 @@ function Recorded({ history, only, hasRequests, choose }: RecordedProps): ReactN
       title: 'When',
       cell: (one) => (
         <button className="time" onClick={() => choose(periodAround(one))}>
-          {timeText(one.timeMs, one.endMs)}
+          {dateText(one.timeMs, one.endMs)}
         </button>
       ),
     },
     { title: 'Kind', kind: 'wide', cell: (one) => <Badge status={badges[one.kind]} /> },
-    { title: 'What happened', cell: (one) => one.text },
+    { title: 'What happened', cell: (one) => withLocalDates(one.text) },
   ];
   return (
     <>
@@ -158,7 +176,7 @@ function Recorded({ history, only, hasRequests, choose }: RecordedProps): ReactN
 }
 
 const requestColumns: readonly Column<BadRequest>[] = [
-  { title: 'When', cell: (one) => timeText(one.timeMs) },
+  { title: 'When', cell: (one) => dateText(one.timeMs) },
   { title: 'Request', cell: ({ method, host, path }) => `${method} ${host}${path}` },
   { title: 'Status', cell: (one) => one.status || null },
   { title: 'Took', cell: (one) => responseTimeText(one.durationMs) },

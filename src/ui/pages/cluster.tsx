@@ -2,10 +2,10 @@ import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { inspectNode, type NodeSummary, removeNode, updateNode } from '../../api/nodes.ts';
 import { swarmStatus } from '../../api/swarm.ts';
-import { bytesSize, counted } from '../../base/units.ts';
+import { counted } from '../../base/units.ts';
 import { startChange } from '../data/changes.ts';
 import { client } from '../data/client.ts';
-import { useClusterStatus, useJobs, useNodes, useProblems, useReplicas } from '../data/cluster.ts';
+import { useJobs, useNodes, useProblems, useReplicas } from '../data/cluster.ts';
 import { useQuery } from '../data/query.ts';
 import { useCan } from '../data/session.ts';
 import { nodeStatus, type Replica } from '../data/status.ts';
@@ -18,6 +18,8 @@ import { Loaded, Page, Section } from '../parts/page.tsx';
 import { containerPath } from '../paths.ts';
 import { AddNodeButton, StartClusterButton } from './add-node.tsx';
 import { FreeSpaceButton } from './free-space.tsx';
+import { sizeText } from '../data/format.ts';
+import { NodeLoad } from '../parts/node-load.tsx';
 
 const chipsMax = 30;
 
@@ -100,7 +102,7 @@ function Figures({
       `${ready.length} of ${nodes.length} ready`,
       counted(nodes.length - managers.length, 'worker'),
     ],
-    ['Capacity', counted(sum('cpuCount'), 'CPU'), `${bytesSize(sum('memoryBytes'))} of memory`],
+    ['Capacity', counted(sum('cpuCount'), 'CPU'), `${sizeText(sum('memoryBytes'))} of memory`],
   ];
   return (
     <dl className="figures">
@@ -147,11 +149,11 @@ function NodeCard({ node, tasks, canManage }: NodeProps): ReactNode {
           </>
         )}
       </p>
-      <Usage id={node.id} />
+      <NodeLoad id={node.id} />
       {(cpus > 0 || bytes > 0) && (
         <small>
-          Reserved: {Number(cpus.toFixed(2))} of {counted(cpuCount, 'CPU')}, and {bytesSize(bytes)} of{' '}
-          {bytesSize(memoryBytes)}
+          Reserved: {Number(cpus.toFixed(2))} of {counted(cpuCount, 'CPU')}, and {sizeText(bytes)} of{' '}
+          {sizeText(memoryBytes)}
         </small>
       )}
       <div className="chips">
@@ -170,26 +172,6 @@ function NodeCard({ node, tasks, canManage }: NodeProps): ReactNode {
       </div>
     </article>
   );
-}
-
-/** What all programs of the machine use. */
-function Usage({ id }: { readonly id: string }): ReactNode {
-  const usage = useClusterStatus().data?.nodes.find((one) => one.id === id)?.usage;
-  if (usage == null)
-    return usage === null && <small>This node does not report its use of resources.</small>;
-  const meterOf = (title: string, all: number, free: number) =>
-    [title, 1 - free / (all || 1), `${bytesSize(all - free)} of ${bytesSize(all)}`] as const;
-  const meters = [
-    ['CPU', usage.cpuShare, `${Math.round(usage.cpuShare * 100)}%`] as const,
-    meterOf('Memory', usage.memoryBytes, usage.memoryFreeBytes),
-    meterOf('Disk', usage.diskBytes, usage.diskFreeBytes),
-  ];
-  return meters.map(([title, share, text]) => (
-    <label key={title} className="meter">
-      {title} <span>{text}</span>
-      <progress value={share} max={1} />
-    </label>
-  ));
 }
 
 function NodeActions({

@@ -1,7 +1,6 @@
 import { Eraser } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { freeSpace, listClusterImages, type NodeImages } from '../../api/storage.ts';
-import { listedSize } from '../../base/units.ts';
 import { type Started, startChange } from '../data/changes.ts';
 import { client } from '../data/client.ts';
 import { type Result, useRead } from '../data/query.ts';
@@ -10,6 +9,7 @@ import { DialogButton } from '../parts/dialog.tsx';
 import { Choice } from '../parts/fields.tsx';
 import { Note } from '../parts/notes.tsx';
 import { Loaded } from '../parts/page.tsx';
+import { sizeText } from '../data/format.ts';
 
 /** Empty unless the user is an admin. Each call measures the disks, so it is only repeated after a change. */
 export function useClusterImages(): Result<readonly NodeImages[]> {
@@ -69,7 +69,7 @@ function UnusedOnNode({ node, hostname, images, cacheBytes }: NodeImages): React
       bytes: ownBytes,
     }))
     .concat(cacheBytes > 0 ? [{ id: cache, label: 'Build cache', bytes: cacheBytes }] : []);
-  const total = listedSize(items.reduce((sum, one) => sum + one.bytes, 0));
+  const total = sizeText(items.reduce((sum, one) => sum + one.bytes, 0));
   return (
     <fieldset>
       <legend>
@@ -77,7 +77,7 @@ function UnusedOnNode({ node, hostname, images, cacheBytes }: NodeImages): React
       </legend>
       {items.map(({ id, label, bytes }) => (
         <Choice key={id} name={node} value={id} defaultChecked>
-          {label} <span className="muted">{listedSize(bytes)}</span>
+          {label} <span className="muted">{sizeText(bytes)}</span>
         </Choice>
       ))}
     </fieldset>

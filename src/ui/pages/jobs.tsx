@@ -14,6 +14,7 @@ import { Ago, ApplicationLink, Badge, replicasText } from '../parts/marks.tsx';
 import { Empty, Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { containerPath, servicePath } from '../paths.ts';
+import { dateText } from '../data/format.ts';
 
 export function JobsPage(): ReactNode {
   const listed = useJobs();
@@ -59,7 +60,7 @@ export function Jobs({ jobs }: { readonly jobs: readonly ListedJob[] }): ReactNo
           title: 'Next run',
           kind: 'wide',
           cell: ({ nextMs, state }) =>
-            nextMs !== null ? new Date(nextMs).toLocaleString() : state !== 'active' && state,
+            nextMs !== null ? dateText(nextMs) : state !== 'active' && state,
         },
         { title: 'Last run', cell: ({ runs: [last] }) => last && <LastRun run={last} /> },
         canChange && {

@@ -10,11 +10,13 @@ import { Page, useParameter } from '../parts/page.tsx';
 import { applicationPath } from '../paths.ts';
 import { PasteField, savePasted, SecretChoice } from './application/paste-variables.tsx';
 import { GitFields, saveRepository, useGitSources } from './git/controls.tsx';
+import { applicationNameOf } from '../data/application-name.ts';
 
 export function NewApplicationPage(): ReactNode {
   const [, navigate] = useLocation();
   const [from, setFrom] = useParameter('from');
-  const [name, setName] = useState('');
+  const [typed, setTyped] = useState('');
+  const name = applicationNameOf(typed);
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState<Problem | null>(null);
   const isGit = from === 'repository';
@@ -46,11 +48,16 @@ export function NewApplicationPage(): ReactNode {
       >
         <Field
           label="Name"
-          value={name}
-          onChange={(event) => setName(event.target.value)}
-          pattern="[a-z0-9][a-z0-9_\-]*"
+          value={typed}
+          onChange={(event) => setTyped(event.target.value)}
           placeholder="shop"
-          about="Lowercase letters, digits, hyphens and underscores. Its containers are named after it."
+          about={
+            name === typed
+              ? 'Its containers are named after it.'
+              : name === ''
+                ? 'The name needs a letter from a to z, or a digit.'
+                : `It will be called ${name}.`
+          }
           required
           autoFocus
         />
@@ -86,7 +93,7 @@ export function NewApplicationPage(): ReactNode {
         )}
         {isGit && problem !== null && <ProblemNote problem={problem} />}
         <div className="actions">
-          <button className="primary" disabled={isTaken || isBusy}>
+          <button className="primary" disabled={isTaken || isBusy || (name === '' && typed !== '')}>
             {isGit ? 'Add and deploy' : 'Continue to the editor'}
           </button>
         </div>

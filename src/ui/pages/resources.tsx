@@ -3,7 +3,6 @@ import type { ReactNode } from 'react';
 import { listImages, removeImage } from '../../api/images.ts';
 import { listNetworks, removeNetwork } from '../../api/networks.ts';
 import { listImageChecks } from '../../api/scans.ts';
-import { listedSize } from '../../base/units.ts';
 import { projectLabel } from '../../model/services/compose-labels.ts';
 import type { ImageInfo } from '../../model/container.ts';
 import { startChange } from '../data/changes.ts';
@@ -16,6 +15,7 @@ import { Empty, Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { FreeSpaceButton, useClusterImages } from './free-space.tsx';
 import { ScanButton, ScanMark, SignatureMark } from './image-checks.tsx';
+import { sizeText } from '../data/format.ts';
 
 const uses = [
   ['used', 'In use'],
@@ -54,7 +54,7 @@ export function ImagesPage(): ReactNode {
             <p>
               {image.tags.length > 1
                 ? 'This only removes the name: the image has others. '
-                : `This deletes up to ${listedSize(image.sizeBytes)} of layers from the node that serves this page. `}
+                : `This deletes up to ${sizeText(image.sizeBytes)} of layers from the node that serves this page. `}
               {image.repoDigests.length === 0 && 'No registry is known to have this image.'}
             </p>
           </RemoveButton>
@@ -97,7 +97,7 @@ export function ImagesPage(): ReactNode {
                   kind: 'wide',
                   cell: ({ image }) => <span className="mono">{image.id.slice(7, 19)}</span>,
                 },
-                { title: 'Size', cell: ({ image }) => listedSize(image.sizeBytes) },
+                { title: 'Size', cell: ({ image }) => sizeText(image.sizeBytes) },
                 nodes.length > 0 && {
                   title: 'Use',
                   kind: 'wide',

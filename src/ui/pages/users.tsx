@@ -12,6 +12,7 @@ import { DialogButton, fieldOf, RemoveButton } from '../parts/dialog.tsx';
 import { Command } from '../parts/notes.tsx';
 import { Empty, Loaded, Page, Section } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
+import { dateText } from '../data/format.ts';
 
 type Listed = ValueOf<typeof api.listUsers.response.shape>[number];
 type Issue = (name: string, call: Promise<{ readonly token: string }>) => Started;
@@ -210,7 +211,7 @@ function TokenTable({ users }: { readonly users: readonly Listed[] }): ReactNode
       columns={[
         { title: 'ID', cell: (one) => <span className="mono">{one.id}</span> },
         { title: 'User', cell: (one) => one.name },
-        { title: 'Expires', kind: 'wide', cell: (one) => new Date(one.expiresMs).toLocaleString() },
+        { title: 'Expires', kind: 'wide', cell: (one) => dateText(one.expiresMs) },
         {
           title: 'Actions',
           kind: 'actions',

@@ -8,6 +8,7 @@ import { daemonTime } from '../data/live.ts';
 import type { Replica, Service, Status } from '../data/status.ts';
 import { useStore } from '../data/store.ts';
 import { applicationPath } from '../paths.ts';
+import { dateText } from '../data/format.ts';
 
 export function Badge({ status }: { readonly status: Status }): ReactNode {
   return <span className={`badge ${status.tone}`}>{status.label}</span>;
@@ -55,7 +56,7 @@ export function Ago({ timeMs }: { readonly timeMs: number }): ReactNode {
   const date = new Date(timeMs);
   if (timeMs <= 0) return <span className="muted">–</span>;
   return (
-    <time dateTime={date.toISOString()} title={date.toLocaleString()}>
+    <time dateTime={date.toISOString()} title={dateText(timeMs)}>
       {seconds < 5 ? 'just now' : `${humanDuration(seconds).toLowerCase()} ago`}
     </time>
   );

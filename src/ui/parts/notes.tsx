@@ -2,6 +2,7 @@ import { Check, CircleAlert, Copy, Info, TriangleAlert } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { pageHintOf } from '../data/hints.ts';
 import type { Problem } from '../data/problem.ts';
+import { withLocalDates } from '../data/format.ts';
 
 const icons = { bad: CircleAlert, warn: TriangleAlert, info: Info, good: Check };
 
@@ -36,7 +37,7 @@ export function ProblemNote({
         .map((one) => ({ ...one, hint: pageHintOf(one) }))
         .map(({ message, hint }, index) => (
           <p key={index}>
-            <strong>{sentence(message.split('\n', 1)[0] ?? '')}</strong>
+            <strong>{withLocalDates(sentence(message.split('\n', 1)[0] ?? ''))}</strong>
             {message.includes('\n') && <samp>{message.slice(message.indexOf('\n') + 1)}</samp>}
             {hint && <small>{withCode(hint)}</small>}
           </p>
@@ -49,18 +50,18 @@ export function ProblemNote({
 /** The daemon's messages are written to follow `error:`. Those that begin with a name keep it as it is. */
 export function sentence(text: string): string {
   const isWord =
-    /^(the|this|these|that|an?|no|nothing|you|your|too|there|it|service|container|node|revision|signing|only)\s/.test(
+    /^(the|this|these|that|an?|no|nothing|you|your|too|there|it|service|container|node|revision|run|signing|only)\s/.test(
       text,
     );
   const begun = isWord ? text.charAt(0).toUpperCase() + text.slice(1) : text;
   return isWord && /^[^\n]*[\w)]$/.test(text) ? `${begun}.` : begun;
 }
 
-/** Shows what stands in backquotes as code. */
+/** Shows what stands in backquotes as code, and the other dates as everywhere on the page. */
 export function withCode(text: string): ReactNode {
   return text
     .split(/`([^`]+)`/)
-    .map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : part));
+    .map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : withLocalDates(part)));
 }
 
 /** A command to paste. */

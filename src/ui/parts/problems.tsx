@@ -1,4 +1,4 @@
-import { type ReactNode, useState } from 'react';
+import { Fragment, type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import { hideSecrets } from '../../base/hide-secrets.ts';
 import { counted } from '../../base/units.ts';
@@ -9,6 +9,12 @@ import { FixButton } from './fix-button.tsx';
 import { Ago, Badge } from './marks.tsx';
 import { sentence, withCode } from './notes.tsx';
 import { Why } from './why.tsx';
+import { pageFixOf } from '../data/page-fix.ts';
+import { cardsOf } from '../data/problem-cards.ts';
+import { useCan } from '../data/session.ts';
+import { AskedPermits } from '../pages/application/asked-permits.tsx';
+import { useGitSources } from '../pages/git/controls.tsx';
+import { OutputButton } from '../pages/git/output.tsx';
 
 const shownMax = 6;
 
@@ -31,22 +37,19 @@ function pathOf({ subject: { type, name } }: ClusterProblem): string | undefined
   return type === 'repository' ? `${applicationPath(name)}/repository` : pages[type];
 }
 
-/** A card for each problem. All problems of one service share a card. */
 export function ProblemCards(props: {
   readonly problems: readonly ClusterProblem[];
   readonly services: readonly Service[];
 }): ReactNode {
   const [isAll, setAll] = useState(false);
-  const serviceOf = ({ projectName, serviceName }: ClusterProblem): Service | undefined =>
-    props.services.find((one) => one.projectName === projectName && one.serviceName === serviceName);
-  const cards = [...Map.groupBy(props.problems, (one) => serviceOf(one)?.id ?? one.id)];
+  const cards = cardsOf(props.problems, props.services);
   return (
     <>
       {cards
         .slice(0, isAll ? Infinity : shownMax)
         .map(
-          ([key, [first, ...more]]) =>
-            first && <ProblemCard key={key} first={first} more={more} service={serviceOf(first)} />,
+          ({ key, problems: [first, ...more], service }) =>
+            first && <ProblemCard key={key} first={first} more={more} service={service} />,
         )}
       {!isAll && cards.length > shownMax && (
         <p>
@@ -70,11 +73,15 @@ function ProblemCard(props: {
   readonly service: Service | undefined;
 }): ReactNode {
   const { first, more, service } = props;
-  const status = problemStatus(first);
+  const isCritical = more.some((one) => one.severity === 'critical');
+  const status = problemStatus(isCritical ? { ...first, severity: 'critical' } : first);
+  const isOfRelease = first.kind === 'release-failed';
+  const otherTitles = new Map(isOfRelease ? more.map((one) => [one.title, problemStatus(one)]) : []);
   const title = service
     ? `${service.projectName} / ${service.serviceName}`
     : subjectText(first).replace(/^./, (letter) => letter.toUpperCase());
   const path = service ? servicePath(service) : pathOf(first);
+  const pushed = isOfRelease || first.kind === 'git-run-failed' ? first.projectName : null;
   const actions = new Map(
     [first, ...more].flatMap((one) => one.actions ?? []).map((one) => [one.command, one]),
   );
@@ -83,11 +90,14 @@ function ProblemCard(props: {
       <div className="card-head">
         <h3>{path === undefined ? title : <Link href={path}>{title}</Link>}</h3>
         <Badge status={status} />
+        {Array.from(otherTitles, ([key, one]) => (
+          <Badge key={key} status={one} />
+        ))}
         {first.silencedUntilMs !== undefined && <Badge status={{ tone: 'idle', label: 'Silenced' }} />}
         <span className="muted">
           began <Ago timeMs={first.sinceMs} />
         </span>
-        {first.subject.type === 'application' && (
+        {first.subject.type === 'application' && service === undefined && (
           <div className="actions">
             <Link className="button" href={`${path}/logs?of=replaced`}>
               Logs of replaced containers
@@ -115,7 +125,7 @@ function ProblemCard(props: {
                 {more.includes(one) && one.fix === first.fix && !isExplainedByWhy(first) ? (
                   'It has the same fix.'
                 ) : (
-                  <>Fix: {withCode(one.fix)}</>
+                  <FixText problem={one} />
                 )}
               </span>
             </p>
@@ -124,13 +134,42 @@ function ProblemCard(props: {
       {service && [first, ...more].some((one) => one.subject.type === 'service') && (
         <Why service={service} isBrief />
       )}
-      {actions.size > 0 && (
+      {pushed && <AskedPermits project={pushed} />}
+      {(actions.size > 0 || pushed) && (
         <div className="actions">
+          {pushed && <FailedRunOutput project={pushed} />}
           {[...actions].map(([command, action]) => (
             <FixButton key={command} action={action} />
           ))}
         </div>
       )}
     </article>
+  );
+}
+
+function FixText({ problem }: { readonly problem: ClusterProblem }): ReactNode {
+  return (
+    <>
+      Fix:{' '}
+      {pageFixOf(problem).map((part, index) =>
+        typeof part === 'string' ? (
+          <Fragment key={index}>{withCode(part)}</Fragment>
+        ) : (
+          <Link key={index} href={part.path}>
+            {part.text}
+          </Link>
+        ),
+      )}
+    </>
+  );
+}
+
+/** Nothing if the failed deployment was no push. */
+function FailedRunOutput({ project }: { readonly project: string }): ReactNode {
+  const run = useGitSources().data?.find((one) => one.project === project)?.lastRun;
+  const canChange = useCan('change');
+  if (!canChange || run?.state !== 'failed') return null;
+  return (
+    <OutputButton project={project} run={run.number} name={`Output of the failed push of ${project}`} />
   );
 }

@@ -1,11 +1,11 @@
 import { X } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { listedSize } from '../../base/units.ts';
 import { type Change, changes, dismissChange } from '../data/changes.ts';
 import type { Status } from '../data/status.ts';
 import { useStore } from '../data/store.ts';
 import { Badge } from './marks.tsx';
 import { Note, ProblemNote, withCode } from './notes.tsx';
+import { sizeText, withLocalDates } from '../data/format.ts';
 
 const states: Readonly<Record<Change['state'], Status>> = {
   running: { tone: 'busy', label: 'In progress' },
@@ -44,9 +44,9 @@ export function Progress({
               />
               <span>{id}</span>
               <span className="muted">
-                {text} {status === 'working' && currentBytes !== undefined && listedSize(currentBytes)}
+                {text} {status === 'working' && currentBytes !== undefined && sizeText(currentBytes)}
               </span>
-              {details && <small>{details}</small>}
+              {details && <small>{withLocalDates(details)}</small>}
             </li>
           ))}
           {steps.length > shown.length && <li className="muted">{steps.length - shown.length} more</li>}

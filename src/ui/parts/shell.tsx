@@ -9,6 +9,7 @@ import { useStore } from '../data/store.ts';
 import logo from '../logo.svg';
 import { sentence } from './notes.tsx';
 import { ChangeCorner } from './progress.tsx';
+import { dateText } from '../data/format.ts';
 
 export type Section = {
   readonly path: string;
@@ -96,7 +97,7 @@ export function Shell({ sections, user, children }: Props): ReactNode {
 function StaleBanner(): ReactNode {
   const stale = useStore(staleness);
   if (stale === null) return null;
-  const since = new Date(stale.sinceMs).toLocaleTimeString();
+  const since = dateText(stale.sinceMs);
   return (
     <div className="stale" role="alert">
       <WifiOff />

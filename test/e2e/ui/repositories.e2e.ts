@@ -61,10 +61,18 @@ test('an application is made from a repository, paused and cancelled, and has it
   await submit('Add');
   await row('SYS_NICE').waitFor();
   await look('permits');
+  await press(page, 'Overview');
+  await see(page, 'press “Retry the push”');
+  await look('overview-refused');
   await press(page, 'Give these permits');
   await submit('Give and deploy');
+  await page
+    .getByRole('group', { name: 'Give the permits' })
+    .getByText('Done', { exact: true })
+    .waitFor();
+  await page.goto('/applications/chores/permits');
   await row('NET_ADMIN').waitFor();
-  await press(page, 'Deployments');
+  await open('Deployments', 'Repository');
   await row('#3').getByText('Deployed', { exact: true }).waitFor();
   await press(page, 'Pause');
   await see(page, 'Pushes are not deployed');
@@ -190,6 +198,10 @@ test('a variable is changed, and a release that crashes returns by itself', asyn
   await press(page, 'Overview');
   await see(page, 'the application has returned to revision');
   await look('overview-release');
+  expect(await page.getByRole('article', { name: /notes/ }).count()).toBe(1);
+  await press(page, 'Output of the failed push of notes');
+  await page.getByRole('dialog').getByText('a module is missing').first().waitFor();
+  await press(page, 'Close');
   await press(page, 'Logs of replaced containers');
   await page.locator('.log').getByText('a module is missing').first().waitFor();
   await expectVersion('notes', 'monday morning');
@@ -197,7 +209,12 @@ test('a variable is changed, and a release that crashes returns by itself', asyn
 
 test('a bad release is rolled back and paused, stays so when a variable changes, and is fixed', async () => {
   await push('Friday', serving('friday'), 'Deployed');
+  await press(page, 'Services');
+  await page.locator('.version').getByText('Friday').waitFor();
+  await look('application-from-git');
   await open('Deployments', 'History');
+  await page.getByRole('heading', { name: 'Friday' }).first().waitFor();
+  await look('history-of-commits');
   await page
     .getByRole('article', { name: 'Revision 2' })
     .getByRole('button', { name: 'Roll back' })

@@ -61,7 +61,7 @@ configs: {page: {file: ./page.txt}}
 
 test('an application is made from pasted text, with variables, a secret and small files', async () => {
   await page.goto('/new');
-  await fill({ Name: 'shop' });
+  await fill({ Name: 'Shop ' });
   await press(page, 'Continue to the editor');
   await edit(page, shop);
   for (const [Path, text] of [
@@ -97,6 +97,11 @@ test('variables, secrets and files are changed, and a domain is added', async ()
   await press(page, 'New variable');
   await fill({ Name: 'GREETING', Value: 'hello' });
   await submit('Save');
+  await press(page, 'New variable');
+  await fill({ Name: 'TOKEN', Value: 'replaced' });
+  await field('Replace the present value').check();
+  await submit('Save');
+  expect((await world.ok(['env', 'ls', 'shop', '--format', 'json'])).stdout).not.toContain('replaced');
   await press(page, 'Change TOKEN');
   await fill({ Value: 'changed' });
   await submit('Save');
@@ -120,7 +125,7 @@ test('variables, secrets and files are changed, and a domain is added', async ()
   );
   const url = `https://shop.localhost:${port + 1}`;
   await press(page, 'See the application');
-  for (const part of ['.about', '.graph'])
+  for (const part of ['.about', '[aria-label=Services]'])
     await page.locator(part).getByRole('link', { name: url }).waitFor();
   await look('application-with-domain');
   await press(page, 'Applications');

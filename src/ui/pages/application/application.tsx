@@ -24,6 +24,7 @@ import { AddDatabase } from './add-database.tsx';
 import { AddDomain } from './add-domain.tsx';
 import { RemoveApplication, RunButtons, ScaleButton } from './controls.tsx';
 import { Mounts } from './mounts.tsx';
+import { RunningVersion } from './running-version.tsx';
 
 const Graph = lazy(async () => ({ default: (await import('./graph.tsx')).Graph }));
 const History = lazy(async () => ({ default: (await import('./history.tsx')).History }));
@@ -108,7 +109,16 @@ export function ApplicationPage({
                   : 'repository'
           }
           tabs={[
-            hasServices && { path: '', title: 'Services', view: <Services application={found} /> },
+            hasServices && {
+              path: '',
+              title: 'Services',
+              view: (
+                <Services
+                  application={found}
+                  version={<RunningVersion project={project} source={source} canDeploy={canEdit} />}
+                />
+              ),
+            },
             jobs.length > 0 && { path: 'jobs', title: 'Jobs', view: jobsView },
             exists && { path: 'logs', title: 'Logs', view: <Logs source={{ project }} /> },
             exists && {
@@ -160,8 +170,10 @@ export function ApplicationPage({
 
 function Services({
   application: { name: project, services, urls },
+  version,
 }: {
   readonly application: Application;
+  readonly version: ReactNode;
 }): ReactNode {
   const canChange = useCan('change');
   const images =
@@ -194,8 +206,7 @@ function Services({
           </div>
         </Note>
       )}
-      <Timeline project={project} />
-      <Graph services={services} urlsOf={urlsOf} />
+      {version}
       <Table
         label="Services"
         rows={services}
@@ -226,6 +237,8 @@ function Services({
           },
         ]}
       />
+      <Timeline project={project} />
+      {services.length > 1 && <Graph services={services} urlsOf={urlsOf} />}
       <Mounts project={project} />
       {unknown.length > 0 && (
         <details className="muted">

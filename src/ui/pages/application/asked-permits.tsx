@@ -6,16 +6,20 @@ import { client } from '../../data/client.ts';
 import { useQuery } from '../../data/query.ts';
 import { DialogButton } from '../../parts/dialog.tsx';
 import { Note } from '../../parts/notes.tsx';
+import { useCan } from '../../data/session.ts';
 
-type Props = { readonly project: string; readonly given: readonly string[] };
+type Props = { readonly project: string; readonly given?: readonly string[] };
 
-/** The permits that the last push has lacked, with a button that gives all of them. */
+/** The permits that the last push has lacked, with a button for admins that gives all of them. */
 export function AskedPermits(props: Props): ReactNode {
   const sources = useQuery(listGitSources, {}, { kinds: ['record'] }).data ?? [];
-  return sources.some((one) => one.project === props.project) ? <OfLastRun {...props} /> : null;
+  const isAdmin = useCan('admin');
+  return isAdmin && sources.some((one) => one.project === props.project) ? (
+    <OfLastRun {...props} />
+  ) : null;
 }
 
-function OfLastRun({ project, given }: Props): ReactNode {
+function OfLastRun({ project, given = [] }: Props): ReactNode {
   const [run] = useQuery(listGitRuns, { project }, { kinds: ['record'] }).data ?? [];
   const permits = (run?.permits ?? []).filter((one) => !given.includes(one));
   if (permits.length === 0) return null;

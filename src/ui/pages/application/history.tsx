@@ -9,6 +9,7 @@ import {
   rollbackProject,
 } from '../../../api/projects.ts';
 import { hideSecrets } from '../../../base/hide-secrets.ts';
+import { counted } from '../../../base/units.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import {
   type FailedPush,
@@ -28,12 +29,8 @@ import { revisionText } from './revision-text.ts';
 import { styledText } from '../../data/styled-text.ts';
 import { Note, sentence } from '../../parts/notes.tsx';
 import { OutputButton } from '../git/output.tsx';
-
-const badges = {
-  running: { tone: 'busy', label: 'Deploying' },
-  failed: { tone: 'bad', label: 'Failed' },
-  interrupted: { tone: 'idle', label: 'Interrupted' },
-} as const;
+import { resultBadges, revisionTitle } from './revision-title.ts';
+import { withLocalDates } from '../../data/format.ts';
 
 const freshness: Freshness = { kinds: ['revision', 'task', 'record'] };
 
@@ -52,7 +49,7 @@ export function History({ project, source }: { readonly project: string } & Orig
           if (revision.number === null)
             return <PushCard key={`run ${revision.run}`} project={project} push={revision} />;
           const index = revisions.indexOf(revision);
-          const { number, deployedMs, isPresent, result = 'succeeded' } = revision;
+          const { number, isPresent, result = 'succeeded' } = revision;
           const changes = revision.changes.filter((one) => one !== updateFailedText);
           const oldest = number === 1 ? 'First deployment' : 'Oldest revision that is kept';
           const run = runs.find((one) => one.number === revision.run && one.commit === revision.commit);
@@ -62,15 +59,9 @@ export function History({ project, source }: { readonly project: string } & Orig
           return (
             <article key={number} className="card revision" aria-label={`Revision ${number}`}>
               <div className="card-head">
-                <h2>Revision {number}</h2>
-                {revision.commit !== undefined && (
-                  <span className="mono">{revision.commit.slice(0, 7)}</span>
-                )}
+                <h2>{revisionTitle(revision)}</h2>
                 {isPresent && <span className="tag">Current</span>}
-                {result !== 'succeeded' && <Badge status={badges[result]} />}
-                <span className="muted">
-                  <Ago timeMs={deployedMs} />
-                </span>
+                {result !== 'succeeded' && <Badge status={resultBadges[result]} />}
                 <div className="actions">
                   <button aria-expanded={isOpen} onClick={() => setOpened(isOpen ? '' : String(number))}>
                     Differences
@@ -89,14 +80,17 @@ export function History({ project, source }: { readonly project: string } & Orig
                   )}
                 </div>
               </div>
-              <ul className="why">
-                {changes.length === 0 && (
-                  <li>{index === revisions.length - 1 ? oldest : 'No container changed'}</li>
-                )}
-                {[...reason, ...originTexts(revision), ...changes].map((change) => (
-                  <li key={change}>{hideSecrets(change)}</li>
-                ))}
-              </ul>
+              <Byline of={revision} />
+              {reason.map((one) => (
+                <p key={one}>{sentence(hideSecrets(one))}</p>
+              ))}
+              {changes.length > 0 ? (
+                <Changes changes={changes} isFolded={revision.subject !== undefined} />
+              ) : (
+                <p className="muted">
+                  {index === revisions.length - 1 ? oldest : 'No container changed'}
+                </p>
+              )}
               {isOpen && <Differences project={project} from={revisions[index + 1]} to={revision} />}
             </article>
           );
@@ -117,12 +111,8 @@ function PushCard({
   return (
     <article className="card revision" aria-label={`Run ${push.run}`}>
       <div className="card-head">
-        <h2>Push</h2>
-        <span className="mono">{push.commit?.slice(0, 7)}</span>
-        <Badge status={badges.failed} />
-        <span className="muted">
-          <Ago timeMs={push.deployedMs} />
-        </span>
+        <h2>{push.subject ?? 'Push'}</h2>
+        <Badge status={resultBadges.failed} />
         <div className="actions">
           {canChange && (
             <OutputButton
@@ -133,12 +123,46 @@ function PushCard({
           )}
         </div>
       </div>
-      <ul className="why">
-        {[push.reason, ...originTexts(push)].map((text) => (
-          <li key={text}>{hideSecrets(text)}</li>
-        ))}
-      </ul>
+      <Byline of={push} />
+      <p>{sentence(hideSecrets(push.reason))}</p>
     </article>
+  );
+}
+
+/** What the title leaves out: the number, the commit, the time, and who has deployed it. */
+function Byline({ of }: { readonly of: Revision | FailedPush }): ReactNode {
+  const { number, subject, commit, author, deployedMs } = of;
+  const origins = originTexts({ ...of, subject: undefined });
+  return (
+    <small>
+      {number !== null && subject && `Revision ${number} · `}
+      {commit !== undefined && (
+        <>
+          <span className="mono">{commit.slice(0, 7)}</span>
+          {author && ` by ${author}`} ·{' '}
+        </>
+      )}
+      <Ago timeMs={deployedMs} />
+      {withLocalDates(origins.map((one) => ` · ${one}`).join(''))}
+    </small>
+  );
+}
+
+/** The subject of a commit says more than the IDs of its images. */
+function Changes(props: { readonly changes: readonly string[]; readonly isFolded: boolean }): ReactNode {
+  const list = (
+    <ul className="why">
+      {props.changes.map((change) => (
+        <li key={change}>{hideSecrets(change)}</li>
+      ))}
+    </ul>
+  );
+  if (!props.isFolded) return list;
+  return (
+    <details className="muted">
+      <summary>{counted(props.changes.length, 'change')}</summary>
+      {list}
+    </details>
   );
 }
 

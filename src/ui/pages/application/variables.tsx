@@ -5,7 +5,6 @@ import type { GitSource } from '../../../api/git.ts';
 import { changeVariables, listVariables } from '../../../api/revisions.ts';
 import { compareText } from '../../../base/compare-text.ts';
 import { hideSecrets } from '../../../base/hide-secrets.ts';
-import { stateText } from '../../../model/git.ts';
 import {
   effectTexts,
   type Variable,
@@ -23,6 +22,7 @@ import { Table } from '../../parts/table.tsx';
 import { applicationPath } from '../../paths.ts';
 import { DeployAgain } from '../git/controls.tsx';
 import { PasteField, savePasted, SecretChoice } from './paste-variables.tsx';
+import { isHeldBack } from './running-version.tsx';
 
 type Row = readonly [name: string, variable: Variable];
 
@@ -32,6 +32,7 @@ export function Variables({ project, source }: Props): ReactNode {
   const [chosen, choose] = useParameter('for');
   const set = variableSets.find((one) => one === chosen) ?? 'production';
   const [isChanged, setChanged] = useState(false);
+  const listed = useQuery(listVariables, { project, set }, { kinds: ['record'] });
   const change = (name: string, variable: Variable | null): Started => {
     const call = client.call(changeVariables, {
       project,
@@ -46,7 +47,8 @@ export function Variables({ project, source }: Props): ReactNode {
   const save = (form: FormData): Started =>
     change(fieldOf(form, 'name').trim(), {
       value: fieldOf(form, 'value'),
-      isSecret: form.has('inherit') ? undefined : form.has('secret'),
+      // Only “Change” can make a secret an ordinary variable.
+      isSecret: form.has('secret') || (form.has('wasSecret') ? false : undefined),
       isInherited: form.has('inherit'),
     });
   const paste = (form: FormData): Started =>
@@ -115,7 +117,7 @@ export function Variables({ project, source }: Props): ReactNode {
           verb="Save"
           onConfirm={save}
         >
-          <VariableFields set={set} />
+          <VariableFields set={set} existing={listed.data} />
         </DialogButton>
       </div>
       {isChanged && (
@@ -125,7 +127,7 @@ export function Variables({ project, source }: Props): ReactNode {
           </div>
         </Note>
       )}
-      <Loaded result={useQuery(listVariables, { project, set }, { kinds: ['record'] })}>
+      <Loaded result={listed}>
         {(all) =>
           Object.keys(all).length === 0 ? (
             <Empty icon={Braces} title="No variables">
@@ -170,14 +172,10 @@ function NextStep({ project, source, set }: Props & { readonly set: VariableSet 
         {(source?.previews ?? []).length > 0 && link('previews', 'See the previews')}
       </>
     );
-  // "Deploy again" takes the newest commit, and so would undo a rollback.
-  const isHeldBack =
-    source?.pausedMs !== undefined ||
-    (source?.lastRun != null && stateText(source.lastRun) === 'rolled-back');
   return (
     <>
       <p>The next deployment applies your changes.</p>
-      {source === undefined || isHeldBack ? (
+      {source === undefined || isHeldBack(source) ? (
         link('edit', 'Review and deploy')
       ) : (
         <DeployAgain project={project} />
@@ -195,15 +193,35 @@ function valueOf(name: string, { value, isSecret, isInherited }: Variable): Reac
   );
 }
 
-function VariableFields({ set, row }: { readonly set: VariableSet; readonly row?: Row }): ReactNode {
+type FieldsProps = {
+  readonly set: VariableSet;
+  readonly row?: Row;
+  /** The variables that a new one would replace. */
+  readonly existing?: Readonly<Record<string, Variable>> | undefined;
+};
+
+function VariableFields({ set, row, existing = {} }: FieldsProps): ReactNode {
   const isSecret = row?.[1].isSecret === true;
   const [isInherited, setInherited] = useState(row?.[1].isInherited === true);
+  const [name, setName] = useState('');
+  const replaced = Object.hasOwn(existing, name) ? existing[name] : undefined;
   return (
     <>
       {row === undefined ? (
-        <Field label="Name" name="name" required />
+        <Field
+          label="Name"
+          name="name"
+          onChange={(event) => setName(event.target.value.trim())}
+          required
+        />
       ) : (
         <input type="hidden" name="name" value={row[0]} />
+      )}
+      {replaced !== undefined && (
+        <Choice key={name} required>
+          Replace the present value of {name}
+          {replaced.isSecret === true && ", which can't be shown. It stays a secret"}
+        </Choice>
       )}
       {set !== 'production' && (
         <Choice
@@ -218,6 +236,7 @@ function VariableFields({ set, row }: { readonly set: VariableSet; readonly row?
         <>
           {/* The value of a secret is not shown, so saving an untouched form must not erase it. */}
           <TextField label="Value" name="value" defaultValue={row?.[1].value} required={isSecret} />
+          {isSecret && <input type="hidden" name="wasSecret" />}
           <Choice name="secret" defaultChecked={isSecret}>
             Secret: hide it here and in the output of runs
           </Choice>

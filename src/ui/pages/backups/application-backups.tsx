@@ -1,7 +1,6 @@
 import { Archive, ArchiveRestore } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { backUpProject, listProjectBackups, restoreProject } from '../../../api/app-backups.ts';
-import { listedSize } from '../../../base/units.ts';
 import { type Started, startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { useRead } from '../../data/query.ts';
@@ -15,6 +14,7 @@ import { Protection } from './protection.tsx';
 import { Schedules, useSchedules } from './schedules.tsx';
 import { SnapshotChoice } from './snapshot-choice.tsx';
 import { nullWithoutSchedule, repositoryOf, StorageChoice } from './storage-choice.tsx';
+import { sizeText } from '../../data/format.ts';
 
 type Props = { readonly project: string };
 
@@ -128,7 +128,7 @@ function Backups({ project, basis = '' }: Props & { readonly basis?: string }): 
               { title: 'Made', cell: (one) => <Ago timeMs={one.timeMs} /> },
               {
                 title: 'Size',
-                cell: (one) => listedSize(one.sizeBytes) + (one.isPartial ? ' (partial)' : ''),
+                cell: (one) => sizeText(one.sizeBytes) + (one.isPartial ? ' (partial)' : ''),
               },
               { title: 'Revision', kind: 'wide', cell: (one) => one.revision },
               { title: 'Schedule', kind: 'wide', cell: (one) => one.schedule },

@@ -12,6 +12,7 @@ import { Table } from '../../parts/table.tsx';
 import { LastRun } from '../jobs.tsx';
 import { EditSchedule, NewSchedule } from './schedule-form.tsx';
 import { NewStorage, Storages } from './storages.tsx';
+import { dateText } from '../../data/format.ts';
 
 type Schedule = api.ListedBackupSchedule;
 
@@ -78,7 +79,7 @@ export function Schedules({ schedules }: { readonly schedules: readonly Schedule
           kind: 'wide',
           cell: ({ schedule, nextMs }) => (
             <>
-              {schedule} {nextMs !== null && <small>next: {new Date(nextMs).toLocaleString()}</small>}
+              {schedule} {nextMs !== null && <small>next: {dateText(nextMs)}</small>}
             </>
           ),
         },

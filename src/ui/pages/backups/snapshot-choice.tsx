@@ -1,11 +1,11 @@
 import { type ReactNode, useEffect, useState } from 'react';
-import { listedSize } from '../../../base/units.ts';
 import { problemOf } from '../../data/problem.ts';
 import type { Result } from '../../data/query.ts';
 import { Note } from '../../parts/notes.tsx';
 import { Loaded } from '../../parts/page.tsx';
 import { DumpFields } from './dump-fields.tsx';
 import { nullWithoutSchedule, type Repository, repositoryOf, StorageChoice } from './storage-choice.tsx';
+import { dateText, sizeText } from '../../data/format.ts';
 
 type Snapshot = {
   readonly id: string;
@@ -79,9 +79,9 @@ export function SnapshotChoice(props: {
 
 function snapshotLabel({ id, timeMs, sizeBytes, isDump, isOwn }: Snapshot): string {
   return [
-    new Date(timeMs).toLocaleString(),
+    dateText(timeMs),
     id,
-    sizeBytes !== undefined && listedSize(sizeBytes),
+    sizeBytes !== undefined && sizeText(sizeBytes),
     isDump === true && 'a dump',
     isOwn === false && 'from another installation',
   ]

@@ -12,6 +12,7 @@ import { Ago } from '../../parts/marks.tsx';
 import { Command, Note, ProblemNote, withCode } from '../../parts/notes.tsx';
 import { Loaded } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
+import { AskedPermits } from '../application/asked-permits.tsx';
 import { DeployAgain, GitFields, lastSaved, RunBadge, saveRepository } from './controls.tsx';
 import { LinkedOutput, OutputButton } from './output.tsx';
 
@@ -37,6 +38,7 @@ export function Runs({ source }: Props): ReactNode {
       )}
       {problem !== undefined && <ProblemNote problem={{ message: problem }} />}
       {source.statusProblem !== undefined && <Note tone="warn">{withCode(source.statusProblem)}</Note>}
+      <AskedPermits project={project} />
       {canChange && <ServerSetup source={source} />}
       {canChange && <LinkedOutput project={project} />}
       <Loaded result={useQuery(api.listGitRuns, { project }, { kinds: ['record'] })}>

@@ -2,7 +2,6 @@ import { Download, FolderOpen } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { downloadFromVolume, listVolumeFiles, type VolumeEntry } from '../../../api/storage.ts';
-import { listedSize } from '../../../base/units.ts';
 import { startChange } from '../../data/changes.ts';
 import { client } from '../../data/client.ts';
 import { useQuery } from '../../data/query.ts';
@@ -12,6 +11,7 @@ import { Note } from '../../parts/notes.tsx';
 import { Empty, Loaded, Page, useParameter } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { volumePath } from '../../paths.ts';
+import { sizeText } from '../../data/format.ts';
 
 export function VolumeFilesPage({ name }: { readonly name: string }): ReactNode {
   const [node] = useParameter('node');
@@ -77,7 +77,7 @@ export function VolumeFilesPage({ name }: { readonly name: string }): ReactNode 
                   { title: 'Name', cell: nameOf },
                   {
                     title: 'Size',
-                    cell: (one) => (one.kind === 'file' ? listedSize(one.sizeBytes) : null),
+                    cell: (one) => (one.kind === 'file' ? sizeText(one.sizeBytes) : null),
                   },
                   { title: 'Changed', kind: 'wide', cell: (one) => <Ago timeMs={one.modifiedMs} /> },
                   { title: 'Actions', kind: 'actions', cell: buttonOf },

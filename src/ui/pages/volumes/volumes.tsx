@@ -11,7 +11,6 @@ import {
 import { listStandbyCopies } from '../../../api/standby.ts';
 import { removeVolume } from '../../../api/volumes.ts';
 import { isAppError } from '../../../base/app-error.ts';
-import { listedSize } from '../../../base/units.ts';
 import { formerPlaceOf, isOldCopy } from '../../../model/data/data-hold.ts';
 import { isPathVolume } from '../../../model/data/path-volume.ts';
 import type { StandbyStatus } from '../../../model/standby/standby.ts';
@@ -26,6 +25,7 @@ import { Empty, Loaded, Page } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
 import { volumePath } from '../../paths.ts';
 import { BackupButtons, MoveButton, PromoteButton, PutBackButton } from './volume-data.tsx';
+import { sizeText } from '../../data/format.ts';
 
 export function VolumesPage(): ReactNode {
   // Each call measures all volumes.
@@ -107,7 +107,7 @@ function Volumes({ volumes }: { readonly volumes: readonly ClusterVolume[] }): R
           kind: 'wide',
           cell: (one) => <ApplicationLink name={one.projectName} />,
         },
-        { title: 'Size', cell: ({ sizeBytes }) => (sizeBytes === null ? null : listedSize(sizeBytes)) },
+        { title: 'Size', cell: ({ sizeBytes }) => (sizeBytes === null ? null : sizeText(sizeBytes)) },
         {
           title: 'Use',
           kind: 'wide',

@@ -12,7 +12,7 @@ export async function openOverview({ manager, ok }: Site) {
       const link = (await ok('ui --no-open')).trim().replace(':7380', `:${forward.port}`);
       const { page } = await visit(browser, link);
       try {
-        await see(page, 'Recent events');
+        await see(page, /^\d+ containers?$/);
         const more = page.getByRole('button', { name: /other problem/ });
         if (await more.isVisible()) await more.click();
         const cards = page.locator('.failing');
