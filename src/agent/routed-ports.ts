@@ -1,11 +1,15 @@
 import type { Clock } from '../base/clock.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { AssignedTask } from '../model/assignment.ts';
+import { meantPortOf } from '../model/ingress/closed-port.ts';
 import { routesOf } from '../model/ingress/routes.ts';
 import { type ClosedPort, listenMsMax } from '../model/task-object.ts';
 
 /** The kernel does not report when a program starts to listen, so this polls, at increasing intervals. */
 const pollMs = { least: 10, most: 1_000, shareOfWait: 0.1 };
+/** A route with the published port, whose container listens on the port behind it, fails this early. */
+const mixUpMsMax = 5_000;
+const portsMax = 5;
 
 type PortParts = {
   readonly clock: Clock;
@@ -53,7 +57,19 @@ export class RoutedPorts {
     this.#run.closed = new Map(ports.map((one) => [one, closed?.get(one) ?? nowMs]));
     const waitedMs = nowMs - (closed?.get(port) ?? nowMs);
     this.#checkAfter(Math.min(pollMs.most, pollMs.least + waitedMs * pollMs.shareOfWait));
-    return { port, isOverdue: waitedMs >= listenMsMax, ...(open.length > 0 && { isAdded: true }) };
+    const instead = this.#portsInsteadOf(port, containerId);
+    const isMixedUp = waitedMs >= mixUpMsMax && meantPortOf({ port, ...instead }, spec) !== undefined;
+    const isOverdue = isMixedUp || waitedMs >= listenMsMax;
+    return { port, isOverdue, ...(open.length > 0 && { isAdded: true }), ...instead };
+  }
+
+  #portsInsteadOf(port: number, containerId: string): Pick<ClosedPort, 'otherPorts' | 'localPorts'> {
+    const { open, local } = this.#parts.engine.containers.listeningPorts(containerId);
+    const others = open.filter((one) => one !== port).slice(0, portsMax);
+    return {
+      ...(others.length > 0 && { otherPorts: others }),
+      ...(local.length > 0 && { localPorts: local.includes(port) ? [port] : local.slice(0, portsMax) }),
+    };
   }
 
   #checkAfter(ms: number): void {

@@ -299,6 +299,8 @@ export type Containers = {
   readonly memory: () => ContainerMemory;
   /** Whether it is running and accepts TCP connections from other hosts, on any port or on this one. */
   readonly isListening: (id: string, port?: number) => boolean;
+  /** Its TCP ports that other hosts can reach, and those on its loopback addresses. */
+  readonly listeningPorts: (id: string) => { readonly open: number[]; readonly local: number[] };
   /** Whether it is running and accepts TCP connections or UDP packets from other hosts. */
   readonly isServing: (id: string) => boolean;
   /** Whether it has connections that it has not accepted yet, or requests that it has not read. */

@@ -198,6 +198,8 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
       port: integer,
       isOverdue: flag,
       isAdded: optional(flag),
+      otherPorts: optional(listOf(integer)),
+      localPorts: optional(listOf(integer)),
     }),
   ),
   areVolumesEmpty: optional(flag),

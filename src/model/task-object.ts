@@ -89,11 +89,17 @@ export type TaskStatus = {
 
 export type FailedRun = Pick<TaskStatus, 'exitCode' | 'oomKilled'> & { readonly finishedMs: number };
 
-/** `isOverdue`: for longer than `listenMsMax`. `isAdded`: the route is newer than the container's readiness. */
+/**
+ * `isOverdue`: for longer than `listenMsMax`, or by an evident mistake.
+ * `isAdded`: the route is newer than the container's readiness.
+ */
 export type ClosedPort = {
   readonly port: number;
   readonly isOverdue: boolean;
   readonly isAdded?: boolean;
+  /** The first few ports that it listens on instead: for other hosts, and only on its loopback addresses. */
+  readonly otherPorts?: readonly number[];
+  readonly localPorts?: readonly number[];
 };
 
 /** Whether a container gets no requests on a port. A mistake in an added route leaves the other routes alone. */

@@ -19,6 +19,14 @@ export function isListening(pid: number, port?: number): boolean {
   return listenersOf(pid).some((one) => one.port === (port ?? one.port) && !isLoopback(one.address));
 }
 
+/** The TCP ports of a process's network namespace that other hosts can reach, and those that they can't. */
+export function listeningPorts(pid: number): { readonly open: number[]; readonly local: number[] } {
+  const listeners = listenersOf(pid).sort((a, b) => a.port - b.port);
+  const open = new Set(listeners.flatMap((one) => (isLoopback(one.address) ? [] : one.port)));
+  const local = new Set(listeners.flatMap((one) => (open.has(one.port) ? [] : one.port)));
+  return { open: [...open], local: [...local] };
+}
+
 /** The addresses at which a process's network namespace accepts connections to a TCP port. */
 export function listeningAddresses(pid: number, port: number): Ip[] {
   return listenersOf(pid).flatMap((one) => (one.port === port ? (ipFromBytes(one.address) ?? []) : []));

@@ -19,3 +19,22 @@ test('a silent change says what it waits for, once for each reason, and loses no
   expect((await events.next()).value).toEqual({ kind: 'done' });
   await expect(events.next()).rejects.toThrow('failed');
 });
+
+test('a mistake is told after three seconds, and only once', async () => {
+  const delays: number[] = [];
+  const after = (ms: number, fire: () => void) => {
+    delays.push(ms);
+    fire();
+    return () => undefined;
+  };
+  const mistake = { kind: 'warning', code: 'INGRESS_PORT_CLOSED', message: 'port 80' } as const;
+  const events = explainingSilence(
+    new EventQueue<ChangeEvent>(1),
+    { after },
+    () => 'web',
+    () => [mistake],
+  );
+  expect([(await events.next()).value, delays]).toEqual([mistake, [3_000]]);
+  expect((await events.next()).value).toMatchObject({ message: 'still waiting: web' });
+  expect(delays).toHaveLength(10);
+});

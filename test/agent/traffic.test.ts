@@ -159,6 +159,7 @@ test('a port that a route gets later is awaited too, for as long as a first one'
   const containers = {
     get: () => ({ state: 'running', startedMs: 1 }),
     isListening: (_, port) => port === 3000,
+    listeningPorts: () => ({ open: [], local: [] }),
   };
   const ports = new RoutedPorts(
     { clock, engine: { containers }, onListening: () => undefined },
@@ -175,12 +176,35 @@ test('a port that a route gets later is awaited too, for as long as a first one'
   expect(ports.closedPortOf(routedTask())).toBeNull();
 });
 
+test('a route with the published port fails after five seconds, and tells where the container listens', async () => {
+  const clock = new ManualClock();
+  const containers = {
+    get: () => ({ state: 'running', startedMs: 1 }),
+    isListening: () => false,
+    listeningPorts: () => ({ open: [80], local: [9000] }),
+  };
+  const parts = { clock, engine: { containers }, onListening: () => undefined };
+  const [mixedUp, other] = ['8096', '8097'].map((published) => {
+    const ports = new RoutedPorts(parts, () => undefined);
+    const task = routedTask({
+      'x-ingress': [{ host: 'a.test', port: 8096 }],
+      ports: [{ target: 80, published }],
+    });
+    return () => ports.closedPortOf(task);
+  });
+  const seen = { port: 8096, otherPorts: [80], localPorts: [9000], isOverdue: false };
+  expect([mixedUp(), other()]).toEqual([seen, seen]);
+  await clock.advance(5_000);
+  expect([mixedUp(), other()]).toEqual([{ ...seen, isOverdue: true }, seen]);
+});
+
 test('the port of a route is closed until the container listens on it, after each start', async () => {
   const clock = new ManualClock();
   const container = { state: 'running', startedMs: 1, port: 9229 };
   const engine = {
     containers: {
       get: () => container,
+      listeningPorts: () => ({ open: [], local: [] }),
       isListening: (_: string, port: number) => port === container.port,
     },
   };

@@ -358,6 +358,7 @@ export function fakeEngine(options: {
       };
     },
     isListening: (id) => rows.get(id)?.info.state === 'running',
+    listeningPorts: () => ({ open: [], local: [] }),
     processes: () => [],
     usage: () => null,
     memory: () => ({ heldBytes: 0, limitBytes: 1e9 }),

@@ -5,6 +5,7 @@ import type { ControlResponse } from '../../manager/control.ts';
 import type { AwaitedChange, ChangeEvent, Goal } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { ManagerContext } from '../context.ts';
+import { misplacedListeners } from './closed-ports.ts';
 import { explainingSilence } from './explain-silence.ts';
 
 /**
@@ -57,7 +58,8 @@ export async function* awaitChange(
     ...scope,
     signal: late === null ? signal : AbortSignal.any([signal, late]),
   });
-  yield* explainingSilence(progress, context.clock, obstacles);
+  const mistakes = (): ChangeEvent[] => misplacedListeners(context, { projectName, services });
+  yield* explainingSilence(progress, context.clock, obstacles, mistakes);
   if (late?.aborted === true) throw late.reason;
 }
 

@@ -4,6 +4,7 @@ export const ingressCodes = {
   INGRESS_HOST_REMOVED: 'After a deployment, no route has a host that had one before.',
   INGRESS_PORT_IN_USE:
     'The proxy needs a port that another program or a service has, or the other way round.',
+  INGRESS_PORT_CLOSED: 'A warning: a container listens, but not where its route leads.',
   INGRESS_MAINTENANCE: 'The routes of the application show its maintenance page.',
   INGRESS_DNS_FAILED: 'The DNS provider of a kept name does not answer, or refuses a change.',
   INGRESS_DNS_NOT_KEPT: 'The leader does not keep the DNS records of this name.',

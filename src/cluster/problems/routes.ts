@@ -1,6 +1,7 @@
 import { humanDuration } from '../../base/units.ts';
 import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
+import { closedPortFix } from '../../model/ingress/closed-port.ts';
 import type { AssignedRoute } from '../../model/ingress/ingress.ts';
 import { renewCertificate, restartService } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
@@ -43,7 +44,7 @@ export function* deadRoutes(facts: Facts): Iterable<Finding> {
       tasks.some((one) => isStarting(one) && nowMs - one.updatedMs < graceMs)
     )
       continue;
-    const closed = tasks.find((one) => one.status.closedPort !== undefined);
+    const closed = tasks.find((one) => one.status.closedPort !== undefined)?.status.closedPort;
     for (const route of dead) {
       const [name, { port }] = [nameOf(route), route];
       yield {
@@ -59,7 +60,8 @@ export function* deadRoutes(facts: Facts): Iterable<Finding> {
           failure?.fix ??
           startOfDependency(view, service) ??
           (closed !== undefined
-            ? `make ${service.name} listen on 0.0.0.0:${port}, or correct the port in \`x-ingress\``
+            ? (closedPortFix(service.name, closed, service.spec) ??
+              `make ${service.name} listen on 0.0.0.0:${port}, or correct the port in \`x-ingress\``)
             : whyHint(view, service)),
         causedBy: failure === null ? undefined : idOf(failure),
       };

@@ -6,7 +6,7 @@ import { readCounters } from '../../os/isolation/cgroup-counters.ts';
 import { expectCgroupMove } from '../../os/cgroup-move.ts';
 import { cgroupUsage, heldMemory, networkUsage } from '../../os/cgroup-usage.ts';
 import { appendTextSync, makeDirSync, rewriteInPlace, replaceFileSync } from '../../os/sync-files.ts';
-import { hasUnread, isListening, isServing } from '../../os/server-sockets.ts';
+import { hasUnread, isListening, isServing, listeningPorts } from '../../os/server-sockets.ts';
 import type { Containers } from '../engine.ts';
 import { ownRecords } from '../logs/log-format.ts';
 import { readLogs } from '../logs/log-reader.ts';
@@ -265,6 +265,11 @@ export class NodeContainers implements Containers {
   readonly isListening: Containers['isListening'] = (id, port) => {
     const pid = this.get(id)?.pid ?? null;
     return pid !== null && isListening(pid, port);
+  };
+
+  readonly listeningPorts: Containers['listeningPorts'] = (id) => {
+    const pid = this.get(id)?.pid ?? null;
+    return pid === null ? { open: [], local: [] } : listeningPorts(pid);
   };
 
   readonly isServing: Containers['isServing'] = (id) => {

@@ -2,6 +2,7 @@ import type { ChangeEvent } from '../../../model/progress.ts';
 import { standbyKey } from '../../../model/standby/policy.ts';
 import { routeEvents } from '../../ingress/in-deployments.ts';
 import { trafficWarnings } from '../../networks/traffic.ts';
+import { closedPortWarnings } from '../closed-ports.ts';
 import { awaitRoutedPorts, follow } from '../follow-change.ts';
 import { pausedIn, pausedWarnings } from '../paused-containers.ts';
 import { startedServices } from '../preflight.ts';
@@ -86,10 +87,14 @@ function routes({ context, caller, deployment }: Applied): Events {
   return routeEvents(context, { deployment, services: startedServices(deployment) }, caller);
 }
 
-function routedPorts(applied: Applied): Events {
+function routedPorts(applied: Applied): Events | Promise<Events> {
   const { context, caller, deployment, goal, timeoutMs = null } = applied;
-  if (goal !== 'healthy' || deployment.options.isAtomic === true) return [];
   const services = startedNames(applied);
+  if (deployment.options.isAtomic === true || services.size === 0) return [];
+  if (goal !== 'healthy') {
+    const scope = { projectName: deployment.project.name, services: [...services] };
+    return closedPortWarnings(context, scope, caller.signal);
+  }
   return awaitRoutedPorts(context, caller, { name: deployment.project.name, services, timeoutMs });
 }
 

@@ -6,6 +6,7 @@ import type {
   TaskEvidence,
   UpdateFailure,
 } from '../../../model/service-update.ts';
+import { closedPortFix } from '../../../model/ingress/closed-port.ts';
 import { listenMsMax, type TaskObject } from '../../../model/task-object.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { get } from '../../state/view.ts';
@@ -53,9 +54,11 @@ export function reasonOfClosedPort(task: TaskObject, service: ServiceObject): st
   const { closedPort, state, health } = task.status;
   if (closedPort?.isOverdue !== true || state !== 'running' || health === 'starting') return null;
   // A route can get another port while its container stays. The last report is then about a former revision.
-  return routesOf(versionOf(service, task)?.spec).some((one) => one.port === closedPort.port)
-    ? `does not accept connections from other hosts on port ${closedPort.port} after ${listenMsMax / 1000} s`
-    : null;
+  const spec = versionOf(service, task)?.spec;
+  if (!routesOf(spec).some((one) => one.port === closedPort.port)) return null;
+  const fix = closedPortFix(service.name, closedPort, spec);
+  const reason = `does not accept connections from other hosts on port ${closedPort.port}`;
+  return fix === null ? `${reason} after ${listenMsMax / 1000} s` : `${reason}; ${fix}`;
 }
 
 /** The failures so far, in the order of their slots. */

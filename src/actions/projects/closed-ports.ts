@@ -1,0 +1,46 @@
+import { closedPortFix } from '../../model/ingress/closed-port.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
+import type { ManagerContext } from '../context.ts';
+
+type Scope = { readonly projectName: string; readonly services: readonly string[] };
+
+/** `up -d` doesn't wait for a program that starts slowly. */
+const wait = { stepMs: 50, steps: 30 };
+
+function closedTasks({ queries }: ManagerContext, { projectName, services }: Scope) {
+  return queries
+    .tasks(projectName)
+    .filter((one) => one.desired === 'running' && one.status.closedPort !== undefined)
+    .filter((one) => services.length === 0 || services.includes(one.serviceName));
+}
+
+/** For each service that listens, but not where its route leads: what to do. */
+export function misplacedListeners(context: ManagerContext, scope: Scope): ChangeEvent[] {
+  const texts = closedTasks(context, scope).flatMap(({ serviceName, status: { closedPort } }) => {
+    const service = context.queries.services(scope.projectName).find((one) => one.name === serviceName);
+    const fix = closedPort && closedPortFix(serviceName, closedPort, service?.spec);
+    return fix ? `${serviceName} gets no requests yet; if that lasts, ${fix}` : [];
+  });
+  return Array.from(new Set(texts), (message) => ({
+    kind: 'warning',
+    code: 'INGRESS_PORT_CLOSED',
+    message,
+  }));
+}
+
+/** For a deployment that doesn't wait for its routes: gives each container a moment to show where it listens. */
+export async function closedPortWarnings(
+  context: ManagerContext,
+  scope: Scope,
+  signal: AbortSignal,
+): Promise<ChangeEvent[]> {
+  const isSilent = (): boolean =>
+    closedTasks(context, scope).some(
+      ({ status: { closedPort } }) =>
+        closedPort?.isOverdue === false &&
+        (closedPort.otherPorts ?? closedPort.localPorts) === undefined,
+    );
+  for (let step = 0; step < wait.steps && !signal.aborted && isSilent(); step += 1)
+    await context.clock.sleep(wait.stepMs, signal);
+  return misplacedListeners(context, scope);
+}
