@@ -11,6 +11,8 @@ type AwaitedRun = {
   readonly read: () => Promise<readonly Run[] | undefined>;
   /** `job report` */
   readonly what: string;
+  /** Called after each look at a run that has not ended. */
+  readonly onOpen?: (run: Run) => Promise<void> | void;
 };
 
 /** Waits for the end of a run. Ctrl-C only ends the wait. Errors: CLUSTER_RUN_FAILED, unless the run succeeds. */
@@ -28,7 +30,7 @@ export async function awaitRun(context: CliContext, awaited: AwaitedRun): Promis
   }
 }
 
-async function endOf({ run: { id }, read, what }: AwaitedRun): Promise<Run> {
+async function endOf({ run: { id }, read, what, onOpen }: AwaitedRun): Promise<Run> {
   for (let ms = pauseMs.first; ; ms = Math.min(pauseMs.max, ms * 1.5)) {
     await setTimeout(ms);
     const run = (await read())?.find((one) => one.id === id);
@@ -38,5 +40,6 @@ async function endOf({ run: { id }, read, what }: AwaitedRun): Promise<Run> {
     const hint = run.exitCode === undefined ? undefined : `flotilla logs ${run.container}`;
     if (!isOpen(run))
       throw new AppError({ code: 'CLUSTER_RUN_FAILED', message: `${what} ${runText(run)}`, hint });
+    await onOpen?.(run);
   }
 }

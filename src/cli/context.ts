@@ -23,6 +23,8 @@ export type CliContext = {
   readonly stdin: NodeJS.ReadStream;
   /** It was called through a link named `docker` or `docker-compose`. */
   readonly isCalledDocker?: boolean;
+  /** The word after `flotilla` or `flotilla container`. */
+  commandName?: string | undefined;
   readonly nowMs: () => number;
   /** How to print errors and warnings. Set from `--progress` and `--ansi` before the command runs. */
   readonly messages: { isJson: boolean; isColoured: boolean };

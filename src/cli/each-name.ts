@@ -19,7 +19,8 @@ export async function eachName(
       await action(name);
     } catch (error) {
       if (!(error instanceof AppError)) throw error;
-      printError(context.err, error, {
+      const { withNameHint } = await import('./name-hint.ts');
+      printError(context.err, await withNameHint(error, context, [name]), {
         isColoured: context.err.isTty,
         isCalledDocker: context.isCalledDocker === true,
       });

@@ -62,10 +62,17 @@ async function run(args: readonly string[], context: CliContext): Promise<void> 
   if (name === undefined) return context.out.write(helpPage(root, commands));
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (command === undefined)
-    throw unknownCommand('flotilla', name, { known: Object.keys(commands), refused: notYet });
+    throw unknownCommand('flotilla', name, { known: Object.keys(commands), refused: notYet, rest });
   if (localCommands.includes(name))
     (await import('./remote/stay-local.ts')).stayLocal([name, ...rest], context);
-  await (await command.load()).run(rest, context);
+  context.commandName = name === 'container' ? rest[0] : name;
+  try {
+    await (await command.load()).run(rest, context);
+  } catch (error) {
+    throw isAppError(error)
+      ? await (await import('./name-hint.ts')).withNameHint(error, context, rest)
+      : error;
+  }
 }
 
 function applyOptions(options: Parsed['options']): void {

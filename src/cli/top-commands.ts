@@ -132,7 +132,7 @@ export const commands: Subcommands = {
     load: async () => (await import('./commands/job.ts')).jobCommand,
   },
   backup: {
-    summary: 'Manage scheduled backups',
+    summary: 'Manage scheduled backups and their storage',
     load: async () => (await import('./commands/backups/backup.ts')).backupCommand,
   },
   inspect: {
@@ -201,7 +201,7 @@ export const commands: Subcommands = {
     load: async () => (await import('./commands/history.ts')).historyCommand,
   },
   builder: {
-    summary: 'Manage builds: build, prune',
+    summary: 'Manage builds: build, prune and more',
     load: async () => (await import('./commands/builder.ts')).builderCommand,
   },
   buildx: {
@@ -254,7 +254,7 @@ export const commands: Subcommands = {
     load: async () => (await import('./commands/data.ts')).configCommand,
   },
   system: {
-    summary: 'Manage this node: df, events, info, prune',
+    summary: 'Manage this node: df, events, info, prune and more',
     load: async () => (await import('./commands/system.ts')).systemCommand,
   },
   info: {
@@ -266,12 +266,11 @@ export const commands: Subcommands = {
     load: async () => (await import('./commands/version.ts')).versionCommand,
   },
   swarm: {
-    summary:
-      'Manage the cluster: init, join, join-token, access-token, leave, update, set-address, ca, unlock, unlock-key',
+    summary: 'Manage the cluster: init, join, join-token, upgrade, leave and more',
     load: async () => (await import('./commands/swarm.ts')).swarmCommand,
   },
   service: {
-    summary: 'Manage services: create, ls, ps, inspect, logs, scale, update, rollback, rm',
+    summary: 'Manage services: create, ls, ps, inspect, logs, scale, update, rollback, rebalance, rm',
     load: async () => (await import('./commands/service.ts')).serviceCommand,
   },
   stack: {
@@ -279,11 +278,11 @@ export const commands: Subcommands = {
     load: async () => (await import('./commands/stack.ts')).stackCommand,
   },
   node: {
-    summary: 'Manage the nodes of the cluster: ls, ps, inspect, update, promote, demote, rm',
+    summary: 'Manage the nodes of the cluster: add, ls, ps, inspect, update, promote, demote, rm',
     load: async () => (await import('./commands/node.ts')).nodeCommand,
   },
   user: {
-    summary: 'Manage users and their tokens: create, ls, update, rm, token',
+    summary: 'Manage users and their tokens: invite, create, ls, update, rm, token',
     load: async () => (await import('./commands/access/user.ts')).userCommand,
   },
   audit: {

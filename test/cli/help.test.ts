@@ -49,7 +49,7 @@ const namesIn = (page: string): string[] =>
   [...(page.split(/^(?:Common c|C)ommands:\n/m)[1] ?? '').matchAll(/^ {2}([a-z]+)/gm)].map(
     (match) => match[1] ?? '',
   );
-const topLevel = namesIn(cli('help').stdout);
+const topLevel = [...new Set([...namesIn(cli('help').stdout), ...Object.keys(commands)])];
 const ofCompose = namesIn(cli('compose', '--help').stdout);
 
 describe('help', () => {
@@ -60,8 +60,22 @@ describe('help', () => {
 
   test('lists every command once, the common ones first', () => {
     expect(topLevel.slice(0, 8)).toEqual(expect.arrayContaining(['compose', 'ps', 'logs']));
-    const listed = [...cli('help').stdout.matchAll(/^ {2}(\S+)/gm)].map((match) => match[1]);
+    const rows = [...cli('help').stdout.matchAll(/^ {2}([\w-]+(?:, [\w-]+)*)/gm)];
+    const listed = rows.flatMap((match) => match[1].split(', '));
     expect(listed.toSorted()).toEqual(Object.keys(commands).toSorted());
+  });
+
+  test('names all commands of a group, or says that there are more', async () => {
+    for (const [name, { summary, load }] of Object.entries(commands)) {
+      const [, list] = /: ([\w-]+(?:, [\w-]+)+)$/.exec(summary) ?? [];
+      if (list === undefined) continue;
+      const group = await (await load()).describe({} as never);
+      const visible = group
+        .createHelp()
+        .visibleCommands(group)
+        .map((one) => one.name());
+      expect(list.split(', ').toSorted(), name).toEqual(visible.toSorted());
+    }
   });
 
   test('says where an option of `compose` itself belongs', async () => {

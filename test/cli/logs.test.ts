@@ -1,12 +1,10 @@
 import { expect, test } from 'vitest';
 import { logsCommand } from '../../src/cli/commands/logs.ts';
-import { AppError } from '../../src/base/app-error.ts';
 import { inspect } from '../../src/actions/containers/inspect-container.ts';
 import type { Queries } from '../../src/manager/queries.ts';
 import { plainSpec } from '../engine/plain-spec.ts';
 import { fakeEngine } from '../fakes/fake-engine.ts';
 import { answered } from './answered.ts';
-import { container } from './container-summary.ts';
 
 const line = (stream: string, text: string, isPartial: boolean, isUnfinished?: boolean): string =>
   `${JSON.stringify({ stream, timeMs: 0, time: '2026-01-02T03:04:05Z', text, isPartial, isUnfinished })}\n`;
@@ -41,15 +39,4 @@ test.for([[['web']], [['-f', 'web']]])('logs %j says that a container has no log
   const details = await inspect({ engine, queries }, info);
   const answer = (target: string): unknown => (target.includes('/logs') ? Buffer.alloc(0) : details);
   await expect(answered(logsCommand, answer, args ?? [])).rejects.toMatchObject({ code: 'CLI_NO_LOG' });
-});
-
-test.for([[['web']], [['-f', 'web']]])('logs %j names the command for a service', async ([args]) => {
-  const answer = (target: string): unknown => {
-    if (target.startsWith('/v1/containers?'))
-      return [container('shop-web-1', { projectName: 'shop', serviceName: 'web' })];
-    throw new AppError({ code: 'DAEMON_CONTAINER_NOT_FOUND', message: 'no such container: web' });
-  };
-  await expect(answered(logsCommand, answer, args)).rejects.toMatchObject({
-    hint: 'web is a service of shop: flotilla compose -p shop logs web',
-  });
 });

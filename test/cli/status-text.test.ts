@@ -49,3 +49,12 @@ test('a problem and its effect count as one, with one fix', () => {
   expect(text).toMatch(/shop +1 problem [^]*follows from the problem of service shop_db\n$/);
   expect(text.match(/fix: /g)).toHaveLength(1);
 });
+
+test('an application without data gets no lines about backups', () => {
+  const textOf = (hasData: boolean): string => {
+    const protection = { hasData, unsaved: [], provedMs: null, risks: [] };
+    return statusText({ applications: [], problems: [], nodes: [], protection }, 0);
+  };
+  expect(textOf(true)).toContain('Last proved restore: never');
+  expect(textOf(false)).not.toMatch(/backup|restore|Nodes/);
+});

@@ -6,7 +6,6 @@ import { tailFlag, timeFlag } from '../compose/options.ts';
 import { gatherOutput } from '../gather-output.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { declareIgnored } from '../refuse-flags.ts';
-import { withServiceHint } from '../service-hint.ts';
 
 export const logsCommand: Definition = defineCommand('logs', runLogs, (command) =>
   logsFlags(
@@ -34,11 +33,8 @@ export async function runLogs({ args: names, options }: Parsed, context: CliCont
   };
   const client = await context.daemon();
   const name = names[0] ?? '';
-  const explain = async (error: unknown): Promise<never> => {
-    throw await withServiceHint(error, client, { command: 'logs', name });
-  };
   // Without a log, nothing would ever be printed.
-  if (range.follow) await needLog(client, name).catch(explain);
+  if (range.follow) await needLog(client, name);
   const end = new AbortController();
   const unsubscribe = context.onInterrupt(() => end.abort(new ExitWith(130)));
   const hasTimestamps = options['timestamps'] === true;
@@ -56,8 +52,6 @@ export async function runLogs({ args: names, options }: Parsed, context: CliCont
       const output = stream === 'stdout' ? out : err;
       await output.write(`${head}${line}${isPartial || isUnfinished === true ? '' : '\n'}`);
     }
-  } catch (error) {
-    await explain(error);
   } finally {
     flush();
     unsubscribe();

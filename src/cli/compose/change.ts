@@ -8,7 +8,7 @@ import type { ProgressPrinter } from '../print/progress.ts';
 import { runChange } from '../run-change.ts';
 import { checkServiceNames } from '../../deploy/load-project.ts';
 import { hasOtherNodes, isDeployer } from '../../deploy/other-nodes.ts';
-import { activeProjectOf, type ProjectName } from './project-name.ts';
+import { activeProjectOf, type ProjectName, warnIfUnknown } from './project-name.ts';
 import { secondsFlag } from './options.ts';
 import { type ComposeFlags, dryRunOf } from './flags.ts';
 
@@ -46,11 +46,11 @@ export async function change(
     await (await import('./send.ts')).beforeStart(context, flags, { name: project.name, services });
   const printer = progressPrinter(context, modes, verb);
   const changing = runChange({ context, printer: printerFor(verb, printer), call });
-  await changing.catch((error: unknown) => {
+  await changing.catch(async (error: unknown) => {
     // A project that isn't deployed has nothing to stop, which is not an error. It can't be started, though.
     if (!isAppError(error, 'CLUSTER_PROJECT_NOT_FOUND')) throw error;
     checkServiceNames(project.serviceNames, services);
-    if (verb !== 'start') return;
+    if (verb !== 'start') return warnIfUnknown(context, project);
     const [first] = services.length > 0 ? services : (project.serviceNames ?? []);
     if (first === undefined) throw error;
     const { code, message, hint } = error;

@@ -2,7 +2,7 @@ import { type CliContext, ExitWith } from '../context.ts';
 import { followProject } from '../follow-logs.ts';
 import { gatherOutput } from '../gather-output.ts';
 import { printModes } from '../print/modes.ts';
-import { checkServices, type ProjectName, projectNameOf } from './project-name.ts';
+import { checkServices, type ProjectName, projectNameOf, warnIfUnknown } from './project-name.ts';
 import { indexFlag, tailFlag, timeFlag, usage } from './options.ts';
 import type { ComposeFlags } from './flags.ts';
 
@@ -20,6 +20,7 @@ export async function logs(
   if (isPrevious && options['follow'] === true) throw usage('--previous and --follow are incompatible');
   // A failed release may have had a service that is gone now.
   await checkServices(client, project, isPrevious ? [] : services);
+  if (!isPrevious) await warnIfUnknown(context, project);
   const end = new AbortController();
   const unsubscribe = context.onInterrupt(() => end.abort(new ExitWith(130)));
   // Like Docker Compose, prints both streams to standard output, so that `grep` finds everything.

@@ -3,6 +3,7 @@ import { readOverride } from '../../api/revisions.ts';
 import { listServices } from '../../api/services.ts';
 import { isAppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { nearestWord } from '../../base/nearest.ts';
 import { checkServiceNames, findFiles, type FoundFiles } from '../../deploy/load-project.ts';
 import { invalidProject } from '../../deploy/project-error.ts';
 import { findProject, runLoader } from '../../deploy/read-project.ts';
@@ -190,4 +191,27 @@ export async function checkServices(
   const jobs =
     project.serviceNames === null ? await client.call(listJobs, { project: project.name }) : [];
   checkServiceNames([...serviceNames, ...jobs.map((one) => one.name)], others);
+}
+
+/** Docker Compose says nothing about a name that no application has, so this only warns. */
+export async function warnIfUnknown(
+  context: CliContext,
+  { name, serviceNames }: ProjectName,
+): Promise<void> {
+  if (serviceNames !== null || context.isCalledDocker === true) return;
+  const client = await context.daemon();
+  if ((await client.call(listContainers, { project: name, all: true })).length > 0) return;
+  const { listJobs } = await import('../../api/schedules.ts');
+  const all = await Promise.all([client.call(listServices, {}), client.call(listJobs, {})]).catch(
+    (error: unknown) => {
+      // A worker has no lists.
+      if (isAppError(error)) return null;
+      throw error;
+    },
+  );
+  const names = all?.flat().map((one) => one.projectName);
+  if (names === undefined || names.includes(name)) return;
+  const nearest = nearestWord(name, names);
+  const hint = nearest === undefined ? 'flotilla compose ls lists them' : `did you mean ${nearest}?`;
+  await context.err.write(`warning: no application is named ${name}; ${hint}\n`);
 }

@@ -39,15 +39,20 @@ export function statusText(status: ClusterStatus, nowMs: number): string {
 }
 
 function protectionLines(
-  { unsaved, warnings = [], provedMs, risks }: Protection,
+  { hasData = true, unsaved, warnings = [], provedMs, risks }: Protection,
   nowMs: number,
 ): string[] {
-  return [
+  const ofBackups = [
     `Data without a scheduled backup: ${unsaved.join(', ') || 'none'}`,
     ...(warnings.length === 0 ? [] : ['Warnings of the last backup:']),
     ...warnings.map((one) => `    ${one}`),
     `Last proved restore: ${provedMs === null ? 'never' : `${spanOf(nowMs - provedMs)} ago`}`,
-    `Nodes that it can't do without:${risks.length === 0 ? ' none' : ''}`,
+  ];
+  return [
+    ...(hasData || provedMs !== null || unsaved.length + warnings.length > 0 ? ofBackups : []),
+    ...(hasData || risks.length > 0
+      ? [`Nodes that it can't do without:${risks.length === 0 ? ' none' : ''}`]
+      : []),
     ...risks.map((one) => `    ${riskText(one)}`),
   ];
 }

@@ -13,11 +13,13 @@ import {
 export type Protection = ValueOf<typeof protectionShape>;
 export const protectionShape = named(
   'Protection',
-  'Advice for an application. `unsaved`: its data that the last backups of its schedules lack. ' +
+  'Advice for an application. `hasData`: it has volumes or writable paths. ' +
+    '`unsaved`: its data that the last backups of its schedules lack. ' +
     '`warnings`: what these backups have warned of. `provedMs`: when a restore of it ' +
     'last became healthy. `risks`: why the loss of a node would take a service down. `defeatsFailover`: that ' +
     'happens although a standby copy takes over from this node.',
   object({
+    hasData: optional(flag),
     unsaved: listOf(text),
     warnings: optional(listOf(text)),
     provedMs: nullable(number),

@@ -23,6 +23,8 @@ import { scheduleCommand } from './schedule.ts';
 import { storageCommand } from './storage.ts';
 import { followData } from './volume-data.ts';
 
+const progressMs = { first: 1_500, next: 10_000 };
+
 const ls = defineCommand('backup ls', runLs, (command) =>
   command.description('List scheduled backups with their next and last runs').option(...formatFlag),
 );
@@ -113,8 +115,26 @@ async function runHistory({ args: [name = ''], options }: Parsed, context: CliCo
 async function runNow({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {
   const queued: Run = await (await context.daemon()).call(runBackupSchedule, { name });
   const read = (): ReturnType<typeof runsOf> => runsOf(context, name);
-  const { message = '' } = await awaitRun(context, { run: queued, read, what: `backup ${name}` });
+  const onOpen = progressOf(context, name);
+  const { message = '' } = await awaitRun(context, {
+    run: queued,
+    read,
+    what: `backup ${name}`,
+    onOpen,
+  });
   await context.out.write(`${plainText(message)}\n`);
+}
+
+/** Says that a slow run has begun, or why not, and then that it goes on. */
+function progressOf({ err, nowMs }: CliContext, name: string): (run: Run) => Promise<void> {
+  const startMs = nowMs();
+  let dueMs = startMs + progressMs.first;
+  return async ({ state }) => {
+    if (nowMs() < dueMs) return;
+    dueMs = nowMs() + progressMs.next;
+    const situation = state === 'waiting' ? 'waits for another backup to end' : 'is running';
+    await err.write(`Backup ${name} ${situation} (${Math.round((nowMs() - startMs) / 1000)}s)\n`);
+  };
 }
 
 async function runResume({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {

@@ -61,8 +61,12 @@ export function protectionOf(view: View, projectName: string): Protection {
       }),
     );
   });
-  const provedMs = provedMsOf(view, projectName, [...data.values()].flat());
-  return { ...unsavedOf(view, projectName, [...data.values()].flat()), provedMs, risks };
+  const all = [...data.values()].flat();
+  const hasData = all.length > 0 || owned.length > 0;
+  const provedMs = provedMsOf(view, projectName, all);
+  // Who runs an application without data on one machine knows that it needs that machine.
+  const isObvious = !hasData && nodes.length === 1;
+  return { hasData, ...unsavedOf(view, projectName, all), provedMs, risks: isObvious ? [] : risks };
 }
 
 /** A restore proves nothing about a later application with the same name, which has other services and data. */

@@ -1,0 +1,48 @@
+import { listServices } from '../api/services.ts';
+import { AppError, isAppError } from '../base/app-error.ts';
+import { isStandalone } from '../model/standalone.ts';
+import type { CliContext } from './context.ts';
+
+/** The commands for containers or images that `compose` has, too, and its word for each. */
+const composeVerbs: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(
+    'logs start stop restart kill pause unpause top stats exec attach port wait history'
+      .split(' ')
+      .map((one) => [one, one]),
+  ),
+  rm: 'down',
+};
+const needService: readonly string[] = ['exec', 'attach', 'port', 'wait'];
+
+/**
+ * If an application or a service was named instead of a container or an image, the error gets a hint with the
+ * `compose` command for it. `words`: those of the command line that may be the name.
+ */
+export async function withNameHint(
+  error: unknown,
+  context: CliContext,
+  words: readonly string[],
+): Promise<unknown> {
+  const { commandName = '' } = context;
+  const verb = Object.hasOwn(composeVerbs, commandName) ? composeVerbs[commandName] : undefined;
+  const isMissing =
+    isAppError(error, 'DAEMON_CONTAINER_NOT_FOUND') || isAppError(error, 'DAEMON_IMAGE_NOT_FOUND');
+  if (!isMissing || verb === undefined) return error;
+  const all = await (await context.daemon()).call(listServices, {}).catch((reason: unknown) => {
+    // A worker has no list.
+    if (isAppError(reason)) return [];
+    throw reason;
+  });
+  const services = all.filter((one) => !isStandalone(one.projectName));
+  for (const name of words) {
+    const ofApplication = services.find((one) => one.projectName === name);
+    const { projectName, serviceName } =
+      ofApplication ?? services.find((one) => one.serviceName === name) ?? {};
+    if (projectName === undefined) continue;
+    const isWhole = ofApplication === undefined ? verb === 'history' : !needService.includes(verb);
+    const what = ofApplication === undefined ? `a service of ${projectName}` : 'an application';
+    const command = `flotilla compose -p ${projectName} ${verb}${isWhole ? '' : ` ${serviceName}`}`;
+    return new AppError({ ...error.toJSON(), hint: `${name} is ${what}: ${command}` });
+  }
+  return error;
+}
