@@ -176,7 +176,7 @@ const outage = new RegExp(
 const refused = /wrong password|x509:|unauthorized|forbidden|denied|signature|access key/i;
 
 const hints: readonly (readonly [said: RegExp, hint: string, input?: string])[] = [
-  [wrongKey, 'check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'],
+  [wrongKey, 'check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', 'AWS_ACCESS_KEY_ID'],
   [/wrong password/, 'give the password with which this repository was created'],
   [
     /Permission denied \(|Host key verification failed/,

@@ -15,6 +15,7 @@ const fields: Readonly<Record<string, string>> = {
   '--severity': 'leave “Applications” empty, and the other choices as they were',
   '--to': 'put the addresses into “To”',
   '--token-file': 'a private repository needs an “Access token”, or an ssh URL and its deploy key',
+  AWS_ACCESS_KEY_ID: 'check “Access key ID” and “Secret access key”',
   RESTIC_CACERT:
     'under “Variables of its storage”, set RESTIC_CACERT to the file with the certificate of the authority',
 };
