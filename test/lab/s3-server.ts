@@ -7,6 +7,15 @@ export const s3Port = 8333;
 /** The variables with which restic gets in. */
 export const s3Login = { AWS_ACCESS_KEY_ID: 'the-key', AWS_SECRET_ACCESS_KEY: 'the-secret' };
 
+/** The server's parts meet at sockets in /tmp that are named after their ports, so two servers would mix. */
+const withOwnTmp = [
+  'unshare',
+  '--mount',
+  'sh',
+  '-c',
+  'mount --bind . /mnt && cd /mnt && mount -t tmpfs tmp /tmp && exec "$0" "$@"',
+];
+
 /** Prepares `dir` for a real S3 server, and returns the command that runs it there. */
 export async function s3Command(dir: string, address: string): Promise<string[]> {
   mkdirSync(dir);
@@ -17,6 +26,7 @@ export async function s3Command(dir: string, address: string): Promise<string[]>
   };
   writeFileSync(join(dir, 's3.json'), JSON.stringify({ identities: [identity] }));
   return [
+    ...withOwnTmp,
     join(await condaPrefix('seaweedfs=4.18'), 'bin/weed'),
     'server',
     '-dir=.',
