@@ -86,9 +86,9 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
 }
 
 function nextSteps(name: string, source: Source): string {
-  const canRehearse = source.kind === 'application' && source.rehearsal === undefined;
+  const isUnproved = source.kind === 'application' && source.rehearsal === undefined;
   return (
-    (canRehearse
+    (isUnproved
       ? `To prove that each backup restores: flotilla backup schedule ${name} --rehearse\n`
       : '') + `To make the first backup now: flotilla backup run ${name}\n`
   );
