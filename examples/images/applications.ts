@@ -1,10 +1,10 @@
 // The images of `make lab-apps`. They are only built when they are named.
 import { execFile } from 'node:child_process';
 import { mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { machine } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ImageSettings } from './push.ts';
-import { pythonRecipe } from './python.ts';
 import { byRoot, maintenance, path, type Recipe, under, versionTags } from './recipes.ts';
 import { addAccounts, addScript } from './tree.ts';
 
@@ -88,6 +88,27 @@ fi`,
     exposed: ['9090/tcp'],
   },
 ];
+
+/** For `make lab-first-hour`. It has libpq, because the lab's index has no wheel that brings its own. */
+const pythonRecipe: Recipe = {
+  name: 'python',
+  base: 'debian',
+  packages: ['python3', 'python3-venv', 'libpq5', 'tzdata'],
+  dropped: maintenance.filter((one) => !one.startsWith('libtirpc')),
+  finish: async (root) => {
+    await mkdir(join(root, 'usr/local/bin'), { recursive: true });
+    await symlink('/usr/bin/python3', join(root, 'usr/local/bin/python'));
+    // The cache below lacks the C library of the base image, so psycopg tries this name.
+    await symlink(`${machine()}-linux-gnu/libc.so.6`, join(root, 'usr/lib/libc.so'));
+    // Python looks for libraries in this cache.
+    await run('/sbin/ldconfig', ['-r', root]);
+  },
+  ownerOf: byRoot,
+  modes: {},
+  settings: () => ({ env: [path, 'LANG=C.UTF-8'], cmd: ['python'] }),
+  version: { package: 'python3' },
+  tags: (version) => ['latest', ...versionTags(version, [''])],
+};
 
 export const applicationRecipes: readonly Recipe[] = [...applications.map(recipeOf), pythonRecipe];
 

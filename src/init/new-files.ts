@@ -56,7 +56,8 @@ function secretFiles(folder: Folder, compose: string, { random, isDotenvCommitte
     return {
       files: [],
       warnings: [
-        `.env is in git, so it gets no passwords; to run the application here, set ${missing.join(' and ')} in your shell`,
+        `.env is in git, so it gets no passwords; ` +
+          `for Docker Compose, set ${missing.join(' and ')} in your shell`,
       ],
     };
   const added = (path: string, lines: readonly string[]): NewFile => ({

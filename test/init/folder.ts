@@ -1,3 +1,4 @@
+import { compareText } from '../../src/base/compare-text.ts';
 import type { Folder } from '../../src/init/recipe.ts';
 
 /** A folder in memory. An object stands for its JSON. */
@@ -11,7 +12,7 @@ export function folderOf(files: Readonly<Record<string, string | object>>): Fold
     names: (path) => {
       const prefix = clean(path) === '' ? '' : `${clean(path)}/`;
       const below = Object.keys(files).filter((one) => one.startsWith(prefix));
-      return [...new Set(below.map((one) => one.slice(prefix.length).split('/')[0]))].sort();
+      return [...new Set(below.map((one) => one.slice(prefix.length).split('/')[0]))].sort(compareText);
     },
   };
 }

@@ -37,7 +37,7 @@ export const overrideActions: readonly Action[] = [
         });
       if (body.text === null) table.remove(overrideRecords, project);
       else table.put(overrideRecords, project, { text: body.text });
-      // A run reads the file when it begins, so it would deploy the former one.
+      // A run may have read the file for the last time, and would then deploy the former one.
       const open = table
         .get(runRecords, project)
         ?.find((one) => one.state === 'running' && one.releaseId === undefined);

@@ -49,7 +49,7 @@ export const initCommand: Definition = defineCommand(
       .option(
         '--with <database>',
         `Add a database: ${databaseKinds.join(', ')}`,
-        (value: string, earlier: readonly string[] = []) => [...earlier, ...value.split(',')],
+        (value: string, earlier: unknown) => [...textList(earlier), ...value.split(',')],
       )
       .option(
         '--port <port>',

@@ -32,8 +32,8 @@ export async function* withComposeFile(
   if (findProject(source, source).input.files.length > 0) return source;
   const folder = sourceFolder(source.cwd);
   const { revision } = await client.call(readRevision, { project: source.projectName ?? owner });
-  const running =
-    revision === null ? null : (revision.source?.configFiles[0] ?? '').replace(`${source.cwd}/`, '');
+  const { configFiles = [], checkoutDir, workingDir } = revision?.source ?? {};
+  const running = revision && (configFiles[0] ?? '').replace(`${checkoutDir ?? workingDir}/`, '');
   const file = chooseFile(composeFilesIn(folder), { running, owner });
   if (file !== null) {
     yield { kind: 'note', text: `The commit has no compose file at its top, so ${file} is used` };

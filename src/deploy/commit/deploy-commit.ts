@@ -75,7 +75,7 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
     yield* candidates.build(job);
     if (tested !== null && testService !== null)
       yield* runTest(candidates.rename(tested), { ...job, testService }, access);
-    // A domain or a database may have been added during the build.
+    // A domain or a database that was added during the build must not go away, even until the next run.
     const override = await overrideOf(projectName, client);
     if (override !== job.override)
       newest = yield* loadCheckout({ ...loaded.source, override }, [], { owner, client });

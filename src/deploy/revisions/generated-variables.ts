@@ -52,7 +52,7 @@ export async function* loadGenerating(
   const variables = Object.fromEntries(Object.entries(stored).filter(([name]) => names.includes(name)));
   yield {
     kind: 'generated',
-    text: `Generated ${names.join(', ')} for ${set ?? project.name}, and stored as secret`,
+    text: `Generated the secret variable${names.length > 1 ? 's' : ''} ${names.join(', ')}${set ? ` for ${set}` : ''}`,
   };
   return yield* loadProject(withVariables(source, variables), options);
 }

@@ -6,8 +6,10 @@ import { sourcesOf } from '../../model/data/mount-kinds.ts';
 import { fillKey } from '../../model/data/sent-files.ts';
 import type { DeploymentOptions } from '../../model/deployment.ts';
 import type { Build, Service } from '../../model/project.ts';
+import { imageNameOf } from '../../model/services/names.ts';
 import { listDirSync, pathExistsSync, statFileSync } from '../../os/sync-files.ts';
 import type { Reporting } from '../events.ts';
+import { isToBuild } from '../images.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { isDeployer } from '../other-nodes.ts';
 import { hasError, invalidProject, withSources } from '../project-error.ts';
@@ -42,7 +44,11 @@ export async function* redeployed(loaded: LoadedProject, options: Options): Repo
   const { files: known, unknown } = await knownFiles(loaded, options);
   const hasDirectory = loaded.source.revision?.hasDirectory !== false;
   const { changed, kept, diagnostics } = imagesOf(loaded, options);
-  const all = [...diagnostics, ...(hasDirectory ? [] : missingMounts(loaded, options, unknown))];
+  const all = [
+    ...diagnostics,
+    ...(await missingContexts(loaded, options)),
+    ...(hasDirectory ? [] : missingMounts(loaded, options, unknown)),
+  ];
   if (hasError(all)) throw invalidProject(all, loaded.files.reader);
   if (all.length > 0) yield { kind: 'diagnostics', ...withSources(all, loaded.files.reader) };
   const fromDisk = packPaths(
@@ -163,6 +169,36 @@ function imagesOf(
       });
   }
   return { changed, kept, diagnostics };
+}
+
+/** A new application that is typed into the editor has no source code to build from. */
+async function missingContexts(
+  { source, files }: LoadedProject,
+  { selected, client }: Options,
+): Promise<Diagnostic[]> {
+  if (source.revision !== undefined) return [];
+  const found: Diagnostic[] = [];
+  for (const [name, service] of selected) {
+    // An image that the service names may be pulled instead.
+    if (service.build === undefined || service.image !== undefined || hasContext(service.build))
+      continue;
+    const wanted = {
+      image: imageNameOf(files.project, name),
+      policy: 'missing',
+      mayBuild: true,
+    } as const;
+    if (await isToBuild(service, wanted, { client }))
+      found.push({
+        severity: 'error',
+        code: 'CLI_BUILD_CONTEXT',
+        message: `service ${name} has to be built, but its Dockerfile and its source code are not here`,
+        hint: `deploy it from its repository: flotilla git add ${files.project.name} URL; or name an image`,
+        line: 0,
+        column: 0,
+        ...files.locate(['services', name, 'build']),
+      });
+  }
+  return found;
 }
 
 function hasContext({

@@ -53,6 +53,18 @@ class Story {
     return 'git add, database add, ingress add: HTTPS answers';
   }
 
+  async addRedis(): Promise<string> {
+    const { flotilla } = this.#world;
+    const exec = (line: string) => flotilla(`compose -p ${this.#name} exec -T ${line}`.split(' '));
+    await flotilla(['database', 'add', this.#name, 'redis']);
+    const url = (await exec('web printenv REDIS_URL')).trim();
+    assert.match(
+      await exec(`redis env -u REDISCLI_AUTH redis-cli --no-auth-warning -u ${url} ping`),
+      /^PONG/,
+    );
+    return 'database add: Redis answers';
+  }
+
   async backUp(): Promise<string> {
     const { flotilla } = this.#world;
     const name = this.#name;
@@ -178,6 +190,8 @@ const scenes = {
     steps: ['deployWithoutFiles', 'backUp', 'pushAgain', 'preview', 'restore'],
   },
   django: { project: 'django', steps: usual },
+  flask: { project: 'flask', steps: ['deployWithInit', 'addRedis'] },
+  html: { project: 'html', steps: ['deployWithoutFiles'] },
   vite: { project: 'vite', steps: usual },
   next: { project: 'next', steps: usual },
 };

@@ -73,7 +73,8 @@ for one in importlib.metadata.distributions():
     if not one.files or one.name in ('pip', 'setuptools', 'wheel'): continue
     with wheel(one.name, one.version)[1] as archive:
         for file in one.files:
-            if file.parts[0] != '..' and file.suffix != '.pyc' and file.name != 'direct_url.json' and file.locate().exists():
+            is_local = file.parts[0] == '..' or file.suffix == '.pyc' or file.name == 'direct_url.json'
+            if not is_local and file.locate().exists():
                 archive.write(file.locate(), str(file))
 version = importlib.metadata.version('psycopg')
 info, archive = wheel('psycopg-binary', version)

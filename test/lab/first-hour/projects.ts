@@ -34,6 +34,20 @@ export const projects: Readonly<Record<string, Project>> = {
       path: '/admin/login/',
     },
   },
+  flask: {
+    generator: `mkdir app && cd app
+      printf '[project]\\nname = "app"\\ndependencies = ["flask"]\\n' >pyproject.toml
+      printf 'from flask import Flask\\napp = Flask(__name__)\\napp.get("/")(lambda: "Hello")\\n' >app.py`,
+    port: 8000,
+    pages: { '/': 'Hello' },
+    change: { file: 'app.py', from: 'Hello', to: 'changed', path: '/' },
+  },
+  html: {
+    generator: 'mkdir app && echo Hello >app/index.html && echo About >app/about.html',
+    port: 8080,
+    pages: { '/': 'Hello', '/about': 'About' },
+    change: { file: 'index.html', from: 'Hello', to: 'changed', path: '/' },
+  },
   vite: {
     generator: 'npx -y create-vite app --template react-ts --no-interactive && cd app && npm install',
     port: 8080,
@@ -52,7 +66,7 @@ export const projects: Readonly<Record<string, Project>> = {
 /** The directory of a project, as its generator has left it. It is made once, and its packages are in the index. */
 export async function generatedProject(name: string): Promise<string> {
   const dir = join(cacheDir, name);
-  if (name === 'django') await makeWheels();
+  if (['django', 'flask'].includes(name)) await makeWheels();
   if (existsSync(dir)) return dir;
   const cwd = `${dir}.new`;
   rmSync(cwd, { recursive: true, force: true });

@@ -74,7 +74,7 @@ export async function openWorld(lab: Lab, mirror: string) {
       const text = `$ flotilla ${words.join(' ')}\n${stderr}${stdout}`;
       if (process.env['VERBOSE']) print(text);
       assert.equal(code, 0, text);
-      if (!mayWarn) assert.doesNotMatch(text, /^(?:\S+: )*warning\b/m, text);
+      if (!mayWarn) assert.doesNotMatch(text, /^(?:\S+: )*(?:warning|WARN)\b/m, text);
       return stderr + stdout;
     },
     /** The certificate has to come from the CA. */

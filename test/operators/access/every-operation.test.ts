@@ -286,6 +286,7 @@ function ownInput(name: string, operation: Operation) {
     compareProjectFiles: { path: '/shop/data', projectDir: '/shop', entries: [] },
     deploySource: { files: { path: '/n1/projects/shop/compose.yaml', text: 'services: {}' } },
     putService: { service: 'extra' },
+    generateVariables: { names: 'NEW_PASSWORD', volumes: 'shop_new' },
   };
   return sampleInput(operation, { ...aimedAt('shop', object), exec: execId, ...more[name] });
 }
