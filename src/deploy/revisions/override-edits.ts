@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { wrongInput } from '../../base/error-fact.ts';
 import { badRequest } from '../../base/bad-request.ts';
 import { hostOfPasted, hostPattern, routesOf } from '../../model/ingress/routes.ts';
 import type { Project, Service } from '../../model/project.ts';
@@ -87,10 +88,12 @@ function targetOf(
   const ports = all.flatMap(([name, one]) => (name === service ? portsOf(one) : []));
   const port = given.port ?? (ports.length === 1 ? ports[0] : undefined);
   if (port !== undefined) return { service, port };
-  throw badRequest(
-    `service ${service} names ${ports.length === 0 ? 'no port' : `several ports: ${ports.join(', ')}`}`,
-    'add --port with the port that its program listens on, inside the container',
-  );
+  throw new AppError({
+    code: 'DAEMON_BAD_REQUEST',
+    message: `service ${service} names ${ports.length === 0 ? 'no port' : `several ports: ${ports.join(', ')}`}`,
+    hint: 'add --port with the port that its program listens on, inside the container',
+    fact: wrongInput('--port'),
+  });
 }
 
 /** The ports of its routes, or else those that it publishes or exposes over TCP. */

@@ -11,6 +11,7 @@ const fields: Readonly<Record<string, string>> = {
   '--init':
     'a path is one on the node with the data; to create it, tick “Create the repository” when you back up',
   '--password-file': 'fill in “Its password”',
+  '--port': 'fill in “Port in the container”',
   '--repo': 'choose a “Storage”, or fill in “Repository”',
   '--severity': 'leave “Applications” empty, and the other choices as they were',
   '--to': 'put the addresses into “To”',

@@ -108,6 +108,9 @@ test('variables, secrets and files are changed, and a domain is added', async ()
   await look('variables');
   await press(page, 'Add a domain');
   await fill({ Domain: 'https://Shop.localhost/' });
+  await press(page, 'Add and deploy');
+  await see(page, 'fill in “Port in the container”');
+  await fill({ Port: '80' });
   await look('add-domain');
   await submit('Add and deploy');
   expect((await world.ok(['override', 'show', 'shop'])).stdout).toContain('host: shop.localhost');

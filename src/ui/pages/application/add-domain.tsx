@@ -25,7 +25,10 @@ export function AddDomain({
   readonly hasRepository: boolean;
 }): ReactNode {
   const [, navigate] = useLocation();
-  const likely = services.find((one) => one.ports.length > 0) ?? services[0];
+  const likely =
+    services.find((one) => one.serviceName === 'web') ??
+    services.find((one) => one.ports.length > 0) ??
+    services[0];
   const isAdmin = useCan('admin');
   const write = async (route: Route): Promise<void> => {
     const { draftRoute } = await import('../editor/draft.ts');
@@ -36,7 +39,10 @@ export function AddDomain({
     const host = hostOfPasted(fieldOf(form, 'host'));
     const route = { service: fieldOf(form, 'service'), host, port: Number(fieldOf(form, 'port')) };
     return isAdmin
-      ? startChange(`Add ${host}`, editOverride(name, { kind: 'add-route', ...route }))
+      ? startChange(
+          `Add ${host}`,
+          editOverride(name, { kind: 'add-route', ...route, port: route.port || undefined }),
+        )
       : startChange('Write the route into the editor', write(route));
   };
   if (likely === undefined) return null;
@@ -75,8 +81,9 @@ export function AddDomain({
           type="number"
           min={1}
           max={65_535}
-          defaultValue={likely.ports[0]?.containerPort ?? 80}
-          required
+          defaultValue={isAdmin ? undefined : (likely.ports[0]?.containerPort ?? 80)}
+          placeholder={isAdmin ? 'The one that it exposes' : undefined}
+          required={!isAdmin}
         />
       </div>
       {hasRepository && !isAdmin && (

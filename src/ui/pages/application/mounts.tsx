@@ -14,9 +14,9 @@ export function Mounts({ project }: { readonly project: string }): ReactNode {
       rows={mounts}
       keyOf={(one) => `${one.name} ${one.kind}`}
       columns={[
-        { title: 'Mount', kind: 'wide', cell: (one) => <code>{one.name}</code> },
+        { title: 'Mount', cell: (one) => <code className="breaks">{one.name}</code> },
         { title: 'Kind', cell: (one) => mountKindTexts[one.kind] },
-        { title: 'Nodes', cell: (one) => one.nodes.join(', ') },
+        { title: 'Nodes', kind: 'wide', cell: (one) => one.nodes.join(', ') },
         { title: 'Used by', kind: 'wide', cell: (one) => one.services.join(', ') },
       ]}
     />
