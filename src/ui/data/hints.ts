@@ -10,7 +10,7 @@ const fields: Readonly<Record<string, string>> = {
   '--from': 'fill in “From”',
   '--init':
     'a path is one on the node with the data; to create it, tick “Create the repository” when you back up',
-  '--password-file': 'fill in “Its password”',
+  '--password-file': 'fill in “Password of the backups”',
   '--port': 'fill in “Port in the container”',
   '--repo': 'choose a “Storage”, or fill in “Repository”',
   '--severity': 'leave “Applications” empty, and the other choices as they were',

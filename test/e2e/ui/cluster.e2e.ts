@@ -291,7 +291,7 @@ test('a volume is listed with its node, backed up, restored and moved', async ()
       .getByRole('dialog')
       .getByLabel(/^Repository/)
       .fill(join(manager.dir, 'backups'));
-    await page.getByLabel(/^Its password/).fill('open sesame');
+    await page.getByLabel(/^Password of the backups/).fill('open sesame');
   };
   await shell('echo first >/data/note');
   const home = (await manager.ok(['service', 'ps', '--format', '{{.Node}}', 'notes_db'])).trim();

@@ -85,7 +85,7 @@ export function History({ project, source }: { readonly project: string } & Orig
                 <p key={one}>{sentence(hideSecrets(one))}</p>
               ))}
               {changes.length > 0 ? (
-                <Changes changes={changes} isFolded={revision.subject !== undefined} />
+                <Changes changes={changes} isFolded={revision.run !== undefined} />
               ) : (
                 <p className="muted">
                   {index === revisions.length - 1 ? oldest : 'No container changed'}

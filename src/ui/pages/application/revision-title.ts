@@ -9,8 +9,9 @@ export const resultBadges: Readonly<Record<DeploymentResult, Status>> = {
   interrupted: { tone: 'idle', label: 'Interrupted' },
 };
 
-/** The subject of its commit, if it has one. */
-export function revisionTitle({ number, subject, restores }: Revision): string {
+/** The subject of its commit, if it has one. A revision that no push has made keeps the commit of the one before. */
+export function revisionTitle({ number, subject, run, restores, restoredFrom }: Revision): string {
   if (subject === undefined || subject === '') return `Revision ${number}`;
-  return restores === undefined ? subject : `Back to “${subject}”`;
+  if (restores !== undefined || restoredFrom !== undefined) return `Back to “${subject}”`;
+  return run === undefined ? `${subject} (edited)` : subject;
 }

@@ -50,7 +50,7 @@ export function RepositoryFields({ canCreate = false }: { readonly canCreate?: b
       {canCreate ? (
         <NewPassword />
       ) : (
-        <Field label="Its password" name="password" type="password" required />
+        <Field label="Password of the backups" name="password" type="password" required />
       )}
       <OtherVariables isS3={isS3} />
     </>
@@ -91,7 +91,7 @@ function NewPassword(): ReactNode {
   return (
     <>
       <Field
-        label="Its password"
+        label="Password of the backups"
         name="password"
         className="mono"
         defaultValue={suggested}

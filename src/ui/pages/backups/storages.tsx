@@ -105,7 +105,7 @@ function StorageActions({ storage }: { readonly storage: api.ListedBackupStorage
         <p>An empty field keeps its value. The schedules of {name} get the new values.</p>
         {isS3 && <KeyFields isRequired={false} />}
         <Field
-          label="Its password"
+          label="Password of the backups"
           name="password"
           type="password"
           about="Only if you have changed it with restic."
