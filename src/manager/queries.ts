@@ -20,6 +20,7 @@ import { commonWrites } from '../cluster/decide/locations/several-writers.ts';
 import { applicationData } from '../cluster/decide/locations/application-data.ts';
 import {
   applicationScheduleOf,
+  awaitsItsData,
   scheduledRepositoryOf,
   type Rescue,
   rescuesOf,
@@ -127,6 +128,7 @@ export type Queries = {
   readonly commonWrites: (service: ServiceObject) => readonly string[];
   readonly scheduledRepositoryOf: (volumeName: string) => ReturnType<typeof scheduledRepositoryOf>;
   readonly applicationScheduleOf: (projectName: string) => ReturnType<typeof applicationScheduleOf>;
+  readonly awaitsItsData: (projectName: string) => boolean;
   /** Whether a service waits for data that was lost with its node. */
   readonly awaitsRestore: (service: ServiceObject) => boolean;
   readonly readOnlyPaths: (projectName: string) => readonly ReadOnlyPath[];
@@ -279,6 +281,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     commonWrites: (service) => commonWrites(service, (id) => get(store.view(), 'volume', id)?.name),
     scheduledRepositoryOf: (volumeName) => scheduledRepositoryOf(store.view(), volumeName),
     applicationScheduleOf: (projectName) => applicationScheduleOf(store.view(), projectName),
+    awaitsItsData: (projectName) => awaitsItsData(store.view(), projectName),
     awaitsRestore: (service) =>
       lostDataOf(store.view(), service).length > 0 ||
       Object.values(service.refs.volumes).some((id) => awaitsRestore(get(store.view(), 'volume', id))),

@@ -185,6 +185,8 @@ export class GitRunner {
     const isWanted =
       (source.settings.pollMs ?? 0) > 0 || this.#runsOf(project)[0]?.ending === 'unreachable';
     if (!isWanted || queries.record(pauseRecords, project) !== null) return;
+    // The repository is usually newer than a restored store. A run would fail, and its undoing would break the restore.
+    if (queries.awaitsItsData(project)) return;
     const { result: commit, knownHosts } = await Remote.use(this.#parts, { source, signal }, (one) =>
       one.tip(),
     );

@@ -106,11 +106,16 @@ describe.skipIf(!hasMicromamba)("the guide's commands on one server", { timeout 
     await follow(`\n\n    laptop$ export NODE_EXTRA_CA_CERTS=${caFile()}\n\n${partOf('team')}`);
   });
 
-  test('bring everything back on a new server', async () => {
+  test('bring everything back on a new server, and then deploy what was pushed since the backup', async () => {
     await machines()[0].powerOff();
+    await follow(
+      '\n\n    laptop$ cd shop && echo Later > greeting.txt && git commit -qam Later && git push -q\n',
+    );
     await follow(
       partOf('backups', { from: 'When all servers are lost' }).replace('YOUR_PASSWORD', backupPassword),
     );
+    const visit = `curl --resolve shop.test:443:${machines()[1].address} https://shop.test`;
+    await follow(`\n\n    laptop$ ${visit}\n    Later\n`);
     await expectDataOn(1);
   });
 });

@@ -77,6 +77,17 @@ export function isRecoveryDue(view: View): boolean {
   );
 }
 
+/** Whether the application's data is being restored, or `backup recover` has yet to restore it. */
+export function awaitsItsData(view: View, projectName: string): boolean {
+  if (recordOf(view, restoreRecords, projectName) !== null) return true;
+  const schedule = applicationScheduleOf(view, projectName);
+  return (
+    schedule !== undefined &&
+    recordOf(view, backupRecords, schedule.name)?.value.pausedMs !== undefined &&
+    isRecoveryDue(view)
+  );
+}
+
 /** Whether services wait for this rescue once the node is removed. A dump needs its service on an empty volume. */
 export function isAwaited({ standby, needsContainer }: Rescue): boolean {
   return standby === undefined && !needsContainer;
