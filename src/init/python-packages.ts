@@ -14,7 +14,8 @@ export type PythonPackages = {
 
 const run = 'RUN --mount=type=cache,target=/root/.cache';
 
-export function pythonPackagesOf(folder: Folder, version: string): PythonPackages {
+/** `dir`: a subdirectory with its slash, whose requirements.txt counts if the top has none. */
+export function pythonPackagesOf(folder: Folder, version: string, dir: string = ''): PythonPackages {
   const project = folder.text('pyproject.toml') ?? '';
   const names = folder.names('.');
   const ofProject = (tool: string, copy: string, command: string): PythonPackages => ({
@@ -34,6 +35,7 @@ export function pythonPackagesOf(folder: Folder, version: string): PythonPackage
     'requirements/production.txt',
     'requirements/prod.txt',
     'requirements/base.txt',
+    `${dir}requirements.txt`,
   ]);
   if (names.includes('poetry.lock') || (file === undefined && /^\[tool\.poetry[.\]]/m.test(project)))
     return ofProject(

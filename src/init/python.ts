@@ -80,7 +80,8 @@ function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server |
   const settings = [`${path}.py`, `${path}/base.py`, path.replace(/\w+$/, 'base.py')]
     .map((one) => folder.text(one) ?? '')
     .join('\n');
-  const { file, listed } = pythonPackagesOf(folder, '3.13');
+  const { file, listed } = pythonPackagesOf(folder, '3.13', dir);
+  if (file === undefined && dir !== '' && folder.text(`${dir}pyproject.toml`) !== null) return null;
   const generatedBy = /using Django (\d+\.\d+)/.exec(settings)?.[1];
   const release =
     /(?<![\w-])django\s*[=~]=\s*(\d+\.\d+)/.exec(listed)?.[1] ?? (file ? undefined : generatedBy);
@@ -91,7 +92,7 @@ function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server |
   return {
     title: 'Django',
     version,
-    packages: pythonPackagesOf(folder, version),
+    packages: pythonPackagesOf(folder, version, dir),
     extras: [
       // Without a range, the other packages could replace an old Django.
       release === undefined || file === undefined ? django : `Django==${release.split('.')[0]}.*`,

@@ -88,6 +88,11 @@ describe('the Dockerfile', () => {
     ['an old Django', django('3.2'), 'psycopg2-binary'],
     ['Django with assets', { ...django(), ...node(vite) }, 'from shop.settings import *'],
     ['a driver that needs a library', { ...django(), 'requirements.txt': 'psycopg2==2.9' }, 'libpq5'],
+    [
+      'Django in a subdirectory',
+      { 'api/manage.py': django()['manage.py'], 'api/requirements.txt': 'Django' },
+      /-r api\/requirements.txt[^]*python api\/manage.py migrate/,
+    ],
     ['Flask', { ...flask, 'requirements.txt': 'flask' }, ' app:app"]'],
     ['included lists', { ...flask, 'requirements.txt': '-r base.txt' }, 'WORKDIR /app\nCOPY . .\n'],
     [

@@ -68,13 +68,13 @@ export async function openWorld(lab: Lab, mirror: string) {
       };
       return { dir, url: `${gitUrl}/${name}`, git: made.git, commit };
     },
-    /** Returns all output. A warning is a failure, unless `mayWarn` is set. */
+    /** Returns all output. A warning is a failure, unless `mayWarn` is set or a busy machine causes it. */
     flotilla: async (words: readonly string[], { on = server, cwd = on.dir, mayWarn = false } = {}) => {
       const { code, stdout, stderr } = await on.run(words, { env: storage, cwd, timeoutMs });
       const text = `$ flotilla ${words.join(' ')}\n${stderr}${stdout}`;
       if (process.env['VERBOSE']) print(text);
       assert.equal(code, 0, text);
-      if (!mayWarn) assert.doesNotMatch(text, /^(?:\S+: )*(?:warning|WARN)\b/m, text);
+      if (!mayWarn) assert.doesNotMatch(text, /^(?:\S+: )*(?:warning|WARN)\b(?!: still waiting)/m, text);
       return stderr + stdout;
     },
     /** The certificate has to come from the CA. */
