@@ -29,6 +29,7 @@ export class Proof {
   /** The nodes that were asked since the goal was reached. */
   #question: {
     readonly nodeIds: readonly string[];
+    readonly bootIds: readonly (string | undefined)[];
     readonly cancel: () => void;
     isAnswered: boolean;
   } | null = null;
@@ -59,7 +60,13 @@ export class Proof {
       if (this.#question !== null) this.#question.isAnswered = true;
       this.#check();
     });
-    this.#question = { nodeIds, cancel: cancel ?? (() => undefined), isAnswered: cancel === null };
+    const bootIds = nodeIds.map((id) => get(view, 'node', id)?.bootId);
+    this.#question = {
+      nodeIds,
+      bootIds,
+      cancel: cancel ?? (() => undefined),
+      isAnswered: cancel === null,
+    };
     return cancel === null;
   }
 
@@ -69,11 +76,18 @@ export class Proof {
     return this.#question?.isAnswered === true;
   }
 
-  /** The history has the success while the nodes are still being asked. A crash after that fails no command. */
+  /**
+   * The history has the success while the nodes are still being asked. A crash after that fails no command, but a node
+   * that answers from a new boot has disproved its reports.
+   */
   #hasStoredSuccess(view: View): boolean {
+    const isAsAsked = (id: string, index: number): boolean => {
+      const node = get(view, 'node', id);
+      return node?.status === 'ready' && node.bootId === this.#question?.bootIds[index];
+    };
     return (
       get(view, 'revision', this.#scope.revisionId ?? '')?.deployment?.result === 'succeeded' &&
-      this.#question?.nodeIds.every((id) => get(view, 'node', id)?.status === 'ready') === true
+      this.#question?.nodeIds.every(isAsAsked) === true
     );
   }
 

@@ -34,6 +34,10 @@ test(
   () => expect(output(1, 910616)).toMatch(/1 passed, 0 failed\n$/),
 );
 
+test('a deployment waits for a node that answers from a new boot', { timeout: 120_000 }, () =>
+  expect(output(1, 1231058)).toMatch(/1 passed, 0 failed\n$/),
+);
+
 test('restores, standby copies and lost nodes work together', { timeout: 600_000 }, () => {
   const args = [`${import.meta.dirname}/main.ts`, 'backups'];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
