@@ -87,11 +87,8 @@ async function runSchedule({ args: [name = ''], options }: Parsed, context: CliC
 
 function nextSteps(name: string, source: Source): string {
   const isUnproved = source.kind === 'application' && source.rehearsal === undefined;
-  return (
-    (isUnproved
-      ? `To prove that each backup restores: flotilla backup schedule ${name} --rehearse\n`
-      : '') + `To make the first backup now: flotilla backup run ${name}\n`
-  );
+  const proof = ['To prove that each backup restores: flotilla backup schedule', name, '--rehearse\n'];
+  return `${isUnproved ? proof.join(' ') : ''}To make the first backup now: flotilla backup run ${name}\n`;
 }
 
 function keepOf(options: Parsed['options']): number | undefined {
