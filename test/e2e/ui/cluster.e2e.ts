@@ -145,7 +145,7 @@ test('an update is visible replica by replica', async () => {
   const updating = manager.ok(['compose', '-p', 'app', '-f', '-', 'up', '-d'], { input, env });
   // Each new container waits for a file before it is healthy.
   for (const former of [2, 1, 0]) {
-    const squares = page.locator('.service .squares');
+    const squares = page.locator('[aria-label=Services] .squares');
     await expect.poll(() => squares.locator('.former').count(), { timeout: 60_000 }).toBe(former);
     if (former === 1) await look('application-updating');
     const isStarting = ['ps', '--filter', 'health=starting', '--format', '{{.Names}}'];
@@ -158,7 +158,9 @@ test('an update is visible replica by replica', async () => {
   }
   await updating;
   await expect
-    .poll(() => page.locator('.service .squares .good:not(.former)').count(), { timeout: 60_000 })
+    .poll(() => page.locator('[aria-label=Services] .squares .good:not(.former)').count(), {
+      timeout: 60_000,
+    })
     .toBe(3);
   await manager.ok(['compose', '-p', 'app', 'rollback']);
 });

@@ -11,7 +11,7 @@ import { useQuery } from '../../data/query.ts';
 import { useCan } from '../../data/session.ts';
 import type { Application } from '../../data/status.ts';
 import { Logs, Timeline } from '../../inspect/views.ts';
-import { Badge, ImageName, Ports, replicasText } from '../../parts/marks.tsx';
+import { Badge, ImageName, Ports, replicasText, Squares } from '../../parts/marks.tsx';
 import { Note } from '../../parts/notes.tsx';
 import { Loaded, Loading, NotFound, Page, Tabs } from '../../parts/page.tsx';
 import { Table } from '../../parts/table.tsx';
@@ -214,7 +214,14 @@ function Services({
         columns={[
           { title: 'Service', cell: (one) => <Link href={servicePath(one)}>{one.serviceName}</Link> },
           { title: 'Status', cell: (one) => <Badge status={one.status} /> },
-          { title: 'Replicas', cell: replicasText },
+          {
+            title: 'Replicas',
+            cell: (one) => (
+              <>
+                <span>{replicasText(one)}</span> <Squares tasks={one.tasks} />
+              </>
+            ),
+          },
           {
             title: 'Image',
             kind: 'wide',
