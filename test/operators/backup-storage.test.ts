@@ -1,7 +1,7 @@
 import { scene } from './scene.ts';
 import { expect, test, vi } from 'vitest';
 import { listProjectBackups } from '../../src/api/app-backups.ts';
-import { listBackupStorages, putBackupStorage } from '../../src/api/schedules.ts';
+import { listBackupStorages, putBackupSchedule, putBackupStorage } from '../../src/api/schedules.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
 import { callAs, deployerOf, root } from './access/users.ts';
 
@@ -61,6 +61,18 @@ test('the repository of a former schedule is a storage, and can get a name', asy
   expect(await run('backup storage ls')).toMatch(/state +rest:https:\/\/backups.test +state/);
   await run('backup storage add far');
   expect(await run('backup storage ls')).toMatch(/SCHEDULES\s+far +rest:\S+ +state\s*$/);
+});
+
+test('schedules with one local path and different passwords keep their passwords', async () => {
+  const made = await withStorage();
+  const call = (operation, input: object) => callAs(made, { user: root }, operation, input);
+  for (const name of ['one', 'two']) {
+    const repository = { RESTIC_REPOSITORY: '/backups', RESTIC_PASSWORD: name };
+    const plan = { cron: '0 1 1 1 *', keep: 3, source: { kind: 'store-snapshot', repository } };
+    await call(putBackupSchedule, { name, body: { plan } });
+  }
+  await call(putBackupStorage, { name: 'one', body: { repository: { RESTIC_PASSWORD: 'new' } } });
+  expect(['one', 'two'].map((name) => made.variables(name).RESTIC_PASSWORD)).toEqual(['new', 'two']);
 });
 
 test('commands take the storage instead of the variables, but only from an admin', async () => {

@@ -1,4 +1,5 @@
 import { AppError } from '../../base/app-error.ts';
+import { badRequest } from '../../base/bad-request.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
 import {
@@ -46,10 +47,6 @@ export function withStorage<Body extends Choice>(
       hint: "leave out --storage, to use that of the application's schedule",
     });
   if (addressOf(body.repository ?? {}) !== '')
-    throw new AppError({
-      code: 'DAEMON_BAD_REQUEST',
-      message: 'the request has both a storage and a repository',
-      hint: 'give only one of them',
-    });
+    throw badRequest('the request has both a storage and a repository', 'give only one of them');
   return { ...body, repository: findStorage(queries, storage).repository };
 }

@@ -1,7 +1,12 @@
 import type { ListedBackupStorage } from '../../api/schedules.ts';
-import { AppError } from '../../base/app-error.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
-import { addressOf, isSameRepository, storageRecords } from '../../model/backups/storages.ts';
+import {
+  addressOf,
+  type BackupStorage,
+  hasSameAddress,
+  isSameRepository,
+  storageRecords,
+} from '../../model/backups/storages.ts';
 import { backupRecords } from '../../model/schedules/schedules.ts';
 import { openForStore } from '../app-backups/store.ts';
 import type { Caller } from '../caller.ts';
@@ -31,18 +36,18 @@ export async function putStorage(
 ): Promise<void> {
   const { name, isToCreate } = wanted;
   checkName(name);
-  const repository = changedRepository(context, wanted);
+  const { repository } = changedStorage(context, wanted);
   await openForStore(context, { repository, isToCreate }, caller);
   // Another call may have taken the name or the repository meanwhile.
-  changedRepository(context, wanted);
+  const { schedules } = changedStorage(context, wanted);
   await context.records.edit((table) => {
     table.put(storageRecords, name, { repository });
-    for (const { key } of context.queries.records(backupRecords)) {
+    for (const key of schedules) {
       const record = table.get(backupRecords, key);
       if (record === null || record.plan.source.kind === 'store') continue;
       const { plan } = record;
       const { source } = record.plan;
-      if (isSameRepository(source.repository, repository))
+      if (hasSameAddress(source.repository, repository))
         table.put(backupRecords, key, {
           ...record,
           plan: { ...plan, source: { ...source, repository } },
@@ -51,17 +56,17 @@ export async function putStorage(
   });
 }
 
-/** The given variables, with the present value of the others. An empty value removes a variable. */
-function changedRepository(
+/** It gets the given variables, with the present value of the others. An empty value removes a variable. */
+function changedStorage(
   { queries }: ManagerContext,
   { name, repository: given }: { readonly name: string; readonly repository: Variables },
-): Variables {
+): BackupStorage {
   const all = storagesOf(queries);
   const present = all.find((one) => one.name === name);
   const hasAddress = addressOf(given) !== '';
-  if (present !== undefined && hasAddress && !isSameRepository(present.repository, given))
+  if (present !== undefined && hasAddress && !hasSameAddress(present.repository, given))
     throw refusal(
-      `storage ${name} is ${withoutLogins(addressOf(present.repository))}, and its backups need its password`,
+      `storage ${name} is ${withoutLogins(addressOf(present.repository))}, and its address can't change`,
       'give the other repository a name of its own',
     );
   const former = present ?? all.find((one) => isSameRepository(one.repository, given));
@@ -69,7 +74,8 @@ function changedRepository(
     throw refusal(`this repository is already the storage ${former.name}`, `choose ${former.name}`);
   const address = former && { RESTIC_REPOSITORY: addressOf(former.repository) };
   const merged = Object.entries({ ...former?.repository, ...given, ...address });
-  return Object.fromEntries(merged.filter(([, value]) => value !== ''));
+  const repository = Object.fromEntries(merged.filter(([, value]) => value !== ''));
+  return { name, repository, schedules: former?.schedules ?? [] };
 }
 
 export async function testStorage(context: ManagerContext, name: string, caller: Caller): Promise<void> {
@@ -79,10 +85,9 @@ export async function testStorage(context: ManagerContext, name: string, caller:
 export async function removeStorage({ queries, records }: ManagerContext, name: string): Promise<void> {
   const { schedules } = findStorage(queries, name);
   if (schedules.length > 0)
-    throw new AppError({
-      code: 'CLUSTER_BACKUP_REFUSED',
-      message: `these schedules write to storage ${name}: ${schedules.join(', ')}`,
-      hint: 'remove them first, or give them another storage',
-    });
+    throw refusal(
+      `these schedules write to storage ${name}: ${schedules.join(', ')}`,
+      'remove them first, or give them another storage',
+    );
   await records.edit((table) => table.remove(storageRecords, name));
 }

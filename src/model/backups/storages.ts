@@ -1,5 +1,6 @@
 import { compareText } from '../../base/compare-text.ts';
 import { mapOf, object, text } from '../../base/shape.ts';
+import { isLocalRepository } from '../data/restic-variables.ts';
 import { collection } from '../record.ts';
 import type { BackupPlan } from '../schedules/schedules.ts';
 
@@ -20,8 +21,14 @@ export function addressOf(repository: Variables): string {
   return repository['RESTIC_REPOSITORY'] ?? '';
 }
 
-export function isSameRepository(a: Variables, b: Variables): boolean {
+export function hasSameAddress(a: Variables, b: Variables): boolean {
   return addressOf(a).replace(/\/+$/, '') === addressOf(b).replace(/\/+$/, '');
+}
+
+/** Each node can have its own repository at a local path, so there only the password tells them apart. */
+export function isSameRepository(a: Variables, b: Variables): boolean {
+  const passwords = new Set([a, b].flatMap((one) => one['RESTIC_PASSWORD'] || []));
+  return hasSameAddress(a, b) && (!isLocalRepository(addressOf(a)) || passwords.size < 2);
 }
 
 /** Every repository that the cluster knows, once. One that was given no name has that of its first schedule. */

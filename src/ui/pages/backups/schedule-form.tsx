@@ -76,7 +76,9 @@ export function EditSchedule({
       present.kind === 'store'
         ? { kind: 'store', dir: fieldOf(form, 'dir') }
         : sourceOf(form, present.kind, 'name' in present ? present.name : '');
-    const body = await bodyOf(form, source);
+    const chosen = await bodyOf(form, source);
+    // A schedule may have newer keys than its storage, so it only gets those of another one.
+    const body = chosen.storage === storage ? { plan: chosen.plan } : chosen;
     await client.call(putBackupSchedule, { name, update: true, reset: emptied(source), body });
   };
   return (
