@@ -57,7 +57,7 @@ describe('a variable of x-generate', () => {
     const { run, attempt, variables } = await shop({ db });
     for (const line of ['compose up -d', 'compose down', 'env rm app DB_PASSWORD']) await run(line);
     expect(await attempt('compose up -d')).toMatch(
-      /^failed[^]*would not fit the data in volume app_data/,
+      /^failed[^]*the data in volume app_data may need the earlier value/,
     );
     expect(variables()).toEqual({});
   });
@@ -101,6 +101,22 @@ describe('a database that a command adds', () => {
   });
 
   test.for([
+    ['of its own', {}, ['back']],
+    ['that is external', { external: true }, ['default']],
+  ] as const)('can be reached by a service with a network %s', async ([, back, expected]) => {
+    const { run, deployed } = await shop(
+      { web: { ...web, networks: ['back'] } },
+      { networks: { back } },
+    );
+    if ('external' in back) await run('network create back');
+    await run('compose up -d');
+    await run('database add app postgres');
+    expect(Object.keys(deployed().db.networks)).toEqual(expected);
+    expect(Object.keys(deployed().web.networks).sort()).toEqual([...new Set(['back', ...expected])]);
+  });
+
+  test.for([
+    [{ web: { ...web, network_mode: 'none' } }, '', 'could not reach the database'],
     [{ web, db: web }, '', 'has a service db already'],
     [{ web, other: web }, '', 'several services: other, web'],
     [{ web }, ' --service wbe', 'no such service: wbe'],

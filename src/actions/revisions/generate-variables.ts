@@ -27,7 +27,7 @@ export function storeGenerated(
     if (data !== undefined)
       throw new AppError({
         code: 'CLUSTER_PASSWORD_MISSING',
-        message: `${project} has no variable ${missing.join(' and ')}, and a new value would not fit ${data}`,
+        message: `${project} has no variable ${missing.join(' and ')}, and ${data} may need the earlier value`,
         hint:
           'store the value that the data was created with, such as the one in your .env: ' +
           `flotilla env set ${project} --secret ${missing.map((name) => `${name}=VALUE`).join(' ')}`,

@@ -26,21 +26,44 @@ export function withDatabase(
   if (taken)
     throw badRequest(
       `${projectName} has a ${taken} already`,
-      `add a further database by hand: ${byHand}`,
+      `write another database into the override file yourself: ${byHand}`,
     );
   const service = given ?? clientIn(project, projectName);
   checkServiceNames(project && Object.keys(project.services), [service]);
   if (project?.services[service]?.environment?.[names.variable])
     throw badRequest(
-      `service ${service} has ${names.variable} already, and would lose the database that it names`,
+      `service ${service} has ${names.variable} already, and would no longer use its present database`,
       `first remove the variable from the compose file, or with: flotilla env rm ${projectName} ${names.variable}`,
     );
-  const edited = withAdditions(text, [databaseFile(database, service)]);
+  const edited = withAdditions(text, [
+    databaseFile(database, service),
+    ...(project === null ? [] : commonNetwork(project, { client: service, server: names.service })),
+  ]);
   if (edited !== null) return edited;
   throw badRequest(
-    `the override file of ${projectName} has such a database, or a list or an alias where its keys belong`,
-    `write environment and depends_on of ${service} as mappings: ${byHand}`,
+    `the database can't be added to the override file of ${projectName}`,
+    `unless it has one already, write environment, depends_on and networks of ${service} as mappings, ` +
+      `without aliases; ${byHand}`,
   );
+}
+
+/** The compose file, if one is needed, that lets a service with networks of its own reach the database. */
+function commonNetwork(
+  { services, networks }: Project,
+  { client, server }: { readonly client: string; readonly server: string },
+): string[] {
+  const { network_mode: mode, networks: joined = {} } = services[client] ?? {};
+  if (mode !== undefined)
+    throw badRequest(
+      `service ${client} has network_mode ${mode}, so it could not reach the database`,
+      'remove network_mode from its compose file, or name another service with --service',
+    );
+  const keys = Object.keys(joined);
+  if (keys.length === 0 || keys.includes('default')) return [];
+  // Other applications may be on an external network, so the database stays off it.
+  const own = keys.find((key) => networks?.[key]?.external !== true);
+  const [joiner, network] = own === undefined ? [client, 'default'] : [server, own];
+  return [JSON.stringify({ services: { [joiner]: { networks: { [network]: {} } } } })];
 }
 
 /** The service that is the application itself. */
