@@ -165,6 +165,22 @@ export const recoveryCases = wikiCases({
     await up({ db: { ...db, environment: { DB_PASSWORD: 'new' } } });
     await run('compose -p wiki restore --dry-run', /had a different DB_PASSWORD in the backup/);
   },
+  'a restore replaces a generated password, and does not warn of it': async ({ up, run }) => {
+    const generating = { environment: { PASSWORD: '${DB_PASSWORD:?}' }, 'x-generate': ['DB_PASSWORD'] };
+    await up({ db: { ...db, ...generating } });
+    for (const line of [
+      'compose -p wiki backup --init',
+      'compose -p wiki down -v',
+      'env rm wiki DB_PASSWORD',
+    ])
+      await run(line);
+    await up({ db: { ...db, ...generating } });
+    const plan = await run(
+      'compose -p wiki restore --dry-run',
+      /DB_PASSWORD \(replaces the generated value/,
+    );
+    assert.doesNotMatch(plan, /had a different/);
+  },
   'a dry run names the damage of the repository': async ({ up, run, schedule }) => {
     await up({ db });
     await schedule();

@@ -26,6 +26,7 @@ import { confined } from '../projects/deployment/accept.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
 import { warnOfLoss } from '../data-steps/loss-warning.ts';
+import { variablesOf } from '../revisions/variables.ts';
 import { dataOf, requireFreeName } from './copies.ts';
 import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
@@ -104,7 +105,13 @@ export async function chooseBackup(
   if (accepted.isConfined === true) confineData(command, backup);
   // NOTE: only after the checks above, because these tell whether two passwords are equal.
   if (isDataOnly) warnOfPasswords(command, saved, backup);
-  else if (project === from) warnOfPasswords(command, saved, presentOf(command, project) ?? saved);
+  else if (project === from)
+    warnOfPasswords(
+      command,
+      saved,
+      presentOf(command, project) ?? saved,
+      replacedValues(command, saved),
+    );
   if (copy !== null) {
     requireFreeName(command, backup, from);
     warnOfCopy(command, copy.dropped, { project, from, isIsolated });
@@ -150,17 +157,29 @@ function presentOf({ context }: Command, project: string): Pick<Manifest, 'deplo
   }
 }
 
+/** The generated passwords that give way to those of the backup. */
+function replacedValues({ context }: Command, { deployment, variables }: Manifest): string[] {
+  return Object.entries(variablesOf(context.queries, { project: deployment.project.name })).flatMap(
+    ([name, { value, isGenerated }]) =>
+      isGenerated === true && Object.hasOwn(variables['production'] ?? {}, name) ? value : [],
+  );
+}
+
 /** The images of databases only read their password variables while the volume is empty. */
 function warnOfPasswords(
   command: Command,
   saved: Manifest,
   { deployment }: Pick<Manifest, 'deployment'>,
+  replaced: readonly unknown[] = [],
 ): void {
   for (const [name, { volumes = [] }] of Object.entries(deployment.project.services)) {
     if (!Object.hasOwn(saved.deployment.project.services, name)) continue;
     const [former, present] = [settingsOf(saved.deployment, name), settingsOf(deployment, name)];
     const keys = Object.keys(present).filter(
-      (key) => /pass(word)?(_file)?$/i.test(key) && present[key] !== former[key],
+      (key) =>
+        /pass(word)?(_file)?$/i.test(key) &&
+        present[key] !== former[key] &&
+        !replaced.includes(present[key]),
     );
     if (keys.length > 0 && volumes.some((one) => one.read_only !== true))
       warn(

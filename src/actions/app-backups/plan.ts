@@ -106,9 +106,13 @@ export function reportPlan(command: Command, { backup, text, isDataOnly }: Resto
       `stops, and starts with ${isDataOnly === true ? 'its present' : "the backup's"} revision`,
     );
   if (isDataOnly === true) return;
-  for (const [set, all] of Object.entries(backup.variables))
-    if (Object.keys(all).length > 0)
-      say(`Variables for ${set}`, `are added: ${Object.keys(all).join(', ')}`);
+  const stored = variablesOf(queries, { project: project.name });
+  for (const [set, all] of Object.entries(backup.variables)) {
+    const names = Object.keys(all).map((name) =>
+      Object.hasOwn(stored, name) ? `${name} (replaces the generated value)` : name,
+    );
+    if (names.length > 0) say(`Variables for ${set}`, `are added: ${names.join(', ')}`);
+  }
   const present = queries
     .services(project.name)
     .filter((one) => one.run === undefined && one.desired !== 'removed');
