@@ -3,9 +3,9 @@ import type { Subcommands } from './define-group.ts';
 
 /** The commands under each heading, in this order. A command that is in no group is listed last. */
 const groups: Readonly<Record<string, string>> = {
-  'Common commands': 'compose status ps logs exec run build why ui',
+  'Common commands': 'compose init status ps logs exec run build why ui',
   Applications:
-    'stack service job env secret config override ingress git backup notify silence import-docker',
+    'stack service job env secret config database override ingress git backup notify silence import-docker',
   Cluster: 'swarm node context user permit audit store',
   Containers:
     'container create start stop restart kill pause unpause rm inspect stats top port port-forward ' +

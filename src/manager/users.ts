@@ -1,4 +1,5 @@
 import { AppError } from '../base/app-error.ts';
+import { badRequest } from '../base/bad-request.ts';
 import { listOf, nullable, number, object, oneOf, optional, text, type ValueOf } from '../base/shape.ts';
 import { putRecord, recordOf, recordsOf, removeRecord } from '../cluster/state/records.ts';
 import { allOf, type View } from '../cluster/state/view.ts';
@@ -64,7 +65,7 @@ export function addUser(
   first: KnownUserToken | Invitation,
 ): Change {
   if (!/^[a-zA-Z0-9][\w.@+-]{0,63}$/.test(name))
-    throw invalid(
+    throw badRequest(
       `${JSON.stringify(name)} is not a valid name for a user`,
       'use up to 64 letters, digits and _ . @ + -, and begin with a letter or digit',
     );
@@ -93,9 +94,10 @@ export function changeUser(view: View, name: string, wanted: Wanted): Change {
   const { role = before.role, addedProjects = [], removedProjects = [] } = wanted;
   const { projects: base = role === 'admin' ? null : before.projects } = wanted;
   if (base === null && role !== 'admin' && addedProjects.length + removedProjects.length > 0)
-    throw invalid(`user ${name} has all projects`, 'name those that they keep with --project');
+    throw badRequest(`user ${name} has all projects`, 'name those that they keep with --project');
   const unknown = removedProjects.find((one) => base?.includes(one) !== true);
-  if (unknown !== undefined) throw invalid(`user ${name} has no project ${unknown}`, 'flotilla user ls');
+  if (unknown !== undefined)
+    throw badRequest(`user ${name} has no project ${unknown}`, 'flotilla user ls');
   const kept = [...(base ?? []), ...addedProjects].filter((one) => !removedProjects.includes(one));
   const projects = checked(role, base === null && kept.length === 0 ? null : kept);
   return putRecord(users, name, { ...before, role, projects });
@@ -164,13 +166,13 @@ function userNamed(view: View, name: string): Stored {
 function checked(role: Role, projects: readonly string[] | null): readonly string[] | null {
   if (projects === null) return null;
   if (role === 'admin')
-    throw invalid(
+    throw badRequest(
       "an admin can't be limited to projects",
       'choose the role deployer, or name no project',
     );
   const wrong = projects.find((one) => !/^[a-z0-9][a-z0-9_-]{0,127}$/.test(one));
   if (wrong !== undefined)
-    throw invalid(
+    throw badRequest(
       `${JSON.stringify(wrong)} is not a valid name for a project`,
       'use lowercase letters, digits, hyphens and underscores, and begin with a letter or digit',
     );
@@ -178,10 +180,6 @@ function checked(role: Role, projects: readonly string[] | null): readonly strin
   if (unique.length > projectsMax)
     throw tooMany(`a user can have at most ${projectsMax} projects`, 'give them all: name no project');
   return unique;
-}
-
-function invalid(message: string, hint: string): AppError {
-  return new AppError({ code: 'DAEMON_BAD_REQUEST', message, hint });
 }
 
 function tooMany(message: string, hint: string): AppError {
