@@ -77,7 +77,12 @@ function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server |
       'give DJANGO_SETTINGS_MODULE a default there, or add a Dockerfile',
     );
   const path = `${dir}${module.replaceAll('.', '/')}`;
-  const settings = [`${path}.py`, `${path}/base.py`, path.replace(/\w+$/, 'base.py')]
+  const settings = [
+    `${path}.py`,
+    `${path}/__init__.py`,
+    `${path}/base.py`,
+    path.replace(/\w+$/, 'base.py'),
+  ]
     .map((one) => folder.text(one) ?? '')
     .join('\n');
   const { file, listed } = pythonPackagesOf(folder, '3.13', dir);
@@ -109,7 +114,7 @@ function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server |
     settings: fill('django.dockerfile', { module }),
     additions: [
       ...(/^SECRET_KEY\s*=\s*['"]/m.test(settings) ? [fill('django-secret.yaml')] : []),
-      ...(hasSqlServer || !settings.includes('sqlite3') ? [] : [fill('django-sqlite.yaml')]),
+      ...(hasSqlServer || !mayUseSqlite(settings) ? [] : [fill('django-sqlite.yaml')]),
     ],
     notes: [
       'DEBUG is off in the container, so a new project only has the page /admin/.',
@@ -118,6 +123,11 @@ function djangoServer(folder: Folder, { hasSqlServer }: RecipeOptions): Server |
         : []),
     ],
   };
+}
+
+/** The database may be set in a file that was not read. Without a volume, each deployment would then empty it. */
+function mayUseSqlite(settings: string): boolean {
+  return settings.includes('sqlite') || !/^DATABASES\b/m.test(settings);
 }
 
 /** Whether a Django project in a subdirectory is what the folder is about. */

@@ -158,6 +158,15 @@ test("Django's SQLite gets a volume, unless a server takes its place", () => {
   expect([volumes(['redis']), volumes(['postgres'])]).toEqual([['web-data', 'redis-data'], ['db-data']]);
 });
 
+test.for([
+  ['from .common import *', true],
+  ["DATABASES = {'default': env.db(default='sqlite:///shop.db')}", true],
+  ["DATABASES = {'default': {'ENGINE': 'django.db.backends.postgresql'}}", false],
+] as const)('Django with the settings %s gets a volume: %s', ([settings, hasVolume]) => {
+  const { compose } = generated({ ...django(), 'shop/settings.py': settings });
+  expect(compose.includes('web-data')).toBe(hasVolume);
+});
+
 test('any script gives a valid Dockerfile and compose file, or a refusal', () => {
   const words = [
     'node',
