@@ -69,6 +69,29 @@ export const recoveryCases = wikiCases({
     ),
   ),
   ...Object.fromEntries(
+    [false, true].map((isStopped) => [
+      `the services that wait for a lost database don't fail its restore${isStopped ? ', after a stop' : ''}`,
+      async ({ operator, world, up, run, schedule }) => {
+        const worker = { image: 'wiki:latest', depends_on: { db: { condition: 'service_healthy' } } };
+        await up({
+          db: { ...db, ...on('node.role==worker'), healthcheck: { test: 'true' } },
+          worker: { ...worker, deploy: { replicas: 3 } },
+        });
+        await schedule();
+        await run('backup run n');
+        const lost = machineWith(operator, 'wiki_db');
+        lost.cutPower();
+        await world.pass(40_000);
+        operator.cluster.discard(lost);
+        operator.oracle.giveUp(() => true);
+        if (isStopped) await run('compose -p wiki stop');
+        await run(`node rm --force ${lost.name}`);
+        await run('compose -p wiki restore');
+        await run('status', /wiki +ok +4\/4/);
+      },
+    ]),
+  ),
+  ...Object.fromEntries(
     [
       ['wiki', 'copy'],
       ['copy', 'wiki'],

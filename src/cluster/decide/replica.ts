@@ -4,7 +4,7 @@ import type { Change } from '../../model/transaction.ts';
 import { get, taskOfContainer, tasksOfService, type View } from '../state/view.ts';
 import { patch } from './draft.ts';
 import { isLeaving } from './facts.ts';
-import { howToStop } from './stops.ts';
+import { howToStop, stopping } from './stops.ts';
 import { ignoringOthers, wake } from './wake.ts';
 
 export type ReplicaCommand = {
@@ -25,7 +25,7 @@ export function decideReplica(view: View, command: ReplicaCommand): Change[] {
     return [];
   const others = tasksOfService(view, service.id).filter((one) => one !== task && !isLeaving(one));
   if (command.action === 'stop') {
-    const stopped = patch<'task'>(task, { desired: 'stopped', ...howToStop(task, command) });
+    const stopped = stopping(task, command);
     const isLast = service.desired === 'running' && others.every((one) => one.desired === 'stopped');
     return isLast
       ? [stopped, patch<'service'>(service, { desired: 'stopped', ...howToStop(service, command) })]

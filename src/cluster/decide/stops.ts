@@ -33,10 +33,17 @@ export function stop(context: ServiceContext): Change[] {
       (task.desired === 'running' || task.desired === 'prepared'),
   );
   if (running.length === 0 || !dependentsHaveStopped(context)) return hasten;
-  const stopped = running.map((task) =>
-    patch<'task'>(task, { desired: 'stopped', ...howToStop(task, context.service) }),
-  );
-  return [...hasten, ...stopped];
+  return [...hasten, ...running.map((task) => stopping(task, context.service))];
+}
+
+/** A task that is stopped no longer waits for its dependencies, so their failure is no longer its error. */
+export function stopping(task: TaskObject, command: StopFields): Change {
+  const { status } = task;
+  return patch<'task'>(task, {
+    desired: 'stopped',
+    ...howToStop(task, command),
+    ...(status.error?.code === 'CLUSTER_DEPENDENCY_FAILED' && { status: { ...status, error: null } }),
+  });
 }
 
 /** `compose restart`: in dependency order, each service after its dependencies have been restarted. */
