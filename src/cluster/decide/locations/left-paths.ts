@@ -17,8 +17,9 @@ export function leftPathsOf(node: NodeObject | undefined): VolumeObject[] {
 
 /** The node's records after a move. Only the last move of each path counts. */
 export function withLeftPaths(node: NodeObject, added: readonly VolumeObject[]): VolumeObject[] {
-  const paths = new Set(added.map((one) => one.labels[copyLabels.of]));
-  const earlier = (node.leftPaths ?? []).filter((one) => !paths.has(one.labels[copyLabels.of]));
+  const keyOf = ({ ownerName, labels }: VolumeObject): string => `${ownerName} ${labels[copyLabels.of]}`;
+  const keys = new Set(added.map(keyOf));
+  const earlier = (node.leftPaths ?? []).filter((one) => !keys.has(keyOf(one)));
   return [...earlier, ...added].slice(-leftPathsMax);
 }
 

@@ -94,7 +94,8 @@ export function pathsMovedAway(view: View, nodeId: string, held: readonly Volume
   draft.apply([patch<'node'>(node, { leftPaths: withLeftPaths({ ...node, leftPaths: [] }, held) })]);
   const all = allOf(draft.view, 'node').flatMap((one) => one.leftPaths ?? []);
   for (const left of held) {
-    const toId = lastTargetOf(all, left.labels[copyLabels.of]);
+    const own = all.filter((one) => one.ownerName === left.ownerName);
+    const toId = lastTargetOf(own, left.labels[copyLabels.of]);
     draft.apply(moveRecords(draft.view, { fromId: nodeId, toId }, isInLeftPath(left)));
   }
   return draft.changes();
