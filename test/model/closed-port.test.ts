@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { closedPortFix } from '../../src/model/ingress/closed-port.ts';
+import { closedPortFix, meantPortOf } from '../../src/model/ingress/closed-port.ts';
 
 const spec = { ports: [{ target: 80, published: '8096' }] };
 
@@ -18,4 +18,10 @@ test.for([
 
 test('nothing is claimed if the node has reported no port', () => {
   expect(closedPortFix('web', { port: 8096, isOverdue: true }, spec)).toBeNull();
+});
+
+test('a port that the container declares is not taken for the published one', () => {
+  const closed = { port: 8096, otherPorts: [80] };
+  expect(meantPortOf(closed, spec)).toBe(80);
+  expect(meantPortOf(closed, { ...spec, expose: ['8096/tcp'] })).toBeUndefined();
 });

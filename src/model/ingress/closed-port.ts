@@ -4,8 +4,11 @@ import type { ClosedPort } from '../task-object.ts';
 /** The port in the container, if a route has the published port instead, and the container listens on the former. */
 export function meantPortOf(
   { port, otherPorts = [] }: Pick<ClosedPort, 'port' | 'otherPorts'>,
-  spec: Pick<Service, 'ports'> | null | undefined,
+  spec: Pick<Service, 'ports' | 'expose'> | null | undefined,
 ): number | undefined {
+  // The file says that the container has this port, too, so it may only be slow to open it.
+  const declared = [...(spec?.ports ?? []).map((one) => one.target), ...(spec?.expose ?? [])];
+  if (declared.some((one) => Number.parseInt(String(one), 10) === port)) return undefined;
   return spec?.ports?.find((one) => one.published === String(port) && otherPorts.includes(one.target))
     ?.target;
 }
@@ -14,7 +17,7 @@ export function meantPortOf(
 export function closedPortFix(
   name: string,
   closed: ClosedPort,
-  spec: Pick<Service, 'ports'> | undefined,
+  spec: Pick<Service, 'ports' | 'expose'> | undefined,
 ): string | null {
   const { port, otherPorts = [], localPorts = [] } = closed;
   const meant = meantPortOf(closed, spec);
