@@ -91,6 +91,8 @@ export class Agent {
   #received: FollowedObjects | null = null;
   /** Whether a manager has sent a message since the agent started. */
   #hasHeard = false;
+  /** The tasks that had no container when the session began, so that no manager can adopt them. */
+  #unofferedIds: readonly string[] = [];
   /** The authority of the current assignment; null before the first one. */
   #authority: Authority | null;
   #unsubscribe: () => void = () => undefined;
@@ -379,6 +381,9 @@ export class Agent {
     const { engine, facts } = this.#options;
     const bootId = this.#followed === null ? (formerObjects?.bootId ?? facts.bootId) : facts.bootId;
     const tasks = followed.tasks.filter((one) => !this.#memory.isToBeRemoved(one.task.id));
+    this.#unofferedIds = tasks.flatMap(({ task }) =>
+      engine.containers.get(task.containerId) === null ? task.id : [],
+    );
     return heldObjects(
       { ...followed, tasks },
       {
@@ -420,6 +425,9 @@ export class Agent {
     if (message.kind === 'update' && message.update.isContinuation === true)
       for (const id of droppedTaskIds(this.#followed ?? this.#memory.formerObjects, objects))
         this.#memory.noteRemoval(id);
+    if (isFirst && assignment.succeeds !== null)
+      for (const id of this.#unofferedIds)
+        if (!objects.tasks.some((one) => one.task.id === id)) this.#memory.noteRemoval(id);
     this.#received = { authority, ...objects, sections: this.#inbox.sections };
     this.#followWithUnnamed(this.#received);
     this.#resources.removeStrayNamespaces(this.#knownContainers());

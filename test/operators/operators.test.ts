@@ -38,6 +38,12 @@ test('a deployment waits for a node that answers from a new boot', { timeout: 12
   expect(output(1, 1231058)).toMatch(/1 passed, 0 failed\n$/),
 );
 
+test(
+  'a container that was being created during a restore of the store does not stay',
+  { timeout: 120_000 },
+  () => expect(output(1, 1231455)).toMatch(/1 passed, 0 failed\n$/),
+);
+
 test('restores, standby copies and lost nodes work together', { timeout: 600_000 }, () => {
   const args = [`${import.meta.dirname}/main.ts`, 'backups'];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
