@@ -8,6 +8,33 @@ import { machineWith } from './volume-backups.ts';
 import { db, on, wikiCases } from './wiki.ts';
 
 export const recoveryCases = wikiCases({
+  'a recovery creates a container whose image was missing until then': async ({
+    operator,
+    world,
+    up,
+    run,
+    schedule,
+  }) => {
+    const { registry } = operator.cluster;
+    const web = { image: 'wiki:latest', depends_on: { db: { condition: 'service_healthy' } } };
+    await up({ db: { ...db, healthcheck: { test: 'true' } }, web });
+    await schedule();
+    await run('backup run n');
+    await backUp(operator);
+    const images = [...registry].filter(([name]) => name.startsWith('wiki'));
+    for (const [name] of images) registry.delete(name);
+    await restore(operator, undefined, async () => {
+      // As with a built image, which only the backup has.
+      const onLine = (line: string): void => {
+        if (line.includes('Application wiki Restoring'))
+          for (const [name, image] of images) registry.set(name, image);
+      };
+      operator.oracle.forget(() => true);
+      assert.equal(await flotilla(operator, 'backup recover -y', { onLine }), 'ok');
+    });
+    await world.pass(5_000);
+    await run('status', /wiki +ok +2\/2/);
+  },
   ...Object.fromEntries(
     [5, 400, 1800, 2500, 3500].map((interruptMs) => [
       `a recovery that is interrupted after ${interruptMs} ms can be repeated`,

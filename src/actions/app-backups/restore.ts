@@ -256,8 +256,16 @@ export async function tryDeployment(
     const isWaiting = queries
       .services(source.backup.deployment.project.name)
       .some(queries.awaitsRestore);
-    if (!isAppError(error, 'CLUSTER_NO_NODE') || !isWaiting) throw error;
+    if (!isWaiting || !isOnlyUnplaced(error)) throw error;
   }
+}
+
+/** Some containers have no node, and the others that have failed only wait for them. */
+function isOnlyUnplaced(error: unknown): boolean {
+  if (!isAppError(error)) return false;
+  const codes = new Set([error, ...error.reasons].map((one) => one.code));
+  codes.delete('CLUSTER_DEPENDENCY_FAILED');
+  return codes.size === 1 && codes.has('CLUSTER_NO_NODE');
 }
 
 /** A container whose data stays as it is also keeps its host name. */

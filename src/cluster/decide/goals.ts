@@ -373,13 +373,6 @@ export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError
   if (isQueued(view, task)) return null;
   if (status.error?.code === 'CLUSTER_NODE_DOWN' && isToRun(goal))
     return serviceOf(view, task)?.places === undefined ? status.error : null;
-  // A dependency only keeps a container from being created if it lends it a namespace or volumes.
-  if (
-    status.error?.code === 'CLUSTER_DEPENDENCY_FAILED' &&
-    goal === 'created' &&
-    task.desired !== 'fetched'
-  )
-    return null;
   // Another container of the slot is about to release what this one needs.
   if (status.error !== null && status.error.code.startsWith('CLUSTER_') && !isAlive(task))
     return status.error;

@@ -377,7 +377,8 @@ function serviceChanges(
       ? []
       : [put(service)];
   changes.push(...tasks.filter((one, index) => one !== stored[index]).map(put));
-  if (service.desired !== 'running') return changes;
+  if (service.desired !== 'running')
+    return options.noStart ? [...changes, ...wakeByDeployment(service, tasks, options)] : changes;
   const isSkipped =
     context.deployment.completed?.includes(name) === true ||
     (existing !== undefined && staysSkipped(view, context.deployment, { existing, next: service }));
