@@ -37,9 +37,12 @@ test('`--secret` drops the line break after a single line, and leaves several li
   expect(secrets).toEqual({ PASSWORD: 'horse', KEY: files.key });
 });
 
-test.for(['v*', 'main~1'])('`--branch %s` is refused with the way to deploy a tag', async (branch) => {
+test.for([
+  ['v*', '--tags'],
+  ['main~1', 'flotilla git sync shop --ref'],
+])('`--branch %s` is refused with the way to deploy a tag', async ([branch, hint]) => {
   await expect(sent({ branch })).rejects.toMatchObject({
     code: 'CLI_USAGE',
-    hint: expect.stringContaining('flotilla git sync shop --ref'),
+    hint: expect.stringContaining(hint),
   });
 });

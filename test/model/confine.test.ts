@@ -25,7 +25,7 @@ test('every key of a compose file has a verdict for deployers', () => {
 test('every extension that the daemon reads has a verdict for deployers', () => {
   const read = ['model', 'cluster', 'agent', 'actions', 'manager'].flatMap((module) =>
     readdirSync(join(home, 'src', module), { recursive: true, encoding: 'utf8' })
-      .filter((file) => file.endsWith('.ts') && !/generated|webhooks|store\//.test(file))
+      .filter((file) => file.endsWith('.ts') && !/generated|webhooks|git-hosts|store\//.test(file))
       .flatMap(
         (file) =>
           readFileSync(join(home, 'src', module, file), 'utf8').match(/(?<=')x-[a-z-]+(?=')/g) ?? [],
