@@ -20,7 +20,8 @@ export async function logs(
   if (isPrevious && options['follow'] === true) throw usage('--previous and --follow are incompatible');
   // A failed release may have had a service that is gone now.
   await checkServices(client, project, isPrevious ? [] : services);
-  if (!isPrevious) await warnIfUnknown(context, project);
+  const isFollowing = options['follow'] === true;
+  if (isFollowing) await warnIfUnknown(context, project);
   const end = new AbortController();
   const unsubscribe = context.onInterrupt(() => end.abort(new ExitWith(130)));
   // Like Docker Compose, prints both streams to standard output, so that `grep` finds everything.
@@ -36,7 +37,7 @@ export async function logs(
       isPrevious,
       withPrevious:
         context.isCalledDocker !== true && (options['since'] ?? options['until']) !== undefined,
-      follow: options['follow'] === true,
+      follow: isFollowing,
       tail,
       since: timeFlag('--since', options['since'], context.nowMs()),
       untilMs: timeFlag('--until', options['until'], context.nowMs()),
@@ -52,6 +53,7 @@ export async function logs(
     unsubscribe();
   }
   if (end.signal.aborted) throw new ExitWith(130);
+  if (!isPrevious && !isFollowing) await warnIfUnknown(context, project);
 }
 
 /** Without the services that have `attach: false`. Empty for all. */

@@ -55,11 +55,7 @@ test('a push fills, updates and rolls back the files of its writable paths, and 
     'config/a.conf': 'above',
   });
   await ok(`git add site ${site.url} --poll 0`);
-  const first = await world.run(['git', 'logs', '-f', 'site']);
-  await ok(
-    /hint: .*flotilla (git update site --file deploy\/compose.yaml)/.exec(first.stdout)?.[1] ??
-      first.stdout,
-  );
+  expect(await ok('git logs -f site')).toContain('Files: deploy/compose.yaml');
   expect(await ok('git sync site')).not.toContain('warning');
   const seen = 'cat /app.conf /dags/plain /dags/edited /a.conf; ls -A /data';
   expect(await inside('site', seen)).toBe('one one one above');
