@@ -179,7 +179,7 @@ export function withRollback(
   return runs.map((one) => (isUndone(one) ? { ...one, ending: 'rolled-back' } : one));
 }
 
-/** What a change of settings is about. `source`: the URL, the branch or the tags. `content`: files, variables and the test. */
+/** What a change of settings is about. `source`: URL, branch or tags. `content`: files, variables and the test. */
 export type SettingsChange = 'source' | 'content' | 'credentials' | 'triggers';
 
 /** The run that a change of settings starts, or why it starts none. In: runs from `withRollback`. */

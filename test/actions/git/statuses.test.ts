@@ -107,9 +107,11 @@ test('only a busy host is asked again', async () => {
 
 test('a status links to the output of its run, or to its deployed preview', async () => {
   const bodies = [];
-  const server = createServer(async (request, response) => {
-    bodies.push(await json(request));
-    response.writeHead(201).end();
+  const server = createServer((request, response) => {
+    void json(request).then((body) => {
+      bodies.push(body);
+      response.writeHead(201).end();
+    });
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
