@@ -16,6 +16,7 @@ import { usedKeys } from '../../model/confine/needs.ts';
 import { awaitsRestore } from '../../model/data/data-hold.ts';
 import type { SlotHostname } from '../../model/data/hostnames.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
+import { isOnlyCause } from '../../model/failure-causes.ts';
 import { volumeLabelsOf } from '../../model/services/names.ts';
 import type { Caller } from '../caller.ts';
 import type { GivenDeployment } from '../projects/deployment/accept.ts';
@@ -256,16 +257,9 @@ export async function tryDeployment(
     const isWaiting = queries
       .services(source.backup.deployment.project.name)
       .some(queries.awaitsRestore);
-    if (!isWaiting || !isOnlyUnplaced(error)) throw error;
+    const isUnplaced = isAppError(error) && isOnlyCause('CLUSTER_NO_NODE', [error, ...error.reasons]);
+    if (!isWaiting || !isUnplaced) throw error;
   }
-}
-
-/** Some containers have no node, and the others that have failed only wait for them. */
-function isOnlyUnplaced(error: unknown): boolean {
-  if (!isAppError(error)) return false;
-  const codes = new Set([error, ...error.reasons].map((one) => one.code));
-  codes.delete('CLUSTER_DEPENDENCY_FAILED');
-  return codes.size === 1 && codes.has('CLUSTER_NO_NODE');
 }
 
 /** A container whose data stays as it is also keeps its host name. */

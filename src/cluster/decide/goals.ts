@@ -31,6 +31,7 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import type { ServiceUpdate } from '../../model/service-update.ts';
 import { isJob } from '../../model/services/service-kinds.ts';
+import { isOnlyCause } from '../../model/failure-causes.ts';
 import type { Goal } from '../../model/progress.ts';
 import { moveOf } from '../../model/task-move.ts';
 import { hasLeavingGuests } from './docker-clients/guests.ts';
@@ -69,19 +70,15 @@ export function judgeGoal(view: View, scope: GoalScope): GoalVerdict {
   if (failures.length > 0) {
     // The other services don't need the node that is missing, so the command has more to say about them.
     const isWaiting = results.some((one) => one.failures.length === 0 && !one.isReached);
-    return isWaiting && isOnlyNodeDown(failures) ? { kind: 'open' } : { kind: 'failed', failures };
+    const errors = failures.map((one) => one.error);
+    return isWaiting && isOnlyCause('CLUSTER_NODE_DOWN', errors)
+      ? { kind: 'open' }
+      : { kind: 'failed', failures };
   }
   const isReached = results.every((one) => one.isReached);
   if (isReached && scope.slot === undefined && (scope.goal === 'started' || scope.goal === 'healthy'))
     return judgeDependencies(view, scope);
   return { kind: isReached ? 'reached' : 'open' };
-}
-
-/** Containers wait for a node that is down, and others for them. */
-function isOnlyNodeDown(failures: readonly Failure[]): boolean {
-  const codes = new Set(failures.map((one) => one.error.code));
-  codes.delete('CLUSTER_DEPENDENCY_FAILED');
-  return codes.size === 1 && codes.has('CLUSTER_NODE_DOWN');
 }
 
 function judgeService(
