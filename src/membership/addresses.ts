@@ -36,7 +36,8 @@ export function clusterAddresses(
     message:
       only === undefined
         ? 'this machine has no address that others can reach'
-        : `this machine has several addresses: ${[only, ...others].map((one) => `${one.address} (${one.link})`).join(', ')}`,
+        : 'this machine has several addresses: ' +
+          [only, ...others].map((one) => `${one.address} (${one.link})`).join(', '),
     hint: 'choose the one that the other nodes can reach: --advertise-addr ADDRESS',
     fact: wrongInput('--advertise-addr'),
   });

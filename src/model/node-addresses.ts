@@ -13,7 +13,7 @@ export function otherAddressesOf({
   return [...new Set([...seenAddresses, ...hostAddresses])].filter((one) => one !== address);
 }
 
-/** The first few of these texts that can be the address of another machine: no loopback, link-local or group address. */
+/** The first few texts that can be the address of another machine: no loopback, link-local or group address. */
 export function usableAddresses(texts: readonly string[]): string[] {
   return texts
     .flatMap((one) => parseIp(one) ?? [])

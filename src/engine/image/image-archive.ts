@@ -145,7 +145,9 @@ async function* unpacked(
     if (isBomb(sizeBytes, readBytes, free))
       throw new AppError({
         code: 'ENGINE_ARCHIVE_LIMIT',
-        message: `the archive unpacks to more than ${limits.layerRatioMax} times its size and a quarter of the free space`,
+        message:
+          `the archive unpacks to more than ${limits.layerRatioMax} times its size ` +
+          'and a quarter of the free space',
         hint: 'it looks like a decompression bomb; do not use it',
       });
     yield chunk;

@@ -172,7 +172,9 @@ export class OpenedStore implements ManagerStore {
     if (older.length === 0) return;
     throw new AppError({
       code: 'MANAGER_FEATURE_LEVEL',
-      message: `this needs a newer version on all managers: upgrade ${older.map((id) => addressOf(id) || id).join(', ')}`,
+      message:
+        'this needs a newer version on all managers: ' +
+        `upgrade ${older.map((id) => addressOf(id) || id).join(', ')}`,
       hint: 'see "Upgrading" in docs/cluster.md',
     });
   };

@@ -74,7 +74,9 @@ export function keptName(
   name: string,
   { verb, nowMs, id }: { readonly verb: string; readonly nowMs: number; readonly id: string },
 ): string {
-  return `${isPathVolume(name) ? name : name.slice(0, 200)}.${verb}-${new Date(nowMs).toISOString().slice(0, 10)}-${id.slice(-6)}`;
+  const stem = isPathVolume(name) ? name : name.slice(0, 200);
+  const day = new Date(nowMs).toISOString().slice(0, 10);
+  return `${stem}.${verb}-${day}-${id.slice(-6)}`;
 }
 
 /** When a removed volume that was set aside is deleted. Other kept volumes stay until the user removes them. */
