@@ -70,26 +70,34 @@ export function decodeWindow(payload: Uint8Array): number {
 }
 
 /**
- * Collects chunks and returns complete frames; their payloads share the chunks' memory. Returns false if a
- * length exceeds the limit: close the connection then.
+ * Collects chunks and returns complete frames. A payload shares the memory of its chunk, or is copied once if it
+ * spans several. Returns false if a length exceeds the limit: close the connection then.
  */
 export function frameReader(onFrame: (frame: Frame) => void): (chunk: Uint8Array) => boolean {
-  let rest = nothing;
+  const head = new Uint8Array(headBytes);
+  let headFilled = 0;
+  let payload = nothing;
+  let payloadFilled = 0;
   return (chunk) => {
-    const all = rest.length === 0 ? chunk : joined(rest, chunk);
-    let offset = 0;
-    while (all.length - offset >= headBytes) {
-      const length = lengthAt(all, offset + 1);
+    for (let at = 0; at < chunk.length;) {
+      while (headFilled < headBytes && at < chunk.length) head[headFilled++] = chunk[at++] ?? 0;
+      if (headFilled < headBytes) break;
+      const length = lengthAt(head, 1);
       if (length > payloadBytesMax) return false;
-      if (all.length - offset - headBytes < length) break;
-      onFrame({
-        type: all[offset] ?? 0,
-        payload: all.subarray(offset + headBytes, offset + headBytes + length),
-      });
-      offset += headBytes + length;
+      const piece = chunk.subarray(at, at + length - payloadFilled);
+      at += piece.length;
+      if (piece.length < length) {
+        if (payload === nothing) payload = Buffer.allocUnsafeSlow(length);
+        payload.set(piece, payloadFilled);
+        payloadFilled += piece.length;
+        if (payloadFilled < length) break;
+      }
+      const frame = { type: head[0] ?? 0, payload: piece.length === length ? piece : payload };
+      headFilled = 0;
+      payload = nothing;
+      payloadFilled = 0;
+      onFrame(frame);
     }
-    // NOTE: usually nothing is left over; then the chunk is not kept.
-    rest = offset === all.length ? nothing : all.slice(offset);
     return true;
   };
 }
@@ -99,11 +107,4 @@ function lengthAt(bytes: Uint8Array, at: number): number {
     (bytes[at] ?? 0) * 0x100_0000 +
     (((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0))
   );
-}
-
-function joined(first: Uint8Array, second: Uint8Array): Uint8Array {
-  const all = new Uint8Array(first.length + second.length);
-  all.set(first);
-  all.set(second, first.length);
-  return all;
 }

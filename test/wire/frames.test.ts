@@ -17,11 +17,11 @@ test.for([1, 2, 4, 5, 6, 1000, 65_536, stream.length])(
     const read = frameReader(
       ({ type, payload }) => void got.push([type, Buffer.from(payload).toString()]),
     );
-    // NOTE: chunks of one byte take quadratic time.
-    const bytes = pieceBytes < 1000 ? stream.subarray(0, 400) : stream;
-    for (let at = 0; at < bytes.length; at += pieceBytes)
-      expect(read(bytes.subarray(at, at + pieceBytes))).toBe(true);
-    expect(got).toEqual(frames.slice(0, pieceBytes < 1000 ? 3 : frames.length));
+    const accepted = new Set();
+    for (let at = 0; at < stream.length; at += pieceBytes)
+      accepted.add(read(stream.subarray(at, at + pieceBytes)));
+    expect([...accepted]).toEqual([true]);
+    expect(got).toEqual(frames);
   },
 );
 

@@ -11,7 +11,7 @@ import { isRecord } from '../../base/record.ts';
 import { parseTolerant, type Shape } from '../../base/shape.ts';
 import { type Backpressure, pipeChunks, writeChunk } from '../../os/backpressure.ts';
 import type { Pipe } from '../../os/programs/program-pipe.ts';
-import { frameReader, frameTypes, writeFrame } from '../../wire/frames.ts';
+import { encodeFrame, frameReader, frameTypes, writeFrame } from '../../wire/frames.ts';
 import { endSession } from '../containers/serve-session.ts';
 import type { Node, Serve } from '../node.ts';
 
@@ -60,7 +60,8 @@ export async function runStep<Result>(
   const feed = async (): Promise<void> => {
     for await (const chunk of input ?? [])
       for (let at = 0; at < chunk.length; at += frameBytes)
-        await writeFrame(near, frameTypes.stdin, chunk.subarray(at, at + frameBytes));
+        // In one piece: the pair of streams would pass on the head by itself, in a packet of its own.
+        await writeChunk(near, encodeFrame(frameTypes.stdin, chunk.subarray(at, at + frameBytes)));
     if (input !== undefined) await writeFrame(near, frameTypes.endInput, new Uint8Array());
   };
   serve(far, new Uint8Array()).catch(reject);
