@@ -37,13 +37,15 @@ const buildOrder = named(
       variants('kind', {
         /**
          * `ignored`: the patterns of its ignore file, with which Dockerfiles can be checked. `hasIgnoredInputs`: it
-         * has its Dockerfile and ignore file even if they are ignored; no step then sees them.
+         * has its Dockerfile and ignore file even if they are ignored; no step then sees them. `isListing`: it has
+         * only the headers of its top level, and the build asks for the further headers and files that it needs.
          */
         archive: object({
           kind: oneOf('archive'),
           id: text,
           ignored: optional(texts),
           hasIgnoredInputs: optional(flag),
+          isListing: optional(flag),
         }),
         /** `id`: the local image that the reference stands for. */
         image: object({
@@ -104,8 +106,9 @@ export const sendBuildContext = operation({
   runsOn: 'here',
   summary:
     'Upload the context of a build as a tar archive, compressed or not. It is deleted after the build ' +
-    'that refers to its ID. `node`: the ID of another node that will build',
-  parameters: { node: optional(text) },
+    'that refers to its ID. `node`: the ID of another node that will build. `listing`: the ID of the listing ' +
+    'whose build has asked for these files',
+  parameters: { node: optional(text), listing: optional(text) },
   body: bytes('application/x-tar'),
   response: message(named('BuildContext', 'An uploaded context.', object({ id: text }))),
 });
@@ -143,6 +146,13 @@ const progressKinds = {
     stages: optional(
       listOf(object({ name: nullable(text), instructions: listOf(object({ line: integer, text })) })),
     ),
+  }),
+  /** Only if the order has a listing. `paths`: in latin1, as `packFolder` takes them; missing: all files. */
+  'files-wanted': object({
+    kind: oneOf('files-wanted'),
+    context: text,
+    isListing: flag,
+    paths: optional(texts),
   }),
   built: object({ kind: oneOf('built'), image: text }),
 };

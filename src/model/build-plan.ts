@@ -45,6 +45,22 @@ type StepCommon = {
 
 export type PlannedStep = RunStep | CopyStep | FolderStep;
 
+/** A path or pattern that a step copies or mounts. `parents`: as in `CopyStep`. */
+export type StepRead = { readonly from: TreeSource; readonly path: string; readonly parents: boolean };
+
+export function readsOf(step: PlannedStep): readonly StepRead[] {
+  if (step.kind === 'folder') return [];
+  if (step.kind === 'copy')
+    return step.items.flatMap((one) =>
+      one.kind === 'tree' ? { from: one.from, path: one.path, parents: step.parents } : [],
+    );
+  return step.mounts.flatMap((one) =>
+    one.kind === 'bind' || one.kind === 'cache'
+      ? { from: one.from, path: one.source, parents: false }
+      : [],
+  );
+}
+
 export type RunStep = StepCommon & {
   readonly kind: 'run';
   readonly argv: readonly string[];

@@ -4,7 +4,7 @@ import { fdFiles } from './fd-files.ts';
 import { encodeTarHeader, tarEnd, tarPadding } from './tar-header.ts';
 import type { TarEntry } from './tar-header.ts';
 import { treeFacts } from './tree-facts.ts';
-import type { NodeFacts } from './tree-facts.ts';
+import type { NodeFacts, StampedFacts } from './tree-facts.ts';
 import { hasDescriptorPaths } from './paths/descriptor-paths.ts';
 
 /** The size of a chunk, unless one entry needs more. */
@@ -21,20 +21,26 @@ const nothing: readonly Uint8Array[] = [];
 type Place = { readonly path: Buffer; readonly at: Buffer };
 const noDevice = { major: 0, minor: 0 };
 
+export type PackOptions = {
+  readonly ignore?: IgnoreRules | null;
+  readonly isImage?: boolean;
+  /**
+   * Each file gets its stamp in the field for the target of a link, which tar doesn't use for files. A `listing` has
+   * no contents.
+   */
+  readonly stamps?: 'listing' | 'files' | undefined;
+  /** In latin1: only these with all below them. One with a slash at its end is a directory without its contents. */
+  readonly paths?: readonly string[] | undefined;
+};
+
 /**
  * Packs a directory as a tar archive, without ignored files: the context of a build. Owners are not
  * preserved, and a socket becomes an empty file. An ignored directory is included if an exception matches
  * something in it. With `isImage`: the files of an image, with their owners and without device files.
  * Errors: those of the system, for unreadable files.
  */
-export function* packFolder(
-  root: string,
-  {
-    ignore = null,
-    isImage = false,
-  }: { readonly ignore?: IgnoreRules | null; readonly isImage?: boolean },
-): Generator<Uint8Array, void, undefined> {
-  const packer = new FolderPacker(root, ignore, { isImage });
+export function* packFolder(root: string, options: PackOptions): Generator<Uint8Array, void, undefined> {
+  const packer = new FolderPacker(root, options);
   yield* packer.contents();
   yield* packer.end();
 }
@@ -51,15 +57,38 @@ export function* packNamed(
     isShallow = false,
   }: { readonly hasOwners?: boolean; readonly isShallow?: boolean } = {},
 ): Generator<Uint8Array, void, undefined> {
-  const packer = new FolderPacker(path, null, { name, isImage: hasOwners });
+  const packer = new FolderPacker(path, { name, isImage: hasOwners });
   yield* packer.all(isShallow);
   yield* packer.end();
+}
+
+/** The `paths` that select the entries of a directory, without the contents of its subdirectories. */
+export function topPathsOf(root: string): string[] {
+  return treeFacts.names(Buffer.from(root)).map((name) => `${name.toString('latin1')}/`);
+}
+
+/** How much of an entry is packed. `part`: it is only on the way to one of the paths. */
+type Share = 'all' | 'part' | 'none';
+
+function sharesOf(paths: readonly string[]): (path: Buffer) => Share {
+  const withDirsAbove = (path: string): string[] =>
+    path.split('/').map((_, index, parts) => parts.slice(0, index + 1).join('/'));
+  const whole = new Set(paths);
+  const onTheWay = new Set(paths.flatMap(withDirsAbove));
+  return (bytes) => {
+    const path = bytes.toString('latin1');
+    for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1))
+      if (whole.has(path.slice(0, end))) return 'all';
+    return onTheWay.has(path) ? 'part' : 'none';
+  };
 }
 
 class FolderPacker {
   readonly #root: Buffer;
   readonly #ignore: IgnoreRules | null;
   readonly #isImage: boolean;
+  readonly #stamps: PackOptions['stamps'];
+  readonly #shareOf: (path: Buffer) => Share;
   /** The name of the root in the archive; empty if only its contents are packed. */
   readonly #name: Buffer;
   readonly #linked = new Map<string, Buffer>();
@@ -70,12 +99,19 @@ class FolderPacker {
 
   constructor(
     root: string,
-    ignore: IgnoreRules | null,
-    { isImage = false, name = '' }: { readonly isImage?: boolean; readonly name?: string },
+    {
+      ignore = null,
+      isImage = false,
+      stamps,
+      paths,
+      name = '',
+    }: PackOptions & { readonly name?: string },
   ) {
     this.#root = Buffer.from(root);
     this.#ignore = ignore;
     this.#isImage = isImage;
+    this.#stamps = stamps;
+    this.#shareOf = paths === undefined ? () => 'all' : sharesOf(paths);
     this.#name = Buffer.from(name);
   }
 
@@ -103,8 +139,10 @@ class FolderPacker {
       const inside = hasDescriptorPaths()
         ? Buffer.from(`/proc/self/fd/${fd}/`)
         : Buffer.concat([dir.at, slash]);
+      const isWhole = this.#shareOf(dir.path) === 'all';
       for (const { name, isFile } of treeFacts.entries(inside)) {
         const path = dir.path.length === 0 ? name : Buffer.concat([dir.path, slash, name]);
+        if (!isWhole && this.#shareOf(path) === 'none') continue;
         const place = { path, at: Buffer.concat([inside, name]) };
         const rest = isFile ? this.#file(place, above) : this.#one(place, above);
         if (rest !== nothing) yield* rest;
@@ -136,7 +174,10 @@ class FolderPacker {
     this.#add(header);
     const [chunk, filled] = [this.#chunk, this.#filled];
     yield* this.#below(place, match);
-    if (this.#chunk === chunk && this.#filled === filled) this.#filled -= header.length;
+    // If only a part was looked at, the rest may have something.
+    const isEmpty =
+      this.#chunk === chunk && this.#filled === filled && this.#shareOf(place.path) === 'all';
+    if (isEmpty) this.#filled -= header.length;
   }
 
   *#leaf(place: Place, facts: NodeFacts): Generator<Uint8Array, void, undefined> {
@@ -168,10 +209,11 @@ class FolderPacker {
     const isIgnored =
       this.#ignore !== null && matchBelow(this.#ignore, place.path.toString('utf8'), above).isIgnored;
     if (isIgnored) return nothing;
+    if (this.#stamps === 'listing') return this.#listFile(place, above);
     const fd = this.#read(place, treeFacts.openFile);
     let isOpen = true;
     try {
-      const facts = treeFacts.factsOfOpen(fd);
+      const facts = this.#stamps === 'files' ? treeFacts.stamped(fd) : treeFacts.factsOfOpen(fd);
       if (facts.kind !== 'file') return this.#one(place, above);
       if (this.#addLink(place, facts)) return nothing;
       this.#add(encodeTarHeader(this.#entry(place, facts)));
@@ -186,6 +228,13 @@ class FolderPacker {
     } finally {
       if (isOpen) fdFiles.close(fd);
     }
+  }
+
+  #listFile(place: Place, above: ParentMatch | null): Iterable<Uint8Array> {
+    const facts = this.#read(place, treeFacts.stamped);
+    if (facts.kind !== 'file') return this.#one(place, above);
+    this.#add(encodeTarHeader({ ...this.#entry(place, facts), sizeBytes: 0 }));
+    return nothing;
   }
 
   *#large(fd: number, sizeBytes: number): Generator<Uint8Array, void, undefined> {
@@ -251,12 +300,13 @@ class FolderPacker {
     return path.length === 0 ? this.#name : Buffer.concat([this.#name, slash, path]);
   }
 
-  #entry(place: Place, facts: NodeFacts): TarEntry {
+  #entry(place: Place, facts: NodeFacts & Partial<StampedFacts>): TarEntry {
     const { kind, mode, sizeBytes, modified, device } = facts;
     return {
       kind: kind === 'socket' ? 'file' : kind,
       path: this.#nameOf(place.path),
-      linkTarget: kind === 'symlink' ? this.#read(place, treeFacts.linkTarget) : new Uint8Array(),
+      linkTarget:
+        kind === 'symlink' ? this.#read(place, treeFacts.linkTarget) : Buffer.from(facts.stamp ?? ''),
       mode,
       uid: this.#isImage ? facts.uid : 0,
       gid: this.#isImage ? facts.gid : 0,

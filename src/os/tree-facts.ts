@@ -24,6 +24,9 @@ export type NodeFacts = {
   readonly linkKey: string | null;
 };
 
+/** `stamp` is another one after each change of the file; '' if a change could leave it as it is. */
+export type StampedFacts = NodeFacts & { readonly stamp: string };
+
 const kinds: Readonly<Record<number, NodeFacts['kind']>> = {
   [constants.S_IFREG]: 'file',
   [constants.S_IFDIR]: 'dir',
@@ -74,7 +77,29 @@ export const treeFacts = {
   // NOTE: as bigint, because inode numbers and nanoseconds don't fit into a number.
   facts: (path: Buffer): NodeFacts => factsOf(lstatSync(path, { bigint: true })),
   factsOfOpen: (fd: number): NodeFacts => factsOf(fstatSync(fd, { bigint: true })),
+  stamped: (at: Buffer | number): StampedFacts => {
+    // NOTE: the time is read first, because the file may change right after it has been looked at.
+    const nowMs = Date.now();
+    const found =
+      typeof at === 'number' ? fstatSync(at, { bigint: true }) : lstatSync(at, { bigint: true });
+    return Object.assign(factsOf(found), { stamp: stampOf(found, nowMs) });
+  },
 } as const;
+
+/** Read-only images of file systems give all files a fixed, early time. */
+const realTimeMsMin = 1e12;
+
+/** A second change within one tick of the file system's clock gets the same time, so a fresh file has no stamp. */
+export function stampOf(
+  { ino, size, ctimeNs, mtimeNs }: Pick<BigIntStats, 'ino' | 'size' | 'ctimeNs' | 'mtimeNs'>,
+  nowMs: number,
+): string {
+  const changedMs = Number((ctimeNs > mtimeNs ? ctimeNs : mtimeNs) / 1_000_000n);
+  // FAT counts in steps of two seconds.
+  const tickMs = mtimeNs % 1_000_000_000n === 0n ? 2_100 : 100;
+  if (changedMs < realTimeMsMin || nowMs - changedMs < tickMs) return '';
+  return `${ino} ${size} ${ctimeNs} ${mtimeNs}`;
+}
 
 function factsOf(found: BigIntStats): NodeFacts {
   const kind = kinds[Number(found.mode) & constants.S_IFMT] ?? 'socket';
@@ -96,6 +121,7 @@ function factsOf(found: BigIntStats): NodeFacts {
 
 /** Source: makedev(3), the 64-bit layout of the C library. */
 function deviceOf(device: bigint): { readonly major: number; readonly minor: number } {
+  if (device === 0n) return { major: 0, minor: 0 };
   return {
     major: Number(((device >> 8n) & 0xfffn) | ((device >> 32n) & 0xfffff000n)),
     minor: Number((device & 0xffn) | ((device >> 12n) & 0xffffff00n)),

@@ -1,7 +1,7 @@
 import type { BuildAnswer, BuildQuestion, DialogueMessage } from '../../api/builds.ts';
 import { AppError } from '../../base/app-error.ts';
 import { cleanPath } from '../../base/clean-path.ts';
-import type { BuildPlan, TreeSource } from '../../model/build-plan.ts';
+import { type BuildPlan, readsOf, type TreeSource } from '../../model/build-plan.ts';
 
 export type Question = Pick<BuildQuestion, 'about' | 'name' | 'paths'>;
 
@@ -46,15 +46,12 @@ export function inputsOf({ stages }: BuildPlan): readonly Question[] {
   for (const { base, steps } of stages) {
     read(base, '');
     for (const step of steps) {
-      for (const item of step.kind === 'copy' ? step.items : []) {
-        if (item.kind === 'tree') read(item.from, item.path);
+      for (const { from, path } of readsOf(step)) read(from, path);
+      for (const item of step.kind === 'copy' ? step.items : [])
         if (item.kind === 'git') others.push({ about: 'ssh', name: 'default' });
-      }
-      for (const mount of step.kind === 'run' ? step.mounts : []) {
+      for (const mount of step.kind === 'run' ? step.mounts : [])
         if (mount.kind === 'secret' || mount.kind === 'ssh')
           others.push({ about: mount.kind, name: mount.id });
-        else if (mount.kind !== 'tmpfs') read(mount.from, mount.source);
-      }
     }
   }
   return [

@@ -20,6 +20,7 @@ import type { NeededImage } from '../../dockerfile/plan.ts';
 import { sourceKind } from '../../dockerfile/source-kind.ts';
 import type { NamedContext } from '../../dockerfile/stages.ts';
 import type { Builder } from '../../engine/build/builder.ts';
+import type { BuildRequest } from '../../engine/build/build-context.ts';
 import type { ImageStore } from '../../engine/engine.ts';
 import { hostPlatform } from '../../engine/image/platform.ts';
 import type { BaseImage, BuildEvent, BuildPlan } from '../../model/build-plan.ts';
@@ -34,6 +35,7 @@ export type BuildWatch = {
   readonly onFinding: (finding: Diagnostic) => void;
   /** Receives the Dockerfile, if the client does not have it. */
   readonly onDockerfile: (text: string, stages: ReturnType<typeof outlineOf>) => void;
+  readonly onFilesWanted: BuildRequest['onFilesWanted'];
   /** The caller's credentials for the registries of the base images. */
   readonly credentials: CredentialSource | undefined;
   /** For inputs that the order lacks; missing: it is complete. */
@@ -90,6 +92,12 @@ export async function buildImage(
       plan,
       imageIdOf: (source) => imageIds.get(imageKey(source)) ?? source.reference,
       contexts,
+      listed: new Set(
+        Object.entries(order.contexts).flatMap(([name, one]) =>
+          one.kind === 'archive' && one.isListing === true ? name : [],
+        ),
+      ),
+      onFilesWanted: watch.onFilesWanted,
       references: order.references,
       hasInlineCache: order.hasInlineCache === true || isOn(order.args['BUILDKIT_INLINE_CACHE']),
       cacheImages: order.cacheImages ?? [],

@@ -22,10 +22,10 @@ import { isLimited } from '../../model/access/user.ts';
 import type { Caller } from '../caller.ts';
 
 export const buildActions: readonly Action[] = [
-  action(sendBuildContext, async (context, { node = context.nodeId, body }, { signal }) =>
+  action(sendBuildContext, async (context, { node = context.nodeId, listing, body }, { signal }) =>
     node === context.nodeId
-      ? { id: await context.builder.contexts.receive(body) }
-      : asManager(context).node(node).call(sendBuildContext, { body }, signal),
+      ? { id: await context.builder.contexts.receive(body, listing) }
+      : asManager(context).node(node).call(sendBuildContext, { listing, body }, signal),
   ),
   action(exportImageFiles, ({ builder }, { name }) => builder.files(name)),
   action(pruneBuildCache, async ({ builder }, { body }) => await builder.prune(body)),
@@ -117,6 +117,7 @@ async function* runBuild<T = never>(
         length: length ?? 1,
         ...(hint === undefined ? {} : { hint }),
       }),
+    onFilesWanted: (wanted) => push({ kind: 'files-wanted', ...wanted }),
     onDockerfile: (text, stages) => push({ kind: 'dockerfile', text, stages }),
     signal: AbortSignal.any([signal, disconnected.signal]),
   }).then(

@@ -1,14 +1,14 @@
 import { resolve } from 'node:path';
-import { type ImageBuildRequest, sendBuildContext } from '../../api/builds.ts';
+import type { ImageBuildRequest } from '../../api/builds.ts';
 import { AppError } from '../../base/app-error.ts';
-import { compileIgnore, ignorePatterns, type IgnoreRules, readIgnoreFile } from '../../base/ignore.ts';
+import { compileIgnore, type IgnoreRules, readIgnoreFile } from '../../base/ignore.ts';
 import { limits } from '../../base/limits.ts';
 import { sourceKind } from '../../dockerfile/source-kind.ts';
-import { packFolder } from '../../os/pack-folder.ts';
 import { type FoundFile, readPlainFile } from '../../os/plain-file.ts';
 import { isTarHeader, tarBlockBytes, tarEnd } from '../../os/tar-header.ts';
 import type { Access } from '../access.ts';
 import type { BuildInput } from './build-input.ts';
+import { type Archive, sendArchive } from './send-context.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 
 export type SendContext = Access & {
@@ -17,10 +17,14 @@ export type SendContext = Access & {
   readonly stdin: AsyncIterable<Uint8Array>;
 };
 
+type Sending = SendContext & {
+  readonly sendFolder: (name: string, folder: string, rules: IgnoreRules | null) => Promise<Archive>;
+};
+
 type Context = ImageBuildRequest['contexts'][string];
 
 /** Reads the Dockerfile and prepares the context. Errors: CLI_BUILD_CONTEXT, DOCKERFILE_MISSING. */
-export async function prepareBuild(input: BuildInput, host: SendContext): Promise<ImageBuildRequest> {
+export async function prepareBuild(input: BuildInput, host: Sending): Promise<ImageBuildRequest> {
   const { main, dockerfile } = await mainContext(input, host);
   const others = Object.entries(input.contexts).map(
     async ([name, value]) => [name, await otherContext(name, value, host)] as const,
@@ -34,7 +38,7 @@ export async function prepareBuild(input: BuildInput, host: SendContext): Promis
 
 async function mainContext(
   input: BuildInput,
-  host: SendContext,
+  host: Sending,
 ): Promise<{ readonly main: Context; readonly dockerfile: ImageBuildRequest['dockerfile'] }> {
   const { context } = input;
   const inline = input.inline === null ? null : { name: 'dockerfile_inline', text: input.inline };
@@ -52,7 +56,7 @@ async function mainContext(
   const dockerfile = inline ?? (await readDockerfile(input.dockerfile, folder, host));
   const path =
     input.dockerfile === null || input.dockerfile === '-' ? null : resolve(host.cwd, input.dockerfile);
-  return { main: await sendFolder(folder, ignoreRules(folder, path), host), dockerfile };
+  return { main: await host.sendFolder('', folder, ignoreRules(folder, path)), dockerfile };
 }
 
 /** An archive is the context; anything else is the Dockerfile of a build without a context. */
@@ -77,9 +81,12 @@ async function fromStdin(
     yield* { [Symbol.asyncIterator]: () => pieces };
   };
   if (isArchive(head))
-    return { main: await send(all(), host), dockerfile: { name: input.dockerfile ?? 'Dockerfile' } };
+    return {
+      main: await sendArchive(all(), host),
+      dockerfile: { name: input.dockerfile ?? 'Dockerfile' },
+    };
   return {
-    main: await send(one(tarEnd), host),
+    main: await sendArchive([tarEnd], host),
     dockerfile: { name: 'Dockerfile', text: await textOf(all()) },
   };
 }
@@ -164,7 +171,7 @@ export function ignoreRules(folder: string, dockerfile: string | null): IgnoreRu
   return null;
 }
 
-async function otherContext(name: string, value: string, host: SendContext): Promise<Context> {
+async function otherContext(name: string, value: string, host: Sending): Promise<Context> {
   const image = /^docker-image:\/\/(.+)$/.exec(value)?.[1];
   if (image !== undefined) return { kind: 'image', reference: image };
   const built = /^built-image:\/\/(.+)$/.exec(value)?.[1];
@@ -178,7 +185,7 @@ async function otherContext(name: string, value: string, host: SendContext): Pro
   if (isAddress(value)) return { kind: 'remote', url: addressOf(value) };
   const folder = resolve(host.cwd, value);
   checkFolder(folder);
-  return await sendFolder(folder, ignoreRules(folder, null), host);
+  return await host.sendFolder(name, folder, ignoreRules(folder, null));
 }
 
 function isAddress(text: string): boolean {
@@ -201,30 +208,6 @@ function checkFolder(folder: string): void {
       code: 'CLI_BUILD_CONTEXT',
       message: `unable to prepare context: ${folder} is not a directory`,
     });
-}
-
-async function sendFolder(
-  folder: string,
-  rules: IgnoreRules | null,
-  host: SendContext,
-): Promise<Context> {
-  const context = await send(streamed(packFolder(folder, { ignore: rules })), host);
-  return rules === null ? context : { ...context, ignored: ignorePatterns(rules) };
-}
-
-async function send(
-  body: AsyncIterable<Uint8Array>,
-  { client, buildNode: node, signal }: SendContext,
-): Promise<Extract<Context, { kind: 'archive' }>> {
-  return { kind: 'archive', id: (await client.call(sendBuildContext, { node, body }, signal)).id };
-}
-
-async function* streamed(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
-  for (const chunk of chunks) yield chunk;
-}
-
-async function* one(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, undefined> {
-  yield chunk;
 }
 
 async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {

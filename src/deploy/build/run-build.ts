@@ -1,4 +1,3 @@
-import { buildImage } from '../../api/builds.ts';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { isMac } from '../../os/desktop/lima.ts';
 import { type SshAgent, startSshAgent } from '../../os/ssh-agent.ts';
@@ -7,6 +6,7 @@ import type { ReadContext } from '../read-project.ts';
 import { baseImages } from './base-images.ts';
 import type { BuildInput } from './build-input.ts';
 import { prepareBuild, type SendContext } from './prepare-build.ts';
+import { FolderContexts } from './send-context.ts';
 
 const outputLinesMax = 20;
 
@@ -40,10 +40,14 @@ export async function* runBuild(
     }
     const args = { ...epochOf(host), ...input.settings.args };
     const settings = { ...input.settings, ...cache?.order, sshSockets, args };
-    const order = await prepareBuild({ ...input, settings }, host);
+    const folders = new FolderContexts(host, { isCheck: settings.check === true });
+    const order = await prepareBuild(
+      { ...input, settings },
+      { ...host, sendFolder: folders.send.bind(folders) },
+    );
     watched.dockerfile = { name: order.dockerfile.name, text: order.dockerfile.text ?? '' };
     const body = { ...order, logins: await logins?.(baseImages(order), 'pull') };
-    for await (const event of client.events(buildImage, { node: host.buildNode, body }, signal)) {
+    for await (const event of folders.build(body)) {
       watched.take(event);
       const named = event.kind === 'built' ? { references: order.references } : {};
       yield { kind: 'build-progress', service, event, ...named };

@@ -35,6 +35,7 @@ export class Progress {
       case 'dockerfile':
         this.dockerfile = { ...this.dockerfile, text: event.text };
         return null;
+      case 'files-wanted':
       case 'built':
         return null;
     }

@@ -54,6 +54,7 @@ function eventLines(event: BuildProgress, references: readonly string[]): readon
         : [];
     case 'step':
     case 'dockerfile':
+    case 'files-wanted':
       return [];
     case 'built':
       return [

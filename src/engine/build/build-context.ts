@@ -48,12 +48,23 @@ export type CacheImage = {
   readonly hasAllStages: boolean;
 };
 
+/** A part of a listed context, or only its listing. `paths` undefined: all of it. */
+export type WantedFiles = {
+  readonly context: string;
+  readonly isListing: boolean;
+  readonly paths: readonly string[] | undefined;
+};
+
 export type BuildRequest = {
   readonly plan: BuildPlan;
   /** The image that the plan was made for: a name has one for each platform, and may move. */
   readonly imageIdOf: (source: { readonly reference: string; readonly platform: string }) => string;
   /** The IDs of the contexts by name; '' is the main one. They are removed after the build. */
   readonly contexts: ReadonlyMap<string, string>;
+  /** The names of the contexts that are only listings. */
+  readonly listed: ReadonlySet<string>;
+  /** The build waits until they arrive. */
+  readonly onFilesWanted: (wanted: WantedFiles) => void;
   readonly secrets: ReadonlyMap<string, Uint8Array>;
   /** Sockets of SSH agents on this host. */
   readonly sshSockets: ReadonlyMap<string, string>;

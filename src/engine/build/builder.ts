@@ -84,6 +84,7 @@ export async function openBuilder(
   });
   const shared = new SharedWork<BuiltLayer | null, never>();
   const publishing = new Map<string, Promise<void>>();
+  const stampedDigests = new Map<string, string>();
   const turn = createTurn({ store, contexts });
   const prune = async (request: PruneRequest): Promise<Pruned> => {
     const pruned = await pruneCache(request, pruning);
@@ -131,6 +132,7 @@ export async function openBuilder(
         contexts,
         shared,
         publishing,
+        stampedDigests,
         request: { ...request, signal },
       };
       const solver = new Solver(parts);

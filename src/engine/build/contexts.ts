@@ -25,8 +25,13 @@ export type ContextFiles = {
 
 /** The contexts of builds, stored from their arrival until their build has finished. */
 export type Contexts = {
-  /** Stores an archive, compressed or not. Errors: ENGINE_BUILD_LIMIT, ENGINE_BUILD_TOOL. */
-  readonly receive: (content: AsyncIterable<Uint8Array>) => Promise<string>;
+  /**
+   * Stores an archive, compressed or not. `listing`: the ID of the listing whose build waits for it.
+   * Errors: ENGINE_BUILD_LIMIT, ENGINE_BUILD_TOOL, ENGINE_BUILD_FILES.
+   */
+  readonly receive: (content: AsyncIterable<Uint8Array>, listing?: string) => Promise<string>;
+  /** Resolves when the next archive for a listing has arrived. That is released together with the listing. */
+  readonly filesOfListing: (id: string, waiter: Waiter) => Promise<ContextFiles>;
   /**
    * Downloads a repository, or the archive at a URL. A file that is not an archive is a Dockerfile: `text`.
    */
@@ -46,6 +51,9 @@ export type Contexts = {
   /** Names in the work directory that a future build needs. */
   readonly waiting: () => ReadonlySet<string>;
 };
+
+/** A build that waits for files. `onArrival`: more of the archive at this path has arrived. */
+type Waiter = { readonly signal: AbortSignal; readonly onArrival: (path: string) => void };
 
 /** Contexts that no build has used by then are removed. */
 const waitMsMax = 60 * 60 * 1000;
@@ -78,13 +86,16 @@ export function createContexts({
   };
   const files = (id: string): ContextFiles => {
     const found = known.get(id);
-    if (found === undefined)
-      throw new AppError({
-        code: 'ENGINE_BUILD_FILES',
-        message: 'the build context no longer exists',
-        hint: 'run the build again',
-      });
+    if (found === undefined) throw contextGone();
     return found;
+  };
+  /** By the IDs of listings. */
+  const waiters = new Map<string, Waiter & PromiseWithResolvers<ContextFiles>>();
+  const laterIds = new Map<string, readonly string[]>();
+  const release = async (ids: readonly string[]): Promise<void> => {
+    const all = ids.flatMap((id) => [id, ...(laterIds.get(id) ?? [])]);
+    for (const id of ids) laterIds.delete(id);
+    for (const id of all) if (known.delete(id)) await removeTree(store.workDir(id));
   };
   /** A context that did not arrive completely leaves nothing. */
   const arrive = async <T>(
@@ -104,18 +115,46 @@ export function createContexts({
       throw space.signal.reason ?? error;
     }
   };
+  const receive = (content: AsyncIterable<Uint8Array>, onGrown: Waiter['onArrival']): Promise<string> =>
+    arrive(async (id, path, space) => {
+      await save(content, { path, space }, () => onGrown(path));
+      if (await unpacked(path, space)) return keep(id, { from: 'archive', path });
+      throw new AppError({
+        code: 'ENGINE_BUILD_FILES',
+        message: 'the build context is not an archive',
+      });
+    });
   return {
     files,
+    release,
     hide: (id, hidden) => void keep(id, { ...files(id), hidden }),
-    receive: async (content) =>
-      await arrive(async (id, path, space) => {
-        await save(content, { path, space }, () => onArrival(path));
-        if (await unpacked(path, space)) return keep(id, { from: 'archive', path });
-        throw new AppError({
-          code: 'ENGINE_BUILD_FILES',
-          message: 'the build context is not an archive',
-        });
-      }),
+    receive: async (content, listing) => {
+      if (listing === undefined) return await receive(content, onArrival);
+      const waiter = waiters.get(listing);
+      if (waiter === undefined) throw contextGone();
+      waiters.delete(listing);
+      const arrival = receive(content, waiter.onArrival);
+      arrival.catch(waiter.reject);
+      const id = await arrival;
+      waiter.resolve(files(id));
+      if (waiter.signal.aborted) await release([id]);
+      else laterIds.set(listing, [...(laterIds.get(listing) ?? []), id]);
+      return id;
+    },
+    filesOfListing: async (id, waiter) => {
+      const { signal } = waiter;
+      signal.throwIfAborted();
+      const arrival = Promise.withResolvers<ContextFiles>();
+      const abort = (): void => arrival.reject(signal.reason);
+      waiters.set(id, { ...waiter, ...arrival });
+      signal.addEventListener('abort', abort);
+      try {
+        return await arrival.promise;
+      } finally {
+        signal.removeEventListener('abort', abort);
+        waiters.delete(id);
+      }
+    },
     fetch: async ({ kind, url, keepGitDir }, { signal: canceled, sshSocket }) =>
       await arrive(async (id, dir, space) => {
         const signal = AbortSignal.any([canceled, space.signal]);
@@ -140,14 +179,19 @@ export function createContexts({
         process.close();
       }
     },
-    release: async (ids) => {
-      for (const id of ids) if (known.delete(id)) await removeTree(store.workDir(id));
-    },
     waiting: () =>
       new Set(
         [...known].filter(([, one]) => clock.monotonicMs() - one.sinceMs < waitMsMax).map(([id]) => id),
       ),
   };
+}
+
+function contextGone(): AppError {
+  return new AppError({
+    code: 'ENGINE_BUILD_FILES',
+    message: 'the build context no longer exists',
+    hint: 'run the build again',
+  });
 }
 
 /** `onGrown` is called at the beginning, and then for each megabyte. */

@@ -18,6 +18,14 @@ export type FileJob =
   | { readonly kind: 'close'; readonly tree: string }
   /** A digest of the sources: if it is equal, copying them gives the same files. */
   | ({ readonly kind: 'digest' } & Sources)
+  /** The same from the stamps of the files in a listed context; '' if one of them has no stamp. */
+  | ({ readonly kind: 'stamps' } & Sources)
+  /** The paths of a listing that copying these sources would read, as `packFolder` takes them. */
+  | {
+      readonly kind: 'paths';
+      readonly tree: string;
+      readonly reads: readonly { readonly path: string; readonly parents: boolean }[];
+    }
   | ({ readonly kind: 'copy' } & Sources & CopyPlace)
   | {
       readonly kind: 'folder';
@@ -73,6 +81,7 @@ export type CopyPlace = {
 export type FileResult = {
   readonly digest: string;
   readonly text: string | null;
+  readonly paths: readonly string[];
   readonly hasChanged: boolean;
   readonly isFolder: boolean;
   readonly entries: number;

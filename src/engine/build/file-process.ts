@@ -1,6 +1,6 @@
 import { AppError } from '../../base/app-error.ts';
 import { startWorker, requestsTo } from '../../os/node-child.ts';
-import { numberIn, recordIn, textIn } from '../../base/record.ts';
+import { numberIn, recordIn, textIn, textsIn } from '../../base/record.ts';
 import { failureOf } from '../image/worker-failure.ts';
 import type { FileResult, FileJob } from './file-job.ts';
 
@@ -37,6 +37,7 @@ export function startFileProcess(): FileProcess {
       return {
         digest: textIn(answer, 'digest'),
         text: typeof answer['text'] === 'string' ? answer['text'] : null,
+        paths: textsIn(answer, 'paths'),
         hasChanged: answer['hasChanged'] === true,
         isFolder: answer['isFolder'] === true,
         entries: numberIn(answer, 'entries'),

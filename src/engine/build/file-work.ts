@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { AppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { assert } from '../../base/assert.ts';
 import { compileIgnore } from '../../base/ignore.ts';
 import type { IgnoreRules } from '../../base/ignore.ts';
@@ -19,6 +19,7 @@ import type { CopyOptions } from './tree-copier.ts';
 import { openLiveTree } from './live-tree.ts';
 import { openDiskTree } from './disk-tree.ts';
 import type { CopyPlace, FileResult, FileItem, FileJob, Sources } from './file-job.ts';
+import { watchingWays, withStampsAsContent } from './listing-tree.ts';
 import { ownerOf } from './owner.ts';
 import { lastName, matchSources, resolveIn, toLatin1, without } from './tree.ts';
 import type { Tree, TreeNode } from './tree.ts';
@@ -37,6 +38,7 @@ let writing: { readonly fd: number; readonly done: Promise<unknown> } | null = n
 const nothing: FileResult = {
   digest: '',
   text: null,
+  paths: [],
   hasChanged: true,
   isFolder: false,
   entries: 0,
@@ -64,6 +66,10 @@ export async function answerJob(job: FileJob): Promise<FileResult> {
       return nothing;
     case 'digest':
       return { ...nothing, digest: digestSources(job) };
+    case 'stamps':
+      return { ...nothing, digest: digestStamps(job) };
+    case 'paths':
+      return { ...nothing, paths: pathsRead(job) };
     case 'copy':
       await explained(async () => await copySources(job));
       return nothing;
@@ -138,11 +144,10 @@ type Source = {
 };
 
 function sourcesOf(
-  { items, parents, exclude }: Sources,
+  { parents, exclude }: Omit<Sources, 'items'>,
   item: Extract<FileItem, { kind: 'tree' }>,
+  tree: Tree = treeOf(item.tree),
 ): readonly Source[] {
-  assert(items.length > 0, 'a copy has sources');
-  const tree = treeOf(item.tree);
   const excluded = exclude.length === 0 ? null : rules(exclude);
   const path = toLatin1(item.path);
   if (parents) return [withParents(tree, item.path, excluded)];
@@ -183,7 +188,7 @@ function rules(patterns: readonly string[]): IgnoreRules {
   return found.value;
 }
 
-function digestSources(job: Sources): string {
+function digestSources(job: Sources, viewOf: (tree: Tree) => Tree = (tree) => tree): string {
   const hash = createHash('sha256');
   for (const item of job.items) {
     if (item.kind === 'text') hash.update(JSON.stringify([item.name, item.text]));
@@ -193,10 +198,30 @@ function digestSources(job: Sources): string {
       );
     else
       for (const { tree, node, name, selection, unpack } of sourcesOf(job, item))
-        hash.update(JSON.stringify([name, unpack, digestOf(tree, node, selection)]));
+        hash.update(JSON.stringify([name, unpack, digestOf(viewOf(tree), node, selection)]));
     hash.update('\n');
   }
   return hash.digest('hex');
+}
+
+function digestStamps(job: Sources): string {
+  let areAllStamped = true;
+  const digest = digestSources(job, (tree) => withStampsAsContent(tree, () => (areAllStamped = false)));
+  return areAllStamped ? digest : '';
+}
+
+function pathsRead({ tree, reads }: Extract<FileJob, { kind: 'paths' }>): string[] {
+  const paths = new Set<string>();
+  const watched = watchingWays(treeOf(tree), paths);
+  for (const { path, parents } of reads)
+    try {
+      const item = { kind: 'tree', tree, path, unpack: false } as const;
+      for (const { node } of sourcesOf({ parents, exclude: [] }, item, watched)) paths.add(node.path);
+    } catch (error) {
+      // The step fails in the same way, and reports that with its position.
+      if (!isAppError(error)) throw error;
+    }
+  return [...paths];
 }
 
 /** NOTE: the path of a disk tree may be a file: then the tree only has one node. */

@@ -1,41 +1,46 @@
 import { join } from 'node:path';
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { randomHexId } from '../../base/ids.ts';
-import type {
-  BuildPlan,
-  CopyItem,
-  CopyStep,
-  FolderStep,
-  PlannedStage,
-  PlannedStep,
-  StepState,
-  TreeSource,
+import {
+  type BuildPlan,
+  type CopyItem,
+  type CopyStep,
+  type FolderStep,
+  type PlannedStage,
+  type PlannedStep,
+  readsOf,
+  type StepRead,
+  type StepState,
+  type TreeSource,
 } from '../../model/build-plan.ts';
 import type { SharedWork } from '../../base/shared-work.ts';
-import type { BuildNetwork, BuildParts, BuildRequest } from './build-context.ts';
+import type { BuildNetwork, BuildParts } from './build-context.ts';
 import type { BuiltLayer } from './build-store.ts';
 import type { CacheMounts } from './cache-mounts.ts';
-import type { Contexts } from './contexts.ts';
-import { filesKeyOf, isEmptyChain, keyOf } from './chain.ts';
+import { isEmptyChain, keyOf } from './chain.ts';
 import type { Chain } from './chain.ts';
 import { fetchGit } from './fetch-git.ts';
 import { fetchUrl } from './fetch-source.ts';
-import type { CopyPlace, FileItem, Sources } from './file-job.ts';
-import type { FileProcess } from './file-process.ts';
+import type { CopyPlace, FileItem } from './file-job.ts';
 import type { RunOptions } from './run-options.ts';
 import { makeRun, runKey } from './run-step.ts';
+import { type SourceTreeOptions, SourceTrees } from './source-trees.ts';
 import type { SpaceGuard } from './space-guard.ts';
 import { isUnchanged } from './written.ts';
 
-export type SolveOptions = BuildParts & {
-  readonly request: BuildRequest;
-  readonly files: FileProcess;
-  readonly network: BuildNetwork;
-  readonly caches: CacheMounts;
-  readonly contexts: Contexts;
-  readonly space: SpaceGuard;
-  /** Steps that several builds need at the same time: only one executes them. */
-  readonly shared: SharedWork<BuiltLayer | null, never>;
+export type SolveOptions = BuildParts &
+  SourceTreeOptions & {
+    readonly network: BuildNetwork;
+    readonly caches: CacheMounts;
+    readonly space: SpaceGuard;
+    /** Steps that several builds need at the same time: only one executes them. */
+    readonly shared: SharedWork<BuiltLayer | null, never>;
+  };
+
+/** The key of a step, and how to execute it. */
+type Prepared = {
+  readonly key: string;
+  readonly make: (signal: AbortSignal) => Promise<BuiltLayer | null>;
 };
 
 /**
@@ -45,13 +50,19 @@ export type SolveOptions = BuildParts & {
 export class Solver {
   readonly #options: SolveOptions;
   readonly #stages = new Map<number, Promise<Chain>>();
-  readonly #trees = new Map<string, Promise<string>>();
+  readonly #trees: SourceTrees;
+  /** The keys of the steps that were found in the cache before any has run. */
+  readonly #cachedKeys = new Map<PlannedStep, string>();
   readonly #mounted: string[] = [];
   readonly #making: Promise<unknown>[] = [];
   #count = 0;
 
   constructor(options: SolveOptions) {
     this.#options = options;
+    this.#trees = new SourceTrees(options, {
+      chainOf: (source) => this.#base(source),
+      mount: (chain) => this.#mount(chain),
+    });
   }
 
   /**
@@ -59,6 +70,12 @@ export class Solver {
    * position of the instruction.
    */
   async solve(plan: BuildPlan): Promise<{ readonly target: Chain; readonly keys: readonly string[] }> {
+    if (this.#options.request.listed.size > 0) {
+      await this.#trees.completeListings(
+        plan.stages.flatMap(({ base, steps }) => [...readsOfBase(base), ...steps.flatMap(readsOf)]),
+      );
+      await this.#trees.fetchFiles(await this.#uncachedReads(plan));
+    }
     const all = plan.stages.map((_, index) => this.#stage(index));
     // The first failure counts; the signal stops the others.
     const chains = await Promise.all(all);
@@ -70,6 +87,39 @@ export class Solver {
   async close(): Promise<void> {
     await Promise.allSettled([...this.#stages.values(), ...this.#making]);
     for (const id of this.#mounted) await this.#options.snapshots.remove(id);
+  }
+
+  /** Follows each stage as far as the cache has its steps, and returns what the other steps read. */
+  async #uncachedReads({ stages }: BuildPlan): Promise<StepRead[]> {
+    const cachedStages = new Set<number>();
+    const areCached = (indexes: readonly number[]): boolean =>
+      indexes.every((one) => cachedStages.has(one));
+    const reads: StepRead[] = [];
+    for (const [index, { base, steps, ignoreCache }] of stages.entries()) {
+      reads.push(...readsOfBase(base));
+      const mayBeCached = !ignoreCache && base.kind !== 'context' && areCached(stagesAmong([base]));
+      let chain = mayBeCached ? await this.#base(base) : null;
+      for (const step of steps) {
+        chain =
+          chain !== null && areCached(stagesReadBy(step)) ? await this.#afterCached(step, chain) : null;
+        if (chain === null) reads.push(...readsOf(step));
+      }
+      if (chain !== null) cachedStages.add(index);
+    }
+    return reads;
+  }
+
+  /** The chain with the key of a step that the cache has, which keeps it from now on; otherwise null. */
+  async #afterCached(step: PlannedStep, chain: Chain): Promise<Chain | null> {
+    if (isDownloading(step)) return null;
+    const prepared = await this.#prepare(step, chain, 0).catch((error: unknown) => {
+      // If this is more than a lack of files, the step itself reports it.
+      if (!isAppError(error)) throw error;
+      return null;
+    });
+    if (prepared === null || this.#options.store.find(prepared.key) === null) return null;
+    this.#cachedKeys.set(step, prepared.key);
+    return { ...chain, key: prepared.key };
   }
 
   #stage(index: number): Promise<Chain> {
@@ -202,14 +252,13 @@ export class Solver {
     }
   }
 
-  async #prepare(
-    step: PlannedStep,
-    chain: Chain,
-    id: number,
-  ): Promise<{
-    readonly key: string;
-    readonly make: (signal: AbortSignal) => Promise<BuiltLayer | null>;
-  }> {
+  async #prepare(step: PlannedStep, chain: Chain, id: number): Promise<Prepared> {
+    const cachedKey = this.#cachedKeys.get(step);
+    if (cachedKey !== undefined)
+      return {
+        key: cachedKey,
+        make: () => Promise.reject(new Error('the cache has lost a step in use')),
+      };
     const { epochSeconds } = this.#options.request;
     if (step.kind === 'folder')
       return {
@@ -230,14 +279,15 @@ export class Solver {
     }
     const items = await Promise.all(step.items.map((item) => this.#item(item)));
     const sources = { items, parents: step.parents, exclude: step.exclude };
-    const digest = await this.#digestOf(step.items, sources);
+    const from = step.items.map((item) => (item.kind === 'tree' ? item.from : null));
+    const digest = await this.#trees.digestOf(from, sources);
     const key = keyOf(chain.key, 'copy', digest, step.target, step.chown, step.chmod);
     return {
       key,
       make: async () =>
         await this.#written(chain, { isCopy: items.every(isPlainCopy) }, async (root, newLayer) => {
           // If the digest was cached, the tree has not been opened yet.
-          await this.#openAll(step.items, sources);
+          for (const read of readsOf(step)) await this.#trees.open(read.from);
           await this.#options.files.ask({
             kind: 'copy',
             ...sources,
@@ -273,43 +323,9 @@ export class Solver {
     );
   }
 
-  /**
-   * The files of stages don't change, so their digests are cached; those of contexts are calculated each
-   * time.
-   */
-  async #digestOf(items: CopyStep['items'], sources: Sources): Promise<string> {
-    const { files, store } = this.#options;
-    const from = await Promise.all(
-      items.map(async (item) =>
-        item.kind === 'tree' && item.from.kind !== 'context'
-          ? filesKeyOf(await this.#base(item.from))
-          : null,
-      ),
-    );
-    const key = from.includes(null)
-      ? null
-      : keyOf(
-          from,
-          sources.items.map((item) => (item.kind === 'tree' ? [item.path, item.unpack] : [])),
-          sources.parents,
-          sources.exclude,
-        );
-    const known = key === null ? null : await store.digest(key);
-    if (known !== null) return known;
-    await this.#openAll(items, sources);
-    const { digest } = await files.ask({ kind: 'digest', ...sources });
-    if (key !== null) store.keepDigest(key, digest);
-    return digest;
-  }
-
-  async #openAll(items: CopyStep['items'], sources: Sources): Promise<void> {
-    for (const [index, item] of items.entries())
-      if (item.kind === 'tree') await this.#open(item.from, sources.items[index]);
-  }
-
   async #digestAt(from: TreeSource, path: string): Promise<string> {
     const item = { kind: 'tree', from, path, unpack: false } as const;
-    return await this.#digestOf([item], {
+    return await this.#trees.digestOf([from], {
       items: [await this.#item(item)],
       parents: false,
       exclude: [],
@@ -324,7 +340,7 @@ export class Solver {
       case 'tree':
         return {
           kind: 'tree',
-          tree: await this.#treeName(item.from),
+          tree: await this.#trees.nameOf(item.from),
           path: item.path,
           unpack: item.unpack,
         };
@@ -349,44 +365,10 @@ export class Solver {
     }
   }
 
-  async #treeName(source: TreeSource): Promise<string> {
-    return source.kind === 'context' ? `context ${source.name}` : filesKeyOf(await this.#base(source));
-  }
-
-  /** Opens the tree in the file process, if it is not open yet. */
-  async #open(source: TreeSource, item: FileItem | undefined): Promise<void> {
-    const name = item?.kind === 'tree' ? item.tree : '';
-    const known = this.#trees.get(name) ?? this.#openNew(source, name);
-    this.#trees.set(name, known);
-    await known;
-  }
-
-  async #openNew(source: TreeSource, name: string): Promise<string> {
-    const { files, request } = this.#options;
-    if (source.kind === 'context') {
-      const id = request.contexts.get(source.name);
-      if (id === undefined)
-        throw new AppError({
-          code: 'ENGINE_BUILD_FILES',
-          message: `the build context ${source.name} was not sent`,
-        });
-      await files.ask({ kind: 'open', tree: name, ...this.#options.contexts.files(id) });
-    } else
-      await files.ask({
-        kind: 'open',
-        tree: name,
-        from: 'disk',
-        path: await this.#mount(await this.#base(source)),
-      });
-    return name;
-  }
-
   /** For a mount of a RUN: a separate directory with the source's files. */
   async #mountOf(source: TreeSource): Promise<{ readonly root: string } | { readonly tree: string }> {
     if (source.kind !== 'context') return { root: await this.#mount(await this.#base(source)) };
-    const tree = await this.#treeName(source);
-    await this.#open(source, { kind: 'tree', tree, path: '/', unpack: false });
-    return { tree };
+    return { tree: await this.#trees.open(source) };
   }
 
   async #mount(chain: Chain): Promise<string> {
@@ -450,11 +432,19 @@ function isPlainCopy(item: FileItem): boolean {
   return item.kind === 'text' || !item.unpack;
 }
 
-function stagesReadBy(step: PlannedStep): readonly number[] {
-  if (step.kind === 'folder') return [];
-  const sources =
-    step.kind === 'run'
-      ? step.mounts.flatMap((one) => (one.kind === 'bind' || one.kind === 'cache' ? [one.from] : []))
-      : step.items.flatMap((one) => (one.kind === 'tree' ? [one.from] : []));
+function readsOfBase(base: TreeSource): readonly StepRead[] {
+  return base.kind === 'context' ? [{ from: base, path: '/', parents: false }] : [];
+}
+
+function stagesAmong(sources: readonly TreeSource[]): readonly number[] {
   return sources.flatMap((one) => (one.kind === 'stage' ? [one.index] : []));
+}
+
+function stagesReadBy(step: PlannedStep): readonly number[] {
+  return stagesAmong(readsOf(step).map((one) => one.from));
+}
+
+/** Its key depends on files that have to be downloaded first. */
+function isDownloading(step: PlannedStep): boolean {
+  return step.kind === 'copy' && step.items.some(({ kind }) => kind === 'url' || kind === 'git');
 }

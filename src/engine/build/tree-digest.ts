@@ -69,7 +69,8 @@ export function takes(
 }
 
 function addNode(tree: Tree, node: TreeNode, path: string, hash: PieceHash): void {
-  const { kind, mode, uid, gid, sizeBytes, device } = node;
+  const { kind, mode, uid, gid, device } = node;
+  const sizeBytes = tree.hasStampsAsContent === true ? 0 : node.sizeBytes;
   const target = kind === 'symlink' ? tree.linkTarget(node.path) : '';
   const found = tree.xattrs(node.path);
   const xattrs =

@@ -40,6 +40,8 @@ export type Tree = {
   readonly content: (path: string) => Iterable<Uint8Array>;
   /** Whether the content can be read until the tree is closed, without opening files. */
   readonly keepsContent: boolean;
+  /** Then sizes don't count in a digest: a stamp includes the size, and a listing has none. */
+  readonly hasStampsAsContent?: boolean;
   readonly close: () => void;
 };
 
