@@ -318,3 +318,7 @@ export function realPathOrSame(path: string): Promise<string> {
   resolving.set(path, attempt);
   return attempt;
 }
+
+export async function isOnSameDisk(first: string, second: string): Promise<boolean> {
+  return (await stat(first)).dev === (await stat(second)).dev;
+}

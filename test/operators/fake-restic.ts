@@ -51,7 +51,10 @@ export function openRepository(own: Repository): Promise<void> {
   return work(own, 'opens the repository');
 }
 
-export async function awaitWritable(): Promise<void> {}
+export async function openForBackup(own: Repository): Promise<string> {
+  await openRepository(own);
+  return repositoryIdOf();
+}
 
 export async function repositoryIdOf(): Promise<string> {
   return 'repository';

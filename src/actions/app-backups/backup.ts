@@ -15,7 +15,7 @@ import type { LastBackup, Place } from '../../model/backups/records.ts';
 import { isWrittenData, pathOf } from '../../model/data/mount-kinds.ts';
 import { manifestTag, partialTag, tagsOf } from '../../model/data/snapshots.ts';
 import { variableSets } from '../../model/revisions/variables.ts';
-import { awaitWritable, backUp, openRepository, repositoryIdOf } from '../../os/programs/restic.ts';
+import { backUp, openForBackup } from '../../os/programs/restic.ts';
 import { Reach } from '../confine/reach.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { Node } from '../node.ts';
@@ -177,10 +177,9 @@ export async function openFor(
     ...data.lost.map((what) => `${what}, which was lost with its node`),
   ];
   const nodeIds = reached.map((one) => one.nodeId);
-  await openRepository(archive.repository, wanted.isToCreate === true);
-  await awaitWritable(archive.repository);
+  const repositoryId = await openForBackup(archive.repository, wanted.isToCreate === true);
   await requireSameRepository(command, archive, {
-    id: await repositoryIdOf(archive.repository),
+    id: repositoryId,
     nodeIds,
   });
   const place = archive.variables['RESTIC_REPOSITORY'] ?? '';

@@ -6,7 +6,7 @@ import { installationOf, storeTag, tagsOf } from '../../model/data/snapshots.ts'
 import type { ChangeEvent } from '../../model/progress.ts';
 import { fileFacts, readPieces, removeFile } from '../../os/files.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
-import { awaitWritable, backUp, listSnapshots, openRepository } from '../../os/programs/restic.ts';
+import { backUp, listSnapshots, openForBackup } from '../../os/programs/restic.ts';
 import type { Caller } from '../caller.ts';
 import { backUpStoreTo } from '../cluster/store.ts';
 import type { ManagerContext } from '../context.ts';
@@ -64,7 +64,6 @@ export async function openForStore(
 ): Promise<Repository> {
   checkInput({ repository: variables });
   const repository = repositoryOn(context, variables, call);
-  await openRepository(repository, isToCreate);
-  await awaitWritable(repository);
+  await openForBackup(repository, isToCreate);
   return repository;
 }

@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import type { BackupStep, BackupStepResult } from '../../api/app-backups.ts';
 import { humanSize } from '../../base/units.ts';
-import { lastReserveOf, withinRoom } from '../../engine/volume/room.ts';
+import { lastReserveOf, usableBytes, withinRoom } from '../../engine/volume/room.ts';
 import type { Incoming } from '../../engine/volume/volume-transfers.ts';
 import { asideOf, type Place } from '../../model/backups/records.ts';
 import { fileInVolume } from '../../model/backups/rehearsal.ts';
@@ -11,7 +11,6 @@ import { exchange, identityOf, resolveLinks } from '../../os/exchange.ts';
 import {
   ensureDir,
   fileFacts,
-  freeBytes,
   listDir,
   removeTree,
   renamePath,
@@ -139,7 +138,7 @@ async function requireSpace(
 ): Promise<number> {
   const [leastBytes, availableBytes] = [
     await leastSpaceFor(repository, { id: snapshot }),
-    await freeBytes(dir),
+    await usableBytes(dir),
   ];
   const reserveBytes = lastReserveOf(availableBytes);
   if (leastBytes + reserveBytes > availableBytes)

@@ -5,13 +5,18 @@ import { isAppError } from '../../base/app-error.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import { humanSize } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
-import { dropStillCopy, takeStillCopy, writersOf } from '../../engine/volume/still-copies.ts';
+import {
+  dropStillCopy,
+  keepStillCopy,
+  takeStillCopy,
+  writersOf,
+} from '../../engine/volume/still-copies.ts';
 import type { Place } from '../../model/backups/records.ts';
 import type { VolumeInfo } from '../../model/container.ts';
 import { isLocalRepository } from '../../model/data/restic-variables.ts';
 import { dumpTag, originOf, tagsOf } from '../../model/data/snapshots.ts';
 import { identityOf } from '../../os/exchange.ts';
-import { fileFacts } from '../../os/files.ts';
+import { fileFacts, pathExists } from '../../os/files.ts';
 import { requireProgram } from '../../os/programs/program-pipe.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import { backUp } from '../../os/programs/restic.ts';
@@ -63,11 +68,12 @@ export async function saveFiles(
     return { saved: await guarded(repository.signal) };
   }
   // Restic finds the parent of a snapshot by its path.
-  const id = `backup.${sha256Hex(paths.join('\0')).slice(0, 16)}`;
+  const id = `backup.${sha256Hex(sources.map((one) => (one.isFile ? `${one.path}//` : one.path)).join('\0')).slice(0, 16)}`;
   const writers = (): string[] => [
     ...new Set([...writersOf(engine, names), ...pathWriters(engine, sources)]),
   ];
   const gaps = await flushRedis(context, writers(), repository.signal);
+  let isKept = false;
   try {
     const copy = await takeCopy(context, {
       id,
@@ -77,10 +83,23 @@ export async function saveFiles(
       signal: repository.signal,
     });
     if (typeof copy === 'string') return { obstacle: copy };
-    return { saved: await upload(copy.dirs, repository.signal), pauseMs: copy.pauseMs, gaps };
+    const saved = await upload(copy.dirs, repository.signal);
+    // Unchanged files keep their inodes and times in the copy, so restic doesn't read them at the next backup.
+    isKept = true;
+    await keepStillCopy(engine, id, {
+      usedBytes: copy.usedBytes,
+      hasOriginal: () => areAllThere(sources),
+    });
+    return { saved, pauseMs: copy.pauseMs, gaps };
   } finally {
-    await dropStillCopy(engine, id);
+    if (!isKept) await dropStillCopy(engine, id);
   }
+}
+
+async function areAllThere(sources: readonly Source[]): Promise<boolean> {
+  for (const { place, path } of sources)
+    if (!(await pathExists(place.kind === 'path' ? place.name : path))) return false;
+  return true;
 }
 
 /** Returns the reason if there can't be one. */

@@ -9,7 +9,7 @@ import {
 } from '../../model/data/snapshots.ts';
 import type { Repository } from '../../os/programs/restic-process.ts';
 import {
-  awaitWritable,
+  openForBackup,
   listSnapshots,
   openRepository,
   type Snapshot,
@@ -44,8 +44,7 @@ export async function takeResticStep(
     });
     return { losses, removalFailure };
   }
-  await openRepository(repository, step.isToCreate);
-  if (step.isToWrite === true) await awaitWritable(repository);
+  await (step.isToWrite === true ? openForBackup : openRepository)(repository, step.isToCreate);
   return {};
 }
 

@@ -8,6 +8,7 @@ import { realClock } from '../../os/real-clock.ts';
 import type { Pause } from '../../os/standby/freeze.ts';
 import {
   approach,
+  areUnchanged,
   complete,
   completeIfIdle,
   filesOf,
@@ -15,6 +16,7 @@ import {
 } from '../../os/standby/still-copy.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Engine as WholeEngine } from '../engine.ts';
+import { keptCopies, type KeptCopy } from './kept-copies.ts';
 import { roomIn, withinRoom } from './room.ts';
 import { checkVolumeName } from './volume-files.ts';
 
@@ -40,15 +42,17 @@ type Wanted = {
 export async function takeStillCopy(
   engine: Engine,
   wanted: Wanted,
-): Promise<Pause & { readonly dirs: readonly string[] }> {
+): Promise<Pause & { readonly dirs: readonly string[]; readonly usedBytes: number }> {
   const { id, sources, signal } = wanted;
   const copies = sources.map((source) => stillCopyOf(engine, id, source));
+  await keptCopies.reclaim(placeOf(engine, id));
   try {
+    let usedBytes = 0;
     for (const copy of copies) {
-      await checkSpace(copy, signal);
+      usedBytes += await checkSpace(copy, signal);
       await withinRoom(copy, signal, (until) => approach(copy, until));
     }
-    return { ...(await completeAll(engine, wanted, copies)), dirs: copies.map(filesOf) };
+    return { ...(await completeAll(engine, wanted, copies)), dirs: copies.map(filesOf), usedBytes };
   } catch (error) {
     if (signal.aborted || isAppError(error, 'ENGINE_PAUSE_EXCEEDED')) throw error;
     // The disk may be full, and the containers need it more.
@@ -58,18 +62,23 @@ export async function takeStillCopy(
 }
 
 export async function dropStillCopy(engine: Engine, id: string): Promise<void> {
-  checkVolumeName(id);
-  await removeTree(join(stillRoot(engine), id));
+  await keptCopies.reclaim(placeOf(engine, id));
+  await removeTree(placeOf(engine, id));
+}
+
+/** Leaves a copy for the next call with its ID, as long as the disk can spare it (kept-copies.ts). */
+export async function keepStillCopy(engine: Engine, id: string, copy: KeptCopy): Promise<void> {
+  await keptCopies.keep(placeOf(engine, id), copy);
 }
 
 export function stillCopyOf(engine: Engine, id: string, source: string): StillCopy {
-  checkVolumeName(id);
-  return { source, dir: join(stillRoot(engine), id, sha256Hex(source).slice(0, 16)) };
+  return { source, dir: join(placeOf(engine, id), sha256Hex(source).slice(0, 16)) };
 }
 
-/** The start of the daemon removes it, like every name with a dot among the volumes. */
-function stillRoot(engine: Engine): string {
-  return join(engine.info().dataRoot, 'volumes', '.still');
+/** The start of the daemon removes `.still`, like every name with a dot among the volumes. */
+function placeOf(engine: Engine, id: string): string {
+  checkVolumeName(id);
+  return join(engine.info().dataRoot, 'volumes', '.still', id);
 }
 
 /** The IDs of the containers that mount one of these volumes for writing. */
@@ -90,10 +99,10 @@ async function completeAll(
   copies: readonly StillCopy[],
 ): Promise<Pause> {
   const timeMs = realClock.nowMs();
-  let isIdle = true;
+  const idle: StillCopy[] = [];
   for (const copy of copies)
-    isIdle &&= await withinRoom(copy, signal, (until) => completeIfIdle(copy, until));
-  if (isIdle) return { timeMs, pauseMs: 0 };
+    if (await withinRoom(copy, signal, (until) => completeIfIdle(copy, until))) idle.push(copy);
+  if (idle.length === copies.length) return { timeMs, pauseMs: 0 };
   const ids = writers();
   const started = new AbortController();
   const unsubscribe = containers.onEvent(({ kind, containerId }) => {
@@ -104,7 +113,11 @@ async function completeAll(
   try {
     return await containers.whileFrozen(ids, pauseMsMax, async (thawed) => {
       const until = AbortSignal.any([signal, thawed, started.signal]);
-      for (const copy of copies) await withinRoom(copy, until, (own) => complete(copy, own));
+      const changed = [
+        ...copies.filter((one) => !idle.includes(one)),
+        ...(await changedAmong(idle, until)),
+      ];
+      for (const copy of changed) await withinRoom(copy, until, (own) => complete(copy, own));
       until.throwIfAborted();
     });
   } finally {
@@ -112,17 +125,32 @@ async function completeAll(
   }
 }
 
-async function checkSpace(copy: StillCopy, signal: AbortSignal): Promise<void> {
+/** Looks at all copies at once, and at each half only if something has changed. */
+async function changedAmong(
+  copies: readonly StillCopy[],
+  signal: AbortSignal,
+): Promise<readonly StillCopy[]> {
+  if (await areUnchanged(copies, signal)) return [];
+  if (copies.length === 1) return copies;
+  const middle = copies.length >> 1;
+  return [
+    ...(await changedAmong(copies.slice(0, middle), signal)),
+    ...(await changedAmong(copies.slice(middle), signal)),
+  ];
+}
+
+/** Returns the space that the whole copy takes. */
+async function checkSpace(copy: StillCopy, signal: AbortSignal): Promise<number> {
   await ensureDir(copy.dir, 0o700);
-  const sizeBytes = (await hasReflinks(copy, signal))
-    ? 0
-    : (await sizeOf(copy.source)) - (await sizeOf(filesOf(copy)));
+  const wholeBytes = (await hasReflinks(copy, signal)) ? 0 : await sizeOf(copy.source);
+  const sizeBytes = wholeBytes === 0 ? 0 : wholeBytes - (await sizeOf(filesOf(copy)));
   const roomBytes = await roomIn(copy.dir);
   if (sizeBytes > roomBytes)
     throw copyError(
       `the copy needs ${humanSize(sizeBytes)} on the volume's own node, ` +
         `which can spare ${humanSize(Math.max(0, roomBytes))}`,
     );
+  return wholeBytes;
 }
 
 async function sizeOf(path: string): Promise<number> {

@@ -23,7 +23,7 @@ import {
 } from '../../os/programs/rsync.ts';
 import { measureTrees, type TreeSize } from '../../os/tree-size.ts';
 import type { KeyedLock } from '../container/keyed-lock.ts';
-import { lastReserveOf, roomIn, withinRoom } from './room.ts';
+import { lastReserveOf, roomIn, usableBytes, withinRoom } from './room.ts';
 import { checkVolumeName, type StoredVolume, type VolumeFiles } from './volume-files.ts';
 import { isPathVolume } from '../../model/data/path-volume.ts';
 import { storedNameOf } from './stored-name.ts';
@@ -107,7 +107,7 @@ export function volumeTransfers(parts: Parts): VolumeTransfers {
         ...(sizes.length === 1 ? sizes[0] : {}),
         sizeBytes: sizes.reduce((sum, one) => sum + one.sizeBytes, 0),
         fileCount: sizes.reduce((sum, one) => sum + one.fileCount, 0),
-        freeBytes: await freeBytes(root),
+        freeBytes: await usableBytes(root),
         roomBytes: await roomIn(root),
       };
     },

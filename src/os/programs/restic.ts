@@ -22,15 +22,32 @@ const lockWait = { tries: 6, ms: 5_000 } as const;
 export async function openRepository(repository: Repository, isToCreate: boolean): Promise<void> {
   const open = (): Promise<string> => restic(repository, ['cat', 'config', '--no-lock']);
   await open().catch((error: unknown) => {
-    const isMissing = isAppError(error) && /Is there a repository|does not exist/.test(error.message);
-    if (!isToCreate || !isMissing) throw error;
+    if (!isToCreate || !isMissing(error)) throw error;
     return restic(repository, ['init']);
   });
 }
 
+/** The same, and waits until a backup could begin. Returns the repository's ID. */
+export async function openForBackup(repository: Repository, isToCreate: boolean): Promise<string> {
+  // Each start of restic spends half a second on the password, so one call does it all if nothing is in the way.
+  const open = (): Promise<string> => restic(repository, ['cat', 'config', '--json']);
+  const printed = await pastLocks(repository, open).catch(async (error: unknown) => {
+    if (!isToCreate || !isMissing(error)) throw error;
+    await restic(repository, ['init']);
+    return open();
+  });
+  return parsedOutput(repository, configShape, { command: 'cat', printed }).id;
+}
+
+function isMissing(error: unknown): boolean {
+  return isAppError(error) && /Is there a repository|does not exist/.test(error.message);
+}
+
+const configShape = object({ id: text });
+
 /** The same for every way to reach one repository. */
 export async function repositoryIdOf(repository: Repository): Promise<string> {
-  return (await read(repository, object({ id: text }), ['cat', 'config'])).id;
+  return (await read(repository, configShape, ['cat', 'config'])).id;
 }
 
 /** The text of a snapshot that was made from a stream. */
@@ -39,7 +56,7 @@ export function readFile(repository: Repository, id: string, name: string): Prom
 }
 
 /** Resolves when a backup could begin. */
-export async function awaitWritable(repository: Repository): Promise<void> {
+async function awaitWritable(repository: Repository): Promise<void> {
   await pastLocks(repository, () => restic(repository, ['cat', 'config']));
 }
 
@@ -185,11 +202,16 @@ async function keepsHoles(repository: Repository): Promise<boolean> {
 }
 
 async function read<T>(repository: Repository, shape: Shape<T>, argv: readonly string[]): Promise<T> {
-  const parsed = parseJsonText(
-    shape,
-    await restic(repository, [...argv, '--json', '--no-lock']),
-    'output',
-  );
+  const printed = await restic(repository, [...argv, '--json', '--no-lock']);
+  return parsedOutput(repository, shape, { command: argv[0] ?? '', printed });
+}
+
+function parsedOutput<T>(
+  repository: Repository,
+  shape: Shape<T>,
+  { command, printed }: { readonly command: string; readonly printed: string },
+): T {
+  const parsed = parseJsonText(shape, printed, 'output');
   if (parsed.kind === 'parsed') return parsed.value;
-  throw resticFailure(repository, `the output of restic ${argv[0] ?? ''} can't be read`);
+  throw resticFailure(repository, `the output of restic ${command} can't be read`);
 }

@@ -7,6 +7,8 @@ const chunkBytes = 4 * 1024 * 1024;
 const blockBytes = 128 * 1024;
 /** FICLONE. */
 const cloneRequest = 0x40049409;
+/** New buffers for each file would pile up faster than they are collected. */
+let spare: WeakRef<Buffer> | undefined;
 let ioctl: ReturnType<typeof libcAsync> | undefined;
 
 /**
@@ -74,7 +76,10 @@ async function writeDifferences(
   signal: AbortSignal,
 ): Promise<void> {
   const length = Math.min(chunkBytes, sizeBytes);
-  const [wanted, present] = [Buffer.allocUnsafe(length), Buffer.allocUnsafe(length)];
+  const buffer = spare?.deref() ?? Buffer.allocUnsafeSlow(2 * chunkBytes);
+  spare = undefined;
+  using _ = { [Symbol.dispose]: () => void (spare = new WeakRef(buffer)) };
+  const [wanted, present] = [buffer.subarray(0, chunkBytes), buffer.subarray(chunkBytes)];
   for (let at = 0; at < sizeBytes;) {
     signal.throwIfAborted();
     const reads = await Promise.all([from.read(wanted, 0, length, at), to.read(present, 0, length, at)]);

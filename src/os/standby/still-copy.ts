@@ -14,7 +14,7 @@ import { patchFile } from './patch-file.ts';
  *        /known    the entries of the source that the copy has: path, inode, change time and size
  *
  * Sizes and modification times miss changes, so a file only counts as unchanged if it has the same entry in `known`.
- * If the source is a single file, `_data` is its copy, and `complete` does all the work.
+ * If the source is a single file, `_data` is its copy.
  */
 export type StillCopy = { readonly source: string; readonly dir: string };
 
@@ -22,10 +22,22 @@ export function filesOf({ dir }: Pick<StillCopy, 'dir'>): string {
   return join(dir, '_data');
 }
 
+/** Prints the entries of sources in the form of `known`, unsorted. */
+const listFunction = `list() { find -H "$@" -ignore_readdir_race -printf './%P//%y %i %C@ %s\\0'; }`;
+
 /** Lists the source. In: the source, the directory of the copy. */
-const listScript = `cd "$1"
-find . -ignore_readdir_race -printf '%p//%y %i %C@ %s\\0' >"$2/listed" || [ "$3" = live ]
+const listScript = `${listFunction}
+list "$1" >"$2/listed" || [ "$3" = live ]
 sort -z -o "$2/listed" "$2/listed"`;
+
+/** Fails if any source differs from its `known`. In: the number of sources, the sources, their files `known`. */
+const sameScript = `${listFunction}
+list "\${@:2:$1}" | sort -z | cmp -s - <(sort -zm "\${@:$1+2}")`;
+
+/** In: a single file, the directory of its copy. */
+const fileScript = `cmp -s "$2/known" "$2/listed" && exit
+rm -f "$2/known"
+cp -aT --reflink=auto -- "$1" "$2/_data"`;
 
 /**
  * Removes the small files of the copy that have changed, and lists the large ones in `large`. Prints nothing if
@@ -47,12 +59,12 @@ echo changed`;
 
 /** Errors: ENGINE_VOLUME_COPY. */
 export async function approach(copy: StillCopy, signal: AbortSignal): Promise<void> {
-  if ((await stat(copy.source)).isFile()) return;
-  await ensureDir(filesOf(copy), 0o700);
+  const facts = await stat(copy.source, { bigint: true });
+  await ensureDir(facts.isFile() ? copy.dir : filesOf(copy), 0o700);
   await runCopyScript(listScript, [copy.source, copy.dir, 'live'], signal);
   // A write from now on must give a file another change time than the listed one. So the clock has to move on, and
   // the pages have to be clean: a write through mmap only changes the time if it makes a page dirty.
-  const hasWholeSeconds = (await stat(copy.source, { bigint: true })).ctimeNs % 1_000_000_000n === 0n;
+  const hasWholeSeconds = facts.ctimeNs % 1_000_000_000n === 0n;
   await realClock.sleep(hasWholeSeconds ? 1_020 : 20, signal);
   await syncTree(copy.source, signal);
   await copyChanges(copy, 'live', signal);
@@ -61,10 +73,6 @@ export async function approach(copy: StillCopy, signal: AbortSignal): Promise<vo
 
 /** In: a copy after `approach`, whose source nobody writes to. Errors: ENGINE_VOLUME_COPY. */
 export async function complete(copy: StillCopy, signal: AbortSignal): Promise<void> {
-  if ((await stat(copy.source)).isFile()) {
-    await runCopyScript('cp -aT --reflink=auto -- "$1" "$2"', [copy.source, filesOf(copy)], signal);
-    return;
-  }
   await runCopyScript(listScript, [copy.source, copy.dir, 'final'], signal);
   await copyChanges(copy, 'final', signal);
 }
@@ -75,24 +83,39 @@ export async function complete(copy: StillCopy, signal: AbortSignal): Promise<vo
  */
 export async function completeIfIdle(copy: StillCopy, signal: AbortSignal): Promise<boolean> {
   const { source, dir } = copy;
-  const requireSame = (): Promise<string> =>
-    runCopyScript(`${listScript}\ncmp -s "$2/known" "$2/listed"`, [source, dir], signal);
+  if (!(await areUnchanged([copy], signal))) return false;
+  if ((await stat(source)).isFile()) return true;
+  const configPath = join(dir, 'rsyncd.conf');
+  const copying = copyLocally({ source, target: filesOf(copy), configPath, pass: 'idle' }, signal);
+  return (await hasSucceeded(copying, signal)) && (await areUnchanged([copy], signal));
+}
+
+/** Whether no file of any of these has changed since `approach` has listed it. One `find` reads them all. */
+export async function areUnchanged(copies: readonly StillCopy[], signal: AbortSignal): Promise<boolean> {
+  if (copies.length === 0) return true;
+  const paths = [...copies.map((one) => one.source), ...copies.map((one) => join(one.dir, 'known'))];
+  return await hasSucceeded(
+    runCopyScript(sameScript, [String(copies.length), ...paths], signal),
+    signal,
+  );
+}
+
+/** `complete` reports a failure that is not due to a change. */
+async function hasSucceeded(work: Promise<unknown>, signal: AbortSignal): Promise<boolean> {
   try {
-    await requireSame();
-    await copyLocally(
-      { source, target: filesOf(copy), configPath: join(dir, 'rsyncd.conf'), pass: 'idle' },
-      signal,
-    );
-    await requireSame();
+    await work;
     return true;
   } catch (error) {
-    // `complete` reports a failure that is not due to a change.
     if (signal.aborted || !isAppError(error, 'ENGINE_VOLUME_COPY')) throw error;
     return false;
   }
 }
 
 async function copyChanges(copy: StillCopy, pass: 'live' | 'final', signal: AbortSignal): Promise<void> {
+  if ((await stat(copy.source)).isFile()) {
+    await runCopyScript(fileScript, [copy.source, copy.dir], signal);
+    return;
+  }
   const dirs = { source: copy.source, target: filesOf(copy) };
   if ((await runCopyScript(compareScript, [copy.dir], signal)) !== '') {
     const paths = await readFile(join(copy.dir, 'large'));

@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import koffi from 'koffi';
@@ -103,6 +103,16 @@ test('a single file is copied with its owner, mode and time', async () => {
   expect(sh(`cat ${path}; stat -c '%u:%g %a %Y' ${path}`)).toBe('rows\n70:71 640 100\n');
 });
 
+test('an unchanged file keeps its inode and its change time from one copy to the next', async () => {
+  mkdirSync(data, { recursive: true });
+  sh('mkdir a; echo 1 >a/small; head -c 2000000 /dev/urandom >a/large; echo 1 >changing');
+  const stamps = async (source: string) =>
+    sh(`find ${await copy(1, source)} -type f ! -name changing -printf '%i %C@\\n'`);
+  const before = [await stamps(data), await stamps(join(data, 'a/small'))];
+  sh('echo 2 >changing');
+  expect([await stamps(data), await stamps(join(data, 'a/small'))]).toEqual(before);
+});
+
 test('a copy has writes through mmap to a page that was already dirty', async () => {
   mkdirSync(data, { recursive: true });
   sh('head -c 4096 /dev/zero >small; head -c 2000000 /dev/zero >large');
@@ -125,11 +135,16 @@ test('a copy has writes through mmap to a page that was already dirty', async ()
     return engine.containers.whileFrozen(...args);
   };
   const writing = { ...parts, containers: Object.assign({}, engine.containers, { whileFrozen }) };
-  // A single file always needs the pause.
-  const wanted = { id: 'one', sources: [data, join(data, 'small')], writers: () => [], pauseMsMax: 1 };
+  // This directory makes the pause necessary. The others are idle until just before it.
+  const busy = join(volumes, 'data', 'busy');
+  mkdirSync(busy);
+  using _ = setInterval(() => appendFileSync(join(busy, 'log'), '.'), 1);
+  const sources = [data, join(data, 'small'), busy];
+  const wanted = { id: 'one', sources, writers: () => [], pauseMsMax: 1 };
   for (const taker of [writing, parts, writing, writing]) {
     const { dirs } = await takeStillCopy(taker, { ...wanted, signal: new AbortController().signal });
     expect(differences(dirs[0] ?? '')).toBe('');
+    expect(readFileSync(dirs[1] ?? '')).toEqual(readFileSync(join(data, 'small')));
     write();
   }
 });

@@ -128,7 +128,7 @@ describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version)
       await restic.restoreFiles(repository, snapshot.id, join(dir, 'restored'));
       expect([readFileSync(join(dir, 'restored/data/f'), 'utf8'), locks().length]).toEqual(['first', 1]);
       mode = 'well';
-      await restic.awaitWritable(repository);
+      await restic.openForBackup(repository, false);
       expect(locks()).toEqual([]);
       await restic.forget(repository, [snapshot.id]);
       expect(await restic.listSnapshots(repository, 'test')).toEqual([]);
