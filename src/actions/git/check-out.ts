@@ -1,14 +1,16 @@
 import { parseGitUrl, submoduleSource, submoduleUrl } from '../../model/git-urls.ts';
-import { fileFacts } from '../../os/files.ts';
+import { fileFacts, listDir, pathExists, removeTree } from '../../os/files.ts';
 import { FetchError, type GitAccess, gitFailed, runGit } from './git-program.ts';
 
 const submodulesMax = 50;
 const namedFilesMax = 5;
+const lastRef = 'refs/last';
+const attributeFiles = ':(glob)**/.gitattributes';
 
 export type CheckOutOptions = {
   /** Gets the files, without `.git`. */
   readonly dir: string;
-  /** Gets the repositories. */
+  /** Gets the repositories. Both directories may be those of an earlier commit without submodules. */
   readonly scratchDir: string;
   /** A branch, a tag or a commit. */
   readonly wanted: string;
@@ -35,20 +37,25 @@ export class CheckOut {
     this.#options = options;
   }
 
-  async perform(): Promise<Readonly<Record<'commit' | 'subject' | 'author', string>>> {
+  async perform(): Promise<
+    Readonly<Record<'commit' | 'subject' | 'author', string> & { hasSubmodules: boolean }>
+  > {
     const { url = '' } = this.#access.settings;
     const { gitDir, commit } = await this.#checkOut({ url, wanted: this.#options.wanted, place: '' });
     const shown = await this.#git({ url, place: '' }, [gitDir, 'log', '-1', '--format=%an%n%s', commit]);
     const [author = '', subject = ''] = shown
       .split('\n')
       .map((line) => line.trimEnd().replace(/^(.{99}).{2,}$/su, '$1…'));
-    return { commit, subject, author };
+    // The next fetch tells the server what it need not send.
+    await this.#git({ url, place: '' }, [gitDir, 'update-ref', lastRef, commit]);
+    return { commit, subject, author, hasSubmodules: this.#repositories > 1 };
   }
 
   async #checkOut(part: Part): Promise<Fetched> {
     const fetched = await this.#fetch(part);
     const filter = await this.#fetchLargeFiles(fetched);
     const dir = `${this.#options.dir}/${part.place}`;
+    await this.#emptyUnlessUpdatable(fetched);
     const tree = [
       '-C',
       dir,
@@ -63,6 +70,15 @@ export class CheckOut {
     if ((await fileFacts(`${dir}/.gitmodules`))?.kind !== 'file') return fetched;
     for (const one of await this.#submodulesOf(fetched)) await this.#checkOut(one);
     return fetched;
+  }
+
+  /** Git would leave unchanged files as they are, although new attributes may give them other line ends. */
+  async #emptyUnlessUpdatable({ gitDir, commit }: Fetched): Promise<void> {
+    const index = `${this.#options.scratchDir}/${this.#repositories}/index`;
+    if (!(await pathExists(index))) return;
+    const compare = [gitDir, 'diff-tree', '--quiet', '-r', lastRef, commit, '--', attributeFiles];
+    if ((await runGit(this.#access, compare)).code === 0) return;
+    await Promise.all([removeTree(index), emptyCheckout(this.#options.dir)]);
   }
 
   async #fetch(part: Part): Promise<Fetched> {
@@ -110,7 +126,7 @@ export class CheckOut {
       const names = (await runGit(this.#access, words)).stdout.split('\0').slice(0, -1);
       return names.map((one) => one.slice(commit.length + 1));
     };
-    if ((await having('filter=lfs', ':(glob)**/.gitattributes')).length === 0) return [];
+    if ((await having('filter=lfs', attributeFiles)).length === 0) return [];
     const pointers = await having('^version https://git-lfs.github.com/spec/v1$');
     if (pointers.length === 0) return [];
     if ((await runGit(this.#access, ['lfs', 'version'])).code !== 0)
@@ -183,6 +199,10 @@ export class CheckOut {
     if (code !== 0) throw new FetchError(subjectOf(part), stderr);
     return stdout;
   }
+}
+
+export async function emptyCheckout(dir: string): Promise<void> {
+  for (const name of await listDir(dir)) await removeTree(`${dir}/${name}`);
 }
 
 function subjectOf({ url, place }: Omit<Part, 'wanted'>): string {

@@ -5,6 +5,7 @@ import { ensureDir, removeTree } from '../../os/files.ts';
 import { permitsOf } from '../confine/holdings.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { Context } from '../context.ts';
+import { emptyCheckout } from './check-out.ts';
 import { FetchError } from './git-program.ts';
 import type { StoredSource } from './records.ts';
 import { Remote } from './remote.ts';
@@ -31,6 +32,7 @@ export type FetchedCommit = {
   readonly tip: string | undefined;
   readonly tag: string | undefined;
   readonly knownHosts: string;
+  readonly hasSubmodules: boolean;
 };
 
 /** Checks out the commit of a run, with a few attempts if the server fails. Errors: those of `CheckOut`. */
@@ -42,10 +44,10 @@ export async function fetchCommit(parts: Context, fetching: Fetching): Promise<F
     } catch (error) {
       const delayMs = retryDelaysMs[attempt];
       if (!(error instanceof FetchError) || !error.isTemporary || delayMs === undefined) throw error;
+      // The next attempt must not find what this one, or the last run, has left.
+      await Promise.all([removeTree(scratchDir), emptyCheckout(fetching.dir)]);
       say(`warning: ${messageOf(error)}\nTrying again in ${delayMs / 1000} s`);
       await parts.clock.sleep(delayMs, signal);
-    } finally {
-      await removeTree(scratchDir);
     }
   }
 }

@@ -11,6 +11,7 @@ import {
 } from '../../model/git.ts';
 import { previewRecords } from '../../model/git-previews.ts';
 import type { Release } from '../../model/revisions/release.ts';
+import { removeTree } from '../../os/files.ts';
 import type { Context, ManagerParts } from '../context.ts';
 import { missingPermits, permitCommand } from '../../model/confine/permits.ts';
 import { defaultDirOf } from '../confine/own-dir.ts';
@@ -18,6 +19,7 @@ import { openJail, startSourceProcess } from '../projects/source-process.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import { commitJobOf } from './commit-job.ts';
 import { fetchCommit, isUnreachable } from './fetch-commit.ts';
+import { KeptCheckout } from './kept-checkout.ts';
 import { noteImage, removeOldImages } from './old-images.ts';
 import {
   logKey,
@@ -139,19 +141,22 @@ export class CommitRun {
     if (found.state === 'running') this.log.add('Starting again: the last attempt was interrupted');
     const dir = this.#dir;
     const jail = await openJail(this.#parts, dir);
+    const places = { project, source, dir: `${jail.root}${dir}`, scratchDir: `${jail.root}.git` };
+    const checkout = new KeptCheckout(this.#parts, places);
+    let isReusable = false;
     try {
       // A request may have joined this run until it began.
       const run = this.#run();
       this.log.add(`Fetching ${source.settings.url}${run.ref === undefined ? '' : ` at ${run.ref}`}`);
-      const { knownHosts, ...fetched } = await fetchCommit(this.#parts, {
-        project,
-        source,
+      // A commit by its hash may need the whole history, which a kept repository would not get.
+      if (run.ref === undefined) await checkout.take();
+      const { knownHosts, hasSubmodules, ...fetched } = await fetchCommit(this.#parts, {
+        ...places,
         ref: run.ref,
-        dir: `${jail.root}${dir}`,
-        scratchDir: `${jail.root}.git`,
         say: (line) => this.log.add(line),
         signal: AbortSignal.any([this.#term, this.#stop.signal]),
       });
+      isReusable = run.ref === undefined && !hasSubmodules;
       const { commit, subject, tag } = fetched;
       if (tag !== undefined) this.log.add(`Tag ${tag}`);
       this.log.add(`Commit ${commit.slice(0, 12)}: ${subject}`);
@@ -167,7 +172,13 @@ export class CommitRun {
       this.reconsider();
       return await this.#deploy({ jail: jail.root, dir, commit });
     } finally {
-      await jail.close();
+      if (isReusable)
+        await checkout
+          .keep()
+          .catch((error: unknown) =>
+            this.#parts.log.warn('git.checkout-not-kept', { project, error: messageOf(error) }),
+          );
+      await Promise.all([jail.close(), removeTree(places.scratchDir)]);
     }
   }
 

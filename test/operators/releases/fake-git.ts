@@ -28,7 +28,8 @@ export const Remote = {
         await clock.sleep(100, signal);
         if (repository.failuresLeft-- > 0) throw new FetchError(settings.url, 'returned error: 503');
         for (const [name, text] of Object.entries(commit.files)) files.set(`${dir}/${name}`, text);
-        return { commit: commit.id, subject: 'A change' };
+        // With submodules, no checkout is kept: these files are not on a disk.
+        return { commit: commit.id, subject: 'A change', hasSubmodules: true };
       },
     });
     return { result, knownHosts: '' };
