@@ -130,7 +130,8 @@ export const saveImageOnNode = operation({
   permission: 'change',
   callers: 'managers',
   runsOn: 'namedNode',
-  summary: 'Save an image on a node as a tar archive. `without`: the diff IDs of layers to omit',
+  summary:
+    'Save an image on a node as a tar archive, which may be compressed. `without`: the diff IDs of layers to omit',
   parameters: { node: text, name: text },
   body: message(object({ without: texts })),
   response: bytes('application/x-tar'),

@@ -187,12 +187,13 @@ export type ImageStore = RegistryQueries & {
   }) => Promise<{ readonly digest: string; /** Of the manifest. */ readonly sizeBytes: number }>;
   /**
    * Creates a tar archive that `load`, Docker, Podman and skopeo can read. A name without a tag saves all its
-   * tags. `without`: diff IDs of layers to omit, because the reader has them.
+   * tags.
    */
-  readonly save: (
-    references: readonly string[],
-    signal: AbortSignal,
-    without?: ReadonlySet<string>,
+  readonly save: (references: readonly string[], signal: AbortSignal) => AsyncIterable<Uint8Array>;
+  /** An archive of one image for `load` on another node. `without`: the diff IDs of the layers that it has. */
+  readonly send: (
+    reference: string,
+    options: { readonly without: ReadonlySet<string>; readonly signal: AbortSignal },
   ) => AsyncIterable<Uint8Array>;
   /**
    * Loads such an archive; yields each image once it is available. Errors: ENGINE_ARCHIVE_*, ENGINE_LAYER_*,

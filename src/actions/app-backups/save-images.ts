@@ -3,7 +3,7 @@ import type { Manifest, SavedApplication } from '../../model/backups/manifest.ts
 import type { ImageInfo } from '../../model/container.ts';
 import { backUp } from '../../os/programs/restic.ts';
 import { credentialsOf } from '../images/image-transfers.ts';
-import { copyFromAnyNode, imagesOn } from '../images/node-images.ts';
+import { copyFromAnyNode } from '../images/node-images.ts';
 import { loginsOfApplication } from '../revisions/logins.ts';
 import type { Command } from '../data-steps/command.ts';
 import { backupFailure } from '../data-steps/container-command.ts';
@@ -17,7 +17,6 @@ export async function saveImages(
   hasAllImages: boolean,
 ): Promise<Manifest['images']> {
   const { context, archive, tags, signal, report } = saving;
-  const here = imagesOn(context.node(null));
   const images = { ...application.images };
   const snapshots = new Map<string, string>();
   for (const name of Object.keys({ ...application.deployment.project.services, ...images })) {
@@ -37,7 +36,13 @@ export async function saveImages(
       const { id, architecture } = image;
       const snapshot =
         snapshots.get(id) ??
-        (await backUp(archive.repository, { name: 'image', input: here.save(id, [], signal) }, tags)).id;
+        (
+          await backUp(
+            archive.repository,
+            { name: 'image', input: context.engine.images.save([id], signal) },
+            tags,
+          )
+        ).id;
       snapshots.set(id, snapshot);
       const platform = !isNeeded && /^\w{1,20}$/.test(architecture) && { architecture };
       images[name] = { ...images[name], ...platform, id, digest: null, snapshot };

@@ -64,8 +64,8 @@ export function withImageEvents(
       report('import', image.id, image.tags[0] ?? image.id);
       return image;
     },
-    save: async function* (references, signal, without) {
-      yield* images.save(references, signal, without);
+    save: async function* (references, signal) {
+      yield* images.save(references, signal);
       for (const name of references) report('save', (await images.get(name))?.id ?? name, name);
     },
     load: async function* (stream, settings) {

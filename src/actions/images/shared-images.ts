@@ -29,7 +29,7 @@ export const sharedImageActions: readonly Action[] = [
     return { id: image.id, layers: (await images.inspect(image.id)).diffIds, present };
   }),
   action(saveImageOnNode, (context, { node, name, body }, { signal }) =>
-    imagesOf(context, node).save([name], signal, new Set(body.without)),
+    imagesOf(context, node).send(name, { without: new Set(body.without), signal }),
   ),
   action(loadImageOnNode, (context, { node, id, names = [], body }, { signal }) =>
     imagesOf(context, node).load(body, { as: null, only: { id, names }, signal }),

@@ -1,7 +1,7 @@
 import { fdFiles } from '../../os/fd-files.ts';
 import { removeFile } from '../../os/files.ts';
 import type { ImageCore } from './image-core.ts';
-import { loadLayer } from './load-images.ts';
+import { loadLayer } from './load-layer.ts';
 import { readSkeleton } from './tar-skeleton.ts';
 import { temporaryPath } from './temporary-path.ts';
 

@@ -32,11 +32,13 @@ const linksMax = 10;
 
 /**
  * Writes a stream to `path` and indexes it as a tar archive at the same time; decompresses gzip and zstd.
+ * `onGrown` is called after each write, with the archive so far. Its last file may be incomplete.
  * Errors: ENGINE_ARCHIVE_INVALID, ENGINE_ARCHIVE_LIMIT, ENGINE_DISK_FULL.
  */
 export async function receiveArchive(
   stream: AsyncIterable<Uint8Array>,
   path: string,
+  onGrown?: (archive: ImageArchive, writtenBytes: number) => Promise<void>,
 ): Promise<ImageArchive> {
   const entries: Entries = new Map();
   const reader: TarReader = new TarReader({
@@ -60,12 +62,20 @@ export async function receiveArchive(
     data: () => undefined,
     entryEnd: () => undefined,
   });
-  await spool(stream, path, (piece) => reader.push(piece));
+  const archive = archiveOf(path, entries);
+  await spool(stream, path, {
+    take: (piece) => reader.push(piece),
+    onWritten: (writtenBytes) => onGrown?.(archive, writtenBytes),
+  });
   try {
     reader.end();
   } catch (error) {
     throw explain(error);
   }
+  return archive;
+}
+
+function archiveOf(path: string, entries: Entries): ImageArchive {
   const find = (name: string): ArchivedFile | null => follow(entries, name);
   return {
     path,
@@ -84,17 +94,24 @@ export async function receiveArchive(
   };
 }
 
-/** Writes the decompressed data to a file; `take` gets each chunk first. Returns its size. */
+/** Writes the decompressed data to a file; `take` gets each chunk first. */
 async function spool(
   stream: AsyncIterable<Uint8Array>,
   path: string,
-  take: (piece: Uint8Array) => void,
+  {
+    take,
+    onWritten,
+  }: {
+    readonly take: (piece: Uint8Array) => void;
+    readonly onWritten: (writtenBytes: number) => Promise<void> | undefined;
+  },
 ): Promise<void> {
   const file = await openGrowing(path);
   try {
     for await (const piece of unpacked(stream, await freeBytes(dirname(path)))) {
       take(piece);
       await file.write(piece);
+      await onWritten(file.sizeBytes());
     }
   } catch (error) {
     throw explain(error);
@@ -140,7 +157,7 @@ async function* unpacked(
   pipeline(Readable.from(allFiles(), { objectMode: false }), inflater, () => undefined);
   let sizeBytes = 0;
   for await (const piece of inflater) {
-    const chunk = Buffer.from(piece);
+    const chunk: Buffer = piece;
     sizeBytes += chunk.length;
     if (isBomb(sizeBytes, readBytes, free))
       throw new AppError({
@@ -155,11 +172,12 @@ async function* unpacked(
 }
 
 const magicBytes = 6;
+const inflatedChunkBytes = 256 * 1024;
 
 /** Errors: ENGINE_ARCHIVE_INVALID for unsupported compression formats. */
 function inflaterFor(head: Buffer): Transform | null {
   if (head[0] === 0x1f && head[1] === 0x8b) return createGunzip();
-  if (isZstd(head)) return zstdDecompressor();
+  if (isZstd(head)) return zstdDecompressor({ chunkSize: inflatedChunkBytes });
   if (head.toString('hex', 0, 6) === 'fd377a585a00') throw unknownCompression('xz', 'xz');
   if (head.toString('latin1', 0, 3) === 'BZh') throw unknownCompression('bzip2', 'bzip2');
   return null;

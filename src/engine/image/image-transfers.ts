@@ -15,6 +15,7 @@ type Transfers = Pick<
   ImageStore,
   | 'push'
   | 'save'
+  | 'send'
   | 'load'
   | 'import'
   | 'history'
@@ -46,7 +47,10 @@ export function imageTransfers(
     push: pushes(requests, core),
     checkLogin: async (registry, credentials, signal) =>
       await checkRegistryLogin(requests, registry, credentials, signal),
-    save: (references, signal, without) => saveImages(core, references, signal, without),
+    save: (references, signal) => saveImages(core, references, signal),
+    send: async function* (reference, options) {
+      yield* (await import('./send-image.ts')).sendImage(core, reference, options);
+    },
     load: (stream, options) => loadImages(core, stream, options),
     import: async (stream, { references, platform, ...options }) => {
       const release = await core.hold();

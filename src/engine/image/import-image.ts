@@ -2,7 +2,7 @@ import { openGrowing, removeFile } from '../../os/files.ts';
 import type { ImageSettings } from '../../model/build-plan.ts';
 import { configOf } from '../build/image-document.ts';
 import type { ImageCore } from './image-core.ts';
-import { loadLayer } from './load-images.ts';
+import { loadLayer } from './load-layer.ts';
 import { hostPlatform } from './platform.ts';
 import type { Platform } from './platform.ts';
 import { temporaryPath } from './temporary-path.ts';

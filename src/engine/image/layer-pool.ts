@@ -58,9 +58,12 @@ export function openLayerPool(clock: Clock): LayerPool {
     unpack: async (job, options) => {
       const { child, done } = await start({ kind: 'unpack', ...job }, options);
       const facts = done.then(readUnpackFacts);
-      facts.catch(() => undefined);
+      let isOver = false;
+      void facts.catch(() => undefined).then(() => (isOver = true));
       return {
-        grow: (availableBytes, isWhole) => child.send({ kind: 'grown', availableBytes, isWhole }),
+        // NOTE: after a failure, the process may be working on another layer.
+        grow: (availableBytes, isWhole) =>
+          void (isOver || child.send({ kind: 'grown', availableBytes, isWhole })),
         done: facts,
       };
     },

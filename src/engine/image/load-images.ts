@@ -1,30 +1,21 @@
-import { join } from 'node:path';
-import { AppError, isAppError } from '../../base/app-error.ts';
+import { AppError } from '../../base/app-error.ts';
 import { digestProblem, parseImageName, referenceText } from '../../base/image-reference.ts';
 import { limits } from '../../base/limits.ts';
-import {
-  copyRange,
-  ensureDir,
-  pathExists,
-  removeFile,
-  removeTree,
-  renameDurable,
-  setMode,
-  writeFileDurable,
-} from '../../os/files.ts';
+import { pathExists, removeFile, writeFileDurable } from '../../os/files.ts';
 import type { LoadedImage } from '../../model/image-facts.ts';
 import type { LoadOptions } from '../engine.ts';
-import { recordMadeImage, takeLayer } from './add-image.ts';
+import { recordMadeImage } from './add-image.ts';
+import { ArrivingLayers } from './arriving-layers.ts';
 import { sha256 } from './fetch-blob.ts';
 import { invalidArchive, receiveArchive } from './image-archive.ts';
-import type { ArchivedFile, ImageArchive } from './image-archive.ts';
+import type { ImageArchive } from './image-archive.ts';
 import { parseImageDocument } from './image-config.ts';
 import type { ImageCore } from './image-core.ts';
 import type { ImageRecord } from './image-index.ts';
 import { isRecord, listIn, recordIn, parseJson, textIn, textsIn } from '../../base/record.ts';
 import { counted } from '../../base/units.ts';
 import { familiarName } from './image-records.ts';
-import type { UnpackFacts } from './layer-job.ts';
+import { loadLayer } from './load-layer.ts';
 import { ociManifest, parseManifest } from './manifest.ts';
 import { choosePlatform, hostPlatform } from './platform.ts';
 import { blobPath } from './save-images.ts';
@@ -50,8 +41,10 @@ export async function* loadImages(
 ): AsyncGenerator<LoadedImage, void, undefined> {
   const path = temporaryPath(core, 'archive');
   const release = await core.hold();
+  const arriving = only && new ArrivingLayers(core, (archive) => layersOfOnly(archive, only.id), signal);
   try {
-    const archive = await receiveArchive(stream, path);
+    const archive = await receiveArchive(stream, path, arriving?.onGrown);
+    await arriving?.finish();
     const images = (await dockerImages(archive)) ?? (await ociImages(archive));
     if (images === null) throw invalidArchive('it has neither a manifest.json nor an index.json');
     // NOTE: otherwise the caller would think that it has the image.
@@ -67,9 +60,21 @@ export async function* loadImages(
       yield await loadImage(core, archive, { image: { ...image, names }, id, manifests, signal });
     }
   } finally {
+    await arriving?.close();
     await removeFile(path);
     release();
   }
+}
+
+/** The diff IDs of an image by the names of its layers in an archive; none unless its configuration has arrived. */
+async function layersOfOnly(archive: ImageArchive, id: string): Promise<ReadonlyMap<string, string>> {
+  const [image] = (await dockerImages(archive)) ?? [];
+  const body = image && (await archive.bytes(image.config));
+  if (image === undefined || body == null || sha256(body) !== id) return new Map();
+  const { diffIds } = parseImageDocument(body, id);
+  return new Map(
+    diffIds.slice(0, limits.imageLayersMax).map((one, index) => [image.layers[index] ?? '', one]),
+  );
 }
 
 /** Source: Docker's image specification v1.2, `manifest.json`. */
@@ -259,70 +264,4 @@ function canonicalName(text: string): string {
   if (!name.ok || name.value.digest !== undefined)
     throw invalidArchive(`${JSON.stringify(text.slice(0, 100))} is not a valid image name`);
   return referenceText({ ...name.value, tag: name.value.tag ?? 'latest' });
-}
-
-/**
- * Unpacks a layer from a file, unless it exists. `diffId` null: any. The blob of a compressed layer is kept;
- * for an uncompressed one, the skeleton is sufficient (decision 0313).
- */
-export async function loadLayer(
-  core: ImageCore,
-  path: string,
-  file: ArchivedFile,
-  wanted: { readonly diffId: string | null; readonly signal: AbortSignal },
-): Promise<string> {
-  const { layout } = core;
-  if (wanted.diffId !== null && (await pathExists(layout.layer(wanted.diffId)))) return wanted.diffId;
-  const dir = join(layout.staging, Buffer.from(core.random.bytes(12)).toString('hex'));
-  const files = join(dir, 'files');
-  await ensureDir(files);
-  await setMode(files, 0o755);
-  try {
-    const skeletonPath = join(dir, 'skeleton');
-    const job = {
-      blobPath: path,
-      blobOffset: file.offset,
-      sizeBytes: file.sizeBytes,
-      digest: null,
-      diffId: wanted.diffId,
-      targetDir: files,
-      isRoot: core.isRoot,
-      skeletonPath,
-    };
-    const unpacking = await core.pool.unpack(job, {
-      signal: wanted.signal,
-      onProgress: () => undefined,
-    });
-    unpacking.grow(file.sizeBytes, true);
-    const facts = await unpacking.done;
-    const blob = facts.hasSkeleton ? null : await keepBlob(core, path, file, facts);
-    if (!facts.hasSkeleton) await removeFile(skeletonPath);
-    await takeLayer(
-      layout,
-      { dir, diffId: facts.diffId, entries: facts.entries, sizeBytes: facts.unpackedBytes, blob },
-      core.clock.nowMs(),
-    );
-    return facts.diffId;
-  } catch (error) {
-    if (isAppError(error) && wanted.signal.aborted) throw wanted.signal.reason;
-    throw error;
-  } finally {
-    await removeTree(dir);
-  }
-}
-
-async function keepBlob(
-  core: ImageCore,
-  path: string,
-  file: ArchivedFile,
-  facts: UnpackFacts,
-): Promise<string> {
-  const copy = temporaryPath(core, 'blob');
-  try {
-    await copyRange(path, file, copy);
-    await renameDurable(copy, core.layout.blob(facts.digest));
-    return facts.digest;
-  } finally {
-    await removeFile(copy);
-  }
 }

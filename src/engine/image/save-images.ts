@@ -15,7 +15,7 @@ type Saved = { readonly image: ImageRecord; readonly names: string[] };
 /**
  * Writes images to a tar archive that Docker, Podman, skopeo and `load` can read: an OCI layout with Docker's
  * `manifest.json`. It has the same blobs, manifests and digests as a push. A name without a tag saves all its
- * tags. `without`: diff IDs of layers to omit.
+ * tags.
  * Errors: before the first byte, ENGINE_IMAGE_MISSING, ENGINE_LAYER_DAMAGED, ENGINE_DISK_FULL.
  * Source: OCI image-spec, image-layout.md; Docker's image specification v1.2.
  */
@@ -23,11 +23,10 @@ export async function* saveImages(
   core: ImageCore,
   references: readonly string[],
   signal: AbortSignal,
-  without: ReadonlySet<string> = new Set(),
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const release = await core.hold();
   try {
-    yield* archive(core, chooseImages(core, references), { signal, without });
+    yield* archive(core, chooseImages(core, references), signal);
   } finally {
     release();
   }
@@ -36,7 +35,7 @@ export async function* saveImages(
 async function* archive(
   core: ImageCore,
   saved: readonly Saved[],
-  { signal, without }: { readonly signal: AbortSignal; readonly without: ReadonlySet<string> },
+  signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const sendable = new Map<string, SendableImage>();
   for (const { image } of saved)
@@ -44,31 +43,25 @@ async function* archive(
   await Promise.all([...sendable.values()].map((one) => one.stored));
   yield* directory('blobs/');
   yield* directory('blobs/sha256/');
-  const written = new Set(
-    saved.flatMap(({ image }) =>
-      needed(sendable, image)
-        .manifest.layers.filter((_, index) => without.has(image.diffIds[index] ?? ''))
-        .map((layer) => layer.digest),
-    ),
-  );
+  const written = new Set<string>();
   for (const one of sendable.values()) {
     const { config, layers } = one.manifest;
     for (const blob of [config, ...layers]) {
       if (written.has(blob.digest)) continue;
       written.add(blob.digest);
       signal.throwIfAborted();
-      yield* file(
+      yield* archivedFile(
         blobPath(blob.digest),
         blob.sizeBytes,
         readPieces(core.layout.blob(blob.digest), { offset: 0, sizeBytes: blob.sizeBytes }),
       );
     }
-    if (!written.has(one.digest)) yield* small(blobPath(one.digest), one.body);
+    if (!written.has(one.digest)) yield* archivedText(blobPath(one.digest), one.body);
     written.add(one.digest);
   }
-  yield* small('index.json', indexText(saved, sendable));
-  yield* small('manifest.json', manifestText(saved, sendable));
-  yield* small('oci-layout', '{"imageLayoutVersion":"1.0.0"}');
+  yield* archivedText('index.json', indexText(saved, sendable));
+  yield* archivedText('manifest.json', manifestText(saved, sendable));
+  yield* archivedText('oci-layout', '{"imageLayoutVersion":"1.0.0"}');
   yield tarEnd;
 }
 
@@ -167,12 +160,15 @@ function* directory(path: string): Generator<Uint8Array, void, undefined> {
   yield header('dir', path, 0);
 }
 
-function* small(path: string, content: string | Uint8Array): Generator<Uint8Array, void, undefined> {
+export function* archivedText(
+  path: string,
+  content: string | Uint8Array,
+): Generator<Uint8Array, void, undefined> {
   const bytes = Buffer.from(content);
   yield Buffer.concat([header('file', path, bytes.length), bytes, tarPadding(bytes.length)]);
 }
 
-async function* file(
+export async function* archivedFile(
   path: string,
   sizeBytes: number,
   pieces: AsyncIterable<Uint8Array>,

@@ -93,31 +93,46 @@ export function* readSkeleton(
   skeletonPath: string,
   filesDir: string,
 ): Generator<Uint8Array, void, undefined> {
-  const skeleton = fdFiles.openRead(skeletonPath);
   const root = fdFiles.openDir(filesDir);
   const buffer = Buffer.allocUnsafeSlow(contentBytes);
+  try {
+    for (const record of recordsOf(skeletonPath)) {
+      if ('bytes' in record) yield record.bytes;
+      else yield* contentOf(root, record.path, record.sizeBytes, buffer);
+    }
+  } finally {
+    fdFiles.close(root);
+  }
+}
+
+/** The size of the archive that `readSkeleton` recreates. */
+export function archiveBytesOf(skeletonPath: string): number {
+  return recordsOf(skeletonPath).reduce(
+    (sum, one) => sum + ('bytes' in one ? one.bytes.length : one.sizeBytes),
+    0,
+  );
+}
+
+type SkeletonRecord = { readonly bytes: Buffer } | { readonly path: Buffer; readonly sizeBytes: number };
+
+function* recordsOf(skeletonPath: string): Generator<SkeletonRecord, void, undefined> {
+  const skeleton = fdFiles.openRead(skeletonPath);
   try {
     for (const frame of frames(skeleton, skeletonPath)) {
       for (let at = 0; at < frame.length;) {
         if (frame[at] === recordKind.bytes) {
           const end = at + 5 + frame.readUInt32BE(at + 1);
-          yield frame.subarray(at + 5, end);
+          yield { bytes: frame.subarray(at + 5, end) };
           at = end;
         } else {
           const end = at + 11 + frame.readUInt16BE(at + 1);
-          yield* contentOf(
-            root,
-            frame.subarray(at + 11, end),
-            Number(frame.readBigUInt64BE(at + 3)),
-            buffer,
-          );
+          yield { path: frame.subarray(at + 11, end), sizeBytes: Number(frame.readBigUInt64BE(at + 3)) };
           at = end;
         }
       }
     }
   } finally {
     fdFiles.close(skeleton);
-    fdFiles.close(root);
   }
 }
 
