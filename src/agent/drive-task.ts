@@ -14,6 +14,7 @@ import { EvidenceReader } from './failure-evidence.ts';
 import { TaskHooks } from './task-hooks.ts';
 import { judgeHealth } from './judge-health.ts';
 import { isRetried, Retry } from './retry.ts';
+import { roomForCopies } from './room-for-copies.ts';
 import { RoutedPorts } from './routed-ports.ts';
 import { startWithSecrets } from './start-with-secrets.ts';
 import { nextStep, type Step, type TaskMemory } from './step.ts';
@@ -36,6 +37,7 @@ export class TaskDriver {
   #doing: TaskState | null = null;
   #failure: AppError | null = null;
   #image: TaskImage | null = null;
+  #roomForCopies: number | undefined;
   #cancelRestart: (() => void) | null = null;
   readonly #retry: Retry;
   #isAdjusted = false;
@@ -202,6 +204,7 @@ export class TaskDriver {
           this.#begin('preparing');
           this.#preparing = new AbortController();
           this.#image = await this.#parts.resources.fetch(this.#assigned, this.#preparing.signal);
+          this.#roomForCopies = roomForCopies(this.#parts.engine.containers, this.#assigned.task);
           this.#remember({ fulfilled: 'fetched' });
           break;
         case 'prepare':
@@ -479,6 +482,7 @@ export class TaskDriver {
       doing: this.#retry.isUnderWay ? null : this.#doing,
       failure: this.#failure,
       image: this.#image,
+      roomForCopies: this.#roomForCopies,
       isRestartPending: this.isRestartPending,
       closedPort: this.#ports.closedPortOf(this.#assigned),
       isWarmingUp: resources.isWarmingUp(this.#id()),

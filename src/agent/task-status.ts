@@ -12,6 +12,7 @@ export type TaskFacts = {
   readonly doing: TaskState | null;
   readonly failure: AppError | null;
   readonly image: TaskImage | null;
+  readonly roomForCopies?: number | undefined;
   readonly isRestartPending: boolean;
   readonly isWarmingUp: boolean;
   readonly closedPort?: ClosedPort | null;
@@ -19,7 +20,7 @@ export type TaskFacts = {
 
 /** What the manager learns about a task. */
 export function taskStatusOf(facts: TaskFacts): TaskStatus {
-  const { desired, container, memory, failure, image } = facts;
+  const { desired, container, memory, failure, image, roomForCopies } = facts;
   return {
     state: stateOf(facts),
     desired,
@@ -41,6 +42,7 @@ export function taskStatusOf(facts: TaskFacts): TaskStatus {
             ...(failure.fact && failure.message.length <= messageLengthMax && { fact: failure.fact }),
           },
     ...(image === null ? {} : { image }),
+    ...(desired === 'fetched' && roomForCopies !== undefined ? { roomForCopies } : {}),
     ...(memory.stopFailure === undefined ? {} : { stopFailure: memory.stopFailure }),
     ...(memory.lastFailure === undefined ? {} : { lastFailure: memory.lastFailure }),
     ...(container?.oomKilledMs === undefined ? {} : { oomKilledMs: container.oomKilledMs }),

@@ -204,6 +204,7 @@ export const taskStatusShape: Shape<TaskStatus> = struct<TaskStatus>({
   ),
   areVolumesEmpty: optional(flag),
   isDataUntouched: optional(flag),
+  roomForCopies: optional(integer),
   stopFailure: optional(struct<NonNullable<TaskStatus['stopFailure']>>({ timeMs: time, message: text })),
   lastFailure: optional(failedRunShape),
 });
@@ -433,6 +434,9 @@ const sectionChanges: Shape<SectionChanges> = struct<SectionChanges>({
   ),
   tasks: listOf(struct<SimilarTasks>({ first: remoteTask, others: listOf(texts) })),
   states: listOf(pair(text, remoteState)),
+  routed: optional(
+    listOf(object({ service: routedServiceShape, goneServers: listOf(pair(text, text)) })),
+  ),
   gone: texts,
 });
 

@@ -70,6 +70,8 @@ export type TaskStatus = {
   readonly image?: TaskImage;
   /** The output of the container at its last failure. */
   readonly evidence?: TaskEvidence;
+  /** While it is `fetched`: for how many more containers of its service the node had memory, if it has one of them. */
+  readonly roomForCopies?: number;
   /** It replaces another container, and does not listen yet: new connections have to wait. */
   readonly isWarmingUp?: boolean;
   /** It is running, but has not listened on this port of a route since its start. */

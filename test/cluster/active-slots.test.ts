@@ -20,6 +20,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 const accidents: Partial<TaskStatus>[] = [
   { health: 'unhealthy' },
+  { restarts: 1 },
   { restarts: 3 },
   { state: 'exited', exitCode: 0 },
   { state: 'restarting', exitCode: 1 },
@@ -36,7 +37,7 @@ const mounts = {
 } as const;
 
 const history = fc.record({
-  scale: fc.constantFrom(6, 9),
+  scale: fc.constantFrom(6, 9, 13),
   mount: fc.constantFrom('none', 'none', 'path', 'read-only path', 'volume'),
   isAtomic: fc.boolean(),
   hasCheck: fc.boolean(),
@@ -50,8 +51,8 @@ const history = fc.record({
   ),
   config: fc.option(
     fc.record({
-      parallelism: fc.constantFrom(1, 2),
-      delay: fc.constantFrom('0s', '0s', '500ms'),
+      parallelism: fc.constantFrom(1, 2, undefined),
+      delay: fc.constantFrom(undefined, '0s', '500ms'),
       monitor: fc.constantFrom('0s', '20s'),
       order: fc.constantFrom('stop-first', 'start-first'),
       failure_action: fc.constantFrom('pause', 'continue', 'rollback'),
@@ -97,7 +98,7 @@ function application(
 function updating(given: History): World {
   const world = new World();
   world.behaviours['db'] = { health: 'healthy' };
-  if (given.hasCheck) world.behaviours['web'] = { health: 'healthy' };
+  if (given.hasCheck) world.behaviours['web'] = { health: 'healthy', roomForCopies: 2 };
   world.join('node2');
   world.connectNetworks();
   world.up(application(given, 0));

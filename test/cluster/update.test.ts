@@ -146,6 +146,60 @@ describe('updating several containers', () => {
     ]);
   });
 
+  describe('without `parallelism`', () => {
+    /** How many new containers start before each old one stops. */
+    const waves = (behaviour: Behaviour, config?: UpdateConfig): number[] =>
+      starts(
+        course(web('web:1', { scale: 12 }), web('web:2', { scale: 12 }, config), {
+          web: { health: 'healthy', ...behaviour },
+        }).log,
+      )
+        .map((one) => (one.endsWith('started') ? '+' : ' '))
+        .join('')
+        .trim()
+        .split(/ +/)
+        .map((one) => one.length);
+
+    test('one container goes first, and then a quarter at a time', () => {
+      const [first, ...later] = waves({ roomForCopies: 32 });
+      expect([first, Math.max(...later)]).toEqual([1, 3]);
+    });
+
+    test.for<[string, Behaviour, UpdateConfig | undefined, number]>([
+      ['the node has no room', { roomForCopies: 0 }, undefined, 1],
+      ['the node does not tell', {}, undefined, 1],
+      ['the old ones stop first', { roomForCopies: 32 }, { order: 'stop-first' }, 1],
+      ['the file has a delay', { roomForCopies: 32 }, { delay: '1ms' }, 1],
+      ['the file has a parallelism', { roomForCopies: 32 }, { parallelism: 1 }, 1],
+      ['the first one is still monitored', { roomForCopies: 32 }, { monitor: '60s' }, 1],
+    ])('it stays narrower if %s', ([, behaviour, config, widest]) => {
+      expect(Math.max(...waves(behaviour, config))).toBe(widest);
+    });
+
+    test.for([2, 3])(
+      'a node with room for %i never runs more additional containers',
+      (roomForCopies) => {
+        const behaviours = { web: { health: 'healthy', roomForCopies } } as const;
+        const { log } = course(web('web:1', { scale: 24 }), web('web:2', { scale: 24 }), behaviours);
+        let count = 0;
+        const counts = starts(log).map((one) => (count += one.endsWith('started') ? 1 : -1));
+        expect(Math.max(...counts)).toBe(roomForCopies);
+      },
+    );
+
+    test('a bad version meets one container', () => {
+      const world = new World();
+      world.behaviours['web'] = { health: 'healthy', roomForCopies: 32 };
+      world.up(deployment(web('web:1', { scale: 12 })));
+      world.settle();
+      const before = world.log.length;
+      world.behaviours['web:2'] = { health: 'unhealthy', roomForCopies: 32 };
+      world.up(deployment(web('web:2', { scale: 12 })));
+      world.settle(2000);
+      expect(starts(world.log.slice(before))).toEqual(['1-next started', '1-next stopped']);
+    });
+  });
+
   test('waits for `delay` before the next one, and for `monitor` at the end', () => {
     const world = new World();
     world.behaviours['web'] = { health: 'healthy' };

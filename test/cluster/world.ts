@@ -90,6 +90,7 @@ export type Behaviour = {
   readonly health?: 'healthy' | 'unhealthy' | 'starting';
   readonly rejects?: boolean;
   readonly hasVolumes?: boolean;
+  readonly roomForCopies?: number;
 };
 
 /** The state of a task on the simulated node. */
@@ -440,6 +441,8 @@ export class SimNode {
       restartCountDone: body?.restartDone ?? task.restartCount,
       error,
       image: { id: 'sha256:1', hasVolumes: behaviour.hasVolumes === true, hasHealthcheck: false },
+      ...(state === 'fetched' &&
+        behaviour.roomForCopies !== undefined && { roomForCopies: behaviour.roomForCopies }),
     };
   }
 

@@ -15,6 +15,7 @@ import { isAlive } from '../state/node-use.ts';
 import { hasHealthcheck } from './update-config.ts';
 import { updatePolicyOf, type UpdatePolicy } from '../../model/services/update-policy.ts';
 import { fail, failuresOf, reasonOfFailure } from './updates/update-failure.ts';
+import { countToBegin } from './updates/width.ts';
 import { presentVersion, versionOf } from './versions.ts';
 
 /** The containers of one slot, from the perspective of an update. */
@@ -46,7 +47,7 @@ type Moment = { readonly nowMs: number; readonly revision: number };
 const idle: UpdateStep = { service: null, turns: new Set(), wakeAtMs: null };
 
 /**
- * Decides which containers an update replaces next: `parallelism` slots at a time, the next ones `delay`
+ * Decides which containers an update replaces next: `parallelism` slots at a time or more (width.ts), the next ones `delay`
  * after a new container has become ready. If a new container fails, update-failure.ts decides.
  * Units: milliseconds of the leader's clock. Source: swarmkit, manager/orchestrator/update (idea); Compose
  * spec, `update_config`.
@@ -94,7 +95,7 @@ export function stepUpdate(
     return { ...idle, turns: new Set(begun.map((one) => one.slot)), wakeAtMs: recoveredMs };
   const state = { update, policy, slots, begun, outdated, nowMs };
   const tried = stepTrial(project, service, state);
-  return tried === null ? advance(state) : { ...idle, service: tried };
+  return tried === null ? advance(project, service, state) : { ...idle, service: tried };
 }
 
 /** Ends an update whose service has returned to the version that its containers still have; null if there is none. */
@@ -260,7 +261,7 @@ type UpdateState = {
   readonly nowMs: number;
 };
 
-function advance(state: UpdateState): UpdateStep {
+function advance(project: ProjectGraph, service: ServiceObject, state: UpdateState): UpdateStep {
   const { update, policy, begun, nowMs } = state;
   // Nothing waits for a slot in which the update has failed.
   const failedMs = new Map([
@@ -270,9 +271,12 @@ function advance(state: UpdateState): UpdateStep {
   const nextMs = ({ slot, successor }: Slot): number =>
     (failedMs.get(slot) ?? successor?.rollout?.readyMs ?? Infinity) + policy.delayMs;
   const busy = begun.filter((one) => nextMs(one) > nowMs);
-  const free = Math.max(0, policy.parallelism - busy.length);
   const waiting = state.outdated.filter((one) => !hasBegun(one));
-  const next = waiting.filter((one) => one.canBegin).slice(0, free);
+  const ready = waiting.filter((one) => one.canBegin);
+  const next = ready.slice(
+    0,
+    countToBegin({ project, service }, state, { waiting: ready, busyCount: busy.length }),
+  );
   const turns = new Set([...begun, ...next].map((one) => one.slot));
   if (waiting.length > 0) return { service: null, turns, wakeAtMs: earliest(busy.map(nextMs), nowMs) };
   const isReplaced = state.slots.every(({ slot, successor, hasOthers, isOutdated }) =>

@@ -10,7 +10,11 @@ import { type ObjectChanges, TrackedAssignment } from './tracked-assignment.ts';
 export type Receiver = (changes: ObjectChanges, revision: number) => void;
 
 /** `versions`: of the sections of the directory that the node has already. */
-export type Reader = { readonly nodeId: string; readonly versions: SectionVersions };
+export type Reader = {
+  readonly nodeId: string;
+  readonly versions: SectionVersions;
+  readonly readsRoutedChanges?: boolean;
+};
 
 /**
  * Keeps the assignments of all connected nodes up to date, in rounds: each covers all commits since the last one, so a
@@ -55,8 +59,8 @@ export class Assignments {
   }
 
   /** Sends a node what it lacks, and from then on its changes. Call it after a round with the same view. */
-  add(view: View, { nodeId, versions }: Reader, receiver: Receiver): void {
-    const tracked = new TrackedAssignment(nodeId, this.#directory);
+  add(view: View, { nodeId, versions, readsRoutedChanges }: Reader, receiver: Receiver): void {
+    const tracked = new TrackedAssignment(nodeId, this.#directory, readsRoutedChanges);
     this.#nodes.set(receiver, tracked);
     receiver(tracked.initial(view, versions), view.revision);
   }

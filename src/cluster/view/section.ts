@@ -1,4 +1,5 @@
 import type { Entry, SectionChanges, SectionUpdate } from '../../model/directory/sections.ts';
+import { type RoutedChange, routedChangeOf } from '../../model/directory/routed-change.ts';
 import { packTasks } from '../../model/directory/similar-tasks.ts';
 
 /** 64 bits. */
@@ -12,8 +13,8 @@ type Difference = {
 
 /** What has changed in a section since the last round. */
 export type SectionNews = {
-  /** The same object for all nodes, so that it is encoded once. */
-  readonly update: () => SectionUpdate;
+  /** The same object for all nodes that read the same form, so that it is encoded once. */
+  readonly update: (readsRoutedChanges: boolean) => SectionUpdate;
   /** The node that doesn't need it, because it is only about its own containers. */
   readonly notFor: string | null;
 };
@@ -72,12 +73,28 @@ export class Section {
     if (differences.length === 0) return null;
     this.#differences = [];
     const head = { section: this.name, version: this.version, isWhole: false };
-    let update: SectionUpdate | null = null;
+    let plain: SectionUpdate | null = null;
+    let short: SectionUpdate | null = null;
     return {
-      update: () => (update ??= { ...head, changes: changesOf(differences) }),
+      update: (readsRoutedChanges) =>
+        readsRoutedChanges
+          ? (short ??= { ...head, changes: withRoutedChanges(differences) })
+          : (plain ??= { ...head, changes: changesOf(differences) }),
       notFor: onlyNodeOf(differences),
     };
   }
+}
+
+function withRoutedChanges(differences: readonly Difference[]): SectionChanges {
+  const routed: RoutedChange[] = [];
+  const others: Difference[] = [];
+  for (const one of differences) {
+    const { before, now } = one;
+    if (before?.entry.kind === 'routed' && now?.entry.kind === 'routed')
+      routed.push(routedChangeOf(before.entry.value, now.entry.value));
+    else others.push(one);
+  }
+  return routed.length === 0 ? changesOf(others) : { ...changesOf(others), routed };
 }
 
 function changesOf(differences: readonly Difference[]): SectionChanges {

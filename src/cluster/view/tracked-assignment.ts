@@ -40,9 +40,9 @@ export class TrackedAssignment {
   /** How many tasks name a network, a volume, a secret or a config. */
   readonly #users = new Map<string, number>();
 
-  constructor(nodeId: string, directory: Directory) {
+  constructor(nodeId: string, directory: Directory, readsRoutedChanges: boolean = false) {
     this.#nodeId = nodeId;
-    this.#sections = new TrackedSections(nodeId, directory);
+    this.#sections = new TrackedSections(nodeId, directory, readsRoutedChanges);
   }
 
   /** Must be called once, first, with the view of the directory's last update. `versions`: what the node has. */

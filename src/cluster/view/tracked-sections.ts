@@ -25,9 +25,11 @@ const readsAll: NodeTraits = { hasProxy: true, isSpanned: true };
 export class TrackedSections {
   readonly #nodeId: string;
   readonly #directory: Directory;
+  readonly #readsRoutedChanges: boolean;
   #names = new Set<string>();
 
-  constructor(nodeId: string, directory: Directory) {
+  constructor(nodeId: string, directory: Directory, readsRoutedChanges: boolean) {
+    this.#readsRoutedChanges = readsRoutedChanges;
     this.#nodeId = nodeId;
     this.#directory = directory;
   }
@@ -69,7 +71,9 @@ export class TrackedSections {
     for (const name of left) names.delete(name);
     const sections = [...names.intersection(news)].flatMap((name) => {
       const one = news.get(name);
-      return one === undefined || one.notFor === this.#nodeId ? [] : one.update();
+      return one === undefined || one.notFor === this.#nodeId
+        ? []
+        : one.update(this.#readsRoutedChanges);
     });
     for (const name of wanted.difference(names)) {
       names.add(name);

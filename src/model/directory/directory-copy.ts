@@ -11,6 +11,7 @@ import {
   sectionNames,
   type SectionVersions,
 } from './sections.ts';
+import { withRoutedChange } from './routed-change.ts';
 import { unpackTasks } from './similar-tasks.ts';
 
 /** With the lists of an assignment, this is all that a node needs to continue after a restart. */
@@ -105,7 +106,11 @@ export class DirectoryCopy {
       for (const { section } of places) if (known.has(section)) this.#set(section, id, null, touched);
   }
 
-  #change(section: string, { put, tasks, states, gone }: SectionChanges, touched: Set<string>): void {
+  #change(
+    section: string,
+    { put, tasks, states, routed = [], gone }: SectionChanges,
+    touched: Set<string>,
+  ): void {
     for (const id of gone) this.#set(section, id, null, touched);
     for (const entry of put) this.#set(section, entry.value.id, entry, touched);
     for (const value of tasks.flatMap(unpackTasks))
@@ -115,6 +120,17 @@ export class DirectoryCopy {
         value.nodeId === this.#nodeId ? null : { kind: 'task', value },
         touched,
       );
+    for (const change of routed) {
+      const { id } = change.service;
+      const entry = this.#places.get(id)?.[0]?.entry;
+      if (entry?.kind === 'routed')
+        this.#set(
+          section,
+          id,
+          { kind: 'routed', value: withRoutedChange(entry.value, change) },
+          touched,
+        );
+    }
     for (const [id, state] of states) {
       const entry = this.#places.get(id)?.find((one) => one.section === section)?.entry;
       if (entry?.kind === 'task')

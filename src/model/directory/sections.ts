@@ -1,6 +1,7 @@
 import type { ClusterNode, ReachableService, RemoteTask, RemoteTaskState } from '../assignment.ts';
 import type { RoutedService } from '../ingress/ingress.ts';
 import type { NetworkObject } from '../objects.ts';
+import type { RoutedChange } from './routed-change.ts';
 
 // The directory is what several nodes have to know. It consists of sections, and all nodes that read a section get the
 // same updates of it. The version of a section is a hash of its entries, so it means the same to every leader.
@@ -42,6 +43,8 @@ export type SectionChanges = {
   readonly tasks: readonly SimilarTasks[];
   /** The IDs of tasks of which nothing else has changed. */
   readonly states: readonly (readonly [string, RemoteTaskState])[];
+  /** Only for nodes of version 0.5 or later; earlier ones get these in `put`. */
+  readonly routed?: readonly RoutedChange[];
   readonly gone: readonly string[];
 };
 

@@ -26,12 +26,19 @@ const memoryLevel = { freeShare: 0.1, freeBytes: 250e6 };
 /** If containers hold less, the machine is mainly used for something else, and no change to them would help. */
 const heldShareMin = 0.25;
 
+export function memoryLeftOf(
+  memoryFreeBytes: number,
+  { heldBytes, limitBytes }: ContainerMemory,
+): number {
+  return Math.max(0, Math.min(memoryFreeBytes, limitBytes - heldBytes));
+}
+
 /** The memory that is left for containers, if that is little. */
 export function memoryShortageOf(
   { memoryFreeBytes }: NodeUsage,
   { heldBytes, limitBytes }: ContainerMemory,
 ): { readonly freeBytes: number; readonly totalBytes: number } | null {
-  const freeBytes = Math.max(0, Math.min(memoryFreeBytes, limitBytes - heldBytes));
+  const freeBytes = memoryLeftOf(memoryFreeBytes, { heldBytes, limitBytes });
   const isLow = freeBytes < Math.min(memoryLevel.freeShare * limitBytes, memoryLevel.freeBytes);
   return isLow && heldBytes >= heldShareMin * limitBytes ? { freeBytes, totalBytes: limitBytes } : null;
 }

@@ -8,6 +8,8 @@ import type { Service } from '../project.ts';
 export type UpdatePolicy = {
   /** How many containers are replaced at a time; Infinity: all at once. */
   readonly parallelism: number;
+  /** The file sets no pace, so a start-first update may replace more at a time (updates/width.ts). */
+  readonly mayWiden: boolean;
   readonly delayMs: number;
   /** How long a new container is monitored after it has become ready. */
   readonly monitorMs: number;
@@ -18,6 +20,9 @@ export type UpdatePolicy = {
   readonly restartsMax: number;
 };
 
+/** An update that widens never replaces more containers at a time. */
+export const updateWidthMax = 32;
+
 const monitorDefaultMs = 5_000;
 /** Without an `update_config`, a program that crashes until its database is available gets a few attempts. */
 const defaultRestartsMax = 3;
@@ -27,6 +32,7 @@ export function updatePolicyOf(spec: Service, isRollback: boolean): UpdatePolicy
   const fallback = isRollback ? 'pause' : config === undefined ? 'safe-rollback' : 'pause';
   return {
     parallelism: config?.parallelism === 0 ? Infinity : (config?.parallelism ?? 1),
+    mayWiden: config?.parallelism === undefined && config?.delay === undefined,
     delayMs: durationMs(config?.delay) ?? 0,
     monitorMs: durationMs(config?.monitor) ?? (config === undefined ? 0 : monitorDefaultMs),
     failureAction: actionOf(config?.failure_action) ?? fallback,

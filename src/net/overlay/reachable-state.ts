@@ -23,6 +23,8 @@ type Filter = Pick<ReachableState, 'isReachable'> & {
   readonly apply: (state: NodeNetworkState) => NodeNetworkState;
 };
 
+const answersMax = 20_000;
+
 /** In: what to call when `isReachable` has changed. */
 export function createReachableState(onChange: () => void): ReachableState {
   let last: (Filter & { readonly key: string }) | null = null;
@@ -72,7 +74,16 @@ function isWithin(subnets: readonly string[]): (ip: string) => boolean {
 /** Objects that don't change stay the same, so that nothing is derived from them again. */
 function createFilter({ subnets, exceptions }: Unreachable): Filter {
   const isBehind = isWithin(subnets);
-  const isReachable = (ip: string): boolean => !isBehind(ip) || exceptions.includes(ip);
+  // Every change of a service asks about all its containers again.
+  const answers = new Map<string, boolean>();
+  const isReachable = (ip: string): boolean => {
+    const known = answers.get(ip);
+    if (known !== undefined) return known;
+    if (answers.size >= answersMax) answers.clear();
+    const answer = !isBehind(ip) || exceptions.includes(ip);
+    answers.set(ip, answer);
+    return answer;
+  };
   const preferred = <T extends { readonly ip: string }>(all: readonly T[]): readonly T[] => {
     const left = all.filter((one) => isReachable(one.ip));
     return left.length === 0 || left.length === all.length ? all : left;

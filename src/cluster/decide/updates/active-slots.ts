@@ -1,7 +1,7 @@
 import { derived } from '../../../base/derived.ts';
 import { isAvailable } from '../../../model/node-availability.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
-import { type UpdatePolicy, updatePolicyOf } from '../../../model/services/update-policy.ts';
+import { updatePolicyOf } from '../../../model/services/update-policy.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { moveOf } from '../../../model/task-move.ts';
 import { perNodes } from '../../state/per-nodes.ts';
@@ -12,6 +12,7 @@ import { presentUpdate } from '../update.ts';
 import { asVersionOf } from '../versions.ts';
 import { isUnproven } from './canary.ts';
 import { failuresOf } from './update-failure.ts';
+import { widthMaxOf } from './width.ts';
 
 /** A part of a service, in the orders of `wantedSlots`, `tasksOfService` and `sortedTasksInReach`. */
 export type ActiveSlots = {
@@ -22,8 +23,8 @@ export type ActiveSlots = {
 
 /**
  * The slots that a step of an update has to read; null: all of them. Most slots rest: they are queued for their turn,
- * or are already replaced. The pace only depends on the first `parallelism` queued slots, and on as many that were
- * replaced last. These also stand for the others when a decider asks whether any container is old, or has started.
+ * or are already replaced. The pace only depends on as many queued slots as may begin at once, on as many that were
+ * replaced last, and on the first that was replaced. These also stand for the others when a decider asks whether any container is old, or has started.
  * Bound: O(active slots + tasks that differ from the last call). The result does not depend on earlier calls.
  */
 export function activeSlots(view: View, service: ServiceObject): ActiveSlots | null {
@@ -45,8 +46,8 @@ const bookOf = derived((service: ServiceObject): SlotBook | null => {
   const update = presentUpdate(service);
   if (desired !== 'running' || update?.endedMs !== null || failuresOf(update).length > 0) return null;
   if ((places ?? spared ?? lentRoutes ?? run) !== undefined || isUnproven(service)) return null;
-  const policy = updatePolicyOf(spec, update.state === 'rollback_started');
-  return replicas > policy.parallelism ? new SlotBook(service, policy) : null;
+  const width = widthMaxOf(service, updatePolicyOf(spec, update.state === 'rollback_started'));
+  return replicas > width ? new SlotBook(service, width) : null;
 });
 
 /** The slots of each kind are sorted by `rank`, and then by their numbers. */
@@ -56,22 +57,24 @@ type Entry = Place & { readonly slot: number; readonly tasks: readonly TaskObjec
 /** The slots of a service in the view that was last asked about, which may be a draft or an earlier revision. */
 class SlotBook {
   readonly #service: ServiceObject;
-  readonly #policy: UpdatePolicy;
+  readonly #width: number;
   readonly #entries = new Map<number, Entry>();
   readonly #lists: Record<Place['kind'], Entry[]> = { busy: [], queued: [], replaced: [] };
   #tables: View['tables'] | null = null;
   #active: ActiveSlots | null = null;
 
-  constructor(service: ServiceObject, policy: UpdatePolicy) {
+  constructor(service: ServiceObject, width: number) {
     this.#service = service;
-    this.#policy = policy;
+    this.#width = width;
   }
 
   active(view: View): ActiveSlots {
     this.#follow(view);
     if (this.#active !== null) return this.#active;
-    const [{ busy, queued, replaced }, { parallelism }] = [this.#lists, this.#policy];
-    const entries = [...replaced.slice(-parallelism), ...busy, ...queued.slice(0, parallelism)];
+    const { busy, queued, replaced } = this.#lists;
+    const firstAt = positionOf(replaced, { kind: 'replaced', rank: 0, slot: 0, tasks: [] });
+    const standIns = new Set([...replaced.slice(firstAt, firstAt + 1), ...replaced.slice(-this.#width)]);
+    const entries = [...standIns, ...busy, ...queued.slice(0, this.#width)];
     const tasks = entries.sort((a, b) => a.slot - b.slot).flatMap((one) => one.tasks);
     return (this.#active = {
       wanted: entries.map((one) => one.slot).filter((slot) => isWantedSlot(this.#service, slot)),
@@ -134,7 +137,7 @@ class SlotBook {
     const [serving, next] = [tasks.find(servesWell), tasks.find(awaitsTurn)];
     if (serving === undefined || !tasks.every((one) => isOrdinary(view, service, one))) return busy;
     if (isCurrent(serving, service))
-      return tasks.length === 1 && serving.status.restarts < this.#policy.restartsMax
+      return tasks.length === 1 && serving.status.restarts === 0
         ? { kind: 'replaced', rank: serving.rollout?.readyMs ?? -1 }
         : busy;
     const isQueued = tasks.length === 2 && next !== undefined && isCurrent(next, service);

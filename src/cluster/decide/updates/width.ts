@@ -1,0 +1,61 @@
+import type { ServiceObject } from '../../../model/objects.ts';
+import type { ServiceUpdate } from '../../../model/service-update.ts';
+import { type UpdatePolicy, updateWidthMax } from '../../../model/services/update-policy.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
+import type { ProjectGraph } from '../facts.ts';
+import { updateOrderOf } from '../update-config.ts';
+import { failuresOf } from './update-failure.ts';
+
+/** A part of `Slot` in update.ts. */
+type Slot = { readonly successor: TaskObject | undefined; readonly hasOthers: boolean };
+
+type Progress = {
+  readonly update: ServiceUpdate;
+  readonly policy: UpdatePolicy;
+  readonly begun: readonly Slot[];
+  readonly nowMs: number;
+};
+
+/** The most containers that an update of this service replaces at a time. */
+export function widthMaxOf(
+  { replicas }: ServiceObject,
+  { parallelism, mayWiden }: UpdatePolicy,
+): number {
+  return mayWiden ? Math.max(1, Math.min(Math.ceil(replicas / 4), updateWidthMax)) : parallelism;
+}
+
+/**
+ * How many of the waiting slots may begin, in their order. Beyond `parallelism`, they only may when one new container
+ * has proved itself, the old ones keep serving, and their nodes have the memory for both.
+ */
+export function countToBegin(
+  { project, service }: { readonly project: ProjectGraph; readonly service: ServiceObject },
+  progress: Progress,
+  { waiting, busyCount }: { readonly waiting: readonly Slot[]; readonly busyCount: number },
+): number {
+  const { update, policy, begun } = progress;
+  const usualCount = Math.max(0, policy.parallelism - busyCount);
+  if (!policy.mayWiden || !isProven(progress)) return usualCount;
+  const isRollback = update.state === 'rollback_started';
+  // The node of each new container that runs beside an old one, which may be finishing its requests.
+  const doubledOn = begun.flatMap(({ successor, hasOthers }) => (hasOthers ? [successor?.nodeId] : []));
+  const candidates = waiting.slice(0, Math.max(0, widthMaxOf(service, policy) - busyCount));
+  for (const [index, { successor }] of candidates.entries()) {
+    const { order } = updateOrderOf(project, service, successor?.status.image, isRollback);
+    // One more container on a node is what any start-first update needs.
+    const room = Math.max(1, successor?.status.roomForCopies ?? 0);
+    const hasRoom = doubledOn.filter((nodeId) => nodeId === successor?.nodeId).length < room;
+    if (index >= usualCount && (order === 'stop-first' || !hasRoom)) return index;
+    doubledOn.push(successor?.nodeId);
+  }
+  return candidates.length;
+}
+
+/** A new container has been ready for the time of `monitor`, and none has been restarted or has failed. */
+function isProven({ update, policy, begun, nowMs }: Progress): boolean {
+  return (
+    failuresOf(update).length === 0 &&
+    begun.every(({ successor }) => successor?.status.restarts === 0) &&
+    begun.some(({ successor }) => (successor?.rollout?.readyMs ?? Infinity) + policy.monitorMs <= nowMs)
+  );
+}
