@@ -13,6 +13,18 @@ test('updates and scaling at the same time all apply', async () => {
   expect(Spec.Mode.Replicated.Replicas).toBe(2);
 });
 
+test('updates that wait all succeed, unless a later one undoes their change', async () => {
+  const { run, attempt } = await published('worker');
+  await run(`service create --name web ${image}`);
+  await Promise.all(['A', 'B', 'C'].map((name) => run(`service update --env-add ${name}=1 web`)));
+  const ends = await Promise.all(
+    [2, 3].map((value) => attempt(`service update --env-add A=${value} web`)),
+  );
+  const [{ Spec }] = JSON.parse(await run('service inspect web'));
+  const won = [2, 3].filter((_, index) => ends[index]?.startsWith('ok')).map((value) => `A=${value}`);
+  expect(Spec.TaskTemplate.ContainerSpec.Env.toSorted()).toEqual([...won, 'B=1', 'C=1']);
+});
+
 test('of two commands that create a service at the same time, one fails', async () => {
   const { run, attempt } = await published('worker');
   const names = ['A', 'B'];

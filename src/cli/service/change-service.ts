@@ -22,6 +22,7 @@ import { withKeys } from './object-keys.ts';
 import { wordsOf } from './read-flag.ts';
 import { serviceNameOf } from '../../model/services/names.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { isEqual } from '../../base/record.ts';
 import { limits } from '../../base/limits.ts';
 
 type Options = Readonly<Record<string, unknown>>;
@@ -54,24 +55,37 @@ async function runUpdate({ args: names, options }: Parsed, context: CliContext):
   if (options['rollback'] === true) return rollBack(context, service, options);
   await change(context, options, async function* (signal) {
     // The flags say what to change, so they also apply to a definition that somebody else has just stored.
+    let forceRecreate = options['force'] === true;
     for (let tries = 1; ; tries++) {
+      const { spec, version } = await withChange(context, service, options);
+      const place = { project: service.projectName, service: service.serviceName };
+      const resolving = text(options['image']) === null ? {} : resolvingOf(options);
       try {
-        return yield* update(context, service, { options, signal });
+        return yield* write(
+          context,
+          { ...place, body: { spec, version, forceRecreate } },
+          { resolving, signal },
+        );
       } catch (error) {
-        if (!isAppError(error, 'CLUSTER_VERSION_OUTDATED') || tries === limits.serviceUpdateTriesMax)
-          throw error;
+        if (tries === limits.serviceUpdateTriesMax) throw error;
+        if (isAppError(error, 'CLUSTER_VERSION_OUTDATED')) continue;
+        if (!isAppError(error, 'CLUSTER_OVERRULED')) throw error;
+        // A later update that keeps this change doesn't overrule it. The next try only waits for that update.
+        const later = await withChange(context, service, options);
+        if (!later.hasChange || isEqual(later.spec, spec)) throw error;
+        forceRecreate = false;
       }
     }
   });
   context.out.write(`${serviceNameOf(service)}\n`);
 }
 
-/** Applies the flags to the present definition. Errors: CLUSTER_VERSION_OUTDATED if that changes meanwhile. */
-async function* update(
+/** Applies the flags to the present definition. `hasChange`: the service already runs with what they ask for. */
+async function withChange(
   context: CliContext,
   service: ServiceSummary,
-  { options, signal }: { readonly options: Options; readonly signal: AbortSignal },
-): AsyncGenerator<ChangeEvent, void, undefined> {
+  options: Options,
+): Promise<{ readonly spec: Service; readonly version: number; readonly hasChange: boolean }> {
   const client = await context.daemon();
   const { summary, spec, names: known } = await readService(client, service);
   const [image, command] = [text(options['image']), text(options['args'])];
@@ -83,13 +97,8 @@ async function* update(
     ...(image === null ? {} : { image }),
     ...(command === null ? {} : { command: wordsOf('args', command) }),
   };
-  const place = { project: service.projectName, service: service.serviceName };
-  const body = { spec: changed, version: summary.version, forceRecreate: options['force'] === true };
-  yield* write(
-    context,
-    { ...place, body },
-    { resolving: image === null ? {} : resolvingOf(options), signal },
-  );
+  const hasChange = summary.desired === 'running' && isEqual(changed, spec);
+  return { spec: changed, version: summary.version, hasChange };
 }
 
 /** Stores a definition, with the user's logins for its image, and follows the change. */
