@@ -90,7 +90,7 @@ export function withoutOrphans(printer: ProgressPrinter): ProgressPrinter {
 }
 
 function printWarning(out: Output, event: ChangeEvent): void {
-  if (event.kind === 'warning') out.write(`WARN ${event.code}: ${event.message}\n`);
+  if (event.kind === 'warning') out.write(`${warningText(event)}\n`);
 }
 
 function plainPrinter(out: Output, isDryRun: boolean): ProgressPrinter {
@@ -196,9 +196,7 @@ function ttyPrinter(options: {
     aside,
     event: (event) => {
       if (event.kind === 'warning')
-        aside(() =>
-          out.write(`${paint('33;1', `WARN ${event.code}: ${event.message}`, options.isColoured)}\n`),
-        );
+        aside(() => out.write(`${paint('33;1', warningText(event), options.isColoured)}\n`));
       if (event.kind !== 'progress') return;
       const known = lines.get(event.id);
       const nowMs = options.nowMs();
@@ -290,4 +288,8 @@ function megabytes(bytes: number): string {
 
 function paint(code: string, text: string, isColoured: boolean): string {
   return isColoured ? `\u001b[${code}m${text}\u001b[0m` : text;
+}
+
+function warningText({ code, message }: { readonly code: string; readonly message: string }): string {
+  return code === '' ? `WARN ${message}` : `WARN ${code}: ${message}`;
 }

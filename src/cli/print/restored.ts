@@ -8,14 +8,11 @@ export function restoredText(report: unknown, dir: string): string {
   const parsed = parseTolerant(shape, report, 'report');
   assert(parsed.kind === 'parsed', 'the command and store-ops are of one version');
   const { changedMs, isSwarm, isAutolocked } = parsed.value;
-  const next = isSwarm
-    ? 'To start the swarm and print the command for its other nodes, run: flotilla swarm init'
-    : 'The applications start with the daemon, for example with: flotilla ps';
   return [
     `Restored the state of ${new Date(changedMs).toISOString()}${dir === '' ? '' : ` in ${dir}`}.`,
     ...(dir === '' ? [] : ['A daemon uses it once it is the directory "store" in its FLOTILLA_ROOT.']),
-    next,
-    'If all nodes were lost, this then restores the data of all backup schedules: flotilla backup recover',
+    'Start the daemon. If all nodes were lost, this restores the data of all backup schedules: flotilla backup recover',
+    ...(isSwarm ? ['To let other nodes return or join, run: flotilla swarm init'] : []),
     ...(isAutolocked
       ? [
           'Autolock is enabled, with the key from the time of the backup. To show it: flotilla swarm unlock-key',
