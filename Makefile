@@ -217,7 +217,7 @@ lab-limits: build  ## Try every limit on three simulated managers, and print the
 	$(recorded) scripts/lab.sh limits $(ONLY)
 
 .PHONY: bench
-bench: build     ## Run benchmarks, compared with other tools: [ONLY=name,…] [RUNS=n]
+bench: build     ## Measure what users wait for, or the named benchmarks: [ONLY=name,…] [RUNS=n] [RELEASE=commit]
 	scripts/bench.sh
 
 .PHONY: mutations

@@ -4,6 +4,7 @@
 # Without root, benchmarks that need it are left out.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+[ -z "${RELEASE:-}" ] || scripts/build-release.sh "$RELEASE" >&2
 [ "$(id -u)" = 0 ] || exec node test/bench/main.ts
 packaging/dependencies.sh >&2
 scripts/need.sh docker-registry=docker-registry curl=curl git=git unshare=util-linux pgrep=procps tini=tini \

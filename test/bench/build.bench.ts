@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type Bench, type BenchContext, type BenchLine, line, median, timed } from './harness.ts';
 import type { Side, Spent } from './measured-side.ts';
 import { image, type Pair, startPair } from './pair.ts';
+import { writeFiles } from './sample-files.ts';
 
 // Builds and pushes, compared with BuildKit and Docker. Each measured build contains something new, so that
 // it can't use the cache of an earlier round.
@@ -130,6 +131,23 @@ CMD ["httpd", "-f", "-h", "/www"]
   measured: async (side) => await side.compose('build-changed', ['up', '--build', '-d', '--wait']),
 });
 
+/** Dependencies that are copied first, and a source file that changes. */
+const large = benchOf({
+  name: 'build-large',
+  bar: '<= 0.85',
+  goal: '<= 0.7',
+  files: (folder) => {
+    writeFiles(join(folder, 'vendor'), { count: 18_000, eachBytes: 10_000 });
+    writeFiles(join(folder, 'src'), { count: 50, eachBytes: 2_000 });
+    writeFileSync(
+      join(folder, 'Dockerfile'),
+      `FROM ${image}\nCOPY vendor /app/vendor\nCOPY src /app/src\nRUN cat /app/src/main >/app/built\n`,
+    );
+  },
+  before: (_, folder, round) => writeFileSync(join(folder, 'src', 'main'), `${round}\n`),
+  measured: async (side) => await side.command('build-large', ['build', '-q', '-t', 'large', '.']),
+});
+
 const registryPort = 5999;
 const pushed = benchOf({
   name: 'push60',
@@ -181,7 +199,7 @@ function startRegistry(side: Side): Promise<{ readonly close: () => void }> {
   return started;
 }
 
-export const benches: readonly Bench[] = [cold, cached, manyFiles, changed, pushed];
+export const benches: readonly Bench[] = [cold, cached, manyFiles, changed, large, pushed];
 
 export async function close(): Promise<void> {
   for (const registry of registries.values()) (await registry).close();

@@ -149,7 +149,7 @@ const deploy: Bench = {
       );
       await first?.ok(['stack', 'rm', 'twelve']);
     }
-    return [figure('deploy-12-on-3-nodes', median(times), '<= 3', '<= 1.88')];
+    return [figure('deploy-12-on-3-nodes', median(times), '<= 3')];
   },
 };
 

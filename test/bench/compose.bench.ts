@@ -17,7 +17,7 @@ const budgets = {
   up: { bar: '<= 0.32', goal: '<= 0.25' },
   run: { bar: '<= 0.4', goal: '<= 0.35' },
   ps: { bar: '<= 0.8' },
-  noop: { bar: '<= 0.9', goal: '<= 0.6' },
+  noop: { bar: '<= 0.9' },
 };
 
 const settleMs = 3_000;
@@ -223,11 +223,7 @@ export const benches: readonly Bench[] = [
   cycleBench('compose/ps', 'ps', budgets.ps),
   cycleBench('noop', 'noop', budgets.noop),
   cycleBench('down10', 'down'),
-  idle(
-    'idle-after-work',
-    { bar: '<= 142', goal: '<= 120' },
-    (context) => (cycles ??= runCycles(context)),
-  ),
+  idle('idle-after-work', { bar: '<= 142' }, (context) => (cycles ??= runCycles(context))),
   hundred,
 ];
 

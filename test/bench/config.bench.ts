@@ -116,9 +116,7 @@ const thousand: Bench = {
       writeFileSync(join(folder, 'compose.yaml'), fileText(1000, shortServiceText));
       const times: number[] = [];
       for (let run = 0; run < context.runs; run += 1) times.push(await loadOnce(folder));
-      return [
-        line({ name: 'load1000', unit: 'ms', ours: median(times), bar: '<= 1100', goal: '<= 500' }),
-      ];
+      return [line({ name: 'load1000', unit: 'ms', ours: median(times), bar: '<= 1100' })];
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }

@@ -108,7 +108,7 @@ const cluster: Bench = {
           name: `footprint/${roles[index]}`,
           unit: 'MB',
           ours: exclusivePssBytes(pids) / 1e6,
-          ...(roles[index] === 'worker' ? { bar: '<= 144', goal: '<= 100' } : { bar: '<= 171' }),
+          ...(roles[index] === 'worker' ? { bar: '<= 144' } : { bar: '<= 171' }),
         });
       });
     } finally {

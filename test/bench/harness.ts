@@ -1,9 +1,21 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 
 /** The registry with the examples' base images, which scripts/bench.sh has started. */
 export const mirror: string = process.env['FLOTILLA_TEST_MIRROR'] ?? '';
+
+/** The commit of a release that is measured instead of this checkout; '' for none. */
+export const release: string = process.env['RELEASE'] ?? '';
+
+/** The command that is measured. */
+export const program: string = join(
+  import.meta.dirname,
+  '../..',
+  release === '' ? '' : `.cache/releases/${release}`,
+  'bin/flotilla',
+);
 
 /** For names that other runs can see. Each run has its own process IDs, so they are not unique. */
 export const runId: string = randomBytes(4).toString('hex');
@@ -160,6 +172,11 @@ export function processMemory(pid: number): { readonly rssBytes: number; readonl
   const field = (name: string): number =>
     Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(text)?.[1] ?? 0) * 1024;
   return { rssBytes: field('Rss'), pssBytes: field('Pss') };
+}
+
+/** The most that a process has ever had resident. */
+export function peakMb(pid: number): number {
+  return (Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024) / 1e6;
 }
 
 /** MemAvailable plus the free pages that the kernel keeps for each CPU, which vary by over 100 MB. */

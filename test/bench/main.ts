@@ -1,10 +1,28 @@
-// make bench [ONLY=name,…] [RUNS=n]: prints a JSON line for each result, and a table at the end. The exit code is 1 if
+// make bench [ONLY=name,…] [RUNS=n] [RELEASE=commit]: prints a JSON line for each result, and a table at the end. The exit code is 1 if
 // a budget is broken or a benchmark could not run.
 import { recordRuns } from '../record/record.ts';
 import { benchFiles, loadBenches } from './bench-files.ts';
-import type { BenchLine } from './harness.ts';
+import { type BenchLine, release } from './harness.ts';
 
-const only = (process.env['ONLY'] ?? '').split(',').filter((one) => one !== '');
+/** What users wait for. These have to fit into 20 minutes. */
+const byDefault = [
+  'backup/',
+  'build-changed',
+  'build-large',
+  'build10',
+  'build5000',
+  'compose/',
+  'down10',
+  'image-copy',
+  'noop',
+  'push-unread',
+  'scale/routed-update',
+  'update-30',
+  'volume/move',
+];
+
+const named = (process.env['ONLY'] ?? '').split(',').filter((one) => one !== '');
+const only = named.length === 0 ? byDefault : named;
 const runs = Number(process.env['RUNS'] ?? 5);
 const lines: BenchLine[] = [];
 const failures: string[] = [];
@@ -12,7 +30,7 @@ const failures: string[] = [];
 for (const file of benchFiles()) {
   const { benches, close } = await loadBenches(file);
   for (const bench of benches) {
-    if (only.length > 0 && !only.some((one) => `${bench.name}$`.startsWith(one))) continue;
+    if (!only.some((one) => one === 'all' || `${bench.name}$`.startsWith(one))) continue;
     if (bench.needsRoot && process.getuid?.() !== 0) {
       process.stderr.write(`${bench.name}: left out, it needs root\n`);
       continue;
@@ -28,7 +46,7 @@ for (const file of benchFiles()) {
         process.stdout.write(`${JSON.stringify(line)}\n`);
       }
       const seconds = (performance.now() - beganMs) / 1000;
-      if (results.length > 0 && results.every((one) => one.ok !== false))
+      if (release === '' && results.length > 0 && results.every((one) => one.ok !== false))
         recordRuns([{ name: `bench/${bench.name}`, result: 'passed', seconds }]);
     } catch (error) {
       failures.push(bench.name);

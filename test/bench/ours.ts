@@ -5,17 +5,16 @@ import { join } from 'node:path';
 import { instanceOf } from '../../src/membership/identity.ts';
 import { kernelNames } from '../../src/net/link-names.ts';
 import { makeCpuGroup } from './cpu-group.ts';
-import { mirror, processMemory, timed } from './harness.ts';
+import { mirror, peakMb, processMemory, program as flotilla, timed } from './harness.ts';
 import { type Side, spend } from './measured-side.ts';
 
 export const home: string = join(import.meta.dirname, '..', '..');
-const flotilla = join(home, 'bin', 'flotilla');
 
 /** A separate Flotilla with its own data, sockets and kernel names. */
 export async function startOurs(options: {
   readonly image: string;
   readonly env?: Readonly<Record<string, string>>;
-}): Promise<Side> {
+}): Promise<Side & { readonly peakMb: () => number }> {
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
   writeFileSync(
     join(dir, 'config.json'),
@@ -73,6 +72,7 @@ export async function startOurs(options: {
     dockerSocket: join(dir, 'run', 'docker.sock'),
     network: [],
     residentBytes: () => processMemory(pid).rssBytes,
+    peakMb: () => peakMb(pid),
     group,
     close,
   };

@@ -111,7 +111,6 @@ const scale: Bench = {
         unit: 's',
         ours: figures.loadedS,
         bar: '<= 3.5',
-        goal: '<= 1.5',
       }),
       line({ name: 'overlay/5000-services-memory', unit: 'MB', ours: figures.memoryMb }),
       line({ name: 'overlay/flap', unit: 'ms', ours: figures.flapMs }),

@@ -74,7 +74,6 @@ const pull60: Bench = {
           peer: result.peer,
           peerName: 'curl | tar xz; sync',
           bar: '<= 1.6',
-          goal: '<= 1.05',
         }),
         line({ name: 'pull60-again', unit: 'ms', ours: median(again) }),
       ];

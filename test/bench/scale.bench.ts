@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listNodes } from '../../src/api/nodes.ts';
 import { listTasks } from '../../src/api/tasks.ts';
@@ -9,6 +8,7 @@ import {
   type BenchLine,
   type Limits,
   line,
+  peakMb,
   processCpuMs,
 } from './harness.ts';
 import {
@@ -16,6 +16,7 @@ import {
   type LargeCluster,
   openLargeCluster,
   type RealManager,
+  type Rolling,
   rollOut,
   runningCount,
   type Size,
@@ -37,11 +38,6 @@ function stopwatch({ pid }: RealManager): () => Mark {
     seconds: (performance.now() - beganMs) / 1000,
     cpuSeconds: (processCpuMs(pid) - cpuMs) / 1000,
   });
-}
-
-/** The most that the daemon has ever had resident. */
-function peakMb({ pid }: RealManager): number {
-  return (Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024) / 1e6;
 }
 
 async function fill(
@@ -145,7 +141,7 @@ async function leaderLines(
     .map((since) => since())
     .sort((a, b) => b.cpuSeconds - a.cpuSeconds);
   const sentMb = (cluster.counts().receivedBytes - receivedBytes) / 1e6;
-  const peak = Math.max(...others.map(peakMb));
+  const peak = Math.max(...others.map((one) => peakMb(one.pid)));
   await sleep(10_000);
   // A node that was down for a moment has another version.
   const down = (await second.client.call(listNodes, {})).filter(
@@ -170,11 +166,11 @@ const largeCluster: Bench = {
     try {
       const [manager] = cluster.managers;
       const marks = await fill(cluster, large);
-      context.note(`${JSON.stringify(marks)}, ${peakMb(manager).toFixed(0)} MB`);
-      const limits = { back: { goal: '<= 10' }, memory: { bar: '<= 1100', goal: '<= 600' } };
+      context.note(`${JSON.stringify(marks)}, ${peakMb(manager.pid).toFixed(0)} MB`);
+      const limits = { back: {}, memory: { bar: '<= 1100' } };
       const rate = tasksOf(large) / marks.placed.seconds;
       return [
-        line({ name: 'scale/placements', unit: '/s', ours: rate, bar: '>= 220', goal: '>= 1000' }),
+        line({ name: 'scale/placements', unit: '/s', ours: rate, bar: '>= 220' }),
         ...Object.entries(marks).flatMap(([name, mark]) => timeLines(`scale/${name}`, mark)),
         line({ name: 'scale/sent', unit: 'MB', ours: cluster.counts().receivedBytes / 1e6 }),
         await idleLine(manager),
@@ -182,9 +178,8 @@ const largeCluster: Bench = {
         line({
           name: 'scale/memory',
           unit: 'MB',
-          ours: peakMb(manager),
+          ours: peakMb(manager.pid),
           bar: '<= 1100',
-          goal: '<= 600',
         }),
         ...(await leaderLines(cluster, { name: 'scale/leader', size: large, limits }, context)),
       ];
@@ -201,9 +196,9 @@ async function costOf(size: Size): Promise<Cost> {
   const cluster = await openLargeCluster(size, 1);
   try {
     const [manager] = cluster.managers;
-    const emptyMb = peakMb(manager);
+    const emptyMb = peakMb(manager.pid);
     const { joined, running } = await fill(cluster, size);
-    return { ...running, joinSeconds: joined.seconds, mb: peakMb(manager) - emptyMb };
+    return { ...running, joinSeconds: joined.seconds, mb: peakMb(manager.pid) - emptyMb };
   } finally {
     await cluster.close();
   }
@@ -234,9 +229,7 @@ function tenTimes(axis: string, size: Size): Bench {
           ...limits,
         });
       const joins =
-        size.nodes === tenth.nodes
-          ? []
-          : [compared('join', 's', 'joinSeconds', { bar: '<= 15', goal: '<= 11' })];
+        size.nodes === tenth.nodes ? [] : [compared('join', 's', 'joinSeconds', { bar: '<= 15' })];
       return [
         ...joins,
         compared('time', 's', 'seconds'),
@@ -268,9 +261,9 @@ const threeHundred: Bench = {
           peerName: 'a tenth',
           ...limits,
         });
-      const limits = { back: { bar: '<= 12', goal: '<= 5' } };
+      const limits = { back: { bar: '<= 12' } };
       return [
-        compared('deploy', 'seconds', { bar: '<= 15', goal: '<= 12' }),
+        compared('deploy', 'seconds', { bar: '<= 15' }),
         compared('deploy-cpu', 'cpuSeconds'),
         line({ name: `${name}-sent`, unit: 'MB', ours: cluster.counts().receivedBytes / 1e6 }),
         ...(await leaderLines(cluster, { name: `${name}-leader`, size, limits }, context)),
@@ -281,15 +274,16 @@ const threeHundred: Bench = {
   },
 };
 
-/** Of a rolling update of one service, on a hundred nodes. */
-async function updateCost(replicas: number): Promise<Mark> {
-  const cluster = await openLargeCluster({ nodes: tenth.nodes, applications: 1, replicas }, 1);
+/** Of a rolling update of one service, on simulated nodes. */
+async function updateCost(rolling: Rolling, nodes: number = tenth.nodes): Promise<Mark> {
+  const { replicas } = rolling;
+  const cluster = await openLargeCluster({ nodes, applications: 1, replicas }, 1);
   try {
     const [manager] = cluster.managers;
     await cluster.joinAgents();
-    await rollOut(manager, replicas, 1);
+    await rollOut(manager, rolling, 1);
     const since = stopwatch(manager);
-    await rollOut(manager, replicas, 2);
+    await rollOut(manager, rolling, 2);
     const cost = since();
     await cluster.until('all containers were replaced', () => cluster.counts().running === 2 * replicas);
     return cost;
@@ -302,7 +296,10 @@ const rollingUpdate: Bench = {
   name: 'scale/ten-times-update',
   needsRoot: true,
   run: async () => {
-    const [small, cost] = [await updateCost(500 * factor), await updateCost(5_000 * factor)];
+    const [small, cost] = [
+      await updateCost({ replicas: 500 * factor }),
+      await updateCost({ replicas: 5_000 * factor }),
+    ];
     const compared = (what: string, key: keyof Mark): BenchLine =>
       line({
         name: `${rollingUpdate.name}-${what}`,
@@ -311,9 +308,28 @@ const rollingUpdate: Bench = {
         peer: small[key],
         peerName: 'a tenth',
         bar: '<= 13',
-        goal: '<= 11',
       });
     return [compared('time', 'seconds'), compared('cpu', 'cpuSeconds')];
+  },
+};
+
+/** On the largest cluster that Flotilla is made for. */
+const routedUpdate: Bench = {
+  name: 'scale/routed-update',
+  needsRoot: true,
+  run: async () => {
+    const small = await updateCost({ replicas: 100, hasRoute: true }, 30);
+    const cost = await updateCost({ replicas: 1_000, hasRoute: true }, 30);
+    return (['seconds', 'cpuSeconds'] as const).map((key) =>
+      line({
+        name: `${routedUpdate.name}: 1,000 replicas, ${key === 'seconds' ? 'time' : "the leader's CPU"}`,
+        unit: 's',
+        ours: cost[key],
+        peer: small[key],
+        peerName: '100 replicas',
+        bar: '<= 12',
+      }),
+    );
   },
 };
 
@@ -324,4 +340,5 @@ export const benches: readonly Bench[] = [
   tenTimes('services', { ...tenth, applications: 10 * tenth.applications }),
   tenTimes('tasks', { ...tenth, replicas: 10 * tenth.replicas }),
   rollingUpdate,
+  routedUpdate,
 ];

@@ -26,7 +26,7 @@ async function loadOf(setup: LoadSetup): Promise<LoadResult> {
 }
 
 /** The throughput with this many clients, a few seconds each, alternating. */
-function writes(members: number, goals: Readonly<Record<number, string>>): Bench {
+function writes(members: number): Bench {
   return {
     name: `store/writes-${members}`,
     needsRoot: false,
@@ -40,15 +40,8 @@ function writes(members: number, goals: Readonly<Record<number, string>>): Bench
         if (peer !== null) sides.push(peer);
         const lines: BenchLine[] = [];
         const clientFolder = peer === null ? null : etcdClient(context);
-        for (const [clients, goal] of Object.entries(goals))
-          lines.push(
-            ...(await writesLines(
-              context,
-              { members, clients: Number(clients), goal, clientFolder },
-              ours,
-              peer,
-            )),
-          );
+        for (const clients of [1, 32, 128])
+          lines.push(...(await writesLines(context, { members, clients, clientFolder }, ours, peer)));
         return lines;
       } finally {
         await Promise.all(sides.map((side) => side.close()));
@@ -77,7 +70,6 @@ const settleMs = { single: 20_000, many: 5000 } as const;
 type WritesSetup = {
   readonly members: number;
   readonly clients: number;
-  readonly goal: string;
   readonly clientFolder: string | null;
 };
 
@@ -128,7 +120,6 @@ async function writesLines(
       peer: median(measured[kind]),
       peerName: `etcd ${etcd?.version ?? ''}, ${client}`,
       bar: what.members > 1 && what.clients === 1 ? '>= 0.65' : '>= 1',
-      goal: what.goal,
     });
   return [
     beside('etcd', 'bare client'),
@@ -218,8 +209,8 @@ const start: Bench = {
 mkdirSync(folder, { recursive: true });
 
 export const benches: readonly Bench[] = [
-  writes(1, { 1: '>= 1.1', 32: '>= 3', 128: '>= 4' }),
-  writes(3, { 1: '>= 1.05', 32: '>= 2', 128: '>= 2' }),
+  writes(1),
+  writes(3),
   single,
   failover,
   stall,

@@ -13,7 +13,7 @@ import { deployment, service } from '../../cluster/world.ts';
 import { openLab } from '../../lab/lab.ts';
 import type { Machine } from '../../lab/machine.ts';
 import type { Counts } from './simulated-agent.ts';
-import { mirror } from '../harness.ts';
+import { mirror, program } from '../harness.ts';
 
 /** Each application has one network and `servicesPerApplication` services. */
 export type Size = { readonly nodes: number; readonly applications: number; readonly replicas: number };
@@ -54,6 +54,7 @@ export async function openLargeCluster(size: Size, managerCount: number): Promis
   const lab = await openLab({
     nodes: managerCount + 1,
     mirror,
+    program,
   });
   try {
     const host = lab.machines[managerCount];
@@ -157,10 +158,12 @@ export async function deployAll({ client }: RealManager, size: Size): Promise<vo
   await Promise.all(Array.from({ length: requestsAtOnce }, deployInTurn));
 }
 
+export type Rolling = { readonly replicas: number; readonly hasRoute?: boolean };
+
 /** Resolves when the only service of an application runs in this version. */
 export async function rollOut(
   { client }: RealManager,
-  replicas: number,
+  { replicas, hasRoute = false }: Rolling,
   version: number,
 ): Promise<void> {
   const project = 'rolling';
@@ -169,7 +172,12 @@ export async function rollOut(
     placement: {},
     update_config: { parallelism: updateParallelism, monitor: '0s' },
   };
-  const web = { ...serviceOf(`${project}${version}`, replicas), deploy };
+  const routes = [{ host: 'shop.example.com', port: 8080, tls: 'off' }];
+  const web = {
+    ...serviceOf(`${project}${version}`, replicas),
+    deploy,
+    ...(hasRoute && { 'x-ingress': routes }),
+  };
   const body = { deployment: deploymentOf(project, { web }), goal: 'started' } as const;
   for await (const event of client.events(upProject, { project, body }))
     if (event.kind === 'progress' && event.status === 'error') throw new Error(JSON.stringify(event));

@@ -1,8 +1,9 @@
 import { cpSync, existsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../e2e/product/world.ts';
-import { flotilla, type Machine } from '../../lab/machine.ts';
+import type { Machine } from '../../lab/machine.ts';
 import { runProcess, type RunOptions } from '../../run-process.ts';
+import { program } from '../harness.ts';
 import { home } from '../ours.ts';
 import { installPeers } from '../peers/docker.ts';
 
@@ -36,7 +37,7 @@ function runner(machine: Machine, command: readonly string[]): SwarmNode['run'] 
 }
 
 export const startFlotilla: StartNode = async (machine) => {
-  const run = runner(machine, [flotilla]);
+  const run = runner(machine, [program]);
   await run('info');
   return {
     machine,

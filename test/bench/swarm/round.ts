@@ -4,6 +4,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../e2e/product/world.ts';
 import { cutPower, type Lab, openLab } from '../../lab/lab.ts';
+import { program } from '../harness.ts';
 import { runProcess } from '../../run-process.ts';
 import { secondsOf } from '../harness.ts';
 import { exclusivePssBytes, programOf } from '../process-set.ts';
@@ -23,7 +24,7 @@ const settleMs = 10_000;
 
 /** Takes a new cluster of three managers and a worker through every step. All nodes have the images beforehand. */
 export async function* measureRound(start: StartNode, mirror: string): AsyncGenerator<Figure> {
-  const lab = await openLab({ nodes: 4, mirror });
+  const lab = await openLab({ nodes: 4, mirror, program });
   try {
     const registry = lab.relay(Number(new URL(mirror).port));
     const nodes = await Promise.all(lab.machines.map((one) => start(one, registry)));
