@@ -319,6 +319,6 @@ export function realPathOrSame(path: string): Promise<string> {
   return attempt;
 }
 
-export async function isOnSameDisk(first: string, second: string): Promise<boolean> {
-  return (await stat(first)).dev === (await stat(second)).dev;
+export async function deviceOf(path: string): Promise<number> {
+  return (await stat(path)).dev;
 }

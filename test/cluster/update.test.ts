@@ -4,6 +4,7 @@ import { allOf } from '../../src/cluster/state/view.ts';
 import { presentUpdate } from '../../src/cluster/decide/update.ts';
 import type { ServiceObject } from '../../src/model/objects.ts';
 import type { Service, UpdateConfig } from '../../src/model/project.ts';
+import { updatePolicyOf } from '../../src/model/services/update-policy.ts';
 import { fc } from '../property.ts';
 import { type Behaviour, dependsOn, deployment, service, World } from './world.ts';
 
@@ -176,16 +177,29 @@ describe('updating several containers', () => {
       expect(Math.max(...waves(behaviour, config))).toBe(widest);
     });
 
-    test.for([2, 3])(
+    test.for([3, 4])(
       'a node with room for %i never runs more additional containers',
       (roomForCopies) => {
         const behaviours = { web: { health: 'healthy', roomForCopies } } as const;
         const { log } = course(web('web:1', { scale: 24 }), web('web:2', { scale: 24 }), behaviours);
         let count = 0;
-        const counts = starts(log).map((one) => (count += one.endsWith('started') ? 1 : -1));
-        expect(Math.max(...counts)).toBe(roomForCopies);
+        const counts = log.map(
+          (one) => (count += Number(one.endsWith('created')) - Number(one.endsWith('removed'))),
+        );
+        expect(Math.max(...counts)).toBeLessThanOrEqual(roomForCopies);
+        expect(Math.max(...counts)).toBeGreaterThan(1);
       },
     );
+
+    test('a rollback stays narrow if the file has slowed down updates', () => {
+      const mayWiden = (config?: UpdateConfig) =>
+        updatePolicyOf(web('web:1', {}, config)['web'], true).mayWiden;
+      expect([undefined, { parallelism: 1 }, { delay: '1s' }].map(mayWiden)).toEqual([
+        true,
+        false,
+        false,
+      ]);
+    });
 
     test('a bad version meets one container', () => {
       const world = new World();

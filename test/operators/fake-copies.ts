@@ -23,6 +23,8 @@ export async function takeStillCopy(
   return { timeMs: machine.process.clock.nowMs(), pauseMs: 0, dirs };
 }
 
+export const keepStillCopy = dropStillCopy;
+
 export async function dropStillCopy(engine: Engine, id: string): Promise<void> {
   removeCopies(dirname(stillCopyOf(engine, id, '').dir));
 }

@@ -68,12 +68,12 @@ export async function saveFiles(
     return { saved: await guarded(repository.signal) };
   }
   // Restic finds the parent of a snapshot by its path.
-  const id = `backup.${sha256Hex(sources.map((one) => (one.isFile ? `${one.path}//` : one.path)).join('\0')).slice(0, 16)}`;
+  const named = sources.map(({ path, isFile }) => (isFile ? `file ${path}` : path));
+  const id = `backup.${sha256Hex(named.join('\0')).slice(0, 16)}`;
   const writers = (): string[] => [
     ...new Set([...writersOf(engine, names), ...pathWriters(engine, sources)]),
   ];
   const gaps = await flushRedis(context, writers(), repository.signal);
-  let isKept = false;
   try {
     const copy = await takeCopy(context, {
       id,
@@ -82,23 +82,33 @@ export async function saveFiles(
       pauseMsMax,
       signal: repository.signal,
     });
-    if (typeof copy === 'string') return { obstacle: copy };
+    if (typeof copy === 'string') {
+      await dropStillCopy(engine, id);
+      return { obstacle: copy };
+    }
     const saved = await upload(copy.dirs, repository.signal);
     // Unchanged files keep their inodes and times in the copy, so restic doesn't read them at the next backup.
-    isKept = true;
     await keepStillCopy(engine, id, {
-      usedBytes: copy.usedBytes,
-      hasOriginal: () => areAllThere(sources),
+      sources: paths,
+      usedBytes: saved.reduce((sum, one) => sum + one.sizeBytes, 0),
+      hasOriginal: () => areAllThere(engine, sources),
     });
     return { saved, pauseMs: copy.pauseMs, gaps };
-  } finally {
-    if (!isKept) await dropStillCopy(engine, id);
+  } catch (error) {
+    await dropStillCopy(engine, id);
+    throw error;
   }
 }
 
-async function areAllThere(sources: readonly Source[]): Promise<boolean> {
-  for (const { place, path } of sources)
-    if (!(await pathExists(place.kind === 'path' ? place.name : path))) return false;
+async function areAllThere({ volumes }: Engine, sources: readonly Source[]): Promise<boolean> {
+  for (const { place, origin } of sources) {
+    const volume = place.kind === 'volume' ? await volumes.get(place.name) : null;
+    const isThere =
+      place.kind === 'path'
+        ? await pathExists(place.name)
+        : volume !== null && originOf(volume) === origin;
+    if (!isThere) return false;
+  }
   return true;
 }
 

@@ -1,5 +1,5 @@
 import { sha256Hex } from '../../base/sha256.ts';
-import { keptCopies } from '../../engine/volume/kept-copies.ts';
+import { cachedCopies } from '../../engine/volume/cached-copies.ts';
 import {
   ensureDir,
   pathExists,
@@ -23,8 +23,6 @@ type Places = {
   readonly scratchDir: string;
 };
 
-type Use = { readonly runs: number; readonly usedBytes: number };
-
 let lastMove: Promise<unknown> = Promise.resolve();
 
 /** A run may begin while the one before it ends. */
@@ -42,7 +40,7 @@ export class KeptCheckout {
   readonly #parts: Pick<Context, 'daemon' | 'queries'>;
   readonly #places: Places;
   readonly #keptDir: string;
-  #use: Use | null = null;
+  #earlierRuns = 0;
 
   constructor(parts: Pick<Context, 'daemon' | 'queries'>, places: Places) {
     const { project, source } = places;
@@ -65,12 +63,12 @@ export class KeptCheckout {
   async #take(): Promise<void> {
     const { dir, scratchDir } = this.#places;
     const kept = this.#keptDir;
-    await keptCopies.reclaim(kept);
-    const use = await readTextIfThere(`${kept}/use`);
-    if (use !== null) {
+    await cachedCopies.reclaim(kept);
+    const runs = await readTextIfThere(`${kept}/runs`);
+    if (runs !== null) {
       await renamePath(`${kept}/files`, dir);
       await renamePath(`${kept}/git`, scratchDir);
-      this.#use = JSON.parse(use);
+      this.#earlierRuns = Number(runs);
     }
     await removeTree(kept);
   }
@@ -78,16 +76,22 @@ export class KeptCheckout {
   async #keep(): Promise<void> {
     const { project, source, dir, scratchDir } = this.#places;
     const kept = this.#keptDir;
-    const runs = (this.#use?.runs ?? 0) + 1;
+    const runs = this.#earlierRuns + 1;
     if (runs >= runsMax || (await pathExists(kept))) return;
-    const usedBytes =
-      this.#use?.usedBytes ??
-      [...(await treeSizes([dir, scratchDir])).values()].reduce((a, b) => a + b, 0);
-    await ensureDir(kept, 0o700);
-    await renamePath(dir, `${kept}/files`);
-    await renamePath(scratchDir, `${kept}/git`);
-    await writeFileWhole(`${kept}/use`, JSON.stringify({ runs, usedBytes }));
+    const usedBytes = [...(await treeSizes([dir, scratchDir])).values()].reduce(
+      (sum, one) => sum + one,
+      0,
+    );
+    try {
+      await ensureDir(kept, 0o700);
+      await renamePath(dir, `${kept}/files`);
+      await renamePath(scratchDir, `${kept}/git`);
+      await writeFileWhole(`${kept}/runs`, String(runs));
+    } catch (error) {
+      await removeTree(kept);
+      throw error;
+    }
     const hasOriginal = (): boolean => gitSourceOf(this.#parts.queries, project)?.id === source.id;
-    await keptCopies.keep(kept, { usedBytes, hasOriginal });
+    await cachedCopies.keep(kept, { usedBytes, hasOriginal });
   }
 }

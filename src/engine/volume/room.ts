@@ -2,22 +2,22 @@ import { AppError } from '../../base/app-error.ts';
 import { bytesAbove } from '../../model/free-space.ts';
 import { diskSpace } from '../../os/files.ts';
 import { realClock } from '../../os/real-clock.ts';
-import { keptCopies } from './kept-copies.ts';
+import { cachedCopies } from './cached-copies.ts';
 
 const checkMs = 50;
 
 /** What a copy may use of a disk; negative if the disk is nearly full. */
 export async function roomIn(dir: string, reserveBytes?: number): Promise<number> {
-  await keptCopies.giveWay();
+  await cachedCopies.giveWay();
   const disk = await diskSpace(dir);
-  const keptBytes = await keptCopies.bytesOnDiskOf(dir);
+  const keptBytes = await cachedCopies.bytesOnDiskOf(dir);
   return (
     keptBytes +
     (reserveBytes === undefined ? bytesAbove('reserve', disk) : disk.freeBytes - reserveBytes)
   );
 }
 
-/** The free space of a disk once the kept copies have given way, which they do during `withinRoom`. */
+/** The free space of a disk once the cached copies have given way, which they do during `withinRoom`. */
 export function usableBytes(dir: string): Promise<number> {
   return roomIn(dir, 0);
 }

@@ -12,11 +12,12 @@ import {
   complete,
   completeIfIdle,
   filesOf,
+  hasExactTimes,
   type StillCopy,
 } from '../../os/standby/still-copy.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Engine as WholeEngine } from '../engine.ts';
-import { keptCopies, type KeptCopy } from './kept-copies.ts';
+import { cachedCopies, type CachedCopy } from './cached-copies.ts';
 import { roomIn, withinRoom } from './room.ts';
 import { checkVolumeName } from './volume-files.ts';
 
@@ -42,17 +43,16 @@ type Wanted = {
 export async function takeStillCopy(
   engine: Engine,
   wanted: Wanted,
-): Promise<Pause & { readonly dirs: readonly string[]; readonly usedBytes: number }> {
+): Promise<Pause & { readonly dirs: readonly string[] }> {
   const { id, sources, signal } = wanted;
   const copies = sources.map((source) => stillCopyOf(engine, id, source));
-  await keptCopies.reclaim(placeOf(engine, id));
+  await cachedCopies.reclaim(placeOf(engine, id));
   try {
-    let usedBytes = 0;
     for (const copy of copies) {
-      usedBytes += await checkSpace(copy, signal);
+      await checkSpace(copy, signal);
       await withinRoom(copy, signal, (until) => approach(copy, until));
     }
-    return { ...(await completeAll(engine, wanted, copies)), dirs: copies.map(filesOf), usedBytes };
+    return { ...(await completeAll(engine, wanted, copies)), dirs: copies.map(filesOf) };
   } catch (error) {
     if (signal.aborted || isAppError(error, 'ENGINE_PAUSE_EXCEEDED')) throw error;
     // The disk may be full, and the containers need it more.
@@ -62,13 +62,22 @@ export async function takeStillCopy(
 }
 
 export async function dropStillCopy(engine: Engine, id: string): Promise<void> {
-  await keptCopies.reclaim(placeOf(engine, id));
+  await cachedCopies.reclaim(placeOf(engine, id));
   await removeTree(placeOf(engine, id));
 }
 
-/** Leaves a copy for the next call with its ID, as long as the disk can spare it (kept-copies.ts). */
-export async function keepStillCopy(engine: Engine, id: string, copy: KeptCopy): Promise<void> {
-  await keptCopies.keep(placeOf(engine, id), copy);
+/**
+ * Leaves a copy for the next call with its ID, as long as the disk can spare it (cached-copies.ts). It is dropped if
+ * that call could miss a change.
+ */
+export async function keepStillCopy(
+  engine: Engine,
+  id: string,
+  { sources, ...copy }: CachedCopy & Pick<Wanted, 'sources'>,
+): Promise<void> {
+  const areExact = await Promise.all(sources.map((one) => hasExactTimes(one).catch(() => false)));
+  if (areExact.includes(false)) await dropStillCopy(engine, id);
+  else await cachedCopies.keep(placeOf(engine, id), copy);
 }
 
 export function stillCopyOf(engine: Engine, id: string, source: string): StillCopy {
@@ -139,18 +148,17 @@ async function changedAmong(
   ];
 }
 
-/** Returns the space that the whole copy takes. */
-async function checkSpace(copy: StillCopy, signal: AbortSignal): Promise<number> {
+async function checkSpace(copy: StillCopy, signal: AbortSignal): Promise<void> {
   await ensureDir(copy.dir, 0o700);
-  const wholeBytes = (await hasReflinks(copy, signal)) ? 0 : await sizeOf(copy.source);
-  const sizeBytes = wholeBytes === 0 ? 0 : wholeBytes - (await sizeOf(filesOf(copy)));
+  const sizeBytes = (await hasReflinks(copy, signal))
+    ? 0
+    : (await sizeOf(copy.source)) - (await sizeOf(filesOf(copy)));
   const roomBytes = await roomIn(copy.dir);
   if (sizeBytes > roomBytes)
     throw copyError(
       `the copy needs ${humanSize(sizeBytes)} on the volume's own node, ` +
         `which can spare ${humanSize(Math.max(0, roomBytes))}`,
     );
-  return wholeBytes;
 }
 
 async function sizeOf(path: string): Promise<number> {

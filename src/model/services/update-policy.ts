@@ -32,7 +32,10 @@ export function updatePolicyOf(spec: Service, isRollback: boolean): UpdatePolicy
   const fallback = isRollback ? 'pause' : config === undefined ? 'safe-rollback' : 'pause';
   return {
     parallelism: config?.parallelism === 0 ? Infinity : (config?.parallelism ?? 1),
-    mayWiden: config?.parallelism === undefined && config?.delay === undefined,
+    // Whoever has slowed down updates doesn't want a rollback to hurry either.
+    mayWiden: [config, spec.deploy?.update_config].every(
+      (one) => (one?.parallelism ?? one?.delay) === undefined,
+    ),
     delayMs: durationMs(config?.delay) ?? 0,
     monitorMs: durationMs(config?.monitor) ?? (config === undefined ? 0 : monitorDefaultMs),
     failureAction: actionOf(config?.failure_action) ?? fallback,

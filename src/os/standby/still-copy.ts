@@ -1,4 +1,4 @@
-import { readFile, stat } from 'node:fs/promises';
+import { readFile, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isAppError } from '../../base/app-error.ts';
 import { ensureDir, renamePath } from '../files.ts';
@@ -37,7 +37,7 @@ list "\${@:2:$1}" | sort -z | cmp -s - <(sort -zm "\${@:$1+2}")`;
 /** In: a single file, the directory of its copy. */
 const fileScript = `cmp -s "$2/known" "$2/listed" && exit
 rm -f "$2/known"
-cp -aT --reflink=auto -- "$1" "$2/_data"`;
+cp -aT --reflink=auto --remove-destination -- "$1" "$2/_data"`;
 
 /**
  * Removes the small files of the copy that have changed, and lists the large ones in `large`. Prints nothing if
@@ -56,6 +56,14 @@ cd _data
 find . -type f -print0 >../present
 sort -z ../present | comm -z -12 - ../small | xargs -0r rm -f --
 echo changed`;
+
+/** Source: statfs(2): ext4, XFS, Btrfs. */
+const exactTimesTypes: readonly number[] = [0xef53, 0x58465342, 0x9123683e];
+
+/** Whether every write gives a file another change time. On tmpfs, for example, a write through mmap doesn't. */
+export async function hasExactTimes(source: string): Promise<boolean> {
+  return exactTimesTypes.includes((await statfs(source)).type >>> 0);
+}
 
 /** Errors: ENGINE_VOLUME_COPY. */
 export async function approach(copy: StillCopy, signal: AbortSignal): Promise<void> {

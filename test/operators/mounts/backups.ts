@@ -25,6 +25,8 @@ export async function restoreFiles(_: Repository, id: string, dir: string): Prom
 }
 
 /** No container writes during a backup. */
+export async function keepStillCopy() {}
+
 export async function takeStillCopy(_: unknown, { sources }: { readonly sources: readonly string[] }) {
   return { timeMs: 0, pauseMs: 0, dirs: sources };
 }

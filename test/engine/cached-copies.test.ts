@@ -1,14 +1,15 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { KeptCopies } from '../../src/engine/volume/kept-copies.ts';
+import { CachedCopies } from '../../src/engine/volume/cached-copies.ts';
 import { ManualClock } from '../fakes/manual-clock.ts';
 
 let dir = '';
 let freeBytes = 0;
 let clock: ManualClock;
-let copies: KeptCopies;
+let copies: CachedCopies;
+const isElsewhere = (path: string) => path.endsWith('elsewhere');
 const left = () => readdirSync(join(dir, 'copies')).sort();
 
 beforeEach(() => {
@@ -17,15 +18,25 @@ beforeEach(() => {
   freeBytes = 1_000;
   clock = new ManualClock();
   // The level `low` is at 150.
-  copies = new KeptCopies(clock, async () => ({ sizeBytes: 1_000, freeBytes }));
+  copies = new CachedCopies(clock, {
+    diskSpace: async (path) => {
+      statSync(path);
+      return { sizeBytes: 1_000, freeBytes: isElsewhere(path) ? 1_000 : freeBytes };
+    },
+    deviceOf: async (path) => Number(isElsewhere(path)),
+  });
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
-async function keep(name: string, usedBytes: number) {
+async function keep(
+  name: string,
+  usedBytes: number,
+  hasOriginal = async () => existsSync(join(dir, 'volume')),
+) {
   mkdirSync(join(dir, 'copies', name), { recursive: true });
   await copies.keep(join(dir, 'copies', name), {
     usedBytes,
-    hasOriginal: () => existsSync(join(dir, 'volume')),
+    hasOriginal,
   });
 }
 
@@ -38,11 +49,11 @@ test('the oldest copy gives way long before the disk is low, without anybody ask
   await expect.poll(left).toEqual(['recent']);
 });
 
-test('a copy that the disk cannot spare is not kept, even one of reflinks', async () => {
+test('a copy that the disk cannot spare is not kept, however small it is', async () => {
   freeBytes = 349;
   await keep('large', 100);
   freeBytes = 149;
-  await keep('reflinks', 0);
+  await keep('empty', 0);
   expect(left()).toEqual([]);
 });
 
@@ -62,4 +73,34 @@ test.for<[string, () => void, number]>([
   act();
   await clock.advance(ms);
   await expect.poll(left).toEqual([]);
+});
+
+test('each disk is judged by itself', async () => {
+  await keep('elsewhere', 300);
+  await keep('here', 100);
+  expect(await copies.bytesOnDiskOf(dir)).toBe(100);
+  freeBytes = 0;
+  await copies.giveWay();
+  expect(left()).toEqual(['elsewhere']);
+});
+
+test('a copy that the start of the daemon has removed no longer counts', async () => {
+  await keep('one', 100);
+  rmSync(join(dir, 'copies'), { recursive: true });
+  await copies.giveWay();
+  expect(await copies.bytesOnDiskOf(dir)).toBe(0);
+});
+
+test('an original that fails or hangs is asked once, and copies still give way', async () => {
+  let questions = 0;
+  await keep('failing', 1, () => Promise.reject(new Error('ESTALE')));
+  await keep('hanging', 100, () => new Promise(() => (questions += 1)));
+  const leftAfterLook = async () => {
+    await clock.advance(5_000);
+    return left();
+  };
+  await expect.poll(leftAfterLook).toEqual(['hanging']);
+  freeBytes = 0;
+  await expect.poll(leftAfterLook).toEqual([]);
+  expect(questions).toBe(1);
 });

@@ -1,0 +1,125 @@
+import type { Clock } from '../../base/clock.ts';
+import { bytesAbove, type Disk, isBelow } from '../../model/free-space.ts';
+import { deviceOf, diskSpace, removeTree } from '../../os/files.ts';
+import { realClock } from '../../os/real-clock.ts';
+
+export type CachedCopy = {
+  /** The most that its removal frees. */
+  readonly usedBytes: number;
+  /** A copy must not outlive data that somebody has removed. */
+  readonly hasOriginal: () => boolean | Promise<boolean>;
+};
+
+type Entry = CachedCopy & { readonly sinceMs: number; readonly device: number };
+type Disks = {
+  readonly diskSpace: (path: string) => Promise<Disk>;
+  readonly deviceOf: (path: string) => Promise<number>;
+};
+
+const lookEveryMs = 5_000;
+/** Long enough for a weekly backup. */
+const keptMsMax = 8 * 24 * 60 * 60_000;
+
+/**
+ * The still copies and checkouts that only make the next backup or push faster. On each disk, they take at most a third
+ * of the space above the level `low`, so they give way long before anything else has to. A copy that is in trouble is
+ * removed, and fails nothing else.
+ */
+export class CachedCopies {
+  readonly #clock: Pick<Clock, 'after' | 'monotonicMs'>;
+  readonly #disks: Disks;
+  /** By their directories, the oldest first. */
+  readonly #entries = new Map<string, Entry>();
+  readonly #removals = new Map<string, Promise<void>>();
+  #cancelLook = (): void => undefined;
+  #isCheckingOriginals = false;
+
+  constructor(clock: Pick<Clock, 'after' | 'monotonicMs'>, disks: Disks) {
+    this.#clock = clock;
+    this.#disks = disks;
+  }
+
+  async keep(dir: string, copy: CachedCopy): Promise<void> {
+    const device = await this.#disks.deviceOf(dir).catch(() => Number.NaN);
+    this.#entries.set(dir, { ...copy, device, sinceMs: this.#clock.monotonicMs() });
+    this.#lookLater();
+    await this.giveWay();
+  }
+
+  /** From now on, the directory is the caller's. It may be gone. */
+  async reclaim(dir: string): Promise<void> {
+    this.#entries.delete(dir);
+    await this.#removals.get(dir);
+    // A removal that has failed puts the entry back.
+    this.#entries.delete(dir);
+  }
+
+  /** What the disk of a path gains when the copies give way. */
+  async bytesOnDiskOf(path: string): Promise<number> {
+    return this.#entries.size === 0 ? 0 : this.#bytesOn(await this.#disks.deviceOf(path));
+  }
+
+  /** Removes the oldest copies of each disk until it can spare the others. */
+  async giveWay(): Promise<void> {
+    await Promise.all(this.#removals.values());
+    for (const [dir, entry] of [...this.#entries]) {
+      // When the daemon joins or leaves a cluster, it starts again in this process, and removes the directories.
+      const disk = await this.#disks.diskSpace(dir).catch(() => null);
+      const isSpared =
+        disk !== null &&
+        !isBelow('low', disk) &&
+        bytesAbove('low', disk) >= 2 * this.#bytesOn(entry.device);
+      if (!isSpared) await this.#remove(dir, entry);
+    }
+  }
+
+  #lookLater(): void {
+    this.#cancelLook();
+    if (this.#entries.size === 0) return;
+    const look = (): void => {
+      void this.#removeUnwanted();
+      void this.giveWay().then(() => this.#lookLater());
+    };
+    this.#cancelLook = this.#clock.after(lookEveryMs, look, true);
+  }
+
+  /** NOTE: one at a time, because each question to a disk that hangs holds a thread. */
+  async #removeUnwanted(): Promise<void> {
+    if (this.#isCheckingOriginals) return;
+    this.#isCheckingOriginals = true;
+    for (const [dir, entry] of [...this.#entries]) {
+      const isOld = this.#clock.monotonicMs() - entry.sinceMs > keptMsMax;
+      if (
+        isOld ||
+        !(await Promise.resolve()
+          .then(entry.hasOriginal)
+          .catch(() => false))
+      )
+        await this.#remove(dir, entry);
+    }
+    this.#isCheckingOriginals = false;
+  }
+
+  /** Unless the copy has been reclaimed meanwhile. After a failure, the next look tries again. */
+  async #remove(dir: string, entry: Entry): Promise<void> {
+    if (this.#entries.get(dir) !== entry) return;
+    this.#entries.delete(dir);
+    const removal = removeTree(dir)
+      .catch(() => {
+        this.#entries.set(dir, { ...entry, usedBytes: 0, hasOriginal: () => false });
+        this.#lookLater();
+      })
+      .finally(() => this.#removals.delete(dir));
+    this.#removals.set(dir, removal);
+    await removal;
+  }
+
+  #bytesOn(device: number): number {
+    return this.#entries
+      .values()
+      .reduce((sum, one) => sum + (one.device === device ? one.usedBytes : 0), 0);
+  }
+}
+
+/** Those of this process. */
+export const cachedCopies: CachedCopies = new CachedCopies(realClock, { diskSpace, deviceOf });
