@@ -62,7 +62,7 @@ export class CachedCopies {
   /** Removes the oldest copies of each disk until it can spare the others. */
   async giveWay(): Promise<void> {
     await Promise.all(this.#removals.values());
-    for (const [dir, entry] of [...this.#entries]) {
+    for (const [dir, entry] of this.#entries.entries().toArray()) {
       // When the daemon joins or leaves a cluster, it starts again in this process, and removes the directories.
       const disk = await this.#disks.diskSpace(dir).catch(() => null);
       const isSpared =
@@ -87,7 +87,7 @@ export class CachedCopies {
   async #removeUnwanted(): Promise<void> {
     if (this.#isCheckingOriginals) return;
     this.#isCheckingOriginals = true;
-    for (const [dir, entry] of [...this.#entries]) {
+    for (const [dir, entry] of this.#entries.entries().toArray()) {
       const isOld = this.#clock.monotonicMs() - entry.sinceMs > keptMsMax;
       if (
         isOld ||
