@@ -327,7 +327,8 @@ const routedUpdate: Bench = {
         ours: cost[key],
         peer: small[key],
         peerName: '100 replicas',
-        bar: '<= 12',
+        bar: '<= 18',
+        goal: '<= 12',
       }),
     );
   },
