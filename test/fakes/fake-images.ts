@@ -91,6 +91,9 @@ export function fakeImages({
     save: async function* (references) {
       yield Buffer.from(references.join('\n'));
     },
+    send: async function* (reference) {
+      yield Buffer.from(reference);
+    },
     load: async function* (stream) {
       const parts: Uint8Array[] = [];
       for await (const part of stream) parts.push(part);

@@ -103,6 +103,7 @@ export class Generations {
   }
 }
 
+export { freeBytes as usableBytes } from './fake-disk.ts';
 export { lastReserveOf } from '../../src/engine/volume/room.ts';
 
 export const withinRoom = (_, signal, copy) => copy(signal);

@@ -24,8 +24,8 @@ const standIns: readonly (readonly [RegExp, string])[] = [
   [/\/src\/actions\/\S+ \S+\/programs\/restic\.ts$/, './fake-restic.ts'],
   [/\/src\/actions\/\S+ \S+\/(still-copies|room|generations|changed-files)\.ts$/, './fake-copies.ts'],
   [/\/src\/actions\/standby\/\S+ \S+\/rsync\.ts$/, './fake-copies.ts'],
-  [/\/src\/(daemon\/git|actions\/git\/fetch-commit)\.ts \S+\/os\/files\.ts$/, './memory-files.ts'],
-  [/\/src\/actions\/git\/\S+ \S+\/remote\.ts$/, './releases/fake-git.ts'],
+  [/\/src\/(daemon\/git|actions\/git\/(fetch|run)-commit)\.ts \S+\/os\/files\.ts$/, './memory-files.ts'],
+  [/\/src\/actions\/git\/\S+ \S+\/(remote|kept-checkout)\.ts$/, './releases/fake-git.ts'],
   [/\/src\/actions\/\S+ \S+\/source-process\.ts$/, './releases/fake-process.ts'],
   [/\/src\/deploy\/\S+ \S+\/compose-host\.ts$/, './releases/fake-git.ts'],
 ];

@@ -1,6 +1,7 @@
 import { parseGitUrl, submoduleSource, submoduleUrl } from '../../model/git-urls.ts';
-import { fileFacts, listDir, pathExists, removeTree } from '../../os/files.ts';
+import { fileFacts, pathExists, removeTree } from '../../os/files.ts';
 import { FetchError, type GitAccess, gitFailed, runGit } from './git-program.ts';
+import { emptyCheckout } from './kept-checkout.ts';
 
 const submodulesMax = 50;
 const namedFilesMax = 5;
@@ -199,10 +200,6 @@ export class CheckOut {
     if (code !== 0) throw new FetchError(subjectOf(part), stderr);
     return stdout;
   }
-}
-
-export async function emptyCheckout(dir: string): Promise<void> {
-  for (const name of await listDir(dir)) await removeTree(`${dir}/${name}`);
 }
 
 function subjectOf({ url, place }: Omit<Part, 'wanted'>): string {

@@ -5,8 +5,8 @@ import { ensureDir, removeTree } from '../../os/files.ts';
 import { permitsOf } from '../confine/holdings.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { Context } from '../context.ts';
-import { emptyCheckout } from './check-out.ts';
 import { FetchError } from './git-program.ts';
+import { emptyCheckout } from './kept-checkout.ts';
 import type { StoredSource } from './records.ts';
 import { Remote } from './remote.ts';
 

@@ -2,6 +2,7 @@ import { sha256Hex } from '../../base/sha256.ts';
 import { cachedCopies } from '../../engine/volume/cached-copies.ts';
 import {
   ensureDir,
+  listDir,
   pathExists,
   readTextIfThere,
   removeTree,
@@ -94,4 +95,8 @@ export class KeptCheckout {
     const hasOriginal = (): boolean => gitSourceOf(this.#parts.queries, project)?.id === source.id;
     await cachedCopies.keep(kept, { usedBytes, hasOriginal });
   }
+}
+
+export async function emptyCheckout(dir: string): Promise<void> {
+  for (const name of await listDir(dir)) await removeTree(`${dir}/${name}`);
 }

@@ -28,13 +28,20 @@ export const Remote = {
         await clock.sleep(100, signal);
         if (repository.failuresLeft-- > 0) throw new FetchError(settings.url, 'returned error: 503');
         for (const [name, text] of Object.entries(commit.files)) files.set(`${dir}/${name}`, text);
-        // With submodules, no checkout is kept: these files are not on a disk.
-        return { commit: commit.id, subject: 'A change', hasSubmodules: true };
+        return { commit: commit.id, subject: 'A change' };
       },
     });
     return { result, knownHosts: '' };
   },
 };
+
+/** Each run has files of its own. */
+export class KeptCheckout {
+  async take() {}
+  async keep() {}
+}
+
+export async function emptyCheckout() {}
 
 export function generateKey(): never {
   throw new Error('no repository has an ssh URL');
