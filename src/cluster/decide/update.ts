@@ -47,8 +47,8 @@ type Moment = { readonly nowMs: number; readonly revision: number };
 const idle: UpdateStep = { service: null, turns: new Set(), wakeAtMs: null };
 
 /**
- * Decides which containers an update replaces next: `parallelism` slots at a time or more (width.ts), the next ones `delay`
- * after a new container has become ready. If a new container fails, update-failure.ts decides.
+ * Decides which containers an update replaces next: `parallelism` slots at a time or more (width.ts), the next ones
+ * `delay` after a new container has become ready. If a new container fails, update-failure.ts decides.
  * Units: milliseconds of the leader's clock. Source: swarmkit, manager/orchestrator/update (idea); Compose
  * spec, `update_config`.
  */

@@ -24,7 +24,8 @@ export type ActiveSlots = {
 /**
  * The slots that a step of an update has to read; null: all of them. Most slots rest: they are queued for their turn,
  * or are already replaced. The pace only depends on as many queued slots as may begin at once, on as many that were
- * replaced last, and on the first that was replaced. These also stand for the others when a decider asks whether any container is old, or has started.
+ * replaced last, and on the first that was replaced. These also stand for the others when a decider asks whether any
+ * container is old, or has started.
  * Bound: O(active slots + tasks that differ from the last call). The result does not depend on earlier calls.
  */
 export function activeSlots(view: View, service: ServiceObject): ActiveSlots | null {
