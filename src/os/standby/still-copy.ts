@@ -1,9 +1,10 @@
-import { readFile, stat, statfs } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isAppError } from '../../base/app-error.ts';
 import { ensureDir, renamePath } from '../files.ts';
 import { copyLocally, runCopyScript, syncTree } from '../programs/rsync.ts';
 import { realClock } from '../real-clock.ts';
+import { fileSystemsOf } from './file-systems.ts';
 import { patchFile } from './patch-file.ts';
 
 /**
@@ -57,12 +58,9 @@ find . -type f -print0 >../present
 sort -z ../present | comm -z -12 - ../small | xargs -0r rm -f --
 echo changed`;
 
-/** Source: statfs(2): ext4, XFS, Btrfs. */
-const exactTimesTypes: readonly number[] = [0xef53, 0x58465342, 0x9123683e];
-
 /** Whether every write gives a file another change time. On tmpfs, for example, a write through mmap doesn't. */
 export async function hasExactTimes(source: string): Promise<boolean> {
-  return exactTimesTypes.includes((await statfs(source)).type >>> 0);
+  return (await fileSystemsOf(source)).every((one) => one.hasExactTimes);
 }
 
 /** Errors: ENGINE_VOLUME_COPY. */
@@ -74,7 +72,8 @@ export async function approach(copy: StillCopy, signal: AbortSignal): Promise<vo
   // the pages have to be clean: a write through mmap only changes the time if it makes a page dirty.
   const hasWholeSeconds = facts.ctimeNs % 1_000_000_000n === 0n;
   await realClock.sleep(hasWholeSeconds ? 1_020 : 20, signal);
-  await syncTree(copy.source, signal);
+  const fileSystems = await fileSystemsOf(copy.source);
+  for (const { path } of fileSystems) await syncTree(join(copy.source, path), signal);
   await copyChanges(copy, 'live', signal);
   await renamePath(join(copy.dir, 'listed'), join(copy.dir, 'known'));
 }

@@ -16,6 +16,7 @@ import {
 import { cgroupLayout, isFrozen } from '../../../src/os/cgroup.ts';
 import { type GenerationPass, sendTree } from '../../../src/os/programs/rsync.ts';
 import { changedFiles } from '../../../src/os/standby/changed-files.ts';
+import { hasExactTimes } from '../../../src/os/standby/still-copy.ts';
 import { needDebian } from '../programs.ts';
 import { engine, exec, roots, started, until } from './running-engine.ts';
 
@@ -43,6 +44,32 @@ async function copy(pauseMsMax = 60_000, source = data) {
 }
 
 const differences = (dir: string) => sh(`rsync -aHAXcni --delete --modify-window=-1 ./ ${dir}/`);
+
+/** Maps files of the volume. Each call of the result changes their first bytes. */
+function mappedWriter(names: readonly string[]) {
+  const libc = koffi.load('libc.so.6');
+  const mmap = libc.func(
+    'void *mmap(void *at, size_t size, int protection, int flags, int fd, long from)',
+  );
+  const memset = libc.func('void *memset(void *at, int value, size_t size)');
+  const pages = names.map((name) => {
+    const fd = openSync(join(data, name), 'r+');
+    const page = mmap(null, 4096, 3, 1, fd, 0);
+    closeSync(fd);
+    return page;
+  });
+  let value = 0;
+  return () => pages.forEach((page) => memset(page, (value += 1), 1));
+}
+
+/** Mounts a file system at a directory of the volume, in the mount namespace of this file's process. */
+function mounted(type: 'tmpfs' | 'ext4', name: string) {
+  const image = join(volumes, 'data', 'image');
+  mkdirSync(join(data, name), { recursive: true });
+  if (type === 'tmpfs') sh(`mount -t tmpfs none '${name}'`);
+  else sh(`truncate -s 16M ${image}; mkfs.ext4 -q -I 256 ${image}; mount -o loop ${image} '${name}'`);
+  return { [Symbol.dispose]: () => void sh(`umount --lazy '${name}'`) };
+}
 
 beforeAll(() => needDebian('rsync=rsync'));
 afterEach(() => {
@@ -116,19 +143,7 @@ test('an unchanged file keeps its inode and its change time from one copy to the
 test('a copy has writes through mmap to a page that was already dirty', async () => {
   mkdirSync(data, { recursive: true });
   sh('head -c 4096 /dev/zero >small; head -c 2000000 /dev/zero >large');
-  const libc = koffi.load('libc.so.6');
-  const mmap = libc.func(
-    'void *mmap(void *at, size_t size, int protection, int flags, int fd, long from)',
-  );
-  const memset = libc.func('void *memset(void *at, int value, size_t size)');
-  const pages = ['small', 'large'].map((name) => {
-    const fd = openSync(join(data, name), 'r+');
-    const page = mmap(null, 4096, 3, 1, fd, 0);
-    closeSync(fd);
-    return page;
-  });
-  let value = 0;
-  const write = () => pages.forEach((page) => memset(page, (value += 1), 1));
+  const write = mappedWriter(['small', 'large']);
   // A write just before each pause and one after it, which doesn't change the file's times.
   const whileFrozen: typeof engine.containers.whileFrozen = (...args) => {
     write();
@@ -147,6 +162,23 @@ test('a copy has writes through mmap to a page that was already dirty', async ()
     expect(readFileSync(dirs[1] ?? '')).toEqual(readFileSync(join(data, 'small')));
     write();
   }
+});
+
+test('a later copy has writes through mmap on another disk that is mounted below the source', async () => {
+  using _ = mounted('ext4', 'disk');
+  sh('head -c 4096 /dev/zero >disk/file');
+  const write = mappedWriter(['disk/file']);
+  for (let round = 0; round < 2; round += 1) {
+    write();
+    expect(differences(await copy())).toBe('');
+  }
+});
+
+test('times are not exact if a tmpfs is mounted below the source', async () => {
+  using _ = mounted('tmpfs', 'in memory');
+  sh('mkdir in; ln -s _data ../link');
+  const sources = [data, join(data, '../link'), join(data, 'in')];
+  expect(await Promise.all(sources.map(hasExactTimes))).toEqual([false, false, true]);
 });
 
 test('a generation has changes that keep sizes and times, and leaves the one before as it was', async () => {
