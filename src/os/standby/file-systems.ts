@@ -8,10 +8,14 @@ export type FileSystem = {
   readonly path: string;
   /** Whether every write gives a file another change time. */
   readonly hasExactTimes: boolean;
+  /** Its pages are never written to a disk, so a write through mmap leaves no trace in the times. */
+  readonly isInMemory: boolean;
 };
 
 /** Source: statfs(2): ext4, XFS, Btrfs. */
 const exactTimesTypes: readonly number[] = [0xef53, 0x58465342, 0x9123683e];
+/** tmpfs, ramfs, hugetlbfs. */
+const inMemoryTypes: readonly number[] = [0x01021994, 0x858458f6, 0x958458f6];
 
 /** The file systems that a copy of a source reads: its own, and those that are mounted below it. */
 export async function fileSystemsOf(source: string): Promise<FileSystem[]> {
@@ -21,7 +25,11 @@ export async function fileSystemsOf(source: string): Promise<FileSystem[]> {
   for (const place of new Set([top, ...below])) {
     const type = await typeAt(place);
     if (type !== null)
-      found.push({ path: relative(top, place), hasExactTimes: exactTimesTypes.includes(type) });
+      found.push({
+        path: relative(top, place),
+        hasExactTimes: exactTimesTypes.includes(type),
+        isInMemory: inMemoryTypes.includes(type),
+      });
   }
   return found;
 }

@@ -15,6 +15,7 @@ import { patchFile } from './patch-file.ts';
  *        /known    the entries of the source that the copy has: path, inode, change time and size
  *
  * Sizes and modification times miss changes, so a file only counts as unchanged if it has the same entry in `known`.
+ * Files whose change times miss writes, too, have no entry there, so `complete` always reads them.
  * If the source is a single file, `_data` is its copy.
  */
 export type StillCopy = { readonly source: string; readonly dir: string };
@@ -34,6 +35,11 @@ sort -z -o "$2/listed" "$2/listed"`;
 /** Fails if any source differs from its `known`. In: the number of sources, the sources, their files `known`. */
 const sameScript = `${listFunction}
 list "\${@:2:$1}" | sort -z | cmp -s - <(sort -zm "\${@:$1+2}")`;
+
+/** Takes entries out of `listed`. In: the directory of the copy, how the entries begin, one on each line. */
+const forgetScript = `cd "$1"
+LC_ALL=C grep -azvF -e "$2" listed >trusted || [ $? = 1 ]
+mv trusted listed`;
 
 /** In: a single file, the directory of its copy. */
 const fileScript = `cmp -s "$2/known" "$2/listed" && exit
@@ -75,6 +81,11 @@ export async function approach(copy: StillCopy, signal: AbortSignal): Promise<vo
   const fileSystems = await fileSystemsOf(copy.source);
   for (const { path } of fileSystems) await syncTree(join(copy.source, path), signal);
   await copyChanges(copy, 'live', signal);
+  // Reading a whole directory on ZFS or NFS would take longer than a pause may, so its times have to do.
+  const untimed = fileSystems
+    .filter((one) => (facts.isFile() ? !one.hasExactTimes : one.isInMemory))
+    .map(({ path }) => (path === '' ? './' : `./${path}/`));
+  if (untimed.length > 0) await runCopyScript(forgetScript, [copy.dir, untimed.join('\n')], signal);
   await renamePath(join(copy.dir, 'listed'), join(copy.dir, 'known'));
 }
 

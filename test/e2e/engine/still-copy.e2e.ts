@@ -174,6 +174,28 @@ test('a later copy has writes through mmap on another disk that is mounted below
   }
 });
 
+test.for([
+  ['a single file on tmpfs', 'in memory/small'],
+  ['a directory on tmpfs', 'in memory'],
+  ['a directory with a tmpfs below it', '.'],
+] as const)('a copy of %s has the last write through mmap before the pause', async ([, path]) => {
+  using _ = mounted('tmpfs', 'in memory');
+  sh('echo 1 >other; cd in*; head -c 4096 /dev/zero >small; head -c 2000000 /dev/zero >large');
+  const write = mappedWriter(['in memory/small', 'in memory/large']);
+  const whileFrozen: typeof engine.containers.whileFrozen = (...args) => {
+    write();
+    return engine.containers.whileFrozen(...args);
+  };
+  const writing = { ...parts, containers: Object.assign({}, engine.containers, { whileFrozen }) };
+  const source = join(data, path);
+  const wanted = { id: 'one', sources: [source], writers: () => [], pauseMsMax: 60_000 };
+  for (let round = 0; round < 2; round += 1) {
+    write();
+    const { dirs } = await takeStillCopy(writing, { ...wanted, signal: new AbortController().signal });
+    expect(sh(`diff -rq '${source}' ${dirs[0]} || true`)).toBe('');
+  }
+});
+
 test('times are not exact if a tmpfs is mounted below the source', async () => {
   using _ = mounted('tmpfs', 'in memory');
   sh('mkdir in; ln -s _data ../link');
