@@ -57,6 +57,17 @@ test('a copy that the disk cannot spare is not kept, however small it is', async
   expect(left()).toEqual([]);
 });
 
+test('a copy that is too large even alone takes no other copy with it', async () => {
+  await keep('old', 10);
+  await keep('small', 1);
+  await keep('huge', 500);
+  expect(left()).toEqual(['old', 'small']);
+  await keep('large', 300);
+  freeBytes = 600;
+  await copies.giveWay();
+  expect(left()).toEqual(['old', 'small']);
+});
+
 test('a copy that a backup is using stays, whatever the disk lacks', async () => {
   await keep('used', 100);
   await copies.reclaim(join(dir, 'copies', 'used'));

@@ -59,17 +59,26 @@ export class CachedCopies {
     return this.#entries.size === 0 ? 0 : this.#bytesOn(await this.#disks.deviceOf(path));
   }
 
-  /** Removes the oldest copies of each disk until it can spare the others. */
+  /** Removes the copies that are too large even alone, and then the oldest of each disk until it can spare the rest. */
   async giveWay(): Promise<void> {
+    await this.#removeUnless((entry, disk) => {
+      const othersBytes = this.#bytesOn(entry.device) - entry.usedBytes;
+      return bytesAbove('low', disk) + othersBytes >= 2 * entry.usedBytes;
+    });
+    await this.#removeUnless(
+      ({ device }, disk) =>
+        !isBelow('low', disk) && bytesAbove('low', disk) >= 2 * this.#bytesOn(device),
+    );
+  }
+
+  async #removeUnless(isSpared: (entry: Entry, disk: Disk) => boolean): Promise<void> {
     await Promise.all(this.#removals.values());
     for (const [dir, entry] of this.#entries.entries().toArray()) {
       // When the daemon joins or leaves a cluster, it starts again in this process, and removes the directories.
       const disk = await this.#disks.diskSpace(dir).catch(() => null);
-      const isSpared =
-        disk !== null &&
-        !isBelow('low', disk) &&
-        bytesAbove('low', disk) >= 2 * this.#bytesOn(entry.device);
-      if (!isSpared) await this.#remove(dir, entry);
+      if (disk === null || !isSpared(entry, disk)) await this.#remove(dir, entry);
+      // Another call may be removing a copy, whose space is not free yet.
+      await Promise.all(this.#removals.values());
     }
   }
 
