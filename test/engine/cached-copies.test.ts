@@ -36,6 +36,7 @@ async function keep(
   mkdirSync(join(dir, 'copies', name), { recursive: true });
   await copies.keep(join(dir, 'copies', name), {
     usedBytes,
+    freedBytes: name === 'reflinked' ? 0 : usedBytes,
     hasOriginal,
   });
 }
@@ -84,6 +85,15 @@ test.for<[string, () => void, number]>([
   act();
   await clock.advance(ms);
   await expect.poll(left).toEqual([]);
+});
+
+test('a reflinked copy counts toward the limit, but promises no free space', async () => {
+  await keep('reflinked', 200);
+  await keep('plain', 100);
+  expect(await copies.bytesOnDiskOf(dir)).toBe(100);
+  freeBytes = 700;
+  await copies.giveWay();
+  expect(left()).toEqual(['plain']);
 });
 
 test('each disk is judged by itself', async () => {

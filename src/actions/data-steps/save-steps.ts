@@ -90,8 +90,8 @@ export async function saveFiles(
     // Unchanged files keep their inodes and times in the copy, so restic doesn't read them at the next backup.
     await keepStillCopy(engine, id, {
       sources: paths,
-      usedBytes: saved.reduce((sum, one) => sum + one.sizeBytes, 0),
       hasOriginal: () => areAllThere(engine, sources),
+      signal: repository.signal,
     });
     return { saved, pauseMs: copy.pauseMs, gaps };
   } catch (error) {

@@ -93,7 +93,7 @@ export class KeptCheckout {
       throw error;
     }
     const hasOriginal = (): boolean => gitSourceOf(this.#parts.queries, project)?.id === source.id;
-    await cachedCopies.keep(kept, { usedBytes, hasOriginal });
+    await cachedCopies.keep(kept, { usedBytes, freedBytes: usedBytes, hasOriginal });
   }
 }
 

@@ -4,8 +4,10 @@ import { deviceOf, diskSpace, removeTree } from '../../os/files.ts';
 import { realClock } from '../../os/real-clock.ts';
 
 export type CachedCopy = {
-  /** The most that its removal frees. */
+  /** Its allocated blocks. A reflinked copy comes to use them all as its original changes. */
   readonly usedBytes: number;
+  /** What its removal frees for certain. */
+  readonly freedBytes: number;
   /** A copy must not outlive data that somebody has removed. */
   readonly hasOriginal: () => boolean | Promise<boolean>;
 };
@@ -54,20 +56,20 @@ export class CachedCopies {
     this.#entries.delete(dir);
   }
 
-  /** What the disk of a path gains when the copies give way. */
+  /** The least that the disk of a path gains when the copies give way. */
   async bytesOnDiskOf(path: string): Promise<number> {
-    return this.#entries.size === 0 ? 0 : this.#bytesOn(await this.#disks.deviceOf(path));
+    return this.#entries.size === 0 ? 0 : this.#bytesOn(await this.#disks.deviceOf(path), 'freedBytes');
   }
 
   /** Removes the copies that are too large even alone, and then the oldest of each disk until it can spare the rest. */
   async giveWay(): Promise<void> {
     await this.#removeUnless((entry, disk) => {
-      const othersBytes = this.#bytesOn(entry.device) - entry.usedBytes;
+      const othersBytes = this.#bytesOn(entry.device, 'freedBytes') - entry.freedBytes;
       return bytesAbove('low', disk) + othersBytes >= 2 * entry.usedBytes;
     });
     await this.#removeUnless(
       ({ device }, disk) =>
-        !isBelow('low', disk) && bytesAbove('low', disk) >= 2 * this.#bytesOn(device),
+        !isBelow('low', disk) && bytesAbove('low', disk) >= 2 * this.#bytesOn(device, 'usedBytes'),
     );
   }
 
@@ -115,7 +117,7 @@ export class CachedCopies {
     this.#entries.delete(dir);
     const removal = removeTree(dir)
       .catch(() => {
-        this.#entries.set(dir, { ...entry, usedBytes: 0, hasOriginal: () => false });
+        this.#entries.set(dir, { ...entry, usedBytes: 0, freedBytes: 0, hasOriginal: () => false });
         this.#lookLater();
       })
       .finally(() => this.#removals.delete(dir));
@@ -123,10 +125,8 @@ export class CachedCopies {
     await removal;
   }
 
-  #bytesOn(device: number): number {
-    return this.#entries
-      .values()
-      .reduce((sum, one) => sum + (one.device === device ? one.usedBytes : 0), 0);
+  #bytesOn(device: number, kind: 'usedBytes' | 'freedBytes'): number {
+    return this.#entries.values().reduce((sum, one) => sum + (one.device === device ? one[kind] : 0), 0);
   }
 }
 

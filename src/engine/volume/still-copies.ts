@@ -73,11 +73,15 @@ export async function dropStillCopy(engine: Engine, id: string): Promise<void> {
 export async function keepStillCopy(
   engine: Engine,
   id: string,
-  { sources, ...copy }: CachedCopy & Pick<Wanted, 'sources'>,
+  { sources, hasOriginal, signal }: Pick<CachedCopy, 'hasOriginal'> & Pick<Wanted, 'sources' | 'signal'>,
 ): Promise<void> {
   const areExact = await Promise.all(sources.map((one) => hasExactTimes(one).catch(() => false)));
-  if (areExact.includes(false)) await dropStillCopy(engine, id);
-  else await cachedCopies.keep(placeOf(engine, id), copy);
+  if (areExact.includes(false)) return dropStillCopy(engine, id);
+  const dir = placeOf(engine, id);
+  const usedBytes = await sizeOf(dir);
+  // The originals may share the blocks, even from another subvolume of Btrfs.
+  const freedBytes = (await hasReflinks({ source: dir, dir }, signal)) ? 0 : usedBytes;
+  await cachedCopies.keep(dir, { usedBytes, freedBytes, hasOriginal });
 }
 
 export function stillCopyOf(engine: Engine, id: string, source: string): StillCopy {

@@ -5,16 +5,18 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import koffi from 'koffi';
 import { afterEach, beforeAll, expect, test } from 'vitest';
+import { cachedCopies } from '../../../src/engine/volume/cached-copies.ts';
 import { Generations } from '../../../src/engine/volume/generations.ts';
 import { withinRoom } from '../../../src/engine/volume/room.ts';
 import {
   dropStillCopy,
+  keepStillCopy,
   stillCopyOf,
   takeStillCopy,
   writersOf,
 } from '../../../src/engine/volume/still-copies.ts';
 import { cgroupLayout, isFrozen } from '../../../src/os/cgroup.ts';
-import { type GenerationPass, sendTree } from '../../../src/os/programs/rsync.ts';
+import { type GenerationPass, hasReflinks, sendTree } from '../../../src/os/programs/rsync.ts';
 import { changedFiles } from '../../../src/os/standby/changed-files.ts';
 import { hasExactTimes } from '../../../src/os/standby/still-copy.ts';
 import { needDebian } from '../programs.ts';
@@ -110,6 +112,18 @@ test('a later copy leaves the last free space, too', async () => {
   } finally {
     sh(`umount ${small}`);
   }
+});
+
+test('only the allocated blocks of a cached copy count as free space', async () => {
+  mkdirSync(data, { recursive: true });
+  sh('head -c 1000000 /dev/urandom >full; ln full linked; truncate -s 50M sparse');
+  const { signal } = new AbortController();
+  await copy();
+  await keepStillCopy(parts, 'one', { sources: [data], hasOriginal: () => true, signal });
+  const freedBytes = await cachedCopies.bytesOnDiskOf(data);
+  await dropStillCopy(parts, 'one');
+  const isReflinked = await hasReflinks({ source: data, dir: data }, signal);
+  expect(Math.round(freedBytes / 100_000)).toBe(isReflinked ? 0 : 10);
 });
 
 test('a volume that does not change during the copy needs no pause', async () => {
