@@ -2,9 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { CheckOut } from '../../src/actions/git/check-out.ts';
 import { KeptCheckout } from '../../src/actions/git/kept-checkout.ts';
+import { cachedCopies } from '../../src/engine/volume/cached-copies.ts';
 import { startGitServer } from '../e2e/git-server.ts';
 
 const rootDir = mkdtempSync(join(tmpdir(), 'flotilla-checkout-'));
@@ -61,3 +62,19 @@ test('a run finds exactly the files of its commit, and git leaves the unchanged 
   await git('reset', '-q', '--hard', 'HEAD~2');
   expect((await run(url)).files).toEqual(first.files);
 }, 60_000);
+
+test('a checkout that is being removed only delays the runs of its own application', async () => {
+  const removal = Promise.withResolvers<void>();
+  using _ = vi.spyOn(cachedCopies, 'reclaim').mockReturnValueOnce(removal.promise);
+  const taken: string[] = [];
+  const take = async (project: string) => {
+    const source = { id: 'one', settings: { url: 'unused' } };
+    await new KeptCheckout({ daemon: { rootDir } }, { project, source }).take();
+    taken.push(project);
+  };
+  const slow = [take('slow'), take('slow')];
+  await take('other');
+  removal.resolve();
+  await Promise.all(slow);
+  expect(taken).toEqual(['other', 'slow', 'slow']);
+});

@@ -39,6 +39,7 @@ async function keep(
     freedBytes: name === 'reflinked' ? 0 : usedBytes,
     hasOriginal,
   });
+  await copies.giveWay();
 }
 
 test('the oldest copy gives way long before the disk is low, without anybody asking', async () => {
@@ -124,4 +125,15 @@ test('an original that fails or hangs is asked once, and copies still give way',
   freeBytes = 0;
   await expect.poll(leftAfterLook).toEqual([]);
   expect(questions).toBe(1);
+});
+
+test('keeping and reclaiming a copy do not wait until others have given way', async () => {
+  const stuck = new CachedCopies(clock, {
+    diskSpace: () => new Promise(() => undefined),
+    deviceOf: async () => 0,
+  });
+  await stuck.keep(dir, { usedBytes: 1, freedBytes: 1, hasOriginal: () => true });
+  expect(await stuck.bytesOnDiskOf(dir)).toBe(1);
+  await stuck.reclaim(dir);
+  expect(await stuck.bytesOnDiskOf(dir)).toBe(0);
 });

@@ -1,4 +1,5 @@
 import { sha256Hex } from '../../base/sha256.ts';
+import { keyedLock } from '../../engine/container/keyed-lock.ts';
 import { cachedCopies } from '../../engine/volume/cached-copies.ts';
 import {
   ensureDir,
@@ -24,14 +25,8 @@ type Places = {
   readonly scratchDir: string;
 };
 
-let lastMove: Promise<unknown> = Promise.resolve();
-
-/** A run may begin while the one before it ends. */
-function inTurn(move: () => Promise<void>): Promise<void> {
-  const moved = lastMove.then(move);
-  lastMove = moved.catch(() => undefined);
-  return moved;
-}
+/** By the kept directory, because a run may begin while the one before it ends. */
+const inTurn = keyedLock();
 
 /**
  * The checkout of an application between two runs, so that git only fetches and writes what has changed. Only root
@@ -53,12 +48,12 @@ export class KeptCheckout {
 
   /** Moves the last checkout to the places of this run, if there is one. */
   take(): Promise<void> {
-    return inTurn(() => this.#take());
+    return inTurn(this.#keptDir, () => this.#take());
   }
 
   /** Call it when nothing reads the files any more. */
   keep(): Promise<void> {
-    return inTurn(() => this.#keep());
+    return inTurn(this.#keptDir, () => this.#keep());
   }
 
   async #take(): Promise<void> {

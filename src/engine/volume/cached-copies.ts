@@ -41,11 +41,12 @@ export class CachedCopies {
     this.#disks = disks;
   }
 
+  /** Doesn't wait for the copies that give way to this one. */
   async keep(dir: string, copy: CachedCopy): Promise<void> {
     const device = await this.#disks.deviceOf(dir).catch(() => Number.NaN);
     this.#entries.set(dir, { ...copy, device, sinceMs: this.#clock.monotonicMs() });
     this.#lookLater();
-    await this.giveWay();
+    void this.giveWay();
   }
 
   /** From now on, the directory is the caller's. It may be gone. */
