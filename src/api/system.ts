@@ -16,6 +16,7 @@ import {
 import type {
   CacheUsage,
   ContainerUsage,
+  DiskShare,
   DiskUsage,
   ImageUsage,
   VolumeUsage,
@@ -149,6 +150,7 @@ export const diskUsage = operation({
         containers: struct<DiskUsage['containers']>({ ...share, items: listOf(containerUsage) }),
         volumes: struct<DiskUsage['volumes']>({ ...share, items: listOf(volumeUsage) }),
         buildCache: struct<DiskUsage['buildCache']>({ ...share, items: listOf(cacheUsage) }),
+        cachedCopies: optional(struct<DiskShare>(share)),
       }),
     ),
   ),

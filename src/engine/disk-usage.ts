@@ -27,6 +27,7 @@ export async function diskUsage(parts: Parts): Promise<DiskUsage> {
   }));
   const volumes = await volumeUsage(parts);
   const cache = await cacheUsage(store, await images.layerIds());
+  const { cachedCopies } = await import('./volume/cached-copies.ts');
   return {
     images: await images.usage(),
     containers: {
@@ -44,6 +45,7 @@ export async function diskUsage(parts: Parts): Promise<DiskUsage> {
       ),
       items: cache,
     },
+    cachedCopies: cachedCopies.usage(),
   };
 }
 

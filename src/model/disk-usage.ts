@@ -46,4 +46,6 @@ export type DiskUsage = {
   readonly containers: DiskShare & { readonly items: readonly ContainerUsage[] };
   readonly volumes: DiskShare & { readonly items: readonly VolumeUsage[] };
   readonly buildCache: DiskShare & { readonly items: readonly CacheUsage[] };
+  /** The still copies and checkouts that make the next backup or fetch faster. */
+  readonly cachedCopies?: DiskShare | undefined;
 };

@@ -92,6 +92,12 @@ test('a reflinked copy counts toward the limit, but promises no free space', asy
   await keep('reflinked', 200);
   await keep('plain', 100);
   expect(await copies.bytesOnDiskOf(dir)).toBe(100);
+  expect(copies.usage()).toEqual({
+    totalCount: 2,
+    activeCount: 0,
+    sizeBytes: 300,
+    reclaimableBytes: 100,
+  });
   freeBytes = 700;
   await copies.giveWay();
   expect(left()).toEqual(['plain']);

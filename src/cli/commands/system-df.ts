@@ -2,7 +2,7 @@ import { listContainers } from '../../api/containers.ts';
 import { listImages } from '../../api/images.ts';
 import { diskUsage } from '../../api/system.ts';
 import { humanSize } from '../../base/units.ts';
-import type { DiskShare } from '../../model/disk-usage.ts';
+import type { DiskShare, DiskUsage } from '../../model/disk-usage.ts';
 import { formatFlag } from '../compose/options.ts';
 import type { ApiClient, CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -30,14 +30,23 @@ async function runSystemDf({ options }: Parsed, context: CliContext): Promise<vo
   const format = String(options['format']);
   if (options['verbose'] === true)
     return context.out.write(await verboseText(client, { format, nowMs: context.nowMs() }));
-  const { images, containers, volumes, buildCache } = await client.call(diskUsage, {});
+  const usage = await client.call(diskUsage, {});
+  const { images, containers, volumes, buildCache } = usage;
   const rows = [
     rowOf('Images', images),
     rowOf('Containers', containers),
     rowOf('Local Volumes', volumes),
     rowOf('Build Cache', buildCache),
+    // Programs that give a format expect Docker's four rows.
+    ...(['', 'table'].includes(format) ? cachedRows(usage) : []),
   ];
   context.out.write(formatRows(format, { columns, rows }));
+}
+
+function cachedRows({ cachedCopies }: DiskUsage): Row[] {
+  return cachedCopies === undefined || cachedCopies.totalCount === 0
+    ? []
+    : [rowOf('Cached Copies', cachedCopies)];
 }
 
 function rowOf(type: string, { totalCount, activeCount, sizeBytes, reclaimableBytes }: DiskShare): Row {
@@ -64,7 +73,9 @@ async function verboseText(
   ]);
   const parts = { usage, images, containers, nowMs };
   if (format === 'json') return `${JSON.stringify(detailsOf(parts, false))}\n`;
-  return print === null
-    ? detailsText(detailsOf(parts, true), usage.buildCache.sizeBytes)
-    : `${print(detailsOf(parts, false))}\n`;
+  if (print !== null) return `${print(detailsOf(parts, false))}\n`;
+  return [
+    detailsText(detailsOf(parts, true), usage.buildCache.sizeBytes),
+    ...cachedRows(usage).map((row) => `Cached copies usage: ${row['Size']}\n`),
+  ].join('\n');
 }

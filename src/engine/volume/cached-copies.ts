@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import type { DiskShare } from '../../model/disk-usage.ts';
 import { bytesAbove, type Disk, isBelow } from '../../model/free-space.ts';
 import { deviceOf, diskSpace, removeTree } from '../../os/files.ts';
 import { realClock } from '../../os/real-clock.ts';
@@ -60,6 +61,17 @@ export class CachedCopies {
   /** The least that the disk of a path gains when the copies give way. */
   async bytesOnDiskOf(path: string): Promise<number> {
     return this.#entries.size === 0 ? 0 : this.#bytesOn(await this.#disks.deviceOf(path), 'freedBytes');
+  }
+
+  /** A copy that a backup or a run is using doesn't count. */
+  usage(): DiskShare {
+    const entries = this.#entries.values().toArray();
+    return {
+      totalCount: entries.length,
+      activeCount: 0,
+      sizeBytes: entries.reduce((sum, one) => sum + one.usedBytes, 0),
+      reclaimableBytes: entries.reduce((sum, one) => sum + one.freedBytes, 0),
+    };
   }
 
   /** Removes the copies that are too large even alone, and then the oldest of each disk until it can spare the rest. */
