@@ -113,7 +113,12 @@ function splice(
   if (far.destroyed) end();
   void writeChunk(far, head);
   void pass(farHead);
-  pipeChunks(near, (chunk) => writeChunk(far, chunk));
+  pipeChunks(near, (chunk) => {
+    // The head of a frame may arrive by itself, and should not get a packet of its own.
+    far.cork();
+    setImmediate(() => far.uncork());
+    return writeChunk(far, chunk);
+  });
   pipeChunks(far, pass);
   near.resume();
   far.resume();

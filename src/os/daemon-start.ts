@@ -13,8 +13,8 @@ export const lockedExitCode = 4;
 export const daemonFlags: readonly string[] = [
   '--max-semi-space-size=2',
   '--heap-growing-percent=50',
-  '--initial-old-space-size=64',
-  '--scavenger-max-new-space-capacity-mb=4',
+  '--initial-old-space-size=48',
+  '--scavenger-max-new-space-capacity-mb=2',
   '--v8-pool-size=1',
 ];
 

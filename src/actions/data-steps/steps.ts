@@ -11,7 +11,7 @@ import { isRecord } from '../../base/record.ts';
 import { parseTolerant, type Shape } from '../../base/shape.ts';
 import { type Backpressure, pipeChunks, writeChunk } from '../../os/backpressure.ts';
 import type { Pipe } from '../../os/programs/program-pipe.ts';
-import { encodeFrame, frameReader, frameTypes, writeFrame } from '../../wire/frames.ts';
+import { frameReader, frameTypes, writeFrame } from '../../wire/frames.ts';
 import { endSession } from '../containers/serve-session.ts';
 import type { Node, Serve } from '../node.ts';
 
@@ -60,8 +60,7 @@ export async function runStep<Result>(
   const feed = async (): Promise<void> => {
     for await (const chunk of input ?? [])
       for (let at = 0; at < chunk.length; at += frameBytes)
-        // In one piece: the pair of streams would pass on the head by itself, in a packet of its own.
-        await writeChunk(near, encodeFrame(frameTypes.stdin, chunk.subarray(at, at + frameBytes)));
+        await writeFrame(near, frameTypes.stdin, chunk.subarray(at, at + frameBytes));
     if (input !== undefined) await writeFrame(near, frameTypes.endInput, new Uint8Array());
   };
   serve(far, new Uint8Array()).catch(reject);
@@ -93,7 +92,7 @@ export function servingStep(run: (pipe: Pipe, signal: AbortSignal) => Promise<ob
     const closed = new AbortController();
     // With the server's listeners, a full buffer would pass the number at which Node.js suspects a leak.
     socket.setMaxListeners(20);
-    const input = new PassThrough({ highWaterMark: bufferBytes });
+    const input = chunkQueue();
     for (const event of ['close', 'end', 'error']) socket.on(event, () => closed.abort());
     if (socket.destroyed) closed.abort();
     if (head.length > 0) socket.unshift(head);
@@ -113,6 +112,15 @@ export function servingStep(run: (pipe: Pipe, signal: AbortSignal) => Promise<ob
       input.destroy();
     }
   };
+}
+
+/** Hands on each chunk as it is. A stream of bytes would copy all that are waiting into one. */
+function chunkQueue(): PassThrough {
+  return new PassThrough({
+    writableHighWaterMark: bufferBytes,
+    readableObjectMode: true,
+    readableHighWaterMark: 1,
+  });
 }
 
 function readFrames(
@@ -138,10 +146,8 @@ export async function joinSteps(
 ): Promise<void> {
   const failed = new AbortController();
   const both = AbortSignal.any([signal, failed.signal]);
-  const [forth, back] = [0, 1].map(() => new PassThrough({ highWaterMark: bufferBytes })) as [
-    PassThrough,
-    PassThrough,
-  ];
+  const forth = chunkQueue();
+  const back = chunkQueue();
   const take = async (step: Take, input: PassThrough, output: PassThrough): Promise<void> => {
     const write: Pipe['write'] = (chunk) => {
       if (output === forth) onSent?.(chunk.length);
