@@ -1,5 +1,4 @@
-import { pipeline, Readable } from 'node:stream';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Writable } from 'node:stream';
 import { constants, createZstdCompress } from 'node:zlib';
 import { readFileIfThere, readPieces } from '../../os/files.ts';
 import { tarEnd } from '../../os/tar-header.ts';
@@ -26,13 +25,28 @@ export async function* sendImage(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const release = await core.hold();
   try {
-    const archive = Readable.from(archiveOf(core, core.need(reference), options), { objectMode: false });
+    const archive = archiveOf(core, core.need(reference), options);
     const params = { [constants.ZSTD_c_compressionLevel]: 1 };
-    // NOTE: an error also ends the compressed stream, which throws it.
-    yield* pipeline(archive, createZstdCompress({ params, chunkSize: pieceBytes }), () => undefined);
+    const compressor = createZstdCompress({ params, chunkSize: pieceBytes });
+    writeInTurn(archive, compressor).catch((error: Error) => compressor.destroy(error));
+    yield* compressor;
   } finally {
     release();
   }
+}
+
+/** Only asks for a piece when the target has finished with the one before, so that both can be the same buffer. */
+async function writeInTurn(pieces: AsyncIterable<Uint8Array>, target: Writable): Promise<void> {
+  let goOn = (): void => undefined;
+  target.on('close', () => goOn());
+  for await (const piece of pieces) {
+    if (target.destroyed) return;
+    await new Promise<void>((resolve) => {
+      goOn = resolve;
+      target.write(piece, () => resolve());
+    });
+  }
+  target.end();
 }
 
 async function* archiveOf(
@@ -41,29 +55,29 @@ async function* archiveOf(
   { without, signal }: Parameters<typeof sendImage>[2],
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const nameOf = (diffId: string): string => `layers/${diffId}`;
+  // The other node waits for minutes until the first byte arrives, but only for seconds after that.
+  const contents = new Map<string, Content>();
+  for (const diffId of new Set(diffIds).difference(without))
+    contents.set(diffId, await contentOf(core, diffId, signal));
   yield* archivedText(blobPath(id), (await readFileIfThere(core.layout.blob(id))) ?? '');
   yield* archivedText(
     'manifest.json',
     JSON.stringify([{ Config: blobPath(id), Layers: diffIds.map(nameOf) }]),
   );
-  for (const diffId of new Set(diffIds).difference(without)) {
-    const { sizeBytes, pieces } = await contentOf(core, diffId, signal);
+  for (const [diffId, { sizeBytes, pieces }] of contents)
     yield* archivedFile(nameOf(diffId), sizeBytes, pieces);
-  }
   yield tarEnd;
 }
 
-async function contentOf(
-  core: ImageCore,
-  diffId: string,
-  signal: AbortSignal,
-): Promise<{ readonly sizeBytes: number; readonly pieces: AsyncIterable<Uint8Array> }> {
+type Content = { readonly sizeBytes: number; readonly pieces: AsyncIterable<Uint8Array> };
+
+async function contentOf(core: ImageCore, diffId: string, signal: AbortSignal): Promise<Content> {
   const { layout } = core;
   const record = await readLayerRecord(layout, diffId);
   if (record?.blob === null && record.sizeBytes <= plainBytesMax) {
     const skeleton = layout.layerSkeleton(diffId);
     const chunks = readSkeleton(skeleton, layout.layerFiles(diffId));
-    return { sizeBytes: archiveBytesOf(skeleton), pieces: inOwnPieces(chunks, signal) };
+    return { sizeBytes: archiveBytesOf(skeleton), pieces: inLargePieces(chunks, signal) };
   }
   const { descriptor, stored } = await layerBlob(core, diffId, signal, () => undefined);
   await stored;
@@ -71,12 +85,12 @@ async function contentOf(
   return { sizeBytes, pieces: readPieces(layout.blob(digest), { offset: 0, sizeBytes }) };
 }
 
-/** Copies chunks that are only valid until the next one. Other work can run between the pieces. */
-async function* inOwnPieces(
+/** Joins small chunks. Like them, a piece is only valid until the next one. */
+async function* inLargePieces(
   chunks: Iterable<Uint8Array>,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  let piece = Buffer.allocUnsafeSlow(pieceBytes);
+  const piece = Buffer.allocUnsafeSlow(pieceBytes);
   let filled = 0;
   for (const chunk of chunks)
     for (let at = 0; at < chunk.length;) {
@@ -86,9 +100,7 @@ async function* inOwnPieces(
       at += part.length;
       if (filled < pieceBytes) continue;
       yield piece;
-      piece = Buffer.allocUnsafeSlow(pieceBytes);
       filled = 0;
-      await nextTurn();
       signal.throwIfAborted();
     }
   if (filled > 0) yield piece.subarray(0, filled);
