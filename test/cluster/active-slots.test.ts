@@ -129,6 +129,8 @@ function disturb(world: World, given: History, { kind, pick }: History['steps'][
         world.decide((view) => report(view, world.task('shop-db-1'), { health }));
     },
     clock: () => (world.nowMs -= pick),
+    // An update only gets wider after some seconds.
+    wait: () => (world.nowMs += 3_000),
     up: () => world.up(application(given, pick % 4)),
     scale: () =>
       world.decide((view) => decideScale(view, { projectName, replicas: { web: 4 + (pick % 8) } })),

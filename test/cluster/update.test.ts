@@ -151,7 +151,7 @@ describe('updating several containers', () => {
     /** How many new containers start before each old one stops. */
     const waves = (behaviour: Behaviour, config?: UpdateConfig): number[] =>
       starts(
-        course(web('web:1', { scale: 12 }), web('web:2', { scale: 12 }, config), {
+        course(web('web:1', { scale: 24 }), web('web:2', { scale: 24 }, config), {
           web: { health: 'healthy', ...behaviour },
         }).log,
       )
@@ -163,7 +163,7 @@ describe('updating several containers', () => {
 
     test('one container goes first, and then a quarter at a time', () => {
       const [first, ...later] = waves({ roomForCopies: 32 });
-      expect([first, Math.max(...later)]).toEqual([1, 3]);
+      expect([first, Math.max(...later)]).toEqual([1, 6]);
     });
 
     test.for<[string, Behaviour, UpdateConfig | undefined, number]>([
@@ -199,6 +199,24 @@ describe('updating several containers', () => {
         false,
         false,
       ]);
+    });
+
+    test.for<[string, Behaviour]>([
+      ['exits', { exits: 1 }],
+      ['becomes unhealthy', { health: 'unhealthy' }],
+    ])('it stays narrow if the first container %s a second after it was ready', ([, behaviour]) => {
+      const world = new World();
+      world.behaviours['web'] = { health: 'healthy', roomForCopies: 32 };
+      world.up(deployment(web('web:1', { scale: 24 })));
+      world.settle();
+      const before = world.log.length;
+      world.up(deployment(web('web:2', { scale: 24 })));
+      while (!world.log.includes('shop-web-1 stopped', before)) world.tick();
+      for (let tick = 0; tick < 10; tick += 1) world.tick();
+      world.behaviours['web:2/1'] = behaviour;
+      world.settle(2000);
+      const order = starts(world.log.slice(before)).map((one) => one.split(' ')[1]);
+      expect(order.join()).toBe(Array(24).fill('started,stopped').join());
     });
 
     test('a bad version meets one container', () => {

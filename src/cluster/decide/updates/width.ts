@@ -2,6 +2,7 @@ import type { ServiceObject } from '../../../model/objects.ts';
 import type { ServiceUpdate } from '../../../model/service-update.ts';
 import { type UpdatePolicy, updateWidthMax } from '../../../model/services/update-policy.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
+import { hasEnded } from '../../state/node-use.ts';
 import type { ProjectGraph } from '../facts.ts';
 import { updateOrderOf } from '../update-config.ts';
 import { failuresOf } from './update-failure.ts';
@@ -51,11 +52,20 @@ export function countToBegin(
   return candidates.length;
 }
 
-/** A new container has been ready for the time of `monitor`, and none has been restarted or has failed. */
+/** Without `update_config`, the time of `monitor` is 0, but a version may fail with its first requests. */
+const provingMsMin = 3_000;
+
+/** A new container has been ready for a while, and none has ended, has been restarted or has become unhealthy. */
 function isProven({ update, policy, begun, nowMs }: Progress): boolean {
+  const provingMs = Math.max(policy.monitorMs, provingMsMin);
   return (
     failuresOf(update).length === 0 &&
-    begun.every(({ successor }) => successor?.status.restarts === 0) &&
-    begun.some(({ successor }) => (successor?.rollout?.readyMs ?? Infinity) + policy.monitorMs <= nowMs)
+    begun.every(({ successor }) => successor !== undefined && isUntroubled(successor)) &&
+    begun.some(({ successor }) => (successor?.rollout?.readyMs ?? Infinity) + provingMs <= nowMs)
   );
+}
+
+function isUntroubled(task: TaskObject): boolean {
+  const { restarts, state, health } = task.status;
+  return restarts === 0 && state !== 'restarting' && health !== 'unhealthy' && !hasEnded(task);
 }
