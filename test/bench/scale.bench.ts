@@ -8,6 +8,7 @@ import {
   type BenchLine,
   type Limits,
   line,
+  median,
   peakMb,
   processCpuMs,
 } from './harness.ts';
@@ -318,14 +319,16 @@ const routedUpdate: Bench = {
   name: 'scale/routed-update',
   needsRoot: true,
   run: async () => {
-    const small = await updateCost({ replicas: 100, hasRoute: true }, 30);
+    // The small update takes less than two seconds, which vary by a third.
+    const small: Mark[] = [];
+    while (small.length < 3) small.push(await updateCost({ replicas: 100, hasRoute: true }, 30));
     const cost = await updateCost({ replicas: 1_000, hasRoute: true }, 30);
     return (['seconds', 'cpuSeconds'] as const).map((key) =>
       line({
         name: `${routedUpdate.name}: 1,000 replicas, ${key === 'seconds' ? 'time' : "the leader's CPU"}`,
         unit: 's',
         ours: cost[key],
-        peer: small[key],
+        peer: median(small.map((one) => one[key])),
         peerName: '100 replicas',
         bar: '<= 18',
         goal: '<= 12',
