@@ -123,14 +123,15 @@ function widthOf(family: IpFamily): number {
 }
 
 function parseIpv4(text: string): bigint | null {
-  const parts = text.split('.');
-  if (parts.length !== 4) return null;
-  let value = 0n;
-  for (const part of parts) {
-    if (!/^(0|[1-9]\d{0,2})$/.test(part) || Number(part) > 255) return null;
-    value = (value << 8n) | BigInt(part);
+  const parts = /^(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})$/.exec(text);
+  if (parts === null) return null;
+  let value = 0;
+  for (let index = 1; index <= 4; index += 1) {
+    const byte = Number(parts[index]);
+    if (byte > 255) return null;
+    value = value * 256 + byte;
   }
-  return value;
+  return BigInt(value);
 }
 
 function formatIpv4(value: bigint): string {

@@ -15,6 +15,7 @@ import {
   time,
   textLike,
   integer,
+  integerFrom,
   variants,
 } from '../base/shape.ts';
 import type { AssignmentUpdate } from './assignment-update.ts';
@@ -389,6 +390,7 @@ const remoteTask: Shape<RemoteTask> = struct<RemoteTask>({
       isEncrypted: flag,
       ip: text,
       ip6: optional(nullable(text)),
+      blockPrefix: optional(integerFrom(1, 32)),
       hasIp6: flag,
       ports: listOf(port),
     }),

@@ -1,7 +1,7 @@
 import { Inbox } from '../../src/agent/inbox.ts';
 import { runAtOnce } from '../../src/base/pacer.ts';
 import { parseJsonText, problemsText } from '../../src/base/shape.ts';
-import type { View } from '../../src/cluster/state/view.ts';
+import { allOf, type View } from '../../src/cluster/state/view.ts';
 import { Assignments, type Receiver } from '../../src/cluster/view/assignments.ts';
 import { forVersion02 } from '../../src/cluster/view/version-02.ts';
 import type { NodeObjects } from '../../src/model/assignment.ts';
@@ -120,4 +120,22 @@ export function comparable({
       };
     }),
   };
+}
+
+/** What differs between two views, as the store would report it. */
+export function eventsBetween(before: View, after: View): StoreEvent[] {
+  return (['node', 'network', 'service', 'task'] as const).flatMap((kind): StoreEvent[] => {
+    const old = new Map(allOf(before, kind).map((one) => [one.id, one]));
+    const now = new Map(allOf(after, kind).map((one) => [one.id, one]));
+    return [
+      ...[...now.values()].flatMap((object): StoreEvent[] =>
+        object === old.get(object.id)
+          ? []
+          : [{ kind: 'put', object, previous: old.get(object.id) ?? null }],
+      ),
+      ...[...old.values()].flatMap((object): StoreEvent[] =>
+        now.has(object.id) ? [] : [{ kind: 'remove', object }],
+      ),
+    ];
+  });
 }

@@ -2,15 +2,14 @@ import { expect, test } from 'vitest';
 import { decideRollback, summarizeRevisions } from '../../src/cluster/decide/rollback.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
-import { allOf, type View } from '../../src/cluster/state/view.ts';
+import { allOf } from '../../src/cluster/state/view.ts';
 import { assignmentOf } from './assignment-of.ts';
 import type { NodeObjects } from '../../src/model/assignment.ts';
 import { onlyKey } from '../../src/model/ingress/certificate.ts';
 import { publishedUis } from '../../src/model/ingress/published-ui.ts';
 import type { Service } from '../../src/model/project.ts';
-import type { StoreEvent } from '../../src/model/transaction.ts';
 import { fc } from '../property.ts';
-import { Followers } from './followers.ts';
+import { eventsBetween, Followers } from './followers.ts';
 import { deployment, service, World } from './world.ts';
 
 const web = (route: object, more: Partial<Service> = {}): Service =>
@@ -84,8 +83,8 @@ test.for<[string, Service, number[]]>([
     );
     return {
       ports: all.flatMap((one) => one.entrances.map(({ port }) => port)),
-      isRouted: all.some((one) =>
-        one.peers.some(({ subnets }) => subnets.some(({ subnet }) => subnet.endsWith('/32'))),
+      isRouted: all.some(
+        (one) => one.entrances.length === 0 && one.peers.some(({ subnets }) => subnets.length > 0),
       ),
     };
   };
@@ -156,24 +155,6 @@ test('a node of version 0.1 gets neither routes nor their containers', () => {
   new Followers(world.view).connect(world.view, 'node2', (objects) => sent.push(objects));
   expect(sent.map((one) => one.routed)).toEqual([undefined]);
 });
-
-/** What differs between two views, as the store would report it. */
-function eventsBetween(before: View, after: View): StoreEvent[] {
-  return (['node', 'network', 'service', 'task'] as const).flatMap((kind): StoreEvent[] => {
-    const old = new Map(allOf(before, kind).map((one) => [one.id, one]));
-    const now = new Map(allOf(after, kind).map((one) => [one.id, one]));
-    return [
-      ...[...now.values()].flatMap((object): StoreEvent[] =>
-        object === old.get(object.id)
-          ? []
-          : [{ kind: 'put', object, previous: old.get(object.id) ?? null }],
-      ),
-      ...[...old.values()].flatMap((object): StoreEvent[] =>
-        now.has(object.id) ? [] : [{ kind: 'remove', object }],
-      ),
-    ];
-  });
-}
 
 test('the changes that a node is sent add up to all routes, and to the ways to their containers', () => {
   const version = fc.record({

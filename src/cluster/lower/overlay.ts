@@ -1,9 +1,11 @@
-import { type Cidr, cidrHasIp, parseCidr, parseIp } from '../../base/cidr.ts';
+import { type Cidr, cidrHasIp, cidrOf, formatCidr, parseCidr, parseIp } from '../../base/cidr.ts';
 import { compareText } from '../../base/compare-text.ts';
+import { derived } from '../../base/derived.ts';
 import type { AssignedTask, ClusterNode, RemoteTask } from '../../model/assignment.ts';
 import type { Entrance, OverlayPeer, RemoteEndpoint, RemoteSubnet } from '../../model/node-network.ts';
 import type { NetworkObject } from '../../model/objects.ts';
 import { proxiedPorts } from '../../model/ingress/routes.ts';
+import type { TaskAttachment } from '../../model/task-object.ts';
 import { block6Of } from './block6.ts';
 import { gatewayNetwork } from './gateway-network.ts';
 import { lowerNames, type NameContext } from './names.ts';
@@ -11,10 +13,10 @@ import { isEncrypted } from './network-options.ts';
 
 type Networks = ReadonlyMap<string, NetworkObject>;
 
-/** An address that is not in a block of its node. */
+/** An address that is not in a block of its node, or a block of a network that this node doesn't have. */
 export type SingleAddress = RemoteSubnet & { readonly nodeId: string };
 
-/** How packets reach the other nodes. In: the addresses there that are outside of their blocks. */
+/** How packets reach the other nodes. In: the subnets there that the networks' blocks don't have. */
 export function lowerPeers(
   others: readonly ClusterNode[],
   networks: readonly NetworkObject[],
@@ -63,36 +65,62 @@ function blocksOf(network: NetworkObject, nodeId: string): string[] {
     .flatMap(({ subnet }) => [subnet, block6Of(network, subnet) ?? []].flat());
 }
 
-/** The addresses of containers on other nodes that their nodes' blocks don't have. */
+/** The prefix length of a node's IPv4 block, if a container's addresses are in it and in its IPv6 counterpart. */
+export function ownBlockPrefix(
+  network: NetworkObject,
+  nodeId: string,
+  { ip, ip6 }: Pick<TaskAttachment, 'ip' | 'ip6'>,
+): number | undefined {
+  const blocks = parsedBlocksOf(network, nodeId);
+  return ip6 === null || blockWith(blocks, ip6) !== undefined
+    ? blockWith(blocks, ip)?.prefix
+    : undefined;
+}
+
+/**
+ * The subnets of containers on other nodes that the blocks of this node's networks don't have. On another network, that
+ * is the container's whole block, so that an update changes no route. Otherwise, it is the single address.
+ */
 export function lowerSingles(tasks: readonly RemoteTask[], networks: Networks): SingleAddress[] {
-  const blocks = new Map<string, readonly Cidr[]>();
-  const isInBlock = (networkId: string, nodeId: string, ip: string): boolean => {
-    const key = `${networkId} ${nodeId}`;
-    const network = networks.get(networkId);
-    const known =
-      blocks.get(key) ??
-      (network === undefined ? [] : blocksOf(network, nodeId)).flatMap((one) => parseCidr(one) ?? []);
-    blocks.set(key, known);
-    const parsed = parseIp(ip);
-    return parsed !== null && known.some((block) => cidrHasIp(block, parsed));
-  };
-  return tasks.flatMap(({ nodeId, attachments, entrance }) => {
+  const found = new Map<string, SingleAddress>();
+  for (const { nodeId, attachments, entrance } of tasks) {
     const attached = attachments.flatMap((one) => {
       const network = networks.get(one.networkId);
       return network === undefined ? [] : [{ ...one, isEncrypted: isEncrypted(network) }];
     });
-    return [...attached, ...(entrance === null ? [] : [entrance])].flatMap((one) =>
-      [one.ip, one.ip6 ?? []]
-        .flat()
-        .filter((ip) => !isInBlock(one.networkId, nodeId, ip))
-        .map((ip) => ({
+    for (const one of entrance === null ? attached : [...attached, entrance]) {
+      const network = networks.get(one.networkId);
+      const blocks = network === undefined ? [] : parsedBlocksOf(network, nodeId);
+      const blockPrefix = network === undefined ? entrance?.blockPrefix : undefined;
+      for (const text of [one.ip, one.ip6 ?? '']) {
+        const ip = parseIp(text);
+        if (ip === null || blocks.some((block) => cidrHasIp(block, ip))) continue;
+        const subnet = formatCidr(cidrOf(ip, (blockPrefix ?? 32) + (ip.family === 6 ? 96 : 0)));
+        const { networkId } = one;
+        found.set(`${nodeId} ${networkId} ${subnet}`, {
           nodeId,
-          networkId: one.networkId,
-          subnet: `${ip}/${ip.includes(':') ? 128 : 32}`,
+          networkId,
+          subnet,
           isEncrypted: one.isEncrypted,
-        })),
-    );
-  });
+        });
+      }
+    }
+  }
+  return [...found.values()];
+}
+
+const parsedBlocks = derived<NetworkObject, Map<string, readonly Cidr[]>>(() => new Map());
+
+function parsedBlocksOf(network: NetworkObject, nodeId: string): readonly Cidr[] {
+  const byNode = parsedBlocks(network);
+  const blocks = byNode.get(nodeId) ?? blocksOf(network, nodeId).flatMap((one) => parseCidr(one) ?? []);
+  byNode.set(nodeId, blocks);
+  return blocks;
+}
+
+function blockWith(blocks: readonly Cidr[], text: string): Cidr | undefined {
+  const ip = parseIp(text);
+  return blocks.find((block) => ip !== null && cidrHasIp(block, ip));
 }
 
 export function lowerRemote(task: RemoteTask, context: NameContext): RemoteEndpoint[] {

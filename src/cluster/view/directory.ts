@@ -3,7 +3,7 @@ import { type Entry, placesOf, sectionNames } from '../../model/directory/sectio
 import { maintenances } from '../../model/ingress/maintenance.ts';
 import { publishedUis } from '../../model/ingress/published-ui.ts';
 import { isRouted } from '../../model/ingress/routes.ts';
-import type { ServiceObject } from '../../model/objects.ts';
+import type { NetworkObject, ServiceObject } from '../../model/objects.ts';
 import type { StoreEvent } from '../../model/transaction.ts';
 import {
   get,
@@ -85,8 +85,11 @@ export class Directory {
       if (
         previous?.kind === 'network' &&
         (previous.blocks === undefined) === (object.blocks === undefined)
-      )
+      ) {
+        for (const nodeId of nodesWithOtherBlocks(previous, object))
+          this.#touch('task', tasksOfNode(view, nodeId));
         return;
+      }
       this.#touch('task', tasksOnNetwork(view, object.id));
       this.#touchRoutes();
     } else if (object.kind === 'record' && object.collection === publishedUis.name)
@@ -168,6 +171,17 @@ export class Directory {
     if (sections.length === 0) this.#sectionsOf.delete(id);
     else this.#sectionsOf.set(id, sections);
   }
+}
+
+/** The entrance of a container says whether it is in a block of its node. */
+function nodesWithOtherBlocks(before: NetworkObject, now: NetworkObject): Set<string> {
+  const lacking = (from: NetworkObject, to: NetworkObject): string[] => {
+    const owners = new Map(to.blocks?.map(({ subnet, nodeId }) => [subnet, nodeId]));
+    return (from.blocks ?? []).flatMap(({ subnet, nodeId }) =>
+      owners.get(subnet) === nodeId ? [] : nodeId,
+    );
+  };
+  return new Set([...lacking(before, now), ...lacking(now, before)]);
 }
 
 function entryOf(view: View, kind: Entry['kind'], id: string): Entry | null {

@@ -72,9 +72,14 @@ export function routedServiceOf(view: View, service: ServiceObject): RoutedServi
 
 function build(view: View, service: ServiceObject): RoutedService {
   const tasks = tasksOfService(view, service.id);
+  const states = tasks.map((task) => ({
+    state: routeStateOf(view, task),
+    // A new service may have taken over the host of another one.
+    isSuccessor: isSuccessor(task) || task.nodeId !== null,
+  }));
   const weights = trialWeights(
     service,
-    tasks.filter((task) => routeStateOf(view, task) === 'serving'),
+    tasks.filter((_, index) => states[index]?.state === 'serving'),
   );
   const weightOf = (task: TaskObject): number =>
     weights?.[isCurrent(task, service) ? 'canary' : 'previous'] ?? 100;
@@ -93,14 +98,7 @@ function build(view: View, service: ServiceObject): RoutedService {
         ...borrowedServers(view, service, route),
       ].sort((a, b) => compareText(a.taskId, b.taskId)),
     })),
-    isAwaited: isAwaited(
-      [],
-      tasks.map((task) => ({
-        state: routeStateOf(view, task),
-        // A new service may have taken over the host of another one.
-        isSuccessor: isSuccessor(task) || task.nodeId !== null,
-      })),
-    ),
+    isAwaited: isAwaited([], states),
     isRemoved: service.desired === 'removed',
     ...routeContents(view, service),
   };

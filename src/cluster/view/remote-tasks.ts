@@ -13,6 +13,7 @@ import { versionOf } from '../decide/versions.ts';
 import { gatewayNetwork } from '../lower/gateway-network.ts';
 import { stackNamesOf } from '../lower/names.ts';
 import { isEncrypted } from '../lower/network-options.ts';
+import { ownBlockPrefix } from '../lower/overlay.ts';
 import { isSuccessor } from '../lower/rotation.ts';
 import { hasEnded } from '../state/node-use.ts';
 import { get, type View } from '../state/view.ts';
@@ -77,11 +78,13 @@ function entranceOf(view: View, task: TaskObject): RemoteEntrance | null {
     return null;
   const { gateway, network } = gatewayOf(view, service, task);
   if (gateway === undefined || network?.blocks === undefined) return null;
+  const blockPrefix = ownBlockPrefix(network, task.nodeId ?? '', gateway);
   return {
     networkId: network.id,
     isEncrypted: isEncrypted(network),
     ip: gateway.ip,
     ip6: gateway.ip6,
+    ...(blockPrefix !== undefined && { blockPrefix }),
     hasIp6: task.attachments.some((one) => one.ip6 !== null),
     ports,
   };
