@@ -62,7 +62,7 @@ const history = fc.record({
     fc.record({
       ticks: fc.constantFrom(2, 7, 15),
       kind: fc.oneof(
-        fc.constantFrom('accident', 'accident', 'remove', 'db fails', 'clock'),
+        fc.constantFrom('accident', 'accident', 'remove', 'db fails', 'clock', 'wait'),
         fc.constantFrom('up', 'up', 'scale', 'restart', 'cut', 'back'),
       ),
       pick: fc.noBias(fc.nat(1_000)),

@@ -163,7 +163,8 @@ describe('updating several containers', () => {
 
     test('one container goes first, and then a quarter at a time', () => {
       const [first, ...later] = waves({ roomForCopies: 32 });
-      expect([first, Math.max(...later)]).toEqual([1, 6]);
+      // The sixth one is already running when the update gets wider.
+      expect([first, Math.max(...later)]).toEqual([1, 5]);
     });
 
     test.for<[string, Behaviour, UpdateConfig | undefined, number]>([
@@ -217,6 +218,18 @@ describe('updating several containers', () => {
       world.settle(2000);
       const order = starts(world.log.slice(before)).map((one) => one.split(' ')[1]);
       expect(order.join()).toBe(Array(24).fill('started,stopped').join());
+    });
+
+    test('it gets wider on time, even if no container has any news', () => {
+      const world = new World();
+      world.behaviours['web'] = { health: 'healthy', roomForCopies: 32 };
+      world.behaviours['web:2'] = { health: 'starting', roomForCopies: 32 };
+      world.behaviours['web:2/1'] = { health: 'healthy', roomForCopies: 32 };
+      world.up(deployment(web('web:1', { scale: 12 })));
+      world.settle();
+      world.up(deployment(web('web:2', { scale: 12 })));
+      for (let tick = 0; tick < 50; tick += 1) world.tick();
+      expect(world.log.filter((one) => one.endsWith('-next started'))).toHaveLength(1 + 3);
     });
 
     test('a bad version meets one container', () => {

@@ -15,7 +15,7 @@ import { isAlive } from '../state/node-use.ts';
 import { hasHealthcheck } from './update-config.ts';
 import { updatePolicyOf, type UpdatePolicy } from '../../model/services/update-policy.ts';
 import { fail, failuresOf, reasonOfFailure } from './updates/update-failure.ts';
-import { countToBegin } from './updates/width.ts';
+import { countToBegin, widensAtMs } from './updates/width.ts';
 import { presentVersion, versionOf } from './versions.ts';
 
 /** The containers of one slot, from the perspective of an update. */
@@ -278,7 +278,8 @@ function advance(project: ProjectGraph, service: ServiceObject, state: UpdateSta
     countToBegin({ project, service }, state, { waiting: ready, busyCount: busy.length }),
   );
   const turns = new Set([...begun, ...next].map((one) => one.slot));
-  if (waiting.length > 0) return { service: null, turns, wakeAtMs: earliest(busy.map(nextMs), nowMs) };
+  if (waiting.length > 0)
+    return { service: null, turns, wakeAtMs: earliest([...busy.map(nextMs), widensAtMs(state)], nowMs) };
   const isReplaced = state.slots.every(({ slot, successor, hasOthers, isOutdated }) =>
     failedMs.has(slot) ? !hasOthers || isOutdated : !hasOthers && successor?.rollout?.readyMs !== null,
   );

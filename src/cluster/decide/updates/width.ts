@@ -34,9 +34,9 @@ export function countToBegin(
   progress: Progress,
   { waiting, busyCount }: { readonly waiting: readonly Slot[]; readonly busyCount: number },
 ): number {
-  const { update, policy, begun } = progress;
+  const { update, policy, begun, nowMs } = progress;
   const usualCount = Math.max(0, policy.parallelism - busyCount);
-  if (!policy.mayWiden || !isProven(progress)) return usualCount;
+  if (widensAtMs(progress) > nowMs) return usualCount;
   const isRollback = update.state === 'rollback_started';
   // The node of each new container that runs beside an old one, which may be finishing its requests.
   const doubledOn = begun.flatMap(({ successor, hasOthers }) => (hasOthers ? [successor?.nodeId] : []));
@@ -55,14 +55,18 @@ export function countToBegin(
 /** Without `update_config`, the time of `monitor` is 0, but a version may fail with its first requests. */
 const provingMsMin = 3_000;
 
-/** A new container has been ready for a while, and none has ended, has been restarted or has become unhealthy. */
-function isProven({ update, policy, begun, nowMs }: Progress): boolean {
-  const provingMs = Math.max(policy.monitorMs, provingMsMin);
-  return (
-    failuresOf(update).length === 0 &&
-    begun.every(({ successor }) => successor !== undefined && isUntroubled(successor)) &&
-    begun.some(({ successor }) => (successor?.rollout?.readyMs ?? Infinity) + provingMs <= nowMs)
+/**
+ * When an update may get wider: a while after the first new container became ready. Infinity if any has failed, has
+ * ended, has been restarted or is unhealthy.
+ */
+export function widensAtMs({ update, policy, begun }: Progress): number {
+  const isSound = begun.every(({ successor }) => successor !== undefined && isUntroubled(successor));
+  if (!policy.mayWiden || !isSound || failuresOf(update).length > 0) return Infinity;
+  const firstReadyMs = begun.reduce(
+    (first, { successor }) => Math.min(first, successor?.rollout?.readyMs ?? Infinity),
+    Infinity,
   );
+  return firstReadyMs + Math.max(policy.monitorMs, provingMsMin);
 }
 
 function isUntroubled(task: TaskObject): boolean {
