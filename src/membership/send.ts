@@ -107,8 +107,15 @@ function splice(
   far.on('error', end);
   far.on('end', () => end());
   far.on('close', () => end());
-  near.on('error', () => far.destroy());
-  near.on('close', () => far.destroy());
+  const flush = (): void => {
+    while (far.writableCorked > 0) far.uncork();
+  };
+  const abandon = (): void => {
+    flush();
+    far.destroy();
+  };
+  near.on('error', abandon);
+  near.on('close', abandon);
   near.on('end', () => far.end());
   if (far.destroyed) end();
   void writeChunk(far, head);
@@ -116,7 +123,7 @@ function splice(
   pipeChunks(near, (chunk) => {
     // The head of a frame may arrive by itself, and should not get a packet of its own.
     far.cork();
-    setImmediate(() => far.uncork());
+    setImmediate(flush);
     return writeChunk(far, chunk);
   });
   pipeChunks(far, pass);
