@@ -251,3 +251,13 @@ test.for<[string, Overlay, RegExp]>([
 ])('%s is refused', ([, overlay, words]) => {
   expect(() => checkState(stateOf(overlay))).toThrow(words);
 });
+
+test('a replaced node and its successor with the same address have no overlapping ranges', () => {
+  const at = (nodeNumber: number, subnet: string): OverlayPeer =>
+    peer(nodeNumber, { ip: '192.0.2.9', subnets: [{ networkId: 'n1', subnet, isEncrypted: true }] });
+  const elements = elementsOf(overlayOf([at(2, '10.201.1.41/32'), at(3, '10.201.1.32/28')]));
+  expect(elements.filter((one) => one.startsWith('home4'))).toEqual([
+    expect.stringContaining('10.201.1.32/28'),
+  ]);
+  expect(elements.filter((one) => one.startsWith('blocks4'))).toHaveLength(2);
+});

@@ -32,6 +32,7 @@ export function buildOverlayElements(
   const ips = networks.some((one) => one.isOfCopy === true)
     ? peers.flatMap((one) => [one.ip, ...one.otherIps])
     : [];
+  const covered = coveredAtSameAddress(peers);
   return [
     ...new Map(
       ips.map((ip) => [formatIp(ip), element(overlaySets.nodes[at(ip)], [address(ip)])]),
@@ -40,7 +41,7 @@ export function buildOverlayElements(
     element('gateways6', [link], [address(nodeIp6(nodeNumber, ports))]),
     ...peers.flatMap((peer) => [
       ...senderElements(peer, overlay, { names, hasPlain: hasPlain(peer) }),
-      ...sourceElements(peer, networks, names),
+      ...sourceElements(peer, networks, { names, covered }),
     ]),
     ...entrances.map((one) =>
       element((one.isEncrypted ? overlaySets.entrances : overlaySets.plainEntrances)[at(one.ip)], [
@@ -95,9 +96,10 @@ function senderElements(
 function sourceElements(
   peer: CheckedPeer,
   networks: readonly CheckedNetwork[],
-  names: KernelNames,
+  { names, covered }: { readonly names: KernelNames; readonly covered: ReadonlySet<CheckedSubnet> },
 ): Element[] {
-  return outermost(peer.subnets).flatMap(({ networkId, subnet, isEncrypted }) => {
+  return outermost(peer.subnets).flatMap((remote) => {
+    const { networkId, subnet, isEncrypted } = remote;
     const from: readonly Part[] = [
       {
         kind: 'mark',
@@ -113,7 +115,7 @@ function sourceElements(
       ...(whole === undefined || whole === null
         ? []
         : [element(overlaySets.within[at(subnet)], [...from, { kind: 'subnet', subnet: whole }])]),
-      ...(subnet.family === peer.ip.family
+      ...(subnet.family === peer.ip.family && !covered.has(remote)
         ? [
             element(overlaySets.home[at(subnet)], [
               { kind: 'subnet', subnet: single(peer.ip) },
@@ -123,6 +125,19 @@ function sourceElements(
         : []),
     ];
   });
+}
+
+/** The subnets that are part of one of another node with the same address. The set `home` can't have both. */
+function coveredAtSameAddress(peers: readonly CheckedPeer[]): ReadonlySet<CheckedSubnet> {
+  const sharing = [...Map.groupBy(peers, (one) => formatIp(one.ip)).values()].filter(
+    (one) => one.length > 1,
+  );
+  return new Set(
+    sharing.flatMap((group) => {
+      const all = group.flatMap((one) => one.subnets);
+      return [...new Set(all).difference(new Set(outermost(all)))];
+    }),
+  );
 }
 
 /** The kernel rejects overlapping ranges: leaves out subnets that are part of another one. */
