@@ -79,7 +79,7 @@ export type RemoteEntrance = {
   readonly ip: string;
   /** null or missing: it has none on this network; older managers don't send it. */
   readonly ip6?: string | null;
-  /** The prefix length of the block of its node that has `ip`. Missing: there is none, or the manager is older. */
+  /** The prefix length of the block of its node that has `ip`. Missing: other nodes only route that address. */
   readonly blockPrefix?: number;
   /** Whether it has an IPv6 address on any network: only agents of earlier versions use this. */
   readonly hasIp6: boolean;

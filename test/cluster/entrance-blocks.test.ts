@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { patch } from '../../src/cluster/decide/draft.ts';
+import { decideReport } from '../../src/cluster/decide/report.ts';
 import { lowerNetwork } from '../../src/cluster/lower/network.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
 import type { NodeObjects } from '../../src/model/assignment.ts';
@@ -73,4 +74,23 @@ test("a fixed address has its own route, except while it is in a block of its co
   expect(known).toEqual(['10.1.9.7/32']);
   expect(giveBlockTo('node1')).toEqual(['10.1.9.0/24']);
   expect(giveBlockTo('node3')).toEqual(['10.1.9.7/32']);
+});
+
+test('while a host has addresses of the network on a link of its own, only single addresses are routed', () => {
+  const world = cluster();
+  deploy(world, {});
+  world.settle(2000);
+  let known: string[] = [];
+  const followers = new Followers(world.view);
+  followers.connect(world.view, 'node2', (objects) => void (known = subnetsIn(objects)));
+  const report = (hostSubnets: string[]): string[] => {
+    const before = world.view;
+    world.decide((view) =>
+      decideReport(view, { nodeId: 'node2', tasks: [], removedVolumes: [], hostSubnets }),
+    );
+    followers.send(world.view, eventsBetween(before, world.view));
+    return known;
+  };
+  expect(report(['10.1.0.0/24'])).toEqual(['10.1.0.2/32']);
+  expect(report(['10.2.0.0/24'])).toEqual(['10.1.0.0/24']);
 });

@@ -11,7 +11,7 @@ export function block6Of(
 ): string | null {
   const [whole, whole6, part] = [subnet, subnet6, block].map((one) => parseCidr(one ?? ''));
   if (whole == null || whole6 == null || part == null) return null;
-  const prefix = 96 + part.prefix;
+  const prefix = prefix6Of(part.prefix);
   const last = cidrHosts(whole6).last.value;
   const value = [whole6.value + part.value, whole6.value + part.value - whole.value].find(
     (one) => one + (1n << BigInt(128 - prefix)) - 1n <= last,
@@ -19,4 +19,9 @@ export function block6Of(
   return value === undefined || cidrOf({ family: 6, value }, prefix).value !== value
     ? null
     : formatCidr({ family: 6, value, prefix });
+}
+
+/** The prefix length of as many IPv6 addresses as an IPv4 subnet has. */
+export function prefix6Of(prefix: number): number {
+  return 96 + prefix;
 }

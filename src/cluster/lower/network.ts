@@ -50,7 +50,7 @@ export function createNetworkLowering(nodeId: string): (input: NetworkInput) => 
     addresses: list((one) => one.addresses),
     localPorts: list((one) => one.localPorts),
     remotePorts: list((one) => one.remotePorts),
-    singles: list((one) => one.singles),
+    extraSubnets: list((one) => one.extraSubnets),
     entrances: list((one) => one.entrances),
     lostIps: list((one) => one.lostIps),
   };
@@ -88,7 +88,7 @@ export function createNetworkLowering(nodeId: string): (input: NetworkInput) => 
               nodeNumber: self.number,
               ...(self.publicKey === null ? {} : { publicKey: self.publicKey }),
               ports: overlayPortsDefault,
-              peers: peersOf(others, networks, lists.singles(parts)),
+              peers: peersOf(others, networks, lists.extraSubnets(parts)),
               endpoints: remotesOf(parts),
               entrances: entrancesOf(lists.entrances(parts)),
               ...(lostIps.length === 0 ? {} : { lostIps }),

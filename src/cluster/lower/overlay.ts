@@ -6,7 +6,7 @@ import type { Entrance, OverlayPeer, RemoteEndpoint, RemoteSubnet } from '../../
 import type { NetworkObject } from '../../model/objects.ts';
 import { proxiedPorts } from '../../model/ingress/routes.ts';
 import type { TaskAttachment } from '../../model/task-object.ts';
-import { block6Of } from './block6.ts';
+import { block6Of, prefix6Of } from './block6.ts';
 import { gatewayNetwork } from './gateway-network.ts';
 import { lowerNames, type NameContext } from './names.ts';
 import { isEncrypted } from './network-options.ts';
@@ -14,15 +14,15 @@ import { isEncrypted } from './network-options.ts';
 type Networks = ReadonlyMap<string, NetworkObject>;
 
 /** An address that is not in a block of its node, or a block of a network that this node doesn't have. */
-export type SingleAddress = RemoteSubnet & { readonly nodeId: string };
+export type ExtraSubnet = RemoteSubnet & { readonly nodeId: string };
 
 /** How packets reach the other nodes. In: the subnets there that the networks' blocks don't have. */
 export function lowerPeers(
   others: readonly ClusterNode[],
   networks: readonly NetworkObject[],
-  singles: readonly SingleAddress[],
+  extraSubnets: readonly ExtraSubnet[],
 ): OverlayPeer[] {
-  const byNode = Map.groupBy(singles, (one) => one.nodeId);
+  const byNode = Map.groupBy(extraSubnets, (one) => one.nodeId);
   return others.map(
     ({ id, hostname, number, address, otherAddresses, publicKey, acceptsDirect, bootId }) => ({
       nodeId: id,
@@ -42,7 +42,7 @@ export function lowerPeers(
 function subnetsOf(
   nodeId: string,
   networks: readonly NetworkObject[],
-  singles: readonly SingleAddress[],
+  extraSubnets: readonly ExtraSubnet[],
 ): RemoteSubnet[] {
   const all = [
     ...networks.flatMap((network) =>
@@ -52,7 +52,7 @@ function subnetsOf(
         isEncrypted: isEncrypted(network),
       })),
     ),
-    ...singles.map(({ nodeId: _, ...subnet }) => subnet),
+    ...extraSubnets.map(({ nodeId: _, ...subnet }) => subnet),
   ];
   const found = new Map(all.map((one) => [`${one.networkId} ${one.subnet}`, one]));
   return [...found].sort((a, b) => compareText(a[0], b[0])).map(([, subnet]) => subnet);
@@ -81,8 +81,8 @@ export function ownBlockPrefix(
  * The subnets of containers on other nodes that the blocks of this node's networks don't have. On another network, that
  * is the container's whole block, so that an update changes no route. Otherwise, it is the single address.
  */
-export function lowerSingles(tasks: readonly RemoteTask[], networks: Networks): SingleAddress[] {
-  const found = new Map<string, SingleAddress>();
+export function lowerExtraSubnets(tasks: readonly RemoteTask[], networks: Networks): ExtraSubnet[] {
+  const found = new Map<string, ExtraSubnet>();
   for (const { nodeId, attachments, entrance } of tasks) {
     const attached = attachments.flatMap((one) => {
       const network = networks.get(one.networkId);
@@ -91,11 +91,11 @@ export function lowerSingles(tasks: readonly RemoteTask[], networks: Networks): 
     for (const one of entrance === null ? attached : [...attached, entrance]) {
       const network = networks.get(one.networkId);
       const blocks = network === undefined ? [] : parsedBlocksOf(network, nodeId);
-      const blockPrefix = network === undefined ? entrance?.blockPrefix : undefined;
+      const prefix = (network === undefined ? entrance?.blockPrefix : undefined) ?? 32;
       for (const text of [one.ip, one.ip6 ?? '']) {
         const ip = parseIp(text);
         if (ip === null || blocks.some((block) => cidrHasIp(block, ip))) continue;
-        const subnet = formatCidr(cidrOf(ip, (blockPrefix ?? 32) + (ip.family === 6 ? 96 : 0)));
+        const subnet = formatCidr(cidrOf(ip, ip.family === 4 ? prefix : prefix6Of(prefix)));
         const { networkId } = one;
         found.set(`${nodeId} ${networkId} ${subnet}`, {
           nodeId,

@@ -11,7 +11,7 @@ import {
   useOf,
 } from './gateway-network.ts';
 import { lowerNames, type NameContext, stackNamesOf } from './names.ts';
-import { entrancesOf, lostIpsOf, lowerRemote, lowerSingles, type SingleAddress } from './overlay.ts';
+import { entrancesOf, lostIpsOf, lowerRemote, lowerExtraSubnets, type ExtraSubnet } from './overlay.ts';
 import { localHolder, type PortHolder, remoteHolder } from './ports.ts';
 import { isAwaited, type LocalTask, membersOf } from './rotation.ts';
 import { lowerAddresses, virtualNamesOf } from './services.ts';
@@ -34,7 +34,7 @@ export type ServiceNetwork = {
   readonly localPorts: readonly PortHolder[];
   readonly remotePorts: readonly PortHolder[];
   readonly remotes: readonly RemoteEndpoint[];
-  readonly singles: readonly SingleAddress[];
+  readonly extraSubnets: readonly ExtraSubnet[];
   readonly entrances: readonly Entrance[];
   readonly lostIps: readonly string[];
 };
@@ -59,7 +59,7 @@ export function lowerService(objects: ServiceObjects): ServiceNetwork {
     localPorts: local.flatMap((one) => localHolder(one, waiting)),
     remotePorts: remote.flatMap((one) => remoteHolder(one, waiting)),
     remotes: remote.flatMap((one) => lowerRemote(one, names)),
-    singles: lowerSingles(remote, networks),
+    extraSubnets: lowerExtraSubnets(remote, networks),
     entrances: connected.flatMap(({ assigned }) => entrancesOf(assigned, networks)),
     lostIps: remote.flatMap(lostIpsOf),
   };

@@ -1,4 +1,5 @@
 import { slicesOf, type Steps } from '../../base/pacer.ts';
+import { isEqual } from '../../base/record.ts';
 import { type Entry, placesOf, sectionNames } from '../../model/directory/sections.ts';
 import { maintenances } from '../../model/ingress/maintenance.ts';
 import { publishedUis } from '../../model/ingress/published-ui.ts';
@@ -40,6 +41,8 @@ export class Directory {
   #touched: Touched;
   /** Those whose services are all touched. */
   readonly #projectNames = new Set<string>();
+  /** The entrances of all containers depend on the subnets of all hosts. */
+  #haveHostSubnetsChanged = false;
 
   constructor({ tables }: View) {
     this.#touched = {
@@ -73,6 +76,8 @@ export class Directory {
       this.#noteService(view, object, previous?.kind === 'service' ? previous : null);
     else if (object.kind === 'node') {
       this.#touch('node', [object]);
+      this.#haveHostSubnetsChanged ||=
+        previous?.kind !== 'node' || !isEqual(previous.hostSubnets, object.hostSubnets);
       this.#touchRoutes();
       if (
         previous?.kind !== 'node' ||
@@ -102,6 +107,9 @@ export class Directory {
     // A service's link is another service's alias.
     for (const name of this.#projectNames) this.#touch('service', servicesOfProject(view, name));
     this.#projectNames.clear();
+    if (this.#haveHostSubnetsChanged)
+      for (const id of this.section(sectionNames.entrances).ids()) this.#touched.task.add(id);
+    this.#haveHostSubnetsChanged = false;
     const touched = this.#touched;
     this.#touched = {
       node: new Set(),

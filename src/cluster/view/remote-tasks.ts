@@ -1,3 +1,5 @@
+import { type Cidr, cidrOverlaps, parseCidr } from '../../base/cidr.ts';
+import { derived } from '../../base/derived.ts';
 import type {
   ClusterNode,
   RemoteEntrance,
@@ -16,6 +18,7 @@ import { isEncrypted } from '../lower/network-options.ts';
 import { ownBlockPrefix } from '../lower/overlay.ts';
 import { isSuccessor } from '../lower/rotation.ts';
 import { hasEnded } from '../state/node-use.ts';
+import { perNodes } from '../state/per-nodes.ts';
 import { get, type View } from '../state/view.ts';
 import { shutdownOf } from '../../model/node-availability.ts';
 import { otherAddressesOf } from '../../model/node-addresses.ts';
@@ -78,7 +81,9 @@ function entranceOf(view: View, task: TaskObject): RemoteEntrance | null {
     return null;
   const { gateway, network } = gatewayOf(view, service, task);
   if (gateway === undefined || network?.blocks === undefined) return null;
-  const blockPrefix = ownBlockPrefix(network, task.nodeId ?? '', gateway);
+  const blockPrefix = overlapsHosts(view)(network)
+    ? undefined
+    : ownBlockPrefix(network, task.nodeId ?? '', gateway);
   return {
     networkId: network.id,
     isEncrypted: isEncrypted(network),
@@ -88,6 +93,18 @@ function entranceOf(view: View, task: TaskObject): RemoteEntrance | null {
     hasIp6: task.attachments.some((one) => one.ip6 !== null),
     ports,
   };
+}
+
+/** Whether a node reaches some addresses of a network in another way. A route to a whole block would cut that off. */
+const overlapsHosts = perNodes((nodes) => {
+  const ofHosts = parsedSubnets([...new Set(nodes.flatMap((one) => one.hostSubnets))]);
+  return derived(({ subnet, subnet6 }: NetworkObject) =>
+    parsedSubnets([subnet, subnet6]).some((own) => ofHosts.some((other) => cidrOverlaps(own, other))),
+  );
+});
+
+function parsedSubnets(texts: readonly (string | null)[]): Cidr[] {
+  return texts.flatMap((one) => parseCidr(one ?? '') ?? []);
 }
 
 /** The address at which nodes reach a container, and its network. */

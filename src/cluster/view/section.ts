@@ -40,6 +40,10 @@ export class Section {
     return this.#entries.size;
   }
 
+  ids(): Iterable<string> {
+    return this.#entries.keys();
+  }
+
   has(id: string): boolean {
     return this.#entries.has(id);
   }
