@@ -15,7 +15,7 @@ import { patchFile } from './patch-file.ts';
  *        /known    the entries of the source that the copy has: path, inode, change time and size
  *
  * Sizes and modification times miss changes, so a file only counts as unchanged if it has the same entry in `known`.
- * Files whose change times miss writes, too, have no entry there, so `complete` always reads them.
+ * Files on tmpfs, and a single file without exact times, have no entry there, so `complete` always reads them.
  * If the source is a single file, `_data` is its copy.
  */
 export type StillCopy = { readonly source: string; readonly dir: string };
