@@ -81,7 +81,7 @@ demo-images: node_modules  ## Build base images for the examples from Debian pac
 
 .PHONY: ui-screenshot
 ui-screenshot: build demo-images  ## Take the picture of the web UI, docs/ui.png (root)
-	FLOTILLA_TEST_MIRROR=$${FLOTILLA_TEST_MIRROR:-$$(examples/images/registry.sh url)} node scripts/ui-screenshot.ts
+	FLOTILLA_TEST_MIRROR=$${FLOTILLA_TEST_MIRROR:-$$(examples/images/registry.sh url)} scripts/isolated.sh node scripts/ui-screenshot.ts
 
 .PHONY: raft-vectors
 raft-vectors: node_modules  ## Run recorded cases of other Raft implementations: [CASES=dir]
