@@ -202,22 +202,41 @@ describe('updating several containers', () => {
       ]);
     });
 
-    test.for<[string, Behaviour]>([
-      ['exits', { exits: 1 }],
-      ['becomes unhealthy', { health: 'unhealthy' }],
-    ])('it stays narrow if the first container %s a second after it was ready', ([, behaviour]) => {
+    /** The first new container changes its behaviour some time after it was ready. */
+    function withLateChange(behaviour: Behaviour, { afterMs = 1_000 } = {}) {
+      const scale = 24;
       const world = new World();
       world.behaviours['web'] = { health: 'healthy', roomForCopies: 32 };
-      world.up(deployment(web('web:1', { scale: 24 })));
+      world.up(deployment(web('web:1', { scale })));
       world.settle();
       const before = world.log.length;
-      world.up(deployment(web('web:2', { scale: 24 })));
+      world.up(deployment(web('web:2', { scale })));
       while (!world.log.includes('shop-web-1 stopped', before)) world.tick();
-      for (let tick = 0; tick < 10; tick += 1) world.tick();
+      world.nowMs += afterMs;
       world.behaviours['web:2/1'] = behaviour;
       world.settle(2000);
-      const order = starts(world.log.slice(before)).map((one) => one.split(' ')[1]);
-      expect(order.join()).toBe(Array(24).fill('started,stopped').join());
+      return { order: starts(world.log.slice(before)), state: updated(world).update?.state };
+    }
+
+    test('it stays narrow, but goes on, if the first container exits with 0 after it was ready', () => {
+      const { order, state } = withLateChange({ exits: 0 });
+      expect(order.map((one) => one.split(' ')[1]).join()).toBe(
+        Array(24).fill('started,stopped').join(),
+      );
+      expect(state).toBe('completed');
+    });
+
+    test.for<[string, Behaviour]>([
+      ['crashes', { exits: 1 }],
+      ['becomes unhealthy', { health: 'unhealthy' }],
+    ])('it is rolled back if the first container %s a second after it was ready', ([, behaviour]) => {
+      const { order, state } = withLateChange(behaviour);
+      expect(state).toBe('rollback_completed');
+      expect(order).not.toContain('3-next started');
+    });
+
+    test('a much later crash does not count', () => {
+      expect(withLateChange({ exits: 1 }, { afterMs: 31_000 }).state).toBe('completed');
     });
 
     test('it gets wider on time, even if no container has any news', () => {

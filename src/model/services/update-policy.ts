@@ -13,6 +13,8 @@ export type UpdatePolicy = {
   readonly delayMs: number;
   /** How long a new container is monitored after it has become ready. */
   readonly monitorMs: number;
+  /** How long after that moment a crash still fails the update, if old containers are left. Nothing waits for it. */
+  readonly crashWatchMs: number;
   /** `safe-rollback`: a rollback, unless a new version has opened the data; then a pause. */
   readonly failureAction: 'pause' | 'continue' | 'rollback' | 'safe-rollback';
   readonly maxFailureRatio: number;
@@ -24,6 +26,8 @@ export type UpdatePolicy = {
 export const updateWidthMax = 32;
 
 const monitorDefaultMs = 5_000;
+/** Long enough for the restarts below. */
+const crashWatchDefaultMs = 30_000;
 /** Without an `update_config`, a program that crashes until its database is available gets a few attempts. */
 const defaultRestartsMax = 3;
 
@@ -38,6 +42,8 @@ export function updatePolicyOf(spec: Service, isRollback: boolean): UpdatePolicy
     ),
     delayMs: durationMs(config?.delay) ?? 0,
     monitorMs: durationMs(config?.monitor) ?? (config === undefined ? 0 : monitorDefaultMs),
+    // A rollback that paused would leave the bad version running.
+    crashWatchMs: config === undefined && !isRollback ? crashWatchDefaultMs : 0,
     failureAction: actionOf(config?.failure_action) ?? fallback,
     maxFailureRatio: config?.max_failure_ratio ?? 0,
     restartsMax: config === undefined ? defaultRestartsMax : 1,

@@ -27,15 +27,21 @@ export type Failure = {
   readonly reason: string;
 };
 
+type Watch = Pick<Failing, 'policy' | 'nowMs'> & { readonly hasOldLeft: boolean };
+
+/** After the time of `monitor`, only a crash counts: a worker may well exit with 0 after each job. */
+function isWatched({ status, rollout }: TaskObject, { policy, nowMs, hasOldLeft }: Watch): boolean {
+  const readyForMs = nowMs - (rollout?.readyMs ?? nowMs);
+  if (readyForMs <= policy.monitorMs) return true;
+  const hasCrashed = (status.exitCode ?? 0) !== 0 || status.health === 'unhealthy';
+  return hasCrashed && hasOldLeft && readyForMs <= policy.crashWatchMs;
+}
+
 /** Why a new container counts as failed; null if it doesn't, or is no longer monitored. */
-export function reasonOfFailure(
-  task: TaskObject,
-  service: ServiceObject,
-  { policy, nowMs }: Pick<Failing, 'policy' | 'nowMs'>,
-): string | null {
+export function reasonOfFailure(task: TaskObject, service: ServiceObject, watch: Watch): string | null {
   const { status, rollout } = task;
-  if (rollout === undefined) return null;
-  if (rollout.readyMs !== null && rollout.readyMs + policy.monitorMs < nowMs) return null;
+  const { policy } = watch;
+  if (rollout === undefined || !isWatched(task, watch)) return null;
   const code = status.exitCode ?? '?';
   if (status.state === 'rejected')
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
