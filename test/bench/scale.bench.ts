@@ -330,8 +330,7 @@ const routedUpdate: Bench = {
         ours: cost[key],
         peer: median(small.map((one) => one[key])),
         peerName: '100 replicas',
-        bar: '<= 18',
-        goal: '<= 12',
+        bar: '<= 12',
       }),
     );
   },
