@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { openLab } from '../lab/lab.ts';
 import { startSwarm } from '../lab/start-swarm.ts';
 import { cpuGroupOf, usedMsOf } from './cpu-group.ts';
-import { type Bench, type BenchLine, line, median, mirror } from './harness.ts';
+import { type Bench, type BenchLine, line, median, mirror, program } from './harness.ts';
 import type { Side } from './measured-side.ts';
 import { image, type Pair, startPair } from './pair.ts';
 import {
@@ -86,7 +86,7 @@ const cluster: Bench = {
   name: 'footprint/cluster',
   needsRoot: true,
   run: async ({ note }) => {
-    const lab = await openLab({ nodes: 2, mirror });
+    const lab = await openLab({ nodes: 2, mirror, program });
     try {
       await startSwarm(lab.machines);
       const roles = ['manager', 'worker'];
