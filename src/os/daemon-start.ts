@@ -13,7 +13,6 @@ export const lockedExitCode = 4;
 export const daemonFlags: readonly string[] = [
   '--max-semi-space-size=2',
   '--heap-growing-percent=50',
-  '--initial-old-space-size=48',
   '--scavenger-max-new-space-capacity-mb=2',
   '--v8-pool-size=1',
 ];
