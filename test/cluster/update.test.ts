@@ -235,6 +235,25 @@ describe('updating several containers', () => {
       expect(order).not.toContain('3-next started');
     });
 
+    test("the answer to somebody's SIGTERM is no crash", () => {
+      expect(withLateChange({ exits: 143 }).state).toBe('completed');
+    });
+
+    test('a late crash pauses no update whose version has opened the data', () => {
+      const withData = { health: 'healthy', hasVolumes: true } as const;
+      const world = new World();
+      world.behaviours['web'] = withData;
+      world.up(deployment(web('web:1', { scale: 6 })));
+      world.settle();
+      const before = world.log.length;
+      world.up(deployment(web('web:2', { scale: 6 })));
+      while (!world.log.includes('shop-web-2 stopped', before)) world.tick();
+      world.behaviours['web:2/1'] = { ...withData, exits: 1 };
+      world.settle(2000);
+      expect(world.log).toContain('shop-web-1 exits 1');
+      expect(updated(world).update?.state).toBe('completed');
+    });
+
     test('a much later crash does not count', () => {
       expect(withLateChange({ exits: 1 }, { afterMs: 31_000 }).state).toBe('completed');
     });

@@ -179,7 +179,7 @@ const avoidedSubnets = perNodes((nodes) =>
   [nodes, nodes.filter((one) => one.role === 'manager')].map(subnetsReachedBy),
 );
 
-function subnetsReachedBy(nodes: readonly NodeObject[]): Cidr[] {
+export function subnetsReachedBy(nodes: readonly NodeObject[]): Cidr[] {
   return [...new Set(nodes.flatMap((node) => node.hostSubnets))]
     .map(parseCidr)
     .filter((one) => one !== null);

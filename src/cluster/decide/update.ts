@@ -83,7 +83,7 @@ export function stepUpdate(
   const policy = updatePolicyOf(service.spec, isRollback);
   const begun = slots.filter(hasBegun);
   const failed = new Set(failuresOf(update).map((one) => one.slot));
-  const watch = { policy, nowMs, hasOldLeft: outdated.some((one) => !hasBegun(one)) };
+  const watch = { project, update, policy, nowMs, hasOldLeft: outdated.some((one) => !hasBegun(one)) };
   const failures = slots.flatMap(({ slot, successor: task, former }) => {
     const reason = task === undefined || failed.has(slot) ? null : reasonOfFailure(task, service, watch);
     return task === undefined || reason === null ? [] : [{ task, former, reason }];

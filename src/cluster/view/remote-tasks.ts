@@ -1,4 +1,4 @@
-import { type Cidr, cidrOverlaps, parseCidr } from '../../base/cidr.ts';
+import { cidrOverlaps, parseCidr } from '../../base/cidr.ts';
 import { derived } from '../../base/derived.ts';
 import type {
   ClusterNode,
@@ -10,6 +10,7 @@ import { byNetwork } from '../../model/directory/sections.ts';
 import type { NetworkObject, NodeObject, ServiceObject } from '../../model/objects.ts';
 import { proxiedPorts } from '../../model/ingress/routes.ts';
 import type { TaskAttachment, TaskObject } from '../../model/task-object.ts';
+import { subnetsReachedBy } from '../decide/allocate.ts';
 import { isLost } from '../decide/facts.ts';
 import { versionOf } from '../decide/versions.ts';
 import { gatewayNetwork } from '../lower/gateway-network.ts';
@@ -97,15 +98,13 @@ function entranceOf(view: View, task: TaskObject): RemoteEntrance | null {
 
 /** Whether a node reaches some addresses of a network in another way. A route to a whole block would cut that off. */
 const overlapsHosts = perNodes((nodes) => {
-  const ofHosts = parsedSubnets([...new Set(nodes.flatMap((one) => one.hostSubnets))]);
+  const ofHosts = subnetsReachedBy(nodes);
   return derived(({ subnet, subnet6 }: NetworkObject) =>
-    parsedSubnets([subnet, subnet6]).some((own) => ofHosts.some((other) => cidrOverlaps(own, other))),
+    [subnet, subnet6]
+      .flatMap((one) => parseCidr(one ?? '') ?? [])
+      .some((own) => ofHosts.some((other) => cidrOverlaps(own, other))),
   );
 });
-
-function parsedSubnets(texts: readonly (string | null)[]): Cidr[] {
-  return texts.flatMap((one) => parseCidr(one ?? '') ?? []);
-}
 
 /** The address at which nodes reach a container, and its network. */
 export function gatewayOf(

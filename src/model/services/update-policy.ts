@@ -13,7 +13,7 @@ export type UpdatePolicy = {
   readonly delayMs: number;
   /** How long a new container is monitored after it has become ready. */
   readonly monitorMs: number;
-  /** How long after that moment a crash still fails the update, if old containers are left. Nothing waits for it. */
+  /** How long after a container has become ready its crash can still fail the update. Nothing waits for this time. */
   readonly crashWatchMs: number;
   /** `safe-rollback`: a rollback, unless a new version has opened the data; then a pause. */
   readonly failureAction: 'pause' | 'continue' | 'rollback' | 'safe-rollback';

@@ -27,21 +27,36 @@ export type Failure = {
   readonly reason: string;
 };
 
-type Watch = Pick<Failing, 'policy' | 'nowMs'> & { readonly hasOldLeft: boolean };
+type Watch = Pick<Failing, 'update' | 'policy' | 'nowMs'> & {
+  readonly project: ProjectGraph;
+  readonly hasOldLeft: boolean;
+};
 
-/** After the time of `monitor`, only a crash counts: a worker may well exit with 0 after each job. */
-function isWatched({ status, rollout }: TaskObject, { policy, nowMs, hasOldLeft }: Watch): boolean {
-  const readyForMs = nowMs - (rollout?.readyMs ?? nowMs);
+/** After the time of `monitor`, only a crash counts, and only if a rollback can still spare old containers. */
+function isWatched(task: TaskObject, service: ServiceObject, watch: Watch): boolean {
+  const { project, update, policy, nowMs, hasOldLeft } = watch;
+  const readyForMs = nowMs - (task.rollout?.readyMs ?? nowMs);
   if (readyForMs <= policy.monitorMs) return true;
-  const hasCrashed = (status.exitCode ?? 0) !== 0 || status.health === 'unhealthy';
-  return hasCrashed && hasOldLeft && readyForMs <= policy.crashWatchMs;
+  if (!hasOldLeft || readyForMs > policy.crashWatchMs || !hasCrashed(task)) return false;
+  const former = versionOf(service, update.from);
+  if (former === null || former.specHash === service.specHash) return false;
+  return reasonAgainstRollback(project, service, former) === null;
+}
+
+/** A worker may exit with 0 after each job, and 143 is the answer to somebody's SIGTERM. */
+const harmlessExitCodes: readonly number[] = [0, 143];
+
+function hasCrashed({ status: { state, exitCode, health }, rollout }: TaskObject): boolean {
+  if (rollout?.isHealthIgnored === true) return false;
+  const isDown = state === 'exited' || state === 'restarting';
+  return isDown ? !harmlessExitCodes.includes(exitCode ?? 0) : health === 'unhealthy';
 }
 
 /** Why a new container counts as failed; null if it doesn't, or is no longer monitored. */
 export function reasonOfFailure(task: TaskObject, service: ServiceObject, watch: Watch): string | null {
   const { status, rollout } = task;
   const { policy } = watch;
-  if (rollout === undefined || !isWatched(task, watch)) return null;
+  if (rollout === undefined || !isWatched(task, service, watch)) return null;
   const code = status.exitCode ?? '?';
   if (status.state === 'rejected')
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
