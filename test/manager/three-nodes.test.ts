@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from 'vitest';
+import { cidrOf, formatCidr, parseIp } from '../../src/base/cidr.ts';
 import { AppError } from '../../src/base/app-error.ts';
 import { takenPorts } from '../../src/cluster/problems/nodes.ts';
 import { allOf } from '../../src/cluster/state/view.ts';
@@ -107,7 +108,7 @@ test('a port that is published on IPv6 leads to the IPv6 address of a container 
       expect(port?.targets.map((one) => one.ip)).toEqual([ip, ip6]);
       const subnets = overlay?.peers.flatMap((one) => one.subnets.map(({ subnet }) => subnet));
       if (id === home) expect(overlay?.entrances.map((one) => one.ip)).toEqual([ip, ip6]);
-      else expect(subnets).toContain(`${ip6}/128`);
+      else expect(subnets).toContain(formatCidr(cidrOf(parseIp(ip6 ?? '')!, 120)));
     }
   });
 });
