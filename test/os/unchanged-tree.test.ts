@@ -1,5 +1,6 @@
 import { execSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { isUnchangedSince } from '../../src/os/unchanged-tree.ts';
 
@@ -20,7 +21,20 @@ test.for<[string, boolean]>([
   const [cwd, { signal }] = [`${dir}/data`, new AbortController()];
   await expect.poll(() => isUnchangedSince(cwd, Date.now(), signal), { timeout: 30_000 }).toBe(true);
   const sinceMs = Date.now();
+  // Like a container that starts. On a stalled machine, the clock of files lags by more than one tick.
+  await sleep(100);
   execSync(script, { cwd });
   expect(await isUnchangedSince(cwd, sinceMs, signal)).toBe(expected);
   expect(await isUnchangedSince(cwd, Infinity, AbortSignal.abort())).toBe(false);
+});
+
+test('a change time just before the moment proves nothing, because the clock of files lags', async () => {
+  const dir = mkdtempSync('/var/tmp/flotilla-tree-');
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const file = `${dir}/file`;
+  writeFileSync(file, 'text');
+  const { ctimeMs } = statSync(file);
+  const { signal } = new AbortController();
+  expect(await isUnchangedSince(file, ctimeMs + 9, signal)).toBe(false);
+  expect(await isUnchangedSince(file, ctimeMs + 2_000, signal)).toBe(true);
 });
