@@ -20,6 +20,7 @@ export const releases = {
   '01a5c4fb': '0.2.0',
   '9a7bd0f6': '0.3.0',
   '4068f098': '0.4.0',
+  '1640a609': '0.5.0',
 } as const;
 export type Release = keyof typeof releases;
 
