@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints the Node.js to run with, and remembers it for bin/flotilla. In this order: FLOTILLA_NODEJS, the machine's own
+# Prints the Node.js to run with, and remembers a version 24 for bin/flotilla. In this order: FLOTILLA_NODEJS, the machine's own
 # Node.js 24, the copy from npm if it has the right digest, a later version that the machine has.
 set -eu
 # NOTE: a Node.js on the user's PATH may be hidden from root, but the tools of this script have to be found.
@@ -48,5 +48,6 @@ if node=$(npm_package "node-linux-$arch")/bin/node; then
   is_pinned_node "$node" "$arch" || fail "$node does not have the digest in $home/packaging/node.sha256; install Flotilla again"
   choose "$node"
 fi
-[ -z "$later" ] || choose "$later"
+# A later version is not remembered, because bin/flotilla has to check which of its flags that version knows.
+[ -z "$later" ] || { echo "$later" && exit; }
 fail "Node.js 24 was not found; install it, or name it in FLOTILLA_NODEJS. In a checkout: make setup"

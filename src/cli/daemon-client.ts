@@ -11,6 +11,7 @@ import {
   startService,
 } from '../os/daemon-start.ts';
 import { isMac, whyLimaIsSilent } from '../os/desktop/lima.ts';
+import { packagingFile } from '../os/programs/packaging.ts';
 import { realClock } from '../os/real-clock.ts';
 import { isFirstBesideSystem, type LocalDaemon, localDaemon } from '../os/rootless/own-daemon.ts';
 import { pathExistsSync } from '../os/sync-files.ts';
@@ -133,7 +134,12 @@ async function start(client: ApiClient, env: Env): Promise<void> {
     await startOrJoin(
       {
         start: () =>
-          startDaemon({ script: daemonScript(process.argv[1] ?? ''), logDir: rootDirOf(env), env }),
+          startDaemon({
+            launcher: packagingFile('run-daemon.sh'),
+            script: daemonScript(process.argv[1] ?? ''),
+            logDir: rootDirOf(env),
+            env,
+          }),
         isOtherStarting: () => isDaemonStarting(runDirOf(env)),
         answers: () => answers(client),
       },

@@ -9,14 +9,6 @@ import { processId } from './process-handle.ts';
 /** The daemon's exit code if another process uses its directories. */
 export const lockedExitCode = 4;
 
-/** For Node.js. bin/flotilla has the same, and says why. */
-export const daemonFlags: readonly string[] = [
-  '--max-semi-space-size=2',
-  '--heap-growing-percent=50',
-  '--scavenger-max-new-space-capacity-mb=2',
-  '--v8-pool-size=1',
-];
-
 export const daemonUsage = `Usage: flotilla daemon
 
 Run the daemon in the foreground. It needs root. Containers keep running when it stops, and the next daemon adopts them.
@@ -45,6 +37,8 @@ Options:
  * of its log, if it exits before.
  */
 export function startDaemon(options: {
+  /** The path of packaging/run-daemon.sh. */
+  readonly launcher: string;
   readonly script: string;
   readonly logDir: string;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -56,13 +50,13 @@ export function startDaemon(options: {
   // NOTE: in the same session, a Ctrl-C in the terminal would also reach the daemon. It runs in `/` to keep
   // no other directory busy.
   const child = spawn(
-    process.execPath,
-    [...daemonFlags, options.script, 'daemon', '--ready-fd', '3', '--log-file', logFile],
+    options.launcher,
+    [process.execPath, options.script, 'daemon', '--ready-fd', '3', '--log-file', logFile],
     {
       detached: true,
       cwd: '/',
       // NOTE: the token belongs to the user of this command only.
-      env: { ...options.env, MALLOC_ARENA_MAX: '2', FLOTILLA_ACCESS_TOKEN: undefined },
+      env: { ...options.env, FLOTILLA_ACCESS_TOKEN: undefined },
       stdio: ['ignore', log, log, 'pipe'],
     },
   );

@@ -3,13 +3,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cachedDataVersionTag } from 'node:v8';
 import { expect, test } from 'vitest';
-import { daemonFlags } from '../../src/os/daemon-start.ts';
 
 const path = join(import.meta.dirname, '..', '..', 'bin', 'flotilla');
 const launcher = readFileSync(path, 'utf8');
 
 test('Node accepts the compiled code of its own modules with the flags of the command', () => {
-  const flags = /exec "\$node" (.*) -- .*flotilla\.cjs/.exec(launcher)?.[1]?.split(' ') ?? [];
+  const flags = /exec .*"\$node" (.*) -- .*flotilla\.cjs/.exec(launcher)?.[1]?.split(' ') ?? [];
   expect(flags).not.toEqual([]);
   const tag = execFileSync(
     process.execPath,
@@ -19,8 +18,14 @@ test('Node accepts the compiled code of its own modules with the flags of the co
   expect(Number(tag)).toBe(cachedDataVersionTag());
 });
 
-test('the daemon has the same flags, whether a command or systemd starts it', () => {
-  expect(launcher).toContain(`exec "$node" ${daemonFlags.join(' ')} "$home/dist/daemon.js"`);
+test('a flag that Node.js does not know is left out, and the others stay', () => {
+  const script = join(import.meta.dirname, '../../packaging/known-flags.sh');
+  const flags = ['--max-semi-space-size=2', '--dropped-by-v8=2', '--v8-pool-size=1'];
+  const printed = execFileSync(script, [process.execPath, ...flags, '--', '-', 'two words'], {
+    input: 'console.log(JSON.stringify([process.execArgv, process.argv.at(-1)]))',
+    encoding: 'utf8',
+  });
+  expect(JSON.parse(printed)).toEqual([['--max-semi-space-size=2', '--v8-pool-size=1'], 'two words']);
 });
 
 test('another Node.js can be chosen, but not one that is too old', () => {

@@ -15,7 +15,8 @@ test("the daemon gets the settings of the command that starts it, but not the us
   );
   try {
     const env = { FLOTILLA_ROOT: '/somewhere', FLOTILLA_ACCESS_TOKEN: 'FLTKA-1-secret' };
-    expect(await startDaemon({ script, logDir, env })).toBeNull();
+    const launcher = join(import.meta.dirname, '../../packaging/run-daemon.sh');
+    expect(await startDaemon({ launcher, script, logDir, env })).toBeNull();
     const text = readFileSync(seen, 'utf8');
     expect(text).toContain('/somewhere');
     expect(text).not.toContain('FLTKA');
