@@ -10,6 +10,7 @@ import { AppError, isAppError } from '../base/app-error.ts';
 import { randomHexId } from '../base/ids.ts';
 import { waitUntil } from '../base/wait-until.ts';
 import type { Engine } from '../engine/engine.ts';
+import { isPathVolume } from '../model/data/path-volume.ts';
 import { hasLabel } from '../model/has-label.ts';
 import { anonymousLabel, slotLabel } from '../engine/volume/local-volumes.ts';
 import type { Queries } from '../manager/queries.ts';
@@ -40,13 +41,18 @@ export const volumeActions: readonly Action[] = [
     warnIfElsewhere(context, name, warn);
     const standby = standbyStatusOf(context, name);
     if (standby === null) return inspectedVolume(await findVolume(context.engine, name));
+    const Standby = inspectStandby(standby, context.clock.nowMs());
+    if (isPathVolume(name)) {
+      const path = { name, mountpoint: name, labels: {}, options: {}, createdMs: 0 };
+      return { ...inspectedVolume(path), CreatedAt: '', Standby };
+    }
     // The age of the copy matters most when the node with the volume is down.
     const record = recordOf(context.queries, name);
     const volume =
       record === undefined
         ? await findVolume(context.engine, name)
         : ((await context.engine.volumes.get(name)) ?? { ...record, mountpoint: '' });
-    return { ...inspectedVolume(volume), Standby: inspectStandby(standby, context.clock.nowMs()) };
+    return { ...inspectedVolume(volume), Standby };
   }),
   managerAction(createVolume, async (context, { body }, { warn, user }) => {
     const {

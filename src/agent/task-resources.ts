@@ -498,6 +498,6 @@ function refuseNewer({ task, spec }: AssignedTask): void {
   throw new AppError({
     code: 'AGENT_OUTDATED',
     message: `${task.containerName} needs a newer version of Flotilla on its node, for ${keys.join(', ')}`,
-    hint: 'upgrade the node: see "Upgrading" in docs/cluster.md',
+    hint: 'upgrade the node: see docs/upgrading.md',
   });
 }

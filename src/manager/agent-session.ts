@@ -10,7 +10,7 @@ import { decideStopFailures } from '../cluster/decide/updates/stop-failures.ts';
 import type { View } from '../cluster/state/view.ts';
 import type { Receiver } from '../cluster/view/assignments.ts';
 import { forVersion02 } from '../cluster/view/version-02.ts';
-import { isBeforeVersion5 } from '../model/node-version.ts';
+import { supports } from '../model/node-version.ts';
 import type { AssignmentUpdate } from '../model/assignment-update.ts';
 import type {
   AgentReport,
@@ -135,7 +135,7 @@ export class AgentSession {
   /** Sends the first update: after the introduction, and again if the node has lost track. */
   begin(): void {
     if (!this.#isIntroduced || this.#isClosed) return;
-    const readsRoutedChanges = !isBeforeVersion5(this.#options.facts);
+    const readsRoutedChanges = supports(this.#options.facts, 'routeChanges');
     this.#options.publisher.subscribe(
       { nodeId: this.nodeId, versions: this.#versions, readsRoutedChanges },
       this.#send,

@@ -59,7 +59,7 @@ import {
   type View,
 } from '../cluster/state/view.ts';
 import { imagesOfNode } from '../cluster/view/assignment.ts';
-import { allRouted, hasProxy } from '../cluster/view/ingress.ts';
+import { allRouted } from '../cluster/view/ingress.ts';
 import type { NodeObjects } from '../model/assignment.ts';
 import type { NodeData, NodeVolume, PathChange } from '../model/data/data-record.ts';
 import type { PreparedDeployment } from '../model/deployment.ts';
@@ -207,7 +207,6 @@ export type Queries = {
   /** The services with routes, as the proxies are told. */
   readonly routed: () => readonly RoutedService[];
   readonly certificates: () => ReturnType<typeof ingressCertificates>;
-  readonly hasProxy: (nodeId: string) => boolean;
   /** The listener gets what has changed. */
   readonly onCommit: (listener: (changes: readonly StoreEvent[]) => void) => () => void;
 };
@@ -322,7 +321,6 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     moveState: (serviceId, move) => moveStateOf(store.view(), serviceId, move),
     routed: () => allRouted(store.view()),
     certificates: () => ingressCertificates(store.view()),
-    hasProxy: (nodeId) => hasProxy(store.view(), nodeId),
     keptImages: () => neededImages(store.view()),
     onCommit: (listener) => store.onCommit(({ events }) => listener(events)),
   };

@@ -26,6 +26,6 @@ export function outdated(name: string, reason: string): AppError {
   return new AppError({
     code: 'DAEMON_NODE_OUTDATED',
     message: `${name} runs an older version of Flotilla, which does not support this (${reason})`,
-    hint: `upgrade ${name} first: see "Upgrading" in docs/cluster.md`,
+    hint: `upgrade ${name} first: see docs/upgrading.md`,
   });
 }

@@ -134,7 +134,7 @@ test('a container that needs a newer version of this node is not created without
   expect(allOf(one.world.view, 'task').map(({ status }) => status.error)).toContainEqual({
     code: 'AGENT_OUTDATED',
     message: 'shop-web-1 needs a newer version of Flotilla on its node, for colour',
-    hint: 'upgrade the node: see "Upgrading" in docs/cluster.md',
+    hint: 'upgrade the node: see docs/upgrading.md',
   });
 });
 

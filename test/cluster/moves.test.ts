@@ -188,7 +188,9 @@ describe('a move', () => {
     const db = {
       volumes: [volume('data'), { type: 'bind', source: '/srv/db', target: '/db' } as const],
     };
-    expect(() => plan(setUp({ db }, plain, '0.4.0').world, '/srv/db')).toThrow('copies no paths');
+    expect(() => plan(setUp({ db }, plain, '0.4.0').world, '/srv/db')).toThrow(
+      'moving a path needs version 0.5',
+    );
     const { world, running } = setUp({ db }, plain, '0.5.0');
     const move = plan(world, '/srv/db');
     expect(move.data.map(dataText).sort()).toEqual(['/srv/db of shop_db', 'volume shop_data']);

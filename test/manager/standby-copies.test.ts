@@ -101,7 +101,7 @@ describe('copies', () => {
   });
 
   test.for([
-    ['a 0.2.0 node', { versions: ['0.2.0', '0.3.0'] }, 'node1 has a version before 0.3.0'],
+    ['a 0.2.0 node', { versions: ['0.3.0', '0.2.0'] }, 'needs version 0.3, but node2 has 0.2.0'],
     [
       'a constraint',
       { db: { deploy: { resources: {}, placement: { constraints: ['node.id==node2'] } } } },
@@ -125,6 +125,22 @@ describe('copies', () => {
     expect(problems()).toMatchObject([
       { kind: 'standby-missing', detail: expect.stringContaining(reason) },
     ]);
+  });
+
+  test.for([
+    ['0.4.0', true],
+    ['0.5.0', false],
+  ])('of a path, beside a manager of %s, get a warning and a problem: %s', async ([version, isTold]) => {
+    const db = {
+      volumes: [{ type: 'bind', source: '/srv/shop/pgdata', target: '/d' }],
+      'x-standby': {},
+    };
+    const { problems, diagnostics } = await setUp(null, { db, versions: [version, '0.5.0', '0.5.0'] });
+    const told = expect.stringContaining('needs version 0.5 on all managers, but node1 has 0.4.0');
+    expect(diagnostics.filter((one) => one.code === 'CLUSTER_STANDBY_LIMITED')).toMatchObject(
+      isTold ? [{ severity: 'warning', message: told }] : [],
+    );
+    expect(problems()).toMatchObject(isTold ? [{ kind: 'standby-missing', cause: told }] : []);
   });
 
   test('are not made on a single machine, which only warns', async () => {

@@ -3,6 +3,7 @@ import { dirname, join, relative } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { apiPage, apiSchema } from '../../build/api-pages.ts';
 import { errorsPage } from '../../build/errors-page.ts';
+import { versionPages, withVersionTables } from '../../build/version-tables.ts';
 import { programVersion } from '../../src/base/version.ts';
 import { settings } from '../../src/daemon/config.ts';
 import { mayImport, root, sourceFiles, walk } from './rooms.ts';
@@ -47,6 +48,13 @@ describe('the documentation matches the code', () => {
   test('docs/errors.md is up to date: make docs generates it', () => {
     expect(read('docs/errors.md')).toBe(errorsPage());
   });
+
+  test.for(Object.entries(versionPages))(
+    'the tables of versions in docs/%s are up to date: make docs generates them',
+    ([name, hasVersion]) => {
+      expect(read(`docs/${name}`)).toBe(withVersionTables(read(`docs/${name}`), hasVersion));
+    },
+  );
 
   test('docs/api.md and schemas/api.json are up to date: make docs generates them', () => {
     expect(read('docs/api.md')).toBe(apiPage());

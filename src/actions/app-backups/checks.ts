@@ -5,7 +5,7 @@ import type { Queries } from '../../manager/queries.ts';
 import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import { projectDirOf, readMounts, sourcesOf } from '../../model/data/mount-kinds.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Caller } from '../caller.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
@@ -25,7 +25,7 @@ export async function inspectPlace(
   question: Question = {},
 ): Promise<(BackupStepResult & { readonly sharers: readonly TaskObject[] }) | null> {
   const { queries, node } = command.context;
-  if (isBeforeVersion5(queries.get('node', nodeId))) return null;
+  if (!supports(queries.get('node', nodeId), 'dataChecks')) return null;
   const isAsked = place.kind === 'path' || question.snapshot !== undefined;
   const found: BackupStepResult = isAsked
     ? await ask(command, node(nodeId), { kind: 'inspect', place, ...question })

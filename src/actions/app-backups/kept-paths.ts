@@ -8,7 +8,7 @@ import {
   restoreRecords,
   type Staged,
 } from '../../model/backups/records.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import type { RecordObject } from '../../model/record.ts';
 import { notFound } from '../not-found.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
@@ -33,7 +33,7 @@ export async function listKept(
     if (holder === null) continue;
     const step = { kind: 'measure-kept', place: { kind: 'path', name: path }, suffix } as const;
     const { sizes } =
-      holder.status === 'ready' && !isBeforeVersion5(holder)
+      holder.status === 'ready' && supports(holder, 'dataChecks')
         ? await ask(command, node(nodeId), step).catch((error: unknown) =>
             isAppError(error) ? { sizes: undefined } : Promise.reject(error),
           )

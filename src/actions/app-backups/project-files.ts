@@ -4,7 +4,7 @@ import { counted } from '../../base/units.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import { projectDirOf, readMounts, sourcesOf } from '../../model/data/mount-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
 import { isAppError } from '../../base/app-error.ts';
@@ -28,7 +28,7 @@ export async function writeProjectFiles(
 ): Promise<readonly string[]> {
   const { context, report } = command;
   if (source == null || isConfined === true || commit !== undefined) return [];
-  if (isBeforeVersion5(context.queries.get('node', nodeId))) return [];
+  if (!supports(context.queries.get('node', nodeId), 'restoredProjectFiles')) return [];
   const dir = projectDirOf(source);
   const isWanted = (path: string): boolean =>
     dir.length > 1 &&
@@ -75,7 +75,7 @@ export async function awaitPaths(
   const { queries, node } = command.context;
   const missing = new Set(paths);
   for (const id of paths.length === 0 ? [] : nodeIds) {
-    if (isBeforeVersion5(queries.get('node', id))) continue;
+    if (!supports(queries.get('node', id), 'restoredProjectFiles')) continue;
     const { present = [] } = await ask(command, node(id), { kind: 'await', project, paths });
     for (const path of present) missing.delete(path);
   }

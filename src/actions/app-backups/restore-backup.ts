@@ -5,7 +5,7 @@ import { restoreOf } from '../../manager/data-lock.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { copyRecords } from '../../model/backups/records.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import { fileFacts, readPieces } from '../../os/files.ts';
 import type { Caller } from '../caller.ts';
@@ -179,7 +179,7 @@ function claimOn(
   name: string,
   claimed: readonly string[],
 ): { readonly isClaimed?: true } {
-  if (!isBeforeVersion5(node)) return claimed.includes(name) ? { isClaimed: true } : {};
+  if (supports(node, 'systemPaths')) return claimed.includes(name) ? { isClaimed: true } : {};
   if (claimed.includes(name) || !isSystemPath(name)) return {};
   throw new AppError({
     code: 'DAEMON_NODE_OUTDATED',

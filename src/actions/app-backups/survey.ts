@@ -4,7 +4,7 @@ import { humanSize } from '../../base/units.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { Gap } from '../../model/backups/records.ts';
 import { isLogOfMountedFile, isScratchPath, logAdvice, ownFiles } from '../../model/data/own-files.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import { pathExists } from '../../os/files.ts';
 import type { Queries } from '../../manager/queries.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
@@ -38,7 +38,11 @@ export async function surveyNodes(
   for (const found of queries.all('node')) {
     const containerIds = tasks.flatMap((one) => (one.nodeId === found.id ? one.containerId : []));
     const idle = all.filter((one) => one.isIdle === true && one.nodeId === found.id);
-    if (found.status !== 'ready' || isBeforeVersion5(found) || containerIds.length + idle.length === 0)
+    if (
+      found.status !== 'ready' ||
+      !supports(found, 'dataChecks') ||
+      containerIds.length + idle.length === 0
+    )
       continue;
     try {
       const step = { kind: 'survey', containerIds, paths: idle.map((one) => one.name) } as const;

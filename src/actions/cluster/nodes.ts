@@ -15,6 +15,7 @@ import type { Queries } from '../../manager/queries.ts';
 import type { StoreStatus } from '../../manager/store/store.ts';
 import { releaseManager } from '../../membership/role.ts';
 import { lostDataRecords } from '../../model/backups/records.ts';
+import { supports } from '../../model/node-version.ts';
 import { awaitsRestore } from '../../model/data/data-hold.ts';
 import { dataText } from '../../model/data/data-record.ts';
 import type { NodeObject } from '../../model/objects.ts';
@@ -39,7 +40,7 @@ export const nodeActions: readonly Action[] = [
     const isDemoted = body.role === 'worker' && found.role === 'manager';
     if (isDemoted && queries.all('node').some((one) => one.role === 'manager' && one.id !== found.id))
       await releaseManager(store, found, { clock, isOnEtcd: etcd !== undefined });
-    if (body.role === 'manager' && etcd !== undefined && found.daemonVersion.startsWith('0.1.'))
+    if (body.role === 'manager' && etcd !== undefined && !supports(found, 'etcd'))
       throw withoutEtcd(found.hostname);
     const forgottenData = await withoutAwaited(
       context,

@@ -13,7 +13,7 @@ import { AppError } from '../../base/app-error.ts';
 import { parseCidr } from '../../base/cidr.ts';
 import type { Clock } from '../../base/clock.ts';
 import { clusterLimits } from '../../manager/store/store-limits.ts';
-import { isBeforeVersion4 } from '../../model/node-version.ts';
+import { nodesLacking } from '../../model/node-version.ts';
 import { allHostAddresses } from '../../os/host-addresses.ts';
 import { createKeyPair } from '../../trust/certificate.ts';
 import { removeNodeKeys } from '../../net/overlay/node-keys.ts';
@@ -156,9 +156,9 @@ export const swarmActions: readonly Action[] = [
   action(setSwarmAddress, async (context, { body }, caller) => {
     const { membership, facts, daemon } = context;
     const own = required(membership);
-    const isBesideOlder = context.queries
-      .all('node')
-      .some((one) => one.role === 'manager' && one.id !== facts.nodeId && isBeforeVersion4(one));
+    const isBesideOlder = nodesLacking(context.queries.all('node'), 'addressChanges').some(
+      (one) => one.id !== facts.nodeId,
+    );
     if (isBesideOlder && hasOtherManagers(context, own.now)) throw besideOlderManagers(facts.hostname);
     await own.update(changedAddresses(own.now, body, allHostAddresses()));
     restartAfter(caller, daemon);

@@ -1,5 +1,5 @@
 import { isPermitted } from '../../model/confine/permits.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { nodesLacking } from '../../model/node-version.ts';
 import type { Context } from '../context.ts';
 import { type Holdings, permitsOf } from './holdings.ts';
 
@@ -12,7 +12,7 @@ export function defaultDirOf({ daemon }: Pick<Context, 'daemon'>, projectName: s
 
 /** The directory in which an application may mount anything. It has none while a node is too old to guard it. */
 export function ownDirFor(parts: Parts, projectName: string): string | undefined {
-  if (parts.queries.all('node').some(isBeforeVersion5)) return undefined;
+  if (nodesLacking(parts.queries.all('node'), 'ownDirectories').length > 0) return undefined;
   return parts.queries.get('project', projectName)?.ownDir ?? defaultDirOf(parts, projectName);
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../../model/dns-records/kept-name.ts';
 import { readDnsCredentials } from '../../model/ingress/dns-providers.ts';
 import { readRoute } from '../../model/ingress/routes.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { clusterGap, warningOf } from '../../model/node-version.ts';
 import type { ManagerContext } from '../context.ts';
 import { chooseAddresses } from './choose-addresses.ts';
 import { openZone } from './open-zone.ts';
@@ -150,9 +150,7 @@ function warningsOf(
   const nodes = queries.all('node');
   const taking = new Set(addresses.map((one) => nodeOfAddress(nodes, one)));
   const without = nodes.filter((one) => !taking.has(one)).map((one) => one.hostname);
-  const outdated = nodes
-    .filter((one) => one.role === 'manager' && isBeforeVersion5(one))
-    .map((one) => one.hostname);
+  const gap = clusterGap(nodes, 'dnsRecords');
   const warnings: string[] = [];
   if (serving.size === 0)
     warnings.push(
@@ -162,9 +160,6 @@ function warningsOf(
     warnings.push(
       `these nodes get no record: ${without.join(', ')} (to add one: --address ${without[0]}=IP)`,
     );
-  if (outdated.length > 0)
-    warnings.push(
-      `the records are not kept while one of these leads, so upgrade them: ${outdated.join(', ')}`,
-    );
+  if (gap !== null) warnings.push(warningOf(gap));
   return warnings;
 }

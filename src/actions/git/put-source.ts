@@ -9,7 +9,7 @@ import { isPermitted } from '../../model/confine/permits.ts';
 import { pauseRecords, runAfterUpdate, type SettingsChange } from '../../model/git.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
 import { parseGitUrl } from '../../model/git-urls.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { clusterGap } from '../../model/node-version.ts';
 import type { Caller } from '../caller.ts';
 import { permitsOf } from '../confine/holdings.ts';
 import { notPermitted } from '../confine/refusal.ts';
@@ -132,12 +132,8 @@ function checkStatusUrl(
 function checkTags({ queries }: ManagerContext, { branch, tags }: GitSettings): void {
   if (!tags) return;
   if (branch) throw badRequest('a repository follows either a branch or tags');
-  const outdated = queries.all('node').find((one) => one.role === 'manager' && isBeforeVersion5(one));
-  if (outdated !== undefined)
-    throw badRequest(
-      `manager ${outdated.hostname} has a version before 0.5.0, which would deploy the default branch`,
-      `upgrade ${outdated.hostname}`,
-    );
+  const gap = clusterGap(queries.all('node'), 'followedTags');
+  if (gap !== null) throw badRequest(gap.message, gap.hint);
 }
 
 function checkValues(body: GitSettings): void {

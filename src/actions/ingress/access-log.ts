@@ -3,6 +3,7 @@ import { isAppError } from '../../base/app-error.ts';
 import { createPacer } from '../../base/pacer.ts';
 import { parseAccessLine } from '../../ingress/access-line.ts';
 import { hasProject } from '../../model/access/has-project.ts';
+import { supports } from '../../model/node-version.ts';
 import type { RoutedService } from '../../model/ingress/ingress.ts';
 import { hostsOf } from '../../model/ingress/routes.ts';
 import type { Caller } from '../caller.ts';
@@ -40,7 +41,7 @@ export async function entriesOfCluster(
     !isNarrowed || (projectName !== null && hasProject(caller.user, projectName, queries));
   const past: AccessEntry[] = [];
   const fresh = new EventQueue<AccessEntry>(linesPerStep);
-  const nodes = queries.all('node').filter((one) => one.status === 'ready' && queries.hasProxy(one.id));
+  const nodes = queries.all('node').filter((one) => one.status === 'ready' && supports(one, 'routes'));
   const readers = nodes.map(({ id, hostname }) => {
     const hasPast = Promise.withResolvers<void>();
     const read = async (): Promise<void> => {

@@ -2,7 +2,7 @@ import { maintenanceSettings, type ProxyProblem } from '../../api/ingress.ts';
 import { AppError } from '../../base/app-error.ts';
 import { maintenances } from '../../model/ingress/maintenance.ts';
 import { routeItemsMax, subnetOf } from '../../model/ingress/routes.ts';
-import { isOfEarlierRelease } from '../../model/node-version.ts';
+import { clusterGap } from '../../model/node-version.ts';
 import type { ManagerContext } from '../context.ts';
 import { digestOf } from './own-proxy.ts';
 import { askProxies, problemsOf } from './proxies.ts';
@@ -37,13 +37,9 @@ export async function switchOn(
   });
   const subnets = checkedSubnets(allow);
   requireRoutes(context, project);
-  const outdated = context.queries.all('node').filter(isOfEarlierRelease);
-  if (outdated.length > 0)
-    throw new AppError({
-      code: 'DAEMON_NODE_OUTDATED',
-      message: 'the maintenance page needs version 0.3 on all nodes',
-      hint: `upgrade ${outdated.map((one) => one.hostname).join(', ')}: see "Upgrading" in docs/cluster.md`,
-    });
+  const gap = clusterGap(context.queries.all('node'), 'maintenancePage');
+  if (gap !== null)
+    throw new AppError({ code: 'DAEMON_NODE_OUTDATED', message: gap.message, hint: gap.hint });
   await context.records.edit((table) => table.put(maintenances, project, { allow: subnets }));
   return { ...(await whenSwitched(context, project, signal)), allow };
 }

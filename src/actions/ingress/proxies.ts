@@ -1,5 +1,6 @@
 import { inspectProxyOnNode, type NodeProxyReport, type ProxyProblem } from '../../api/ingress.ts';
 import type { NodeObject } from '../../model/objects.ts';
+import { supports } from '../../model/node-version.ts';
 import { answersOf, type AskingParts, askNodes } from '../ask-nodes.ts';
 import type { Context } from '../context.ts';
 
@@ -23,7 +24,7 @@ export async function askProxies(
   const { queries } = parts;
   const nodes = queries.all('node').filter((one) => one.status === 'ready');
   const results = await askNodes(parts, {
-    nodes: nodes.filter((one) => queries.hasProxy(one.id)),
+    nodes: nodes.filter((one) => supports(one, 'routes')),
     msMax: answerMsMax,
     signal,
     awaitsOwn: true,
@@ -32,7 +33,7 @@ export async function askProxies(
   const reports = answersOf(results);
   return nodes.map((node) => ({
     node,
-    isOutdated: !queries.hasProxy(node.id),
+    isOutdated: !supports(node, 'routes'),
     report: reports.get(node.id) ?? null,
   }));
 }
@@ -56,7 +57,7 @@ export function problemsOf(asked: readonly AskedProxy[]): ProxyProblem[] {
         node,
         code: 'DAEMON_NODE_OUTDATED',
         message: 'its version of Flotilla has no proxy, and its containers get no requests',
-        hint: 'upgrade it: see "Upgrading" in docs/cluster.md',
+        hint: 'upgrade it: see docs/upgrading.md',
       },
     ];
   });

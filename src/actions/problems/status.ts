@@ -3,7 +3,7 @@ import { AppError } from '../../base/app-error.ts';
 import { describeProtection } from '../../manager/protection.ts';
 import type { Protection } from '../../model/backups/protection.ts';
 import { urlOf } from '../../model/ingress/routes.ts';
-import { isOfEarlierRelease } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import { problemsOfProject } from '../../model/problems/problem.ts';
 import { silenceRecords } from '../../model/problems/silences.ts';
 import { isStandalone } from '../../model/standalone.ts';
@@ -57,7 +57,7 @@ export async function describeStatus(
   const routed = Map.groupBy(queries.routed(), (one) => (one.isRemoved ? null : one.projectName));
   const silent = queries
     .all('node')
-    .filter((one) => one.status === 'ready' && !reports.has(one.id) && !isOfEarlierRelease(one));
+    .filter((one) => one.status === 'ready' && !reports.has(one.id) && supports(one, 'nodeReports'));
   const isUnknown = (name: string): boolean =>
     !hasQuorum ||
     silent.some(({ id }) =>

@@ -6,7 +6,7 @@ import { overrideCharsMax, overrideRecords } from '../../model/revisions/overrid
 import { type Action, managerAction } from '../action.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
 import { runRecords } from '../../model/git.ts';
-import { isBeforeVersion5 } from '../../model/node-version.ts';
+import { clusterGap, warningOf } from '../../model/node-version.ts';
 import { requestRun } from '../git/records.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import { runSourceJob } from '../projects/sources.ts';
@@ -48,14 +48,8 @@ export const overrideActions: readonly Action[] = [
   }),
   managerAction(changeOverride, (context, { project, body }, { warn }) => {
     checkOwner(context.queries, project);
-    const outdated = context.queries
-      .all('node')
-      .filter(isBeforeVersion5)
-      .map((one) => one.hostname);
-    if (outdated.length > 0)
-      warn(
-        `DAEMON_NODE_OUTDATED: these nodes deploy without override files, so upgrade them: ${outdated.join(', ')}`,
-      );
+    const gap = clusterGap(context.queries.all('node'), 'overrideFiles');
+    if (gap !== null) warn(`DAEMON_NODE_OUTDATED: ${warningOf(gap)}`);
     const job = { projectName: project, edit: body, env: context.daemon.clientEnv };
     return toTheEnd(runSourceJob(job, new AbortController().signal));
   }),

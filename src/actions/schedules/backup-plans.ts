@@ -4,7 +4,7 @@ import { withoutLogins } from '../../base/shown-url.ts';
 import type { Backups } from '../../manager/schedules/backups.ts';
 import { lastBackupRecords } from '../../model/backups/records.ts';
 import { addressOf, type BackupStorage } from '../../model/backups/storages.ts';
-import { isOfEarlierRelease } from '../../model/node-version.ts';
+import { clusterGap } from '../../model/node-version.ts';
 import { scheduleProblem, scheduleText } from '../../model/schedules/cron.ts';
 import { type BackupPlan, keepAll } from '../../model/schedules/schedules.ts';
 import { pathExists } from '../../os/files.ts';
@@ -143,14 +143,8 @@ async function openRepositoryOf(
     await openFor(command, source.name, { ...source, isToCreate });
     return;
   }
-  const older = context.queries
-    .all('node')
-    .find((one) => one.role === 'manager' && isOfEarlierRelease(one));
-  if (older !== undefined)
-    throw refusal(
-      'this kind of schedule needs version 0.3 on all managers',
-      `upgrade ${older.hostname}`,
-    );
+  const gap = clusterGap(context.queries.all('node'), 'applicationSchedules');
+  if (gap !== null) throw refusal(gap.message, gap.hint);
   const service = source.kind === 'application' ? source.rehearsal?.check?.service : undefined;
   if (
     source.kind === 'application' &&

@@ -12,7 +12,7 @@ import {
   upkeepRecords,
 } from '../../model/backups/records.ts';
 import { decideRetention, type SizedBackup } from '../../model/backups/retention.ts';
-import { isBeforeVersion4 } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import { type BackupPlan, backupRecords } from '../../model/schedules/schedules.ts';
 import { fileFacts, listDir, removeFile } from '../../os/files.ts';
 import { backUpApplication } from '../app-backups/backup.ts';
@@ -140,7 +140,7 @@ async function checkRepository(
     run?.trigger === 'manual' || last?.damage !== undefined || dueShares(last, nowMs).count > 0;
   // Only the node of a volume has to reach its repository.
   const node = nodeOf(source.kind === 'volume' ? holds.volume(source.name).nodeId : null);
-  if (!isDue || isBeforeVersion4(queries.get('node', node.id))) return last;
+  if (!isDue || !supports(queries.get('node', node.id), 'readBack')) return last;
   try {
     return (await ask(command, node, { kind: 'check', repository: source.repository, last, nowMs }))
       .readBack;

@@ -1,6 +1,6 @@
 import type { VolumeStep, VolumeStepResult } from '../../api/volume-data.ts';
 import { installationOf } from '../../model/data/snapshots.ts';
-import { isOfEarlierRelease } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import { warn, warningsFor } from '../data-steps/backup-steps.ts';
 import type { Node } from '../node.ts';
 import type { Command } from '../data-steps/command.ts';
@@ -14,7 +14,7 @@ export async function askRestic(
   node: Node,
   step: ResticStep,
 ): Promise<VolumeStepResult> {
-  if (!isOfEarlierRelease(queries.get('node', node.id))) {
+  if (supports(queries.get('node', node.id), 'shortPauses')) {
     const [installation] = queries.all('cluster').map(installationOf);
     return takeStep(node, step.kind === 'open' ? step : { ...step, installation }, {
       signal,

@@ -3,7 +3,7 @@ import { AppError } from '../../base/app-error.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { humanSize } from '../../base/units.ts';
 import type { DataGroup } from '../../model/data/data-hold.ts';
-import { isBeforeVersion5, isOfEarlierRelease } from '../../model/node-version.ts';
+import { supports } from '../../model/node-version.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { installationOf, tagsOf } from '../../model/data/snapshots.ts';
 import { warn } from '../data-steps/backup-steps.ts';
@@ -38,7 +38,7 @@ export function backUp(command: Command, name: string, wanted: Backup): Promise<
 async function save(command: NotingCommand, name: string, wanted: Backup): Promise<string> {
   const { signal, report } = command;
   const { volume, node } = await openFor(command, name, wanted);
-  const isOld = isBeforeVersion5(command.context.queries.get('node', node.id));
+  const isOld = !supports(command.context.queries.get('node', node.id), 'weeklyBackups');
   const { isToCreate: _, isToStop, maxPauseMs, ...given } = isOld ? withFormerSeries(wanted) : wanted;
   const id = `Volume ${name}`;
   const { snapshot = '', sizeBytes } = await holding(
@@ -97,7 +97,7 @@ async function takeSnapshot(
     await hold.release();
     return result;
   }
-  if (isOfEarlierRelease(queries.get('node', node.id)))
+  if (!supports(queries.get('node', node.id), 'shortPauses'))
     return whileHeld(command, pausing, (limited) => askRestic(limited, node, step));
   const [installation] = queries.all('cluster').map(installationOf);
   const writers = command.holds.hostnameTags(command.holds.volume(name).id);

@@ -1,11 +1,11 @@
 import type { ServiceObject, VolumeObject } from '../../model/objects.ts';
+import { supports } from '../../model/node-version.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { volumeIdsOf } from '../lower/templates.ts';
 import { allOf, get, tasksOfService, type View } from '../state/view.ts';
 import { isLeaving, mayHaveRun } from './facts.ts';
 import { boundPaths, hasAnonymousVolumes, isLocalVolume, isOverlapping } from './locations/mounts.ts';
 import { hasLeftNothing, recordsOf } from './locations/record.ts';
-import { canFence } from './locations/sole-writers.ts';
 import { isProjectFile } from './locations/ties.ts';
 import { neighboursOf } from './neighbours.ts';
 import { asVersionOf } from './versions.ts';
@@ -75,7 +75,7 @@ export function nodeBindingOf(view: View, service: ServiceObject, task: TaskObje
 export function ownNodeBindingOf(view: View, service: ServiceObject, task: TaskObject): string | null {
   const { spec, refs } = asVersionOf(service, task);
   const node = get(view, 'node', task.nodeId ?? '');
-  if (task.isSoleWriter === true && node !== undefined && !canFence(node))
+  if (task.isSoleWriter === true && !supports(node, 'fencing'))
     return "its node's version doesn't stop the writer of shared storage";
   const records = node === undefined ? [] : recordsOf(node, task.projectName);
   for (const id of volumeIdsOf(refs, task)) {

@@ -1,7 +1,10 @@
+import { isPathVolume } from '../../model/data/path-volume.ts';
+import { clusterGap } from '../../model/node-version.ts';
 import { acceptVolumeLoss, promoteCopy } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
 import { ageMsMax } from '../../model/standby/policy.ts';
 import { ageText } from '../../model/standby/standby.ts';
+import { volumesOf } from '../decide/locations/groups.ts';
 import { copyOf, type Standby, standbysOf } from '../decide/standby/groups.ts';
 import { autoFailover } from '../decide/standby/promote.ts';
 import { allOf, get, type View } from '../state/view.ts';
@@ -16,7 +19,11 @@ export function* oldStandbyCopies(facts: Facts): Iterable<Finding> {
   for (const standby of standbysOf(view)) {
     const { volume, record } = standby;
     if (view.tables.node.size < 2 && record.nodeIds.length === 0) continue;
-    const failure = waitingCopy(facts, standby) ?? onlyCopy(facts, standby) ?? oldCopy(facts, standby);
+    const failure =
+      waitingCopy(facts, standby) ??
+      onlyCopy(facts, standby) ??
+      olderManager(facts, standby) ??
+      oldCopy(facts, standby);
     if (failure !== null)
       yield {
         ...failure,
@@ -79,6 +86,20 @@ function onlyCopy({ view }: Facts, standby: Standby): Failure | null {
       `nearly all former data is gone from ${emptied.join(', ')}, so the standby copy on ${copy.node.hostname} ` +
       'stays as it is, and no new copies are made',
     fix: advice`${promotion}; if the data was deleted on purpose: \`${acceptVolumeLoss(name)}\``,
+  };
+}
+
+/** A manager is too old for this copy. If it became the leader, the copy would stop or be deleted. */
+function olderManager({ view }: Facts, { volume, group, isDeclared }: Standby): Failure | null {
+  const path = volumesOf(view, group).find((one) => isPathVolume(one.name));
+  const gap = clusterGap(allOf(view, 'node'), path === undefined ? 'standby' : 'pathStandby');
+  if (gap === null || !isDeclared) return null;
+  return {
+    kind: 'standby-missing',
+    title: 'Not protected',
+    cause: `${(path ?? volume).name} is not protected: ${gap.message}`,
+    detail: gap.until,
+    fix: gap.hint,
   };
 }
 

@@ -2,6 +2,7 @@ import { compareText } from '../../base/compare-text.ts';
 import { derived } from '../../base/derived.ts';
 import { sha256Hex } from '../../base/sha256.ts';
 import type { RemoteTaskState } from '../../model/assignment.ts';
+import { supports } from '../../model/node-version.ts';
 import type { Route, RoutedService, RouteServer } from '../../model/ingress/ingress.ts';
 import { isSamePlace, lentFor } from '../../model/ingress/moved-routes.ts';
 import type { ServiceObject } from '../../model/objects.ts';
@@ -9,7 +10,6 @@ import { isRouted, proxiedPorts, routesOf } from '../../model/ingress/routes.ts'
 import { isClosedFor, type TaskObject } from '../../model/task-object.ts';
 import { trialWeights } from '../decide/updates/canary.ts';
 import { isCurrent } from '../decide/facts.ts';
-import { isOutdated } from '../decide/node-versions.ts';
 import { knownVersions, versionOf } from '../decide/versions.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { isAwaited, isSuccessor } from '../lower/rotation.ts';
@@ -34,8 +34,7 @@ export function routedTasks(view: View): TaskObject[] {
 
 /** Nodes of version 0.1 have no proxy. */
 export function hasProxy(view: View, nodeId: string): boolean {
-  const node = get(view, 'node', nodeId);
-  return node === undefined || !isOutdated(node);
+  return supports(get(view, 'node', nodeId), 'routes');
 }
 
 /** What the proxy of a node serves: services sorted by ID, then the web UI. */

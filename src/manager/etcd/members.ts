@@ -126,7 +126,7 @@ export function levelRefusal(state: StoreState, level: number): AppError {
   return new AppError({
     code: 'MANAGER_FEATURE_LEVEL',
     message: `this needs a newer version on all managers: upgrade ${older.join(', ')}`,
-    hint: 'see "Upgrading" in docs/cluster.md',
+    hint: 'see docs/upgrading.md',
   });
 }
 

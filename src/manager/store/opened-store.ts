@@ -175,7 +175,7 @@ export class OpenedStore implements ManagerStore {
       message:
         'this needs a newer version on all managers: ' +
         `upgrade ${older.map((id) => addressOf(id) || id).join(', ')}`,
-      hint: 'see "Upgrading" in docs/cluster.md',
+      hint: 'see docs/upgrading.md',
     });
   };
 

@@ -77,6 +77,10 @@ test('with `x-standby` on the service, they survive their node', async () => {
     (text) => Date.parse(/on node3 is .*\((.*)\)/.exec(text)?.[1] ?? '') > writtenMs,
     60_000,
   );
+  expect(await inProject('volume ls --all-nodes')).toMatch(
+    /\/srv\/shop\/pgdata +shop +node2 .* node3, /,
+  );
+  expect(await inProject('volume inspect --format {{.Standby.Node}} ./pgdata')).toBe('node3\n');
   await second.powerOff();
   await eventually(
     () => manager.ok(['node', 'ls']),

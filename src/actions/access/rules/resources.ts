@@ -6,6 +6,7 @@ import { downloadFromVolume, listVolumeFiles } from '../../../api/storage.ts';
 import { moveNodeData, moveVolume } from '../../../api/volume-data.ts';
 import * as volumes from '../../../api/volumes.ts';
 import { AppError } from '../../../base/app-error.ts';
+import { isPathVolume } from '../../../model/data/path-volume.ts';
 import { networkOf } from '../../networks/networks.ts';
 import { notFound } from '../../not-found.ts';
 import { hideValues } from '../hidden-values.ts';
@@ -69,7 +70,12 @@ export const resourceRules: readonly Rule[] = [
       [project, body.from ?? project].forEach((one) => scope.require(one)),
   }),
   rule(listStandbyCopies, {
-    show: (all, scope) => all.filter((one) => scope.has(scope.owners.ofVolume({ name: one.volume }))),
+    show: (all, scope) =>
+      all.filter((one) =>
+        scope.has(
+          isPathVolume(one.volume) ? one.projectName : scope.owners.ofVolume({ name: one.volume }),
+        ),
+      ),
   }),
   rule(volumes.inspectVolume, {
     check: checkVolume,

@@ -4,10 +4,12 @@ import {
   listClusterVolumes,
   listKeptPaths,
 } from '../../../api/app-backups.ts';
+import { listStandbyCopies } from '../../../api/standby.ts';
 import { isAppError } from '../../../base/app-error.ts';
 import { humanSize } from '../../../base/units.ts';
 import { matchesVolume } from '../../../docker/volumes/volumes.ts';
 import { isOldCopy, isSetAside } from '../../../model/data/data-hold.ts';
+import { isPathVolume } from '../../../model/data/path-volume.ts';
 import type { CliContext } from '../../context.ts';
 import type { Parsed } from '../../define-command.ts';
 import { spanText } from '../../print/human.ts';
@@ -34,7 +36,10 @@ export async function listOnAllNodes(
 ): Promise<void> {
   const isKept = options['kept'] === true;
   const volumes = await (await context.daemon()).call(listClusterVolumes, {});
-  const all = [...volumes, ...(isKept ? await keptPaths(context) : [])];
+  const all = [
+    ...volumes,
+    ...(isKept ? await keptPaths(context) : options['quiet'] === true ? [] : await copiedPaths(context)),
+  ];
   const listed = all.filter(
     (one) => matchesVolume(one, filters) && (isKept ? isOldCopy(one) : !isSetAside(one)),
   );
@@ -53,11 +58,30 @@ export async function listOnAllNodes(
 
 /** Only admins see them, and a leader of version 0.4.0 keeps no record of them. */
 async function keptPaths(context: CliContext): Promise<ClusterVolume[]> {
-  const all = await (await context.daemon()).call(listKeptPaths, {}).catch((error: unknown) => {
-    if (isAppError(error) && unanswered.includes(error.code)) return [];
-    throw error;
-  });
+  const all = await (await context.daemon()).call(listKeptPaths, {}).catch(noneIfUnanswered);
   return all.map(keptPathAsVolume);
+}
+
+/** The paths that get standby copies. `--quiet` leaves them out, because scripts pass its names to `volume rm`. */
+async function copiedPaths(context: CliContext): Promise<ClusterVolume[]> {
+  const all = await (await context.daemon()).call(listStandbyCopies, {}).catch(noneIfUnanswered);
+  return all
+    .filter((one) => isPathVolume(one.volume))
+    .map(({ volume, projectName, from, node, timeMs }) => ({
+      name: volume,
+      labels: {},
+      projectName,
+      node: from,
+      isInUse: true,
+      sizeBytes: null,
+      lastBackupMs: null,
+      standby: { node, timeMs },
+    }));
+}
+
+function noneIfUnanswered(error: unknown): never[] {
+  if (isAppError(error) && unanswered.includes(error.code)) return [];
+  throw error;
 }
 
 function rowOf(
@@ -80,8 +104,9 @@ function rowOf(
     Application: projectName ?? '-',
     Node: node ?? '-',
     Size: sizeBytes === null ? '-' : humanSize(sizeBytes),
-    LastBackup:
-      lastBackupMs === null
+    LastBackup: isPathVolume(name)
+      ? '-'
+      : lastBackupMs === null
         ? former
         : `${age(lastBackupMs)}${isRestored === true ? ' (restored from it)' : ''}`,
     Standby:

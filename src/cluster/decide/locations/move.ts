@@ -33,7 +33,8 @@ import { isPathVolume } from '../../../model/data/path-volume.ts';
 import { isWithin } from '../../../base/absolute-path.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import { isSystemPath } from '../../../model/data/system-paths.ts';
-import { isBeforeVersion5 } from '../../../model/node-version.ts';
+import type { Feature } from '../../../model/node-features.ts';
+import { nodeGap } from '../../../model/node-version.ts';
 
 /**
  * The move of a group to a node; without one, to the least busy node that can run its services.
@@ -118,12 +119,12 @@ function pathsIn(view: View, group: DataGroup): VolumeObject[] {
 }
 
 function pathVersionObstacle(view: View, group: DataGroup, node: NodeObject): Obstacle | null {
-  return isBeforeVersion5(node) && pathsIn(view, group).length > 0
-    ? {
-        reason: `${node.hostname} has a version before 0.5.0, which copies no paths`,
-        hint: `upgrade ${node.hostname}`,
-      }
-    : null;
+  return pathsIn(view, group).length > 0 ? versionObstacle(node, 'pathMoves') : null;
+}
+
+export function versionObstacle(node: NodeObject, feature: Feature): Obstacle | null {
+  const gap = nodeGap(node, feature);
+  return gap && { reason: gap.message, hint: gap.hint };
 }
 
 /** `paths`: those that move with it. */

@@ -1,6 +1,6 @@
 import { copyRecords } from '../../../model/backups/records.ts';
 import { copyLabels, isOldCopy, isSetAside, keptName } from '../../../model/data/data-hold.ts';
-import { isBeforeVersion4, isBeforeVersion5 } from '../../../model/node-version.ts';
+import { supports } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { recordOf } from '../../state/records.ts';
@@ -22,7 +22,7 @@ export function isToSetAside(view: View, volume: VolumeObject): boolean {
   const { name, nodeId, desired, options, projectName } = volume;
   if (nodeId === null || desired !== 'present' || isOldCopy(volume) || Object.keys(options).length > 0)
     return false;
-  if (isBeforeVersion4(get(view, 'node', nodeId))) return false;
+  if (!supports(get(view, 'node', nodeId), 'keptVolumes')) return false;
   return (
     backupScheduleOf(view, name) !== undefined ||
     (applicationScheduleOf(view, projectName) !== undefined && !isVolumeLeftOut(view, volume)) ||
@@ -51,7 +51,7 @@ export function volumesSetAside(
       ...(nodes.length > 1 && { [copyLabels.perNode]: '' }),
     };
     return nodes.flatMap((node) =>
-      isBeforeVersion4(node)
+      !supports(node, 'keptVolumes')
         ? []
         : keptRecord(view, { name, labels, nodeId: node.id, ownerName: recordedOwner(volume) }, ids),
     );
@@ -89,7 +89,7 @@ export function slotsToSetAside(view: View, projectName: string): Location[] {
     (one) =>
       one.kind === 'anonymous' &&
       (isScheduled || copied.includes(slotOf(one))) &&
-      !isBeforeVersion4(get(view, 'node', one.nodeId)),
+      supports(get(view, 'node', one.nodeId), 'keptVolumes'),
   );
 }
 
@@ -112,7 +112,7 @@ export function withAnonymousSetAside(
       const owner = own.find((one) => slotOf(one) === slot);
       if (owner === undefined || renamed.includes(name)) continue;
       if (kept.some((one) => one.labels[copyLabels.removedId] === name)) continue;
-      if (how === 'renewed' && isBeforeVersion5(get(view, 'node', nodeId) ?? null)) continue;
+      if (how === 'renewed' && !supports(get(view, 'node', nodeId), 'keptRenewedVolumes')) continue;
       const labels = {
         [copyLabels.removedId]: name,
         [copyLabels.owner]: `${projectName}/${owner.serviceName}/${owner.slot}`,

@@ -27,11 +27,6 @@ export function isSoleWriter(view: View, service: ServiceObject, task: TaskObjec
   });
 }
 
-/** Version 0.1.0 keeps its containers running. */
-export function canFence({ daemonVersion }: NodeObject): boolean {
-  return !daemonVersion.startsWith('0.1.');
-}
-
 /**
  * Marks the sole writers of a project, and takes the mark from lost ones that must have stopped. The containers of a
  * standby copy with `failover: auto` are fenced in the same way.

@@ -1,9 +1,10 @@
 import { counted } from '../../../base/units.ts';
 import { architectureName, matchesConstraint, parseConstraint } from './constraint.ts';
-import { lacksKey } from '../node-versions.ts';
 import { excludedFrom } from '../spans.ts';
 import type { Candidate, Demand } from './types.ts';
 import { shutdownOf } from '../../../model/node-availability.ts';
+import { features } from '../../../model/node-features.ts';
+import { supports } from '../../../model/node-version.ts';
 
 /**
  * Returns why a node can't run a task; null if it can. `summary` combines the same reason for several nodes.
@@ -48,8 +49,8 @@ export const filters: readonly Filter[] = [
   {
     name: 'version',
     refusal: ({ recentKey = null }, { node }) =>
-      recentKey !== null && lacksKey(node, recentKey)
-        ? `it has version ${node.daemonVersion}, and ${recentKey.key} needs ${recentKey.version}`
+      recentKey !== null && !supports(node, recentKey.feature)
+        ? `it has version ${node.daemonVersion}, and ${recentKey.key} needs ${features[recentKey.feature].since}`
         : null,
     summary: (count) => `outdated version on ${counted(count, 'node')}`,
   },

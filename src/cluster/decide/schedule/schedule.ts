@@ -1,5 +1,6 @@
 import { runAtOnce, type Steps } from '../../../base/pacer.ts';
 import { refersToHost } from '../../../model/data/mount-kinds.ts';
+import { supports } from '../../../model/node-version.ts';
 import { namedContainersOf } from '../../../model/services/borrowed.ts';
 import type { Change } from '../../../model/transaction.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
@@ -14,7 +15,7 @@ import { boundPaths } from '../locations/mounts.ts';
 import { missingTies } from '../locations/moved-since.ts';
 import { recoveryTies } from '../locations/read-only-paths.ts';
 import { oldVolumesOf } from '../node-bindings.ts';
-import { lacksKey, recentKeyOf } from '../node-versions.ts';
+import { recentKeysOf } from '../node-versions.ts';
 import { patch } from '../draft.ts';
 import { claimsAtStart, isPinnedRun, sortTasks } from '../facts.ts';
 import { failuresMany } from '../failures.ts';
@@ -202,7 +203,7 @@ class Pass {
       .filter(
         (node) => unmetConstraint(constraints, node) === undefined && hasArchitecture(node, needed),
       )
-      .filter((node) => recentKey === null || !lacksKey(node, recentKey))
+      .filter((node) => recentKey === null || supports(node, recentKey.feature))
       .map((node) => node.id)
       .filter((id) => ties.every((tie) => tie.nodeIds.includes(id)));
   }
@@ -315,7 +316,7 @@ class Pass {
       // NOTE: images for another platform may run by emulation; as in Compose, the engine decides on a single
       // node.
       platforms: platform === undefined || this.#nodes.length < 2 ? [] : [{ os, architecture }],
-      recentKey: recentKeyOf(service.spec, networksOfService(this.#view, service)),
+      recentKey: recentKeysOf(service.spec, networksOfService(this.#view, service))[0] ?? null,
       ...reservedFor(service),
       ports: portTexts(service, (port) => port.mode !== 'host'),
       hostPorts: portTexts(service, (port) => port.mode === 'host'),

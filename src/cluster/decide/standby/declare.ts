@@ -1,5 +1,6 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
-import { isOfEarlierRelease } from '../../../model/node-version.ts';
+import type { Feature } from '../../../model/node-features.ts';
+import { clusterGap } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { Project } from '../../../model/project.ts';
 import {
@@ -91,7 +92,9 @@ export function checkPathStandby(view: View, deployment: PreparedDeployment): Di
     const policy = policyOf({ labels: { [standbyLabel]: labelOf(spec) ?? '' } });
     const former = servicesOfProject(view, deployment.project.name).find((one) => one.name === name);
     const isNew = former === undefined || labelOf(former.spec) !== labelOf(spec);
-    const limit = isNew && policy !== null ? failoverLimitOf(view, policy) : null;
+    const limit =
+      versionLimitOf(view, 'pathStandby') ??
+      (isNew && policy !== null ? failoverLimitOf(view, policy) : null);
     return limit === null ? [] : warning(`service ${name}: ${limit[0]}`, limit[1]);
   });
 }
@@ -110,14 +113,12 @@ function limitOf(view: View, volume: VolumeObject): readonly [string, string] | 
         ];
   if (nodes.length < 2)
     return ['there is no other node for its standby copy', 'copies begin when a second node has joined'];
-  const managers = nodes.filter((one) => one.role === 'manager');
-  const outdated = managers.filter(isOfEarlierRelease).map((one) => one.hostname);
-  if (outdated.length > 0)
-    return [
-      'no standby copies are made while a manager with a version before 0.3.0 leads',
-      `upgrade ${outdated.join(', ')}`,
-    ];
-  return failoverLimitOf(view, policy);
+  return versionLimitOf(view, 'standby') ?? failoverLimitOf(view, policy);
+}
+
+function versionLimitOf(view: View, feature: Feature): readonly [string, string] | null {
+  const gap = clusterGap(allOf(view, 'node'), feature);
+  return gap && [`${gap.message}. ${gap.until}`, gap.hint];
 }
 
 function failoverLimitOf(view: View, { failover }: StandbyPolicy): readonly [string, string] | null {

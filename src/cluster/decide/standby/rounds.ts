@@ -1,6 +1,5 @@
 import { AppError } from '../../../base/app-error.ts';
 import { copyLabels, type DataGroup } from '../../../model/data/data-hold.ts';
-import { isOfEarlierRelease } from '../../../model/node-version.ts';
 import type { NodeObject } from '../../../model/objects.ts';
 import { failoverDelayMs } from '../../../model/standby/policy.ts';
 import {
@@ -13,7 +12,13 @@ import type { Change } from '../../../model/transaction.ts';
 import { putRecord, recordsOf } from '../../state/records.ts';
 import { allOf, get, type View } from '../../state/view.ts';
 import { servicesOf } from '../locations/groups.ts';
-import { lastingObstacle, type Obstacle, obstacleOn, othersByLoad } from '../locations/move.ts';
+import {
+  lastingObstacle,
+  type Obstacle,
+  obstacleOn,
+  othersByLoad,
+  versionObstacle,
+} from '../locations/move.ts';
 import { restoreObstacle } from '../locations/restoring.ts';
 import { copyOf, type Standby, standbysOf, uncopiedVolumes } from './groups.ts';
 
@@ -25,7 +30,8 @@ export function standbyNode(view: View, standby: Standby, nowMs: number): NodeOb
   const { record } = standby;
   const group = withoutRuns(view, standby.group);
   const from = get(view, 'node', group.nodeId);
-  const own = (from === undefined ? null : versionObstacle(from)) ?? lastingObstacle(view, group);
+  const own =
+    (from === undefined ? null : versionObstacle(from, 'standby')) ?? lastingObstacle(view, group);
   if (own !== null) throw failure(own);
   requireNoRestore(view, group);
   const present = copyOf(view, standby)?.node;
@@ -43,7 +49,7 @@ export function standbyNode(view: View, standby: Standby, nowMs: number): NodeOb
     id === record.formerNodeId ? 0 : id === present?.id ? 1 : id === record.failure?.nodeId ? 3 : 2;
   const reasons: string[] = [];
   for (const node of othersByLoad(view, group).sort((a, b) => rank(a) - rank(b))) {
-    const obstacle = versionObstacle(node) ?? obstacleOn(view, group, node);
+    const obstacle = versionObstacle(node, 'standby') ?? obstacleOn(view, group, node);
     if (obstacle === null) return node;
     reasons.push(`${node.hostname}: ${obstacle.reason}`);
   }
@@ -66,12 +72,6 @@ export function requireNoRestore(view: View, group: DataGroup): void {
 export function withoutRuns(view: View, group: DataGroup): DataGroup {
   const services = servicesOf(view, group).filter((one) => one.run === undefined);
   return { ...group, serviceIds: services.map((one) => one.id) };
-}
-
-function versionObstacle(node: NodeObject): Obstacle | null {
-  return isOfEarlierRelease(node)
-    ? { reason: `${node.hostname} has a version before 0.3.0`, hint: `upgrade ${node.hostname}` }
-    : null;
 }
 
 function failure({ reason, hint }: Obstacle): AppError {
