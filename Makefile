@@ -43,7 +43,7 @@ check-format: node_modules
 	oxfmt --check .
 
 check-types: build
-	tsc -p tsconfig.src.json
+	tsc
 	tsc -p src/ui
 
 lint: build      ## Lint all files but those in scripts/lint-exempt.txt, and check the length of every function in src/
@@ -62,18 +62,15 @@ test: suites        ## Run the checks, the unit tests and an end-to-end test of 
 	@:
 test-long: suites   ## Run all other tests: simulations, recorded cases and the remaining end-to-end tests
 	@:
-test-ci: suites     ## Run `test`, `check-stale`, and `test-long` with only the end-to-end files of test/e2e/ci-suite.ts and the changed ones
+test-ci: suites     ## Run `test`, the tests of roles and of the upgrade, the changed files, and one shard of `test-long`: [BASE=commit]
 	@:
 # `make test test-long` is one run, with one result.
 suites: build
 	scripts/test.sh $(filter test test-long test-ci,$(MAKECMDGOALS))
 
-.PHONY: test-stale check-stale
-test-stale: build   ## Run the test files, labs and benchmarks that have not passed for the longest time: [MINUTES=30] [ONLY=test/e2e,lab,bench] [SHARD=i/n] (root)
-	@node test/record/run-stalest.ts
-
-check-stale: node_modules  ## Fail if an end-to-end file has not passed within 200 commits, and name such labs
-	@node test/record/check.ts
+.PHONY: release-check
+release-check: build  ## Run every test file and lab that has not passed on these files: [SINCE=commit] [ONLY=test/e2e,lab] [SHARD=i/n] (root)
+	@node test/suites/release-check.ts
 
 .PHONY: demo-images
 demo-images: node_modules  ## Build base images for the examples from Debian packages, and serve them on loopback as a mirror of docker.io
@@ -141,80 +138,15 @@ e2e: build  ## Run the end-to-end tests: [ONLY=engine/escape] [FLOTILLA_RUNTIME=
 stress: build  ## Run new and changed test files 20 times beside a busy processor: [BASE=commit] [ONLY=files] [RUNS=n]
 	scripts/stress.sh $(ONLY)
 
-# Runs a lab, and writes its pass to test/record/passes.txt.
-recorded = node test/record/run-lab.ts $@
-
-.PHONY: lab
+.PHONY: lab labs
 lab: build       ## Simulate the machines of a cluster, with a shell on each, until Ctrl-C: [NODES=3] (root)
-	scripts/lab.sh main $(or $(NODES),3)
+	@node test/lab/run.ts
 
-.PHONY: lab-demo
-lab-demo: build  ## Deploy the examples on five simulated machines, update under load, stall and lose nodes, promote a standby copy, restore on new ones: [STORE=etcd] (root)
-	$(recorded) scripts/lab.sh demo $(or $(STORE),embedded)
+labs: node_modules  ## List the labs, such as lab-demo, which play stories on simulated machines (root)
+	@node test/lab/run.ts --list
 
-.PHONY: lab-standby
-lab-standby: build  ## Cut the power of either node at each step of a standby copy, and check two databases: [ONLY=source-pause,…] (root)
-	$(recorded) scripts/lab.sh standby "$(ONLY)"
-
-.PHONY: lab-import
-lab-import: build  ## Import from the real Docker, with a power cut and Ctrl-C at each step: [ONLY=name,…] (root)
-	$(recorded) scripts/lab.sh import/main "$(ONLY)"
-
-.PHONY: lab-faults
-lab-faults: build  ## Cause faults on three simulated machines, and judge status and alarms by what a visitor sees: [MINUTES=30] [FAULTS=n] [SEED=1] [ONLY=name,…] [RELEASE=commit] (root)
-	$(recorded) scripts/lab.sh faults --minutes="$(MINUTES)" --faults="$(FAULTS)" --seed="$(SEED)" --only="$(ONLY)" --release="$(RELEASE)"
-
-.PHONY: lab-mounts
-lab-mounts: build  ## Deploy random mounts in four ways, and compare what containers see with one machine: [SEEDS=1] [SEED=1] [ONLY=shell,laptop,push,editor] [STEPS=deploy,…] [FILES=dir] [RELEASE=commit] (root)
-	$(recorded) scripts/lab.sh mounts/main $(mounts-options) --release="$(RELEASE)"
-
-.PHONY: lab-restarts
-lab-restarts: build  ## Restart five daemons in turn, under load and with busy cores: [ROUNDS=10] [BURNERS=one for each core] (root)
-	$(recorded) scripts/lab.sh restarts $(or $(ROUNDS),10) $(BURNERS)
-
-.PHONY: lab-kubernetes
-lab-kubernetes: build  ## Run the manifests of examples/fullstack in a real Kubernetes with one node (root)
-	$(recorded) scripts/lab.sh kubernetes
-
-.PHONY: lab-week
-lab-week: build  ## Play a company's week of pushes, rollbacks and a bad night on three machines: [ONLY=night] [KEEP=1] (root)
-	$(recorded) scripts/lab.sh week
-
-.PHONY: lab-apps
-lab-apps: build  ## Import five real applications from Docker, and spread, update, reboot and restore them; recover a company: [ONLY=name,…] (root)
-	$(recorded) scripts/lab.sh apps/main $(ONLY)
-
-.PHONY: lab-first-hour
-lab-first-hour: build  ## Take Express, Django, Vite and Next.js from a fresh repository to HTTPS, PostgreSQL and a proved backup: [ONLY=name,…] (root)
-	$(recorded) scripts/lab.sh first-hour/main "$(ONLY)"
-
-.PHONY: lab-routes
-lab-routes: build  ## Update three applications behind a load balancer, with a wildcard certificate, under load (root)
-	$(recorded) scripts/lab.sh routes
-
-.PHONY: lab-networks
-lab-networks: build  ## Run clusters with broken paths, NAT and changing addresses: [ONLY=name,…] (root)
-	$(recorded) scripts/lab.sh networks/main "$(ONLY)"
-
-.PHONY: lab-soak
-lab-soak: build  ## Deploy and inject faults on five simulated machines, and check that nothing keeps growing: [MINUTES=120] [SEED=1] (root)
-	$(recorded) scripts/lab.sh soak $(or $(MINUTES),120) $(or $(SEED),1)
-
-.PHONY: lab-backups
-lab-backups: build  ## Cut the power of either node at each step of a backup and of a restore: [ONLY=pattern] (root)
-	CUTS=all $(recorded) scripts/e2e.sh test/e2e/cluster/backup-power.e2e.ts --reporter=verbose -t "$(ONLY)"
-
-.PHONY: lab-recovery
-lab-recovery: build  ## Restore the manual's databases from an S3 server on an empty machine: [ONLY=pattern] (root)
-	RECOVERY=all $(recorded) scripts/e2e.sh test/e2e/product/recovery.e2e.ts --reporter=verbose -t "$(ONLY)"
-
-.PHONY: lab-problems
-lab-problems: build  ## Cause each kind of problem on three simulated machines, and time the alarms: [ONLY=alarms] (root)
-	PROBLEMS=all $(recorded) scripts/e2e.sh test/e2e/cluster/problems --reporter=verbose -t "$(ONLY)"
-
-.PHONY: lab-limits
-lab-limits: build  ## Try every limit on three simulated managers, and print their longest pauses: [ONLY=name,…] (root)
-	$(recorded) scripts/lab.sh limits $(ONLY)
+lab-%: build
+	@node test/lab/run.ts $*
 
 .PHONY: bench
 bench: build     ## Measure what users wait for, or the named benchmarks: [ONLY=name,…] [RUNS=n] [RELEASE=commit]

@@ -1,16 +1,14 @@
+// @ts-nocheck: only src/ is type-checked.
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import type { ViteUserConfig } from 'vitest/config';
-import { readPasses } from './test/record/record.ts';
-import { isSlowUnit, unitFiles } from './test/record/suites.ts';
+import { chosenFiles } from './test/suites/chosen.ts';
+import { unitFiles } from './test/suites/suites.ts';
 
-// `make test` sets SUITE=short, and `make test-long` SUITE=long. Otherwise, all files run.
-const suite = process.env['SUITE'];
-const passes = readPasses();
 // What needs root, a runtime or a registry lives in test/e2e and has a runner of its own: `make e2e`.
-const files = unitFiles().filter((file) => suite !== (isSlowUnit(file, passes) ? 'short' : 'long'));
+const files = chosenFiles(unitFiles());
 
 /** The tests of these modules get their clock, disk and network as parameters, and leave nothing in their process. */
 const selfContained =

@@ -10,5 +10,5 @@ FLOTILLA_TEST_MIRROR=$(examples/images/registry.sh url)
 export FLOTILLA_TEST_MIRROR
 reporters=()
 [[ $* == *--reporter* ]] || reporters=(--reporter=default)
-[ "${SUITE:-}" = short ] || reporters+=(--reporter=./test/record/reporter.ts)
+reporters+=(--reporter=./test/suites/reporter.ts)
 exec vitest run --config vitest.e2e.config.ts "$@" "${reporters[@]}"

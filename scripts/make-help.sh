@@ -10,5 +10,5 @@ group() {  # group TITLE PATTERN
 }
 group 'Every day' 'help|demo|build|fmt|check|unit|test|e2e|stress|docs'
 group 'Installing and maintaining' 'setup|package|demo-\S+|lint\S*|golden|ui-screenshot'
-group 'Clusters on this machine' 'lab\S*'
+group 'Clusters on this machine' 'labs?'
 group 'Longer tests, comparisons and benchmarks' '\S+'

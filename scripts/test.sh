@@ -2,6 +2,7 @@
 # test.sh [test] [test-long | test-ci]: runs the suites of these make targets. It skips the tests that this machine
 # can't run; with NEED_E2E=1, skipping those with containers or a browser is a failure. It ends with a summary that is
 # short enough for logs that keep only their last lines. The last line is: N passed, N failed.
+# test.sh simulations: runs the parts of `make test-long` that are no test files.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/node_modules/.bin:$PATH
@@ -13,6 +14,7 @@ background=
 trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; rm -rf "$COUNTS"' EXIT
 touch "$COUNTS"/{all-failures,all-skipped,all-durations,parts}
 rm -rf .cache/test-logs
+mkdir -p .cache
 [ -t 1 ] && export FORCE_COLOR=1
 
 add() {  # add NAME PASSED FAILED: records the result of a part
@@ -53,7 +55,6 @@ count() {  # count NAME <OUTPUT
   cat >"$COUNTS/output"
   # The summary has a line of its own for missing sets.
   grep '^SKIPPED ' "$COUNTS/output" | grep -v 'set CASES=DIR$' >>"$COUNTS/all-skipped"
-  grep '^STALE ' "$COUNTS/output" >>"$COUNTS/parts"
   if [[ $(tail -1 "$COUNTS/output") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
     add "$name" "${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
     [ "${BASH_REMATCH[2]}" -gt 0 ] || return 0
@@ -94,10 +95,11 @@ long_suite() {
 
 # Checks and simulations have no deadlines, so they use the processor time that the other tests leave.
 checks=(check-format check-types lint)
+has_checks() { [ "$SUITE" != long ] && [ "$SUITE" != simulations ]; }
 in_idle_time() {
   local target
   idle() { timed "$1, in idle time" nice -n 19 "${make[@]}" "$@" >"$COUNTS/$1" 2>&1; }
-  if [ "$SUITE" != long ]; then
+  if has_checks; then
     for target in "${checks[@]}"; do idle "$target" && touch "$COUNTS/$target.passed"; done
   fi
   [ "$SUITE" != short ] || return 0
@@ -140,7 +142,8 @@ case $(printf '%s\n' "$@" | sort -u | xargs) in
   test-long) SUITE=long ;;
   'test test-long') SUITE=all ;;
   test-ci | 'test test-ci') SUITE=ci ;;
-  *) echo 'usage: test.sh [test] [test-long | test-ci]' >&2; exit 2 ;;
+  simulations) SUITE=simulations ;;
+  *) echo 'usage: test.sh [test] [test-long | test-ci], or test.sh simulations' >&2; exit 2 ;;
 esac
 # Why tests can't start containers here. It stays empty if they can.
 obstacle=
@@ -159,16 +162,12 @@ set -m
 in_idle_time </dev/null &
 background=$!
 set +m
-[ "$SUITE" != ci ] || counted 'age of the other tests' check-stale
-# `make test` leaves the checkout as it is. The other suites write their passes to the record.
-recorder=()
-[ "$SUITE" = short ] || recorder=(--reporter=./test/record/reporter.ts)
-suite 'unit tests' env SUITE="$SUITE" vitest run "${recorder[@]}"
+[ "$SUITE" = simulations ] || suite 'unit tests' env SUITE="$SUITE" vitest run --reporter=./test/suites/reporter.ts
 [ "$SUITE" = short ] || long_suite
-with_containers suite 'end-to-end tests' env SUITE="$SUITE" IS_CHECKED=1 scripts/e2e.sh
+[ "$SUITE" = simulations ] || with_containers suite 'end-to-end tests' env SUITE="$SUITE" IS_CHECKED=1 scripts/e2e.sh
 wait
 background=
-[ "$SUITE" = long ] || count_checks
+! has_checks || count_checks
 [ "$SUITE" = short ] || count_simulations
 summary
 [ "$failed" = 0 ]

@@ -14,18 +14,11 @@ jobs:
       fail-fast: false
       matrix:
         target:
-          # The checks, the unit tests, the simulations and the fixed part of CI.
-          - test test-ci
-          # With this much time, a shard runs all its entries.
-          - test-stale MINUTES=330 ONLY=test/e2e SHARD=1/3
-          - test-stale MINUTES=330 ONLY=test/e2e SHARD=2/3
-          - test-stale MINUTES=330 ONLY=test/e2e SHARD=3/3
-          - test-stale MINUTES=330 ONLY=lab SHARD=1/3
-          - test-stale MINUTES=330 ONLY=lab SHARD=2/3
-          - test-stale MINUTES=330 ONLY=lab SHARD=3/3
-          - test-stale MINUTES=330 ONLY=bench SHARD=1/3
-          - test-stale MINUTES=330 ONLY=bench SHARD=2/3
-          - test-stale MINUTES=330 ONLY=bench SHARD=3/3
+          - release-check SHARD=1/4
+          - release-check SHARD=2/4
+          - release-check SHARD=3/4
+          - release-check SHARD=4/4
+          - bench ONLY=all RUNS=1
     steps:
       - uses: actions/checkout@v4
         with:
@@ -42,8 +35,8 @@ jobs:
       - if: always()
         uses: actions/upload-artifact@v4
         with:
-          name: record-and-logs-${{ strategy.job-index }}
+          name: logs-${{ strategy.job-index }}
           path: |
-            test/record/passes.txt
+            .cache/release-check
             .cache/test-logs
           include-hidden-files: true

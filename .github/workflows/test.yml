@@ -14,9 +14,14 @@ jobs:
         with:
           # The tests of upgrades build earlier releases.
           fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       # The tests run as root, and git refuses a checkout of another user.
       - run: sudo git config --system --add safe.directory "$PWD"
-      - run: sudo env "PATH=$PATH" NEED_E2E=1 make test
+      - run: sudo env "PATH=$PATH" "BASE=$BASE" .ci/run
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
       - if: failure()
         run: sudo chmod -R a+rX .cache
       - if: failure()

@@ -48,7 +48,7 @@ const repository = { RESTIC_REPOSITORY: '/none', RESTIC_PASSWORD: 'none' };
 
 /**
  * A call of each streaming operation, in an order that works, and what it returns. A connection is sent `hello`.
- * test/e2e/ingress/streams.e2e.ts makes the calls on each way to the daemon.
+ * test/e2e/ingress/streams.ci.e2e.ts makes the calls on each way to the daemon.
  */
 export const streamingCalls: Readonly<Record<string, Row>> = {
   'POST /images/pull': [{ body: { images: [{ reference: 'busybox', policy: 'always' }] } }, /Pulled/],

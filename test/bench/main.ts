@@ -1,8 +1,7 @@
 // make bench [ONLY=name,…] [RUNS=n] [RELEASE=commit]: prints a JSON line for each result, and a table at the end. The exit code is 1 if
 // a budget is broken or a benchmark could not run.
-import { recordRuns } from '../record/record.ts';
 import { benchFiles, loadBenches } from './bench-files.ts';
-import { type BenchLine, release } from './harness.ts';
+import { type BenchLine } from './harness.ts';
 
 /** What users wait for. These have to fit into 20 minutes. */
 const byDefault = [
@@ -45,9 +44,6 @@ for (const file of benchFiles()) {
         lines.push(line);
         process.stdout.write(`${JSON.stringify(line)}\n`);
       }
-      const seconds = (performance.now() - beganMs) / 1000;
-      if (release === '' && results.length > 0 && results.every((one) => one.ok !== false))
-        recordRuns([{ name: `bench/${bench.name}`, result: 'passed', seconds }]);
     } catch (error) {
       failures.push(bench.name);
       process.stderr.write(

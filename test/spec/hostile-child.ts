@@ -1,4 +1,4 @@
-// Loads the malicious files in a separate process, and prints a line of JSON for each; see hostile.test.ts.
+// Loads the malicious files in a separate process, and prints a line of JSON for each; see hostile.ci.test.ts.
 import { parseDocument } from 'yaml';
 import { hostileCases } from './hostile-cases.ts';
 import { loadFiles } from './load-files.ts';

@@ -6,6 +6,7 @@ import { errorsPage } from '../../build/errors-page.ts';
 import { versionPages, withVersionTables } from '../../build/version-tables.ts';
 import { programVersion } from '../../src/base/version.ts';
 import { settings } from '../../src/daemon/config.ts';
+import { labs } from '../lab/labs.ts';
 import { mayImport, root, sourceFiles, walk } from './rooms.ts';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -92,6 +93,7 @@ describe('the documentation matches the code', () => {
     const targets = new Set(
       Array.from(read('Makefile').matchAll(/^([a-z0-9-]+):/gm), (match) => match[1] ?? ''),
     );
+    for (const name of Object.keys(labs)) targets.add(`lab-${name}`);
     const named = pages.flatMap((page) =>
       Array.from(read(page).matchAll(/(?:`|^ {4}(?:sudo )?)make ([a-z][a-z0-9-]*)/gm), (match) => ({
         page,

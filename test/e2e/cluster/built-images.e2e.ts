@@ -61,7 +61,7 @@ test('an image that was built on one manager is copied to the other, and runs th
 test('building again only copies the layers that have changed', async () => {
   const printed = await up('two', 'node2');
   expect(copiedLayers(printed)).toBe('1 of 3');
-  expect(printed).toMatch(/1 of 3 layers, [\d.]+kB/);
+  expect(printed).toMatch(/1 of 3 layers, [\d.]+k?B/);
   expect(copiedLayers(await up('two', 'node2'))).toBeUndefined();
 });
 

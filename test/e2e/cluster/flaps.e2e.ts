@@ -6,7 +6,7 @@ import type { Machine } from '../../lab/machine.ts';
 import { startSwarm } from '../../lab/start-swarm.ts';
 import { eventually } from '../product/world.ts';
 
-// Workers lose the others, or their power, again and again; test/cluster/flaps.test.ts simulates a thousand such
+// Workers lose the others, or their power, again and again; test/cluster/flaps.long.test.ts simulates a thousand such
 // changes.
 let lab: Lab;
 let nodes: readonly Machine[] = [];

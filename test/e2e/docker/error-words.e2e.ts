@@ -76,7 +76,8 @@ const requests = [
   ['GET /images/x:1/history'],
   ['GET /images/0123456789ab/json'],
   ['GET /volumes/x'],
-  ['GET /networks/x'],
+  // No ID begins with this name.
+  ['GET /networks/no-x'],
   ['GET /exec/x/json'],
   ['DELETE /images/busybox'],
   ['POST /images/x/tag?repo=y'],

@@ -3,7 +3,7 @@ import { followText, labOfTest } from '../manual/follow-page.ts';
 import { skipWithout } from './release.ts';
 import { releasedPage } from './released-manual.ts';
 
-skipWithout('4068f098');
+skipWithout('1640a609');
 
 test.for([
   { page: 'docs/getting-started.md', nodes: 1 },
@@ -11,9 +11,9 @@ test.for([
   { page: 'docs/builds.md', nodes: 1 },
   { page: 'docs/cluster.md', nodes: 3 },
 ])(
-  'the commands of $page of 0.4.0 print what that page shows',
+  'the commands of $page of 0.5.0 print what that page shows',
   { timeout: 300_000 },
   async ({ page, nodes }) => {
-    await followText(releasedPage('4068f098', page), await labOfTest(nodes));
+    await followText(releasedPage('1640a609', page), await labOfTest(nodes));
   },
 );

@@ -10,7 +10,7 @@ import { type Command, linesOf, type ReleaseLab, upgrade, useRelease } from './r
 
 // Three managers with a past run examples/shop, and a fourth machine orders. The tests build on each other.
 let lab: ReleaseLab;
-useRelease('4068f098', 4, (opened) => void (lab = opened));
+useRelease('1640a609', 4, (opened) => void (lab = opened));
 
 const slow = { timeout: 600_000 };
 const patiently = { timeout: 120_000, interval: 500 };

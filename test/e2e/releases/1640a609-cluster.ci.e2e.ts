@@ -1,0 +1,3 @@
+import { testClusterUpgradeFrom } from './cluster.ts';
+
+testClusterUpgradeFrom('1640a609', 'embedded');

@@ -1,0 +1,37 @@
+import { hash } from 'node:crypto';
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
+
+export const root = join(import.meta.dirname, '..', '..');
+
+/** So many end-to-end files run at a time. They wait for containers most of the time. */
+export const e2eWorkers = 3;
+
+/** CI runs one of so many parts of the long files. */
+export const shardCounts = { unit: 4, e2e: 24 };
+
+export const unitFiles = (): string[] =>
+  globSync('test/**/*.test.ts', { cwd: root, exclude: ['test/e2e/**'] }).sort();
+export const e2eFiles = (): string[] => globSync('test/e2e/**/*.e2e.ts', { cwd: root }).sort();
+
+export const kindOf = (file: string): 'unit' | 'e2e' => (file.endsWith('.e2e.ts') ? 'e2e' : 'unit');
+
+/** Reads the suite from a name such as `users.ci.e2e.ts`. Without one, a unit test is short and an end-to-end test long. */
+export function suiteOf(file: string): string {
+  const [, named] = /\.(short|ci|long)\.(?:test|e2e)\.ts$/.exec(file) ?? [];
+  return named ?? (kindOf(file) === 'unit' ? 'short' : 'long');
+}
+
+/** The files that CI runs for a commit: the suites `short` and `ci`, the changed files, and one shard of the others. */
+export function filesOfCi(
+  files: readonly string[],
+  { commit, changed }: { readonly commit: string; readonly changed: readonly string[] },
+): string[] {
+  const number = Number.parseInt(hash('sha256', commit).slice(0, 8), 16);
+  const shard = files
+    .filter((file) => suiteOf(file) === 'long')
+    .filter((file, index) => (index + number) % shardCounts[kindOf(file)] === 0);
+  return files.filter(
+    (file) => suiteOf(file) !== 'long' || changed.includes(file) || shard.includes(file),
+  );
+}
