@@ -66,6 +66,15 @@ export const surveyNode = operation({
   response: message(listOf(conflictShape)),
 });
 
+export const findDatabasesOnNode = operation({
+  ...betweenNodes,
+  path: '/v1/node/databases/find',
+  summary:
+    'List the directories and files of databases in a path or a volume of the node. Each result begins with `source`',
+  body: message(object({ source: text })),
+  response: message(listOf(text)),
+});
+
 export const findTagOnNode = operation({
   ...betweenNodes,
   path: '/v1/node/tags/find',

@@ -10,6 +10,8 @@ import { pathsInPlace } from '../cluster/lower/project-files.ts';
 import { claimsAfter, type ServiceClaims } from '../cluster/decide/locations/claims.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
 import { mountRowsOf } from '../cluster/decide/locations/mount-rows.ts';
+import { contestedData } from '../cluster/decide/locations/staying-writers.ts';
+import type { ContestedData } from '../model/data/data-record.ts';
 import { nodeOfRun } from '../cluster/decide/locations/run-node.ts';
 import { isToSetAside, slotsToSetAside } from '../cluster/decide/locations/set-aside.ts';
 import { nodeBindingOf } from '../cluster/decide/node-bindings.ts';
@@ -141,6 +143,7 @@ export type Queries = {
   readonly nodeOfRun: (run: Parameters<typeof nodeOfRun>[1], ownId: string) => string;
   /** The mounts that a deployment would give another path than the one with their data. */
   readonly pathChanges: (deployment: PreparedDeployment) => readonly PathChange[];
+  readonly contestedData: (deployment: PreparedDeployment) => readonly ContestedData[];
   /** The paths that the services of an application mount where they are, and not as copies. */
   readonly pathsInPlace: (projectName: string) => readonly string[];
   /** Service name → the nodes that could get its containers after a deployment. */
@@ -290,6 +293,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     rescues: (node) => rescuesOf(store.view(), node),
     nodeOfRun: (run, ownId) => nodeOfRun(store.view(), run, ownId),
     pathChanges: (deployment) => pathChanges(store.view(), deployment),
+    contestedData: (deployment) => contestedData(store.view(), deployment),
     pathsInPlace: (name) => [...new Set(servicesOfProject(store.view(), name).flatMap(pathsInPlace))],
     node: (reference) => findNode(store.view(), reference),
     heartbeatMs: () => heartbeatMsOf(store.view()),

@@ -72,6 +72,8 @@ export type PreparedDeployment = Deployment & {
   readonly logins?: Readonly<Record<string, string>>;
   /** If it comes from another directory: what the paths there lack. Paths that could not be compared are absent. */
   readonly missingFiles?: readonly MissingFiles[];
+  /** The databases that nodes have found in data which a new writer would share: see `ContestedData`. */
+  readonly foundDatabases?: readonly string[];
   /** By the name of each service whose paths were looked for: see `ServiceObject`. */
   readonly nodesWithFiles?: ReadonlyMap<string, readonly string[]>;
   /** Its revision's source if there is no `loadedFrom`. Absent: the present one stays. */

@@ -1,6 +1,7 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isRecord, listIn, recordIn, textIn, textMapIn } from '../../base/record.ts';
+import { isDatabaseMount, programOf } from '../../model/data/database-files.ts';
 import {
   boundDevice,
   type Claims,
@@ -131,28 +132,12 @@ async function startsAtBoot(
   return textMapIn(config ?? {}, 'RestartPolicy')['Name'] === 'always';
 }
 
-/** The images whose containers never share a directory. Those of a web server and its worker often do. */
-const database = new RegExp(
-  '^(?:postgres(?:ql)?|postgis|timescaledb|pgvector|mysql|mariadb|percona|mongo(?:db)?|redis|valkey|keydb|' +
-    'clickhouse-server|elasticsearch|opensearch|influxdb|couchdb|cassandra|neo4j|rabbitmq|etcd|prometheus)$',
-);
-
 /** Also in a trial under another project name, or with another tag. A database may also have another name. */
 function isSameService(claim: WriteClaim, { application, container, target }: Writer): boolean {
-  const program = programOf(claim.image);
-  const isSameProgram = programOf(container.image) === program && target === claim.target;
-  // A directory for dumps or scripts can be shared.
+  const isSameProgram = programOf(container.image) === programOf(claim.image) && target === claim.target;
   if ((container.service || container.name) !== claim.service)
-    return (
-      isSameProgram &&
-      database.test(program) &&
-      /^\/(?:data|var\/lib|bitnami|prometheus)(?:\/|$)|\/data$/.test(target)
-    );
+    return isSameProgram && isDatabaseMount(claim.image, target);
   return application.name === claim.projectName || isSameProgram;
-}
-
-function programOf(image: string): string {
-  return image.replace(/^.*\//, '').replace(/[:@].*$/, '');
 }
 
 function writerConflict(

@@ -44,7 +44,7 @@ export const clusterCodes = {
   CLUSTER_SCALE_REFUSED: "The service can't have this many containers.",
   CLUSTER_ONE_ARCHITECTURE:
     "A service's image can't run on the nodes with another architecture (warning).",
-  CLUSTER_SEVERAL_WRITERS: 'Several containers of a service write to the same volume or path.',
+  CLUSTER_SEVERAL_WRITERS: 'Several containers write to the same volume or path.',
   CLUSTER_GUESTS_REPLACED:
     'Containers that another tool has created for the application are replaced (warning).',
   CLUSTER_ORPHANS: 'The application has containers of services that are no longer in its compose file.',

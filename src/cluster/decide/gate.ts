@@ -5,6 +5,7 @@ import type { View } from '../state/view.ts';
 import { hasLostPort } from './allocate-ports.ts';
 import { patch } from './draft.ts';
 import { crowdedSlots, isCurrent, isLeaving, isLost, projectGraph, type ProjectGraph } from './facts.ts';
+import { writersAwaitedBy } from './locations/handover.ts';
 import { holdOn } from './locations/holds.ts';
 import { formerWriter } from './locations/sole-writers.ts';
 import { namespaceServices } from './namespaces.ts';
@@ -19,8 +20,8 @@ import { activeTasksInReach, noneResting, type Resting } from './updates/resting
 /**
  * Lets tasks pass their two gates. fetched → prepared: nothing of the replaced container is left, addresses
  * and ports are allocated, and the containers whose namespaces it joins exist. prepared → running: every
- * condition of `depends_on` is met; a failed one is reported in the task's status, and checked again when the
- * dependency changes. All of this is driven by events, without polling.
+ * condition of `depends_on` is met, and no departing container writes to its data. A failed condition is reported
+ * in the task's status, and checked again when the dependency changes. All of this is driven by events, without polling.
  */
 export function gate(view: View, projectName: string, resting: Resting = noneResting): Change[] {
   const project = projectGraph(view, projectName);
@@ -87,6 +88,7 @@ function passOne(context: Context): Change[] {
     !isReplacedElsewhere(context) &&
     !hasLostPort(ports, next) &&
     holdOn(view, next) === undefined &&
+    writersAwaitedBy(view, service, next).length === 0 &&
     (next.isSoleWriter !== true || formerWriter(view, service.id) === undefined)
   )
     next = context.inTurn({ ...next, desired: 'running' }) ?? next;

@@ -7,6 +7,7 @@ import { get, type View } from '../state/view.ts';
 import { type IdGenerator, patch } from './draft.ts';
 import { isAtRest, isLeaving, isVacant, isWantedSlot, projectGraph, wantedSlots } from './facts.ts';
 import { fillSlot } from './fill-slot.ts';
+import { writersInTheWay } from './locations/handover.ts';
 import { isToMove } from './relocate.ts';
 import { noteFailure, noteRecovery } from './revisions.ts';
 import { type ServiceContext, type FilledSlot, isServing, slotsOf } from './slots.ts';
@@ -14,6 +15,7 @@ import { endLending } from './updates/lent-routes.ts';
 import { releaseSpared } from './updates/spared-slots.ts';
 import { leave, removal, restart, stop } from './stops.ts';
 import { isPaused, presentUpdate, stepUpdate } from './update.ts';
+import { dependenciesHold } from './verdict.ts';
 import { respectDependencies } from './wake.ts';
 import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
 
@@ -84,16 +86,20 @@ function isOver({ view, service, tasks }: ServiceContext): boolean {
 }
 
 function keep(context: ServiceContext, wanted: readonly number[]): Orchestration {
-  const { service, tasks, nowMs } = context;
+  const { project, service, tasks, nowMs } = context;
   const released = releaseSpared(context);
   if (released.length > 0) return { changes: released, wakeAtMs: null };
+  const inTheWay = writersInTheWay(project, service, (heir) => dependenciesHold(project, heir));
   const slots = slotsOf(context, wanted);
+  // The old containers only go once the image of a new one is there.
+  if (inTheWay.length > 0 && slots.some(({ successor }) => successor?.status.image !== undefined))
+    return { changes: inTheWay.map((task) => removal(task, service)), wakeAtMs: null };
   const held = heldBack(context, slots);
   if (held !== null) return { changes: [patch<'service'>(service, { update: held })], wakeAtMs: null };
   const updated = slots.filter((one) => !one.isMoving);
   const step =
     service.desired === 'running'
-      ? stepUpdate(context.project, service, updated, { nowMs, revision: context.view.revision })
+      ? stepUpdate(project, service, updated, { nowMs, revision: context.view.revision })
       : null;
   // If the update changes the service, the content of its slots may change: that is decided in the next
   // round.

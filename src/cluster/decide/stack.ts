@@ -23,6 +23,7 @@ import { withChosenPorts } from './chosen-ports.ts';
 import { versionFor } from './updates/deployed-version.ts';
 import { withoutUnmetConstraints } from './stacks/laptop-constraints.ts';
 import { severalWriterWarnings } from './locations/several-writers.ts';
+import { checkStayingWriters } from './locations/staying-writers.ts';
 import { checkPathChanges } from './locations/changed-paths.ts';
 import { chooseHome } from './locations/home.ts';
 import { placementWarnings } from './locations/placement-warnings.ts';
@@ -204,6 +205,9 @@ export function decideStack(
         )
       : []),
   ];
+  const rivals = checkStayingWriters(view, deployment, changes);
+  if (rivals.some((one) => one.severity === 'error'))
+    return { isRefused: true, changes: [], diagnostics: rivals, services: [] };
   const isRecorded = deployment.isReturn !== true;
   if (isRecorded)
     changes.push(
@@ -216,6 +220,7 @@ export function decideStack(
     );
   if (!options.removeOrphans && orphans.length > 0) diagnostics.push(orphanWarning(view, orphans));
   diagnostics.push(
+    ...rivals,
     ...placementWarnings(view, deployment, changes),
     ...skippedWarnings(view, deployment, changes),
     ...freshVolumeWarnings(view, changes),

@@ -14,6 +14,8 @@ import { lastStopFailure } from './updates/stop-failures.ts';
 import { failureOutlook, updateLines } from './updates/update-text.ts';
 import { updateOrderOf } from './update-config.ts';
 import { asVersionOf } from './versions.ts';
+import { writersAwaitedBy } from './locations/handover.ts';
+import { placeText } from './locations/written-places.ts';
 import { verdictOf } from './verdict.ts';
 import { isMacvlan } from '../lower/network-options.ts';
 import { causeAndDetails } from '../../model/revisions/deployment-record.ts';
@@ -132,6 +134,9 @@ function waitingText({ project, service, task }: Context): string {
   const verdict = verdictOf(project, service);
   if (verdict.kind === 'waits') return verdict.reason;
   if (verdict.kind === 'failed') return `is not started: ${verdict.reason}`;
+  const [writer] = task.desired === 'prepared' ? writersAwaitedBy(project.view, service, task) : [];
+  if (writer !== undefined)
+    return `waits until ${writer.task.containerName} has ended, which writes to ${placeText(writer.place)}`;
   const { error } = task.status;
   if (error !== null) {
     const message = withoutContainerName(error.message, task.containerName);

@@ -55,6 +55,12 @@ export type PathChange = {
   readonly needsCopy: boolean;
 };
 
+/**
+ * Data that a deployment gives to a service, while a service that has left the file still writes to it on these nodes.
+ * `source`: a path, or the name of a volume followed by its subpath.
+ */
+export type ContestedData = { readonly source: string; readonly nodeIds: readonly string[] };
+
 /** The files in a path with data that its replacement lacks; `.` is the path itself. */
 export type MissingFiles = {
   readonly nodeId: string;

@@ -8,6 +8,7 @@ import type { Surveyed } from '../../machine-survey/before-up.ts';
 import { admitStart, imageGateOf } from '../../policy/admit.ts';
 import { abandonedWarnings, movedVolumeWarnings } from '../anonymous-data.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
+import { findContestedDatabases } from '../contested-databases.ts';
 import { sameInPlaceOf } from '../files-in-place.ts';
 import { ImageChoice } from '../image-choice.ts';
 import { missingFilesOf } from '../missing-files.ts';
@@ -89,6 +90,7 @@ export async function locate(
   return {
     ...located,
     missingFiles: await missingFilesOf(context, located, caller.signal),
+    foundDatabases: await findContestedDatabases(context, located, caller.signal),
     sameInPlace: await sameInPlaceOf(context, located, caller.signal),
   };
 }

@@ -1,4 +1,5 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
+import { isDatabaseImage } from '../../../model/data/database-files.ts';
 import { isWrittenOutside, pathOf } from '../../../model/data/mount-kinds.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { autoscaleKey, autoscaleOf } from '../../../model/services/autoscale.ts';
@@ -95,12 +96,9 @@ function overlapWarnings(
   ];
 }
 
-const databaseImage =
-  /postg|pgvector|timescale|mysql|mariadb|percona|mongo|redis|valkey|clickhouse|influx|rabbitmq/;
-
 /** With `failure_action: rollback`, the file says that its versions can use each other's data. No database can. */
 function isMeantToShare({ deploy, image = '' }: ServiceObject['spec']): boolean {
-  return deploy?.update_config?.failure_action === 'rollback' && !databaseImage.test(image);
+  return deploy?.update_config?.failure_action === 'rollback' && !isDatabaseImage(image);
 }
 
 function mostContainers({ spec, replicas }: ServiceObject): number {

@@ -11,6 +11,7 @@ import { isServed } from '../../view/ingress.ts';
 import { portRange } from '../allocate-ports.ts';
 import { put } from '../draft.ts';
 import { wantedSlots } from '../facts.ts';
+import { isAwaitedWriter } from '../locations/handover.ts';
 import type { ServiceContext } from '../slots.ts';
 import { updateOrderOf } from '../update-config.ts';
 import { isVacated } from '../../../model/node-availability.ts';
@@ -78,7 +79,7 @@ function needsRemovedService({ project, service }: ServiceContext): boolean {
   return needs.some((edge) => project.services.get(edge.to)?.desired === 'removed');
 }
 
-/** As in a start-first update. But the containers of two services can't share a name or a published port. */
+/** As in a start-first update. But the containers of two services can't share a name, a published port or data. */
 function canStay(
   { view, project, service, tasks }: ServiceContext,
   heirs: readonly ServiceObject[],
@@ -90,6 +91,7 @@ function canStay(
   return (
     updateOrderOf(project, service, image, false).order === 'start-first' &&
     service.spec.container_name === undefined &&
+    !isAwaitedWriter(view, service) &&
     !heirs.some((one) => one.spec.deploy?.update_config?.order === 'stop-first') &&
     !others.some((one) => sharesPort(service.spec, one.spec)) &&
     !(tasks.some((one) => one.reserved !== undefined) && heirs.some(lacksRoom))

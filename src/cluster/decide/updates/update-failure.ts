@@ -11,6 +11,7 @@ import { listenMsMax, type TaskObject } from '../../../model/task-object.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { get } from '../../state/view.ts';
 import type { ProjectGraph } from '../facts.ts';
+import { heirOf } from '../locations/handover.ts';
 import {
   mayBeConverting,
   possibleWriters,
@@ -136,6 +137,9 @@ export function fail(
     policy.failureAction === 'safe-rollback' ? reasonAgainstRollback(project, service, former) : null;
   if (heldBecause !== null) return staying({ ...paused, heldBecause });
   if (former === null) return staying(paused);
+  const heir = heirOf(project, service, { former, sinceMs: update.startedMs });
+  if (heir !== undefined && (heir.isDatabase || policy.failureAction === 'safe-rollback'))
+    return staying({ ...paused, heldBecause: `service ${heir.name} takes over its data` });
   const version = onPresentNetworks(service, former);
   const { forceCount } = update.from;
   const back = {
