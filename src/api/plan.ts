@@ -1,5 +1,6 @@
 import { mountRowShape } from '../model/data/mount-table.ts';
 import {
+  flag,
   integer,
   listOf,
   named,
@@ -10,7 +11,14 @@ import {
   struct,
   text,
 } from '../base/shape.ts';
-import type { Plan, PlannedJob, PlannedObject, PlannedService, PlannedStep } from '../model/plan.ts';
+import type {
+  Plan,
+  PlannedFiles,
+  PlannedJob,
+  PlannedObject,
+  PlannedService,
+  PlannedStep,
+} from '../model/plan.ts';
 
 const service = struct<PlannedService>({
   name: text,
@@ -60,6 +68,7 @@ export const plan: Shape<Plan> = named(
     unchanged: listOf(text),
     variables: optional(listOf(text)),
     mounts: optional(listOf(mountRowShape)),
+    sent: optional(listOf(struct<PlannedFiles>({ path: text, names: listOf(text), isCopy: flag }))),
     runningRevision: optional(integer),
     warnings: optional(listOf(text)),
     steps: listOf(

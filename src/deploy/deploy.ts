@@ -2,6 +2,7 @@ import type { Client } from '../api/client.ts';
 import { upProject } from '../api/deploy.ts';
 import { shareImages } from '../api/image-transfers.ts';
 import { AppError } from '../base/app-error.ts';
+import { mountName } from '../model/data/mount-table.ts';
 import { type DeploymentOptions, plainDeploymentOptions } from '../model/deployment.ts';
 import type { Access } from './access.ts';
 import { asStack } from './as-stack.ts';
@@ -81,7 +82,7 @@ function optionsOf({ goal, deployment }: DeployOptions): DeploymentOptions {
 }
 
 async function* send(
-  { deployment, sharedImages, logins, sendFiles }: Prepared,
+  { deployment, sharedImages, logins, sendFiles, travelling }: Prepared,
   { mode = 'change', goal = 'started', timeoutMs = null, signal }: DeployOptions,
   client: Client<unknown>,
 ): Reporting {
@@ -89,7 +90,9 @@ async function* send(
   if (mode === 'plan') {
     const plan = await planWithLogins({ client, signal }, deployment, await logins());
     const variables = Object.keys(deployment.loadedFrom?.stored ?? {}).sort();
-    return yield { kind: 'plan', plan: variables.length === 0 ? plan : { ...plan, variables } };
+    const sent = travelling.map((one) => ({ ...one, path: mountName(one.path, deployment.workingDir) }));
+    const more = { ...(variables.length > 0 && { variables }), ...(sent.length > 0 && { sent }) };
+    return yield { kind: 'plan', plan: { ...plan, ...more } };
   }
   if (mode === 'change' && sharedImages.length > 0)
     for await (const event of client.events(shareImages, { body: { names: sharedImages } }, signal))

@@ -9,7 +9,7 @@ import type { Access } from './access.ts';
 import type { Reporting } from './events.ts';
 import { isToBuild, withBuiltNames } from './images.ts';
 import type { LoadedProject } from './load-project.ts';
-import { hasOtherNodes, isDeployer } from './other-nodes.ts';
+import { hasOtherNodes, isDeployer, isLaptopWay } from './other-nodes.ts';
 import type { Variable } from '../model/revisions/variables.ts';
 import type { Redeployed } from './revisions/redeploy.ts';
 import { hasPaths } from './revisions/keep-source.ts';
@@ -31,6 +31,7 @@ export type Prepared = {
   /** On a cluster, the images of the started services that have a `build:`. Other nodes can't pull them. */
   readonly sharedImages: readonly string[];
   readonly logins: () => Promise<readonly RegistryLogin[] | undefined>;
+  readonly travelling: Delivery['travelling'];
   /** Gives writable paths on other machines the files that they lack. This changes the application. */
   readonly sendFiles: () => Reporting;
 };
@@ -68,11 +69,19 @@ export async function* prepare(
       ? await import('./mounts/delivery.ts')
       : null;
   const deploying = { ...loaded, deployment: { ...loaded.deployment, isConfined } };
-  const delivering = { loaded: deploying, way, names: selected.map(([name]) => name), access } as const;
+  const isLaptop = delivery !== null && (await isLaptopWay(way, client));
+  const delivering = {
+    loaded: deploying,
+    way,
+    names: selected.map(([name]) => name),
+    access,
+    isLaptop,
+  } as const;
   const isFromDisk = revision === undefined && texts === undefined;
   const {
     files = {},
     offers = [],
+    travelling = [],
     kept = [],
     changed = [],
   }: Partial<Delivery & Redeployed> = isFromDisk
@@ -147,6 +156,7 @@ export async function* prepare(
     deployment,
     sharedImages: isShared ? buildable.map(([name]) => imageNameOf(project, name)) : [],
     logins,
+    travelling,
     async *sendFiles() {
       if (isSending && delivery !== null)
         yield* delivery.sendOffers(deploying.deployment, offers, access);

@@ -16,10 +16,21 @@ export type Plan = {
   readonly variables?: readonly string[];
   /** The mounts of the application after the change. Absent if there are none. */
   readonly mounts?: readonly MountRow[];
+  /** The files that the caller's machine would send. Absent if there are none. */
+  readonly sent?: readonly PlannedFiles[];
   /** The revision whose deployment has not ended yet. */
   readonly runningRevision?: number;
   /** Dangers to data. Absent if there are none. */
   readonly warnings?: readonly string[];
+};
+
+export type PlannedFiles = {
+  /** A mounted path, as the compose file names it. */
+  readonly path: string;
+  /** Relative to that path. The empty name is the path itself. */
+  readonly names: readonly string[];
+  /** Services only read the path, so a copy of it travels with every deployment. */
+  readonly isCopy: boolean;
 };
 
 export type PlannedObject = {

@@ -31,6 +31,8 @@ export type PackOptions = {
   readonly stamps?: 'listing' | 'files' | undefined;
   /** In latin1: only these with all below them. One with a slash at its end is a directory without its contents. */
   readonly paths?: readonly string[] | undefined;
+  /** Entries that it rejects are left out, with all below them. It gets their paths below the root. */
+  readonly isWanted?: ((name: string) => boolean) | undefined;
 };
 
 /**
@@ -55,9 +57,10 @@ export function* packNamed(
   {
     hasOwners = false,
     isShallow = false,
-  }: { readonly hasOwners?: boolean; readonly isShallow?: boolean } = {},
+    isWanted,
+  }: Pick<PackOptions, 'isWanted'> & { readonly hasOwners?: boolean; readonly isShallow?: boolean } = {},
 ): Generator<Uint8Array, void, undefined> {
-  const packer = new FolderPacker(path, { name, isImage: hasOwners });
+  const packer = new FolderPacker(path, { name, isImage: hasOwners, isWanted });
   yield* packer.all(isShallow);
   yield* packer.end();
 }
@@ -88,6 +91,7 @@ class FolderPacker {
   readonly #ignore: IgnoreRules | null;
   readonly #isImage: boolean;
   readonly #stamps: PackOptions['stamps'];
+  readonly #isWanted: PackOptions['isWanted'];
   readonly #shareOf: (path: Buffer) => Share;
   /** The name of the root in the archive; empty if only its contents are packed. */
   readonly #name: Buffer;
@@ -104,6 +108,7 @@ class FolderPacker {
       isImage = false,
       stamps,
       paths,
+      isWanted,
       name = '',
     }: PackOptions & { readonly name?: string },
   ) {
@@ -111,6 +116,7 @@ class FolderPacker {
     this.#ignore = ignore;
     this.#isImage = isImage;
     this.#stamps = stamps;
+    this.#isWanted = isWanted;
     this.#shareOf = paths === undefined ? () => 'all' : sharesOf(paths);
     this.#name = Buffer.from(name);
   }
@@ -143,6 +149,7 @@ class FolderPacker {
       for (const { name, isFile } of treeFacts.entries(inside)) {
         const path = dir.path.length === 0 ? name : Buffer.concat([dir.path, slash, name]);
         if (!isWhole && this.#shareOf(path) === 'none') continue;
+        if (this.#isWanted?.(path.toString('utf8')) === false) continue;
         const place = { path, at: Buffer.concat([inside, name]) };
         const rest = isFile ? this.#file(place, above) : this.#one(place, above);
         if (rest !== nothing) yield* rest;

@@ -19,13 +19,17 @@ export type PackedFiles = {
 const entryName = 'files';
 
 /**
- * Packs a file or directory, with its owners. null: it is larger than `bytesMax`, uncompressed. Errors: those
- * of the system, for unreadable files.
+ * Packs a file or directory, with its owners, and without the names that `isWanted` rejects. null: it is larger than
+ * `bytesMax`, uncompressed. Errors: those of the system, for unreadable files.
  */
-export function packFiles(path: string, bytesMax: number): PackedFiles | null {
+export function packFiles(
+  path: string,
+  bytesMax: number,
+  isWanted?: (name: string) => boolean,
+): PackedFiles | null {
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
-  for (const chunk of packNamed(realpathSync(path), entryName, { hasOwners: true })) {
+  for (const chunk of packNamed(realpathSync(path), entryName, { hasOwners: true, isWanted })) {
     sizeBytes += chunk.length;
     if (sizeBytes > bytesMax) return null;
     chunks.push(chunk);

@@ -1,4 +1,11 @@
-import type { Plan, PlannedObject, PlannedService, PlannedStep } from '../../model/plan.ts';
+import { firstOf } from '../../base/units.ts';
+import type {
+  Plan,
+  PlannedFiles,
+  PlannedObject,
+  PlannedService,
+  PlannedStep,
+} from '../../model/plan.ts';
 import { ExitWith, type Output } from '../context.ts';
 import { mountLines } from './mount-table.ts';
 import { plainText } from './plain-text.ts';
@@ -13,8 +20,8 @@ export async function printPlan(
   if (hasChanges(plan)) throw new ExitWith(2);
 }
 
-function hasChanges({ objects, services, jobs = [] }: Plan): boolean {
-  return objects.length > 0 || services.length > 0 || jobs.length > 0;
+function hasChanges({ objects, services, jobs = [], sent = [] }: Plan): boolean {
+  return objects.length + services.length + jobs.length > 0 || sent.some((one) => !one.isCopy);
 }
 
 export function planText(plan: Plan): string {
@@ -39,6 +46,7 @@ export function planText(plan: Plan): string {
     ]),
     plan.unchanged.length === 0 ? [] : [`= unchanged: ${plan.unchanged.join(', ')}`],
     mountLines(plan.mounts),
+    plan.sent === undefined ? [] : ['Sent from this machine:', ...plan.sent.map(sentLine)],
     plan.variables === undefined ? [] : [`Stored variables in use: ${plan.variables.join(', ')}`],
     plan.steps.length === 0 ? [] : ['In this order:', ...plan.steps.map(stepLine)],
     (plan.warnings ?? []).map((one) => `warning: ${one}`),
@@ -64,6 +72,12 @@ const marks = {
   remove: '-',
   adjust: '~',
 } as const;
+
+const sentNamesMax = 20;
+
+function sentLine({ path, names }: PlannedFiles): string {
+  return names[0] === '' ? `    ${path}` : `    ${path}: ${firstOf(names, sentNamesMax)}`;
+}
 
 function objectLine({ kind, name, action }: PlannedObject): string {
   return `${marks[action]} ${kind} ${name}: ${action}`;

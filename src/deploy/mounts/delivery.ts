@@ -12,14 +12,34 @@ import type { DeployEvent, Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { type Files, inParts, packPaths, tooLarge } from './copies.ts';
 import { type Finding, reportFindings } from './findings.ts';
+import {
+  reportIgnored,
+  reportWithheld,
+  reportWithheldFromCopies,
+  screenCopy,
+  screenWritable,
+  type Travelling,
+} from './laptop-files.ts';
 import { isOfProject, type Mounting, mountsOf, type Way } from './project-mounts.ts';
-import { type Answer, compare, entriesAt, hasFiles, type Offer, send, withContents } from './sending.ts';
+import {
+  type Answer,
+  compare,
+  emptyFileAt,
+  entriesAt,
+  hasFiles,
+  type Offer,
+  send,
+  withContents,
+} from './sending.ts';
 import { typedEntries } from './typed-files.ts';
+import { type Screened, type Withheld, without } from './withheld.ts';
 
 export type Delivery = {
   readonly files: Files;
   /** What has to be sent right before the deployment. */
   readonly offers: readonly Offer[];
+  /** For a plan: the files of the offers, and those of a laptop's copies. */
+  readonly travelling: readonly Travelling[];
 };
 
 type Delivering = {
@@ -28,21 +48,26 @@ type Delivering = {
   /** The services that are deployed. */
   readonly names: readonly string[];
   readonly access: Access;
+  /** The files are a developer's own, so its databases and env files are withheld. */
+  readonly isLaptop: boolean;
   /** Nothing is deployed, so nothing is refused. */
   readonly isLenient?: boolean;
 };
 
 /** Packs the files of a project on this disk, and finds out what its writable paths lack. Errors: ProjectError. */
 export async function* prepareDelivery(delivering: Delivering): Reporting<Delivery> {
-  const { loaded, way, names } = delivering;
+  const { loaded, way, names, isLaptop } = delivering;
   const all = mountsOf(loaded.deployment);
   const mounts = all.filter((one) => names.includes(one.serviceName));
-  const findings = await compareWritable(delivering, way === 'checkout' ? all : mounts);
+  const { findings, withheld } = await compareWritable(delivering, way === 'checkout' ? all : mounts);
+  const copies = new Map<string, Screened>();
+  for (const path of isLaptop ? sourcesOf(all, 'source') : [])
+    copies.set(path, await screenCopy(loaded, path));
   const filling = way === 'checkout' ? findings.filter((one) => hasFiles(one.offer.entries)) : [];
-  const { files, unsent } = packPaths([
-    ...sourcesOf(all, 'source'),
-    ...filling.map((one) => fillKey(one.offer.path)),
-  ]);
+  const { files, unsent } = packPaths(
+    [...sourcesOf(all, 'source'), ...filling.map((one) => fillKey(one.offer.path))],
+    new Map([...copies].map(([path, one]) => [path, one.withheld])),
+  );
   for (const path of sourcesOf(mounts, 'source').filter((one) => files[one] === undefined)) {
     const offer = offerOf(delivering, all, path);
     findings.push({ offer, answers: await compare(loaded.deployment, offer, delivering.access) });
@@ -61,7 +86,22 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
     way,
   );
   yield* reportFindings(judged, { ...delivering, mounts });
-  return { files: { ...files, ...Object.fromEntries(emptied) }, offers };
+  const used = [...copies].filter(
+    ([path]) => path in files && mounts.some((one) => one.source === path),
+  );
+  const travelling = [
+    ...judged.filter(({ offer }) => offers.some(({ path }) => path === offer.path)).map(travellingOf),
+    ...used.map(([path, one]) => ({ path, names: one.names, isCopy: true })),
+  ].filter((one) => one.names.length > 0);
+  if (isLaptop && delivering.isLenient !== true) {
+    yield* reportWithheld(loaded, withheld, delivering.access);
+    yield* reportWithheldFromCopies(
+      loaded,
+      used.flatMap(([, one]) => one.withheld),
+    );
+    yield* reportIgnored(loaded, travelling);
+  }
+  return { files: { ...files, ...Object.fromEntries(emptied) }, offers, travelling };
 }
 
 /** The same for a project whose files are those of the editor or of a revision. It only warns. */
@@ -123,34 +163,76 @@ function* sentEvent(
 async function compareWritable(
   delivering: Delivering,
   mounts: readonly ReadMount[],
-): Promise<Finding[]> {
-  const { loaded, way, access } = delivering;
+): Promise<{ readonly findings: Finding[]; readonly withheld: readonly Withheld[] }> {
+  const { loaded, way, access, isLaptop } = delivering;
   const all = mountsOf(loaded.deployment);
-  const written = all.flatMap((one) =>
-    one.kind === 'project-data' && one.isWritable ? one.source : [],
-  );
   const findings: Finding[] = [];
+  const withheld: Withheld[] = [];
   for (const path of sourcesOf(mounts, 'project-data')) {
     const empty = offerOf(delivering, all, path);
     // Usually this node has the path itself, and reading its files would take long.
     if (way === 'here' && (await compare(loaded.deployment, empty, access)).length === 0) continue;
-    const tracked = way === 'checkout' ? null : await trackedNames(path, loaded.source.env);
-    const isTracked = (name: string): boolean =>
-      tracked === null || tracked.has(name) || !written.some((one) => isWithin(one, join(path, name)));
-    const claimOf = (name: string): SentEntry['claim'] => (isTracked(name) ? 'tracked' : 'untracked');
-    const whole = entriesAt(path, claimOf);
-    const entries =
-      whole ?? (tracked?.size ? entriesAt(path, claimOf, (name) => tracked.has(name)) : null);
-    // Without a repository, nothing says that a missing file was removed on purpose.
-    const offer = {
-      ...empty,
-      entries: entries ?? [],
-      isComplete: entries !== null && tracked?.size !== 0,
-    };
-    const unsent = whole === null ? { unsent: `it is too large, or can't be read; ${tooLarge}` } : {};
-    findings.push({ offer, answers: await compare(loaded.deployment, offer, access), ...unsent });
+    const own = isLaptop ? screenWritable(loaded, path) : [];
+    withheld.push(...own);
+    const isWhole = own.some((one) => one.path === path);
+    findings.push(
+      await (isWhole ? offerNothing(delivering, empty) : offerFiles(delivering, empty, own)),
+    );
   }
-  return findings;
+  return { findings, withheld };
+}
+
+/** For a path that is a database itself. One that is a single file starts empty on a node that lacks it. */
+async function offerNothing({ loaded, access }: Delivering, empty: Offer): Promise<Finding> {
+  const answers = await compare(loaded.deployment, empty, access);
+  const isLacking = answers.every(({ result }) => result?.wasEmpty === true);
+  const entries = isLacking ? emptyFileAt(empty.path) : [];
+  if (entries.length === 0) return { offer: empty, answers };
+  const offer = { ...empty, entries };
+  return { offer, answers: await compare(loaded.deployment, offer, access) };
+}
+
+async function offerFiles(
+  { loaded, way, access }: Delivering,
+  empty: Offer,
+  withheld: readonly Withheld[],
+): Promise<Finding> {
+  const { path } = empty;
+  const written = mountsOf(loaded.deployment).flatMap((one) =>
+    one.kind === 'project-data' && one.isWritable ? one.source : [],
+  );
+  const tracked = way === 'checkout' ? null : await trackedNames(path, loaded.source.env);
+  const isTracked = (name: string): boolean =>
+    tracked === null || tracked.has(name) || !written.some((one) => isWithin(one, join(path, name)));
+  const claimOf = (name: string): SentEntry['claim'] => (isTracked(name) ? 'tracked' : 'untracked');
+  const isWanted = without(withheld, path);
+  const whole = entriesAt(path, claimOf, isWanted);
+  const entries =
+    whole ??
+    (tracked?.size ? entriesAt(path, claimOf, (name) => tracked.has(name) && isWanted(name)) : null);
+  // Without a repository, nothing says that a missing file was removed on purpose.
+  const offer = {
+    ...empty,
+    entries: entries ?? [],
+    isComplete: entries !== null && tracked?.size !== 0,
+  };
+  const unsent = whole === null ? { unsent: `it is too large, or can't be read; ${tooLarge}` } : {};
+  const answers = await compare(loaded.deployment, offer, access);
+  if (answers.every(({ result }) => result?.removed.every(isWanted) !== false))
+    return { offer, answers, ...unsent };
+  // The node has got a withheld file earlier, and must not take it for one that was removed from the project.
+  const partial = { ...offer, isComplete: false };
+  return { offer: partial, answers: await compare(loaded.deployment, partial, access), ...unsent };
+}
+
+/** The files of a writable path that some node is going to get. */
+function travellingOf({ offer: { path, entries }, answers }: Finding): Travelling {
+  const written = new Set(answers.flatMap(({ result }) => result?.written ?? []));
+  // An entry that has its content already only stands in for a withheld file.
+  const names = entries.flatMap(({ kind, name, content }) =>
+    kind !== 'dir' && content === undefined && written.has(name) ? name : [],
+  );
+  return { path, names, isCopy: false };
 }
 
 function offerOf({ loaded, way }: Delivering, mounts: readonly ReadMount[], path: string): Offer {

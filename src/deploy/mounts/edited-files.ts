@@ -14,11 +14,13 @@ import { firstOf } from '../../base/units.ts';
 import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
 import { loadProject } from '../load-project.ts';
+import { isLaptopWay } from '../other-nodes.ts';
 import { fromRevision } from '../revisions/from-revision.ts';
 import { tooLarge } from './copies.ts';
 import { prepareDelivery, sendOffers } from './delivery.ts';
 import { type Mounting, mountsOf } from './project-mounts.ts';
-import { compare, entriesAt, withContents } from './sending.ts';
+import { type Answer, compare, entriesAt, withContents } from './sending.ts';
+import { screen, without } from './withheld.ts';
 
 /** Files that were edited after their application was deployed. */
 
@@ -56,7 +58,15 @@ export async function* bringEditedFiles(
   const deployment = { ...step.value.deployment, isConfined: revision.isConfined };
   const loaded = { ...step.value, deployment, source: { ...step.value.source, env } };
   const names = services.length > 0 ? services : Object.keys(deployment.project.services);
-  const { files, offers } = yield* prepareDelivery({ loaded, way, names, access, isLenient: true });
+  const isLaptop = await isLaptopWay(way, client);
+  const { files, offers } = yield* prepareDelivery({
+    loaded,
+    way,
+    names,
+    access,
+    isLaptop,
+    isLenient: true,
+  });
   if (!caller.isDryRun) yield* sendOffers(deployment, offers, access);
   const mounts = mountsOf(deployment).filter((one) => names.includes(one.serviceName));
   const stale = sourcesOf(mounts, 'source').filter((path) => {
@@ -100,7 +110,9 @@ export async function* sendNamedFiles(
           "a path outside the project's directory is never sent",
       });
     const name = relative(mount, path);
-    const entries = entriesWithParents(local, name);
+    const { withheld } = screen(local);
+    const inner = withheld.filter((one) => one.path !== local);
+    const entries = entriesWithParents(local, name, without(inner, local));
     const from = local.slice(0, name === '' ? undefined : -name.length - 1);
     const offer = { path: mount, from, entries, isComplete: false, isGlobal: false, isLocal: false };
     const answers = await compare(deployed, offer, access);
@@ -109,6 +121,13 @@ export async function* sendNamedFiles(
     offers.push(filled);
     const kept = answers.flatMap(({ result }) => result?.differing ?? []);
     const shown = firstOf(kept.map((one) => mountName(join(mount, one), deployed.workingDir)));
+    if (kept.length > 0 && inner.length < withheld.length) throw hasOwnDatabase(given, answers);
+    const left = inner.map((one) => mountName(one.path, caller.cwd));
+    if (left.length > 0)
+      yield {
+        kind: 'warning',
+        message: `not sent, because a database or an env file has to be named by itself: ${firstOf(left)}`,
+      };
     if (kept.length > 0)
       yield {
         kind: 'warning',
@@ -132,10 +151,14 @@ async function deployedProject(name: string, { client }: Access): Promise<Mounti
 }
 
 /** The entries of `local`, which has this name in its mounted path. */
-function entriesWithParents(local: string, name: string): SentEntry[] {
+function entriesWithParents(
+  local: string,
+  name: string,
+  isWanted: (name: string) => boolean,
+): SentEntry[] {
   const isFile = statFileSync(local)?.isFile;
   if (isFile === undefined) throw unreadable(local, 'it does not exist');
-  const own = entriesAt(local, () => (isFile ? 'forced' : 'tracked'));
+  const own = entriesAt(local, () => (isFile ? 'forced' : 'tracked'), isWanted);
   if (own === null) throw unreadable(local, `it is too large, or can't be read; ${tooLarge}`);
   const parentsOf = (below: string): string[] =>
     below === '.' ? [''] : [...parentsOf(dirname(below)), below];
@@ -151,6 +174,16 @@ function entriesWithParents(local: string, name: string): SentEntry[] {
     ...(name === '' ? [] : parentsOf(dirname(name))).map((one) => ({ ...dir, name: one })),
     ...own.map((one) => ({ ...one, name: [name, one.name].filter(Boolean).join('/') })),
   ];
+}
+
+/** The files of two databases must never mix. */
+function hasOwnDatabase(path: string, answers: readonly Answer[]): AppError {
+  const nodes = answers.map((one) => one.hostname).join(', ');
+  return new AppError({
+    code: 'CLI_REMOTE_MOUNT',
+    message: `${path} is not sent, because ${nodes} has a database of its own there`,
+    hint: 'load a dump into that database; or stop its service, move its directory away on the node, and send again',
+  });
 }
 
 function unreadable(path: string, reason: string): AppError {

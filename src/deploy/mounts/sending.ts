@@ -7,7 +7,7 @@ import { limits } from '../../base/limits.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { projectDirOf } from '../../model/data/mount-kinds.ts';
 import { type SentEntry, withoutPlaceholders } from '../../model/data/sent-files.ts';
-import { listEntries } from '../../os/paths/project-entries.ts';
+import { fileOwnership, listEntries, sha256Of } from '../../os/paths/project-entries.ts';
 import { readBytesSync } from '../../os/sync-files.ts';
 import type { Access } from '../access.ts';
 import type { Mounting } from './project-mounts.ts';
@@ -41,6 +41,15 @@ export function entriesAt(
   }
 }
 
+/** An empty file with the owner and mode of the one at this path; nothing if that is no file. */
+export function emptyFileAt(path: string): SentEntry[] {
+  const owner = fileOwnership(path);
+  if (owner === null) return [];
+  const empty = new Uint8Array();
+  const content = base64FromBytes(gzipSync(empty));
+  return [{ ...owner, name: '', kind: 'file', digest: sha256Of(empty), claim: 'untracked', content }];
+}
+
 export function hasFiles(entries: readonly SentEntry[]): boolean {
   return entries.some(({ kind, name }) => kind !== 'dir' || name !== '');
 }
@@ -72,7 +81,7 @@ export function withContents(
   let sizeBytes = 0;
   const entries = offer.entries.map((one) => {
     const bytes =
-      one.kind === 'file' && wanted.has(one.name)
+      one.kind === 'file' && one.content === undefined && wanted.has(one.name)
         ? readBytesSync(join(offer.from ?? offer.path, one.name))
         : null;
     if (bytes === null) return one;

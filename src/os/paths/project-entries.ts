@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { run } from '../spawn.ts';
 import { pathExistsSync, statFileSync } from '../sync-files.ts';
@@ -49,25 +49,40 @@ export function listEntries(
   return entries;
 }
 
+/** The owner and the mode of a file; null if the path is anything else. */
+export function fileOwnership(path: string): Pick<ProjectEntry, 'mode' | 'uid' | 'gid'> | null {
+  const facts = statSync(path, { throwIfNoEntry: false });
+  return facts?.isFile() === true ? { mode: facts.mode & 0o777, uid: facts.uid, gid: facts.gid } : null;
+}
+
 export function sha256Of(content: Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');
 }
 
+type Environment = Readonly<Record<string, string | undefined>>;
+
 /** The names in a path that Git tracks, with their directories. There are none without Git or a repository. */
-export async function trackedNames(
-  path: string,
-  env: Readonly<Record<string, string | undefined>>,
-): Promise<Set<string>> {
-  if (statFileSync(path) === null) return new Set();
+export async function trackedNames(path: string, env: Environment): Promise<Set<string>> {
+  const withParents = (name: string): string[] =>
+    name === '.' || name === '' ? [''] : [name, ...withParents(dirname(name))];
+  return new Set((await listWithGit(path, [], env)).flatMap(withParents));
+}
+
+/** The names of the files in a path that Git ignores. There are none without Git or a repository. */
+export async function ignoredNames(path: string, env: Environment): Promise<Set<string>> {
+  return new Set(await listWithGit(path, ['--others', '--ignored', '--exclude-standard'], env));
+}
+
+/** Runs `git ls-files` for a path. If the path is a file, its name is empty. */
+async function listWithGit(path: string, flags: readonly string[], env: Environment): Promise<string[]> {
+  if (statFileSync(path) === null) return [];
   const real = realpathSync(path);
   const isDir = statFileSync(real)?.isDirectory === true;
   const { PATH = '/usr/bin:/bin', HOME = '' } = env;
   const listed = await run(
-    ['git', '-c', 'core.fsmonitor=', '--literal-pathspecs', 'ls-files', '-z', '--', real],
+    ['git', '-c', 'core.fsmonitor=', '--literal-pathspecs', 'ls-files', '-z', ...flags, '--', real],
     { cwd: isDir ? real : dirname(real), environment: { PATH, HOME }, outputBytesMax: 16 * 1024 * 1024 },
   ).catch(() => null);
   const files = listed?.code === 0 ? listed.stdout.split('\0').filter(Boolean) : [];
-  const withParents = (name: string): string[] =>
-    name === '.' ? [''] : [name, ...withParents(dirname(name))];
-  return new Set(files.flatMap((name) => (isDir ? withParents(name) : '')));
+  return isDir ? files : files.map(() => '');
 }
