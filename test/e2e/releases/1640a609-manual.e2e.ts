@@ -58,7 +58,7 @@ function shell(machine: Machine, program: string, line: string): Promise<Ran> {
   return runProcess(() => machine.start(['sh', '-c', script], options), options);
 }
 
-test('each command of the manual of 0.5.0 that succeeds with 0.4.0 still succeeds', async () => {
+test('each command of the manual of 0.5.0 that succeeds with 0.5.0 still succeeds', async () => {
   await needDebian('restic=restic', '/usr/sbin/haproxy=haproxy');
   const [released, upgraded] = lab.machines;
   const onBoth = (line: string, program: string): Promise<Ran[]> =>

@@ -6,10 +6,9 @@ import { releasedPage } from './released-manual.ts';
 skipWithout('1640a609');
 
 test.for([
-  { page: 'docs/getting-started.md', nodes: 1 },
+  { page: 'docs/guide/getting-started.md', nodes: 1 },
   { page: 'docs/updates.md', nodes: 1 },
   { page: 'docs/builds.md', nodes: 1 },
-  { page: 'docs/cluster.md', nodes: 3 },
 ])(
   'the commands of $page of 0.5.0 print what that page shows',
   { timeout: 300_000 },

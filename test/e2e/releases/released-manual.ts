@@ -10,7 +10,7 @@ export function releasedPage(commit: Release, path: string): string {
 
 /** The lines that call `flotilla` in the indented blocks of each page, without prompt and `sudo`. */
 export function releasedCommands(commit: Release): Map<string, string[]> {
-  const pages = git('ls-tree', '--name-only', commit, 'docs/')
+  const pages = git('ls-tree', '--name-only', commit, 'docs/', 'docs/guide/')
     .split('\n')
     // The reference only has synopses, and the architecture has diagrams.
     .filter((path) => path.endsWith('.md') && !/\/(cli|architecture)\.md$/.test(path));

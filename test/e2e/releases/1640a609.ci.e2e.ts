@@ -1,0 +1,3 @@
+import { testUpgradeFrom } from './one-machine.ts';
+
+testUpgradeFrom('1640a609');
