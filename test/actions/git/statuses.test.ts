@@ -77,14 +77,19 @@ test('a commit has the state of its newest run that has fetched it and was not s
 });
 
 /** Posts to a server that has one API, and answers 404 elsewhere. */
-async function postTo(api: string, code: number, { headers = {}, body = '' } = {}) {
+async function postTo(
+  api: string,
+  code: number,
+  { headers = {}, body = '', path = '/acme/shop', movedTo = '' } = {},
+) {
   const server = createServer((request, response) => {
     const isKnown = request.url.startsWith(api) && request.headers.authorization === 'Bearer secret';
+    if (!isKnown && movedTo !== '') return void response.writeHead(307, { location: movedTo }).end();
     response.writeHead(isKnown ? code : 404, isKnown ? headers : {}).end(isKnown ? body : '');
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
-  const target = { page: `http://127.0.0.1:${server.address().port}/acme/shop`, token: 'secret' };
+  const target = { page: `http://127.0.0.1:${server.address().port}${path}`, token: 'secret' };
   const parts = { proxies: noProxies, clock: { nowMs: () => 0 } };
   return postStatus(parts, target, status, AbortSignal.timeout(20_000)).catch(
     (error) => `${isFinal(error) ? 'final' : 'later'}: ${error.message}`,
@@ -98,8 +103,25 @@ test('the kind of a self-hosted server is found out', async () => {
   expect(await postTo('/api/v4/', 400, { body: 'Cannot transition status via :run' })).toBe('gitlab');
 });
 
+test('GitLab is found below a path, and with nested groups', async () => {
+  const path = '/code/acme/web/shop';
+  expect(await postTo('/code/api/v4/projects/acme%2Fweb%2Fshop/', 201, { path })).toBe('gitlab');
+  expect(await postTo('/api/v4/projects/code%2Facme%2Fweb%2Fshop/', 201, { path })).toBe('gitlab');
+});
+
+test('the redirect of a renamed repository is followed, but only on the same server', async () => {
+  expect(await postTo('/repositories/7/', 201, { movedTo: '/repositories/7/statuses' })).toBe('gitea');
+  expect(await postTo('/none', 201, { movedTo: '/circle' })).toMatch(/^final: .* status 307/);
+  const other = createServer(() => expect.unreachable()).listen(0, '127.0.0.1');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  const movedTo = `http://127.0.0.1:${other.address().port}/`;
+  expect(await postTo('/none', 201, { movedTo })).toMatch(/^final: .* status 307/);
+});
+
 test('only a busy host is asked again', async () => {
   expect(await postTo('/api/v4/', 502)).toMatch(/^later/);
+  expect(await postTo('/api/v4/', 409)).toMatch(/^later/);
   expect(await postTo('/api/v3/', 403, { headers: { 'retry-after': '5' } })).toMatch(/^later/);
   expect(await postTo('/api/v4/', 403)).toMatch(/^final: the token may not set statuses/);
   expect(await postTo('/none', 201)).toMatch(/^final: .* is not GitHub, GitLab or Gitea/);

@@ -18,6 +18,8 @@ type StatusRequest = { readonly kind: HostKind; readonly url: string; readonly b
 /** GitHub's limit. */
 const descriptionLengthMax = 140;
 const reasonBytesMax = 2000;
+const gitlabRootLengthMax = 3;
+const redirectsMax = 3;
 
 const githubStates = { running: 'pending', deployed: 'success', failed: 'failure', stopped: 'error' };
 const gitlabStates = { running: 'running', deployed: 'success', failed: 'failed', stopped: 'canceled' };
@@ -36,21 +38,28 @@ export function statusRequests(page: string, status: CommitStatus): StatusReques
   const parts = pathname.split('/').filter((one) => one !== '');
   const { commit, ref, name, state, link } = status;
   const common = { description: shorten(status.description, descriptionLengthMax), target_url: link };
+  const rootOf = (length: number): string => [origin, ...parts.slice(0, length)].join('/');
   const asGithub = (kind: HostKind, api: string): StatusRequest => ({
     kind,
     url: `${api}/repos/${parts.slice(-2).join('/')}/statuses/${commit}`,
     body: { ...common, state: githubStates[state], context: name },
   });
-  const gitlab: StatusRequest = {
+  const asGitlab = (rootLength: number): StatusRequest => ({
     kind: 'gitlab',
-    url: `${origin}/api/v4/projects/${parts.join('%2F')}/statuses/${commit}`,
+    url: `${rootOf(rootLength)}/api/v4/projects/${parts.slice(rootLength).join('%2F')}/statuses/${commit}`,
     body: { ...common, state: gitlabStates[state], name, ref },
-  };
+  });
   if (hostname === 'github.com') return [asGithub('github', 'https://api.github.com')];
-  if (hostname === 'gitlab.com') return [gitlab];
-  // Gitea may be served below a path.
-  const giteaRoot = [origin, ...parts.slice(0, -2)].join('/');
-  return [asGithub('gitea', `${giteaRoot}/api/v1`), gitlab, asGithub('github', `${origin}/api/v3`)];
+  if (hostname === 'gitlab.com') return [asGitlab(0)];
+  // Both may be served below a path. GitLab has nested groups, so its own path may end at any of the first parts.
+  const rootLengthMax = Math.max(0, parts.length - 2);
+  return [
+    asGithub('gitea', `${rootOf(rootLengthMax)}/api/v1`),
+    ...Array.from({ length: Math.min(rootLengthMax, gitlabRootLengthMax) + 1 }, (_, length) =>
+      asGitlab(length),
+    ),
+    asGithub('github', `${origin}/api/v3`),
+  ];
 }
 
 /**
@@ -73,7 +82,7 @@ export async function postStatus(
       'user-agent': `flotilla/${programVersion}`,
     };
     const request = { method: 'POST', headers, body: JSON.stringify(body), signal, reasonBytesMax };
-    const response = await fetchOutside(proxies, url, request);
+    const response = await following(url, (address) => fetchOutside(proxies, address, request));
     // GitLab refuses the state that a status already has.
     if (response.ok || (await response.text()).includes('Cannot transition status')) return kind;
     refusals.push(response);
@@ -81,15 +90,28 @@ export async function postStatus(
   throw refusalOf(refusals, { host: new URL(page).host, nowMs: clock.nowMs() });
 }
 
+/** Follows the redirects of a renamed repository. The request has the token, so it never goes to another server. */
+async function following(url: string, send: (url: string) => Promise<Response>): Promise<Response> {
+  let address = new URL(url);
+  for (let count = 0; ; count += 1) {
+    const response = await send(address.href);
+    const next = URL.parse(response.headers.get('location') ?? '', address.href);
+    const isMoved = [301, 307, 308].includes(response.status) && next?.origin === address.origin;
+    if (!isMoved || count === redirectsMax) return response;
+    address = next;
+  }
+}
+
 function refusalOf(
   refusals: readonly Response[],
   { host, nowMs }: { readonly host: string; readonly nowMs: number },
 ): AppError {
   const code = 'DAEMON_GIT_FAILED';
-  // GitHub also answers 403 when it limits the rate.
+  // GitHub also answers 403 when it limits the rate. GitLab answers 409 while it changes another status of the commit.
   const busy = refusals.find(
     ({ status, headers }) =>
       isTemporaryStatus(status) ||
+      status === 409 ||
       headers.has('retry-after') ||
       headers.get('x-ratelimit-remaining') === '0',
   );
