@@ -82,6 +82,14 @@ async function cloudflare(given, credentials = { CF_DNS_API_TOKEN: 'token' }) {
   return { records, refusals, countsAfterCalls, refuse, open };
 }
 
+test('a wildcard only covers a name without any record', async () => {
+  const wildcard = address('192.0.2.1', { name: name.replace(/^[^.]+/, '*') });
+  const isCovered = async (records) => (await cloudflare(records)).open().isCoveredByWildcard(signal);
+  expect(await isCovered([wildcard])).toBe(true);
+  expect(await isCovered([wildcard, address('text', { type: 'TXT' })])).toBe(false);
+  expect(await isCovered([])).toBe(false);
+});
+
 test('the addresses of a name are read from all pages of the active zone', async () => {
   const texts = Array.from({ length: 110 }, (_, index) => ({ type: 'TXT', name, content: `${index}` }));
   const { open } = await cloudflare([

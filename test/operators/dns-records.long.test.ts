@@ -41,6 +41,7 @@ async function cluster() {
   };
   outside.zone = {
     read: async () => (call(), [...state.listed].map(([ip, ttlSeconds]) => ({ ip, ttlSeconds }))),
+    isCoveredByWildcard: async () => false,
     edit: async ({ put, remove }) => {
       call();
       for (const ip of put) state.listed.set(ip, 60);

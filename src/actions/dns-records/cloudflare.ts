@@ -3,7 +3,7 @@ import { isRecord, parseJson } from '../../base/record.ts';
 import { type KeptName, recordTtlSeconds, recordTypeOf } from '../../model/dns-records/kept-name.ts';
 import { fetchOutside } from '../../os/outbound/outbound.ts';
 import type { NodeParts } from '../context.ts';
-import { aliasError, plainIp, type Zone, zoneError } from './zone.ts';
+import { aliasError, plainIp, wildcardOf, type Zone, zoneError } from './zone.ts';
 
 // Source: Cloudflare's API reference, "Zones", "DNS Records" and "Rate limits".
 
@@ -37,14 +37,21 @@ export function cloudflareZone(parts: Parts, wanted: Wanted): Zone {
     zoneId ??= await findZone(sender(parts, apiUrl, tokenFor('ZONE') || dnsToken), name, signal);
     return `/zones/${encodeURIComponent(zoneId)}/dns_records`;
   };
+  const recordsOf = async (owner: string, signal: AbortSignal): Promise<Item[]> =>
+    (await listAll(send, `${await recordsPath(signal)}?name.exact=${owner}`, signal)).filter(
+      (one) => one['name'] === owner,
+    );
   const find = async (signal: AbortSignal): Promise<Found[]> =>
-    addressesIn(await listAll(send, `${await recordsPath(signal)}?name.exact=${name}`, signal), name);
+    addressesIn(await recordsOf(name, signal), name);
   return {
     read: async (signal) =>
       (await find(signal)).map(({ ip, ttl, isProxied }) => ({
         ip,
         ttlSeconds: isProxied ? null : ttl === automaticTtl ? automaticTtlSeconds : ttl,
       })),
+    isCoveredByWildcard: async (signal) =>
+      (await recordsOf(name, signal)).length === 0 &&
+      (await recordsOf(wildcardOf(name), signal)).length > 0,
     edit: async ({ put, remove }, signal) => {
       const path = await recordsPath(signal);
       const present = await find(signal);
@@ -92,8 +99,7 @@ async function listAll(send: Send, path: string, signal: AbortSignal): Promise<I
   throw zoneError(`a list has more than ${pagesMax} pages`, 'keep a name with fewer records');
 }
 
-function addressesIn(items: readonly Item[], name: string): Found[] {
-  const own = items.filter((one) => one['name'] === name);
+function addressesIn(own: readonly Item[], name: string): Found[] {
   const alias = own.find((one) => one['type'] === 'CNAME');
   if (alias !== undefined) throw aliasError(name, String(alias['content']));
   return own

@@ -15,7 +15,7 @@ import type { ManagerContext } from '../context.ts';
 import { chooseAddresses } from './choose-addresses.ts';
 import { openZone } from './open-zone.ts';
 import { leavingAddresses, probe } from './probe.ts';
-import { editAndRead } from './zone.ts';
+import { editAndRead, wildcardOf } from './zone.ts';
 
 type Wanted = { readonly name: string; readonly body: DnsNameRequest };
 
@@ -57,6 +57,7 @@ export async function keep(
   const account = accountOf(body, former);
   const zone = openZone(context, name, account);
   const before = await zone.read(signal);
+  const isWildcard = await zone.isCoveredByWildcard(signal);
   const listed = before.map((one) => one.ip);
   const addresses = chooseAddresses(queries, { name, listed, former: former?.addresses, ...body });
   const serving = (await probe(context, addresses)).difference(leavingAddresses(context, addresses));
@@ -73,13 +74,19 @@ export async function keep(
     const address = addresses.find((one) => one.ip === ip);
     const ttlSeconds = before.find((one) => one.ip === ip)?.ttlSeconds ?? recordTtlSeconds;
     const about = { ip, node: address?.node?.hostname ?? null, isServing: serving.has(ip), ttlSeconds };
-    if (address === undefined) return { ...about, action: 'ignore' };
+    if (address === undefined) return { ...about, action: isWildcard ? 'remove' : 'ignore' };
     if (added.includes(ip)) return { ...about, action: 'add' };
     if (removed.includes(ip)) return { ...about, action: 'remove' };
     return { ...about, action: listed.includes(ip) ? 'keep' : 'omit' };
   };
   const steps = [...new Set([...addresses.map((one) => one.ip), ...listed])].map(stepOf);
-  const plan = { name, steps, warnings: warningsOf(context, { addresses, serving }) };
+  const warnings = warningsOf(context, { addresses, serving });
+  if (isWildcard)
+    warnings.push(
+      `${name} has no records of its own, and gets its answers from ${wildcardOf(name)}. With its first record, it ` +
+        `loses all of those, also MX and TXT records: first give ${name} its own copy of those that it needs`,
+    );
+  const plan = { name, steps, warnings };
   if (body.dryRun === true) return plan;
   // The records that stay are written, too. That sets their TTL, and shows that the credentials can change them.
   const put = steps.filter((one) => one.action === 'add' || one.action === 'keep').map((one) => one.ip);

@@ -44,6 +44,7 @@ export function openZone(parts: Parts, name: string, { provider, credentials }: 
   }
   return {
     read: (signal) => call(signal, zone.read),
+    isCoveredByWildcard: (signal) => call(signal, zone.isCoveredByWildcard),
     edit: (edit, signal) => call(signal, (ended) => zone.edit(edit, ended)),
   };
 }

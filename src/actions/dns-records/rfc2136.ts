@@ -9,6 +9,7 @@ import {
   aliasError,
   plainIp,
   type RecordEdit,
+  wildcardOf,
   type Zone,
   zoneError,
 } from './zone.ts';
@@ -18,6 +19,7 @@ type Server = { readonly ip: string; readonly port: string };
 
 const queryMsMax = 2_000;
 const updateSecondsMax = 10;
+const inventedLabel = 'flotilla-no-such-name';
 
 /** Asks the zone's primary server for the records, and changes them with BIND's nsupdate. */
 export function rfc2136Zone(wanted: Wanted): Zone {
@@ -27,6 +29,7 @@ export function rfc2136Zone(wanted: Wanted): Zone {
       findNsupdate();
       return readRecords(await serverOf(wanted), wanted.name);
     },
+    isCoveredByWildcard: async () => isCoveredByWildcard(await serverOf(wanted), wanted.name),
     edit: async (edit, signal) => {
       // NOTE: other users can see the arguments of a process, so the key is in its input.
       const input = scriptOf(wanted, await serverOf(wanted), edit);
@@ -59,14 +62,35 @@ async function serverOf({ credentials }: Wanted): Promise<Server> {
   return { ip: (await lookup(parts?.[1] ?? given)).address, port: parts?.[2] ?? '53' };
 }
 
-async function readRecords({ ip, port }: Server, name: string): Promise<AddressRecord[]> {
+function resolverOf({ ip, port }: Server): Resolver {
   const resolver = new Resolver({ timeout: queryMsMax, tries: 2 });
   resolver.setServers([`${isIP(ip) === 6 ? `[${ip}]` : ip}:${port}`]);
+  return resolver;
+}
+
+/**
+ * Compares a name with an invented name beside it, and with one below it. A wildcard gives all three the same answer,
+ * but it never answers for names below one that exists. Source: RFC 4592, section 2.2.1.
+ */
+async function isCoveredByWildcard(server: Server, name: string): Promise<boolean> {
+  const resolver = resolverOf(server);
+  const answerTo = (asked: string): Promise<string> =>
+    resolver.resolve4(asked).then(
+      (addresses) => addresses.sort().join(),
+      (error: unknown) => (isRecord(error) ? String(error['code']) : ''),
+    );
+  const names = [name, wildcardOf(name).replace('*', inventedLabel), `${inventedLabel}.${name}`];
+  const answers = new Set(await Promise.all(names.map(answerTo)));
+  return answers.size === 1 && !answers.has('ENOTFOUND');
+}
+
+async function readRecords(server: Server, name: string): Promise<AddressRecord[]> {
+  const resolver = resolverOf(server);
   const noneIfAbsent = (error: unknown): never[] => {
     const code = isRecord(error) ? String(error['code']) : '';
     if (code === 'ENODATA' || code === 'ENOTFOUND') return [];
     throw zoneError(
-      `${ip} does not answer for ${name} (${code})`,
+      `${server.ip} does not answer for ${name} (${code})`,
       'check that RFC2136_NAMESERVER is the primary server of its zone, and that every manager can reach it',
     );
   };

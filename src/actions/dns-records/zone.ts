@@ -10,6 +10,8 @@ export type RecordEdit = { readonly put: readonly string[]; readonly remove: rea
 /** The A and AAAA records of one name at its provider. Errors: INGRESS_DNS_FAILED. */
 export type Zone = {
   readonly read: (signal: AbortSignal) => Promise<AddressRecord[]>;
+  /** Whether the name has no record of its own, and gets its answers from a wildcard. Its first record ends that. */
+  readonly isCoveredByWildcard: (signal: AbortSignal) => Promise<boolean>;
   /** The name has an address at every moment, if it has one before and after. */
   readonly edit: (edit: RecordEdit, signal: AbortSignal) => Promise<void>;
 };
@@ -29,6 +31,11 @@ export async function editAndRead(
     `the DNS provider has accepted the change of ${wrong.join(', ')}, but does not show it`,
     "check that the credentials name the zone's primary server, and that no other program changes these records",
   );
+}
+
+/** The wildcard that would answer for a name, such as `*.example.com` for `shop.example.com`. */
+export function wildcardOf(name: string): string {
+  return name.replace(/^[^.]+/, '*');
 }
 
 export function zoneError(message: string, hint: string, retryAfterMs = 0): AppError {

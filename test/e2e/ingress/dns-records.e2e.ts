@@ -62,10 +62,15 @@ test('a wrong key, an alias and a foreign zone are refused, and nothing changes 
 
 test('the leader takes a lost node out of all names, and leaves other records alone', async () => {
   const addresses = `--address node2=${worker.address}`;
-  expect(await keep('www.shop.test', `${addresses} --yes`)).toMatchObject({ code: 0 });
+  const own = await keep('www.shop.test', `${addresses} --yes`);
+  expect(own).toMatchObject({ code: 0, stderr: expect.not.stringContaining('*.shop.test') });
   // Until now, the zone's wildcard has answered for this name.
   const both = `${addresses} --address node1=${manager.address} --yes`;
-  expect(await keep('api.shop.test', both)).toMatchObject({ code: 0 });
+  expect(await keep('api.shop.test', both)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(`${outside.address} +- +remove`),
+    stderr: expect.stringContaining('gets its answers from *.shop.test'),
+  });
   const [first, second, foreign] = [manager.address, worker.address, stranger].map((ip) => `60 ${ip}`);
   expect([recordsOf('www.shop.test'), recordsOf('api.shop.test')]).toEqual([
     [first, second, foreign],
