@@ -10,6 +10,13 @@ says() {  # says TEXT COMMAND…: whatever its exit code
 has_profile() { says "$1" cat "/proc/$(pid_of "$2")/attr/current"; }
 # Without a profile of its own, a process in a container would get this one, and could read nothing.
 add_host_profile() { echo 'profile strict /{,usr/}bin/busybox { /** m, }' | apparmor_parser --replace --skip-cache; }
+signals_when_stacked() {
+  local other
+  for other in a-runtime z-runtime; do
+    apparmor_parser --replace --skip-cache <<<"profile $other flags=(attach_disconnected) { file, capability, signal, }"
+    aa-exec -p "$other//&flotilla-default" -- sh -ec 'sleep 9 & kill $!' || return 1
+  done
+}
 builds_confined() {
   mkdir -p /root/confined
   printf 'FROM busybox\nRUN grep flotilla-default /proc/self/attr/current\n' >/root/confined/Dockerfile
@@ -52,6 +59,7 @@ confinement() {
   check 'a build has it' builds_confined
   check 'processes of a container may signal each other, also without new privileges' \
     flotilla run --rm --security-opt no-new-privileges busybox sh -ec 'sleep 99 & ls /proc/$!/root; kill $!'
+  check 'and also if the profile is stacked, in either order' signals_when_stacked
   check 'but not those of the host' says denied flotilla run --rm --pid host busybox kill -CONT 1
   check 'unless the container is unconfined' \
     flotilla run --rm --pid host --security-opt apparmor=unconfined busybox kill -CONT 1

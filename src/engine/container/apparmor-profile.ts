@@ -3,6 +3,8 @@ import { type ContainerSpec, unconfinedAnnotation } from '../../model/container-
 import { isAppArmorEnabled, loadAppArmorProfile } from '../../os/isolation/apparmor.ts';
 
 const name = 'flotilla-default';
+/** This profile, alone or stacked with that of the runtime. The kernel sorts a stack by name: `crun//&flotilla-default`. */
+const peers = `{,*//&}${name}{,//&*}`;
 
 /**
  * A process without a profile gets the one that the host has for the path it executes, also in a container. `file`
@@ -18,9 +20,9 @@ profile ${name} flags=(attach_disconnected,mediate_deleted) {
   umount,
   pivot_root,
   signal (receive),
-  signal (send) peer=${name}{,//&*},
+  signal (send) peer=${peers},
   ptrace (readby, tracedby),
-  ptrace (read, trace) peer=${name}{,//&*},
+  ptrace (read, trace) peer=${peers},
   deny /proc/{kcore,sysrq-trigger} rwklx,
   deny /proc/sys/{vm,debug,dev}/** w,
   deny /proc/sys/kernel/{core_pattern,modprobe,hotplug,poweroff_cmd} w,
