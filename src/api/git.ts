@@ -34,7 +34,12 @@ export const gitSettings = named(
   object({
     url: optional(text),
     branch: optional(textLike('the name of a branch', branchPattern)),
-    tags: optional(textLike('the name of a tag, with * for any text', /^[^\0- ~^:?[\\]{0,255}$/)),
+    tags: optional(
+      textLike(
+        'the name of a tag, with * for any text, and [0-9] for one of these characters',
+        /^(?:[^\0- ~^:?[\\]|\[!?[\w.-]{1,64}\]){0,255}$/,
+      ),
+    ),
     files: optional(listOf(text)),
     skipsOverride: optional(flag),
     profiles: optional(listOf(text)),

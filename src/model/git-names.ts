@@ -1,32 +1,29 @@
-/** `*` stands for any text, also with slashes. Bound: O(pattern × name). */
+/** A character, `*`, or a set of characters such as `[0-9]` or `[!a-z]`. */
+const patternPart = /\[[^\]]+\]|[^]/g;
+
+/** `*` stands for any text, also with slashes, and `[0-9]` for one of these characters. Bound: O(pattern × name). */
 export function matchesName(patterns: readonly string[], name: string): boolean {
   return patterns.some((pattern) => {
-    const [first = '', ...middle] = pattern.split('*');
-    const last = middle.pop();
-    if (last === undefined) return name === first;
-    let at = name.startsWith(first) ? first.length : -1;
-    for (const part of middle) {
-      const found = at < 0 ? -1 : name.indexOf(part, at);
-      at = found < 0 ? -1 : found + part.length;
+    // Entry n says whether the parts so far match the first n characters.
+    let matched = Array.from({ length: name.length + 1 }, (_, length) => length === 0);
+    for (const part of pattern.match(patternPart) ?? []) {
+      const shortest = matched.indexOf(true);
+      if (shortest < 0) return false;
+      matched = matched.map((_, length, before) =>
+        part === '*'
+          ? length >= shortest
+          : before[length - 1] === true && fits(part, name.charAt(length - 1)),
+      );
     }
-    return at >= 0 && name.slice(at).endsWith(last);
+    return matched.at(-1) === true;
   });
 }
 
-/** What follows the version in `v2.0.0-rc1` or `2.0b1`. */
-const preRelease = /(?<=\d\.\d+)(?:-|\.?(?=[a-z]))[^+]*/i;
-
-/** Whether a repository that follows `pattern` deploys this tag. A pre-release has to be asked for, as in `v*-rc*`. */
-export function isFollowedTag(pattern: string, tag: string): boolean {
-  const asksForPreReleases = /\*[^*]*[-a-z]/i.test(pattern) || preRelease.test(pattern);
-  return matchesName([pattern], tag) && (asksForPreReleases || !preRelease.test(tag));
-}
-
-/** The followed tag with the highest version. Numbers count as numbers, so `v1.10` is above `v1.9`. */
-export function newestTag(pattern: string, tags: readonly string[]): string | undefined {
-  const { compare } = new Intl.Collator('en', { numeric: true });
-  return tags
-    .filter((one) => isFollowedTag(pattern, one))
-    .sort((a, b) => compare(a, b) || (a < b ? -1 : 1))
-    .at(-1);
+function fits(part: string, character: string): boolean {
+  if (part.length === 1) return part === character;
+  const isNegated = part[1] === '!';
+  const ranges = part.slice(isNegated ? 2 : 1, -1).matchAll(/(.)(?:-(.))?/g);
+  return (
+    ranges.some(([, first = '', last = first]) => first <= character && character <= last) !== isNegated
+  );
 }

@@ -19,6 +19,21 @@ const withPath = 'the node with the path';
 
 /** The features by version, with the newest first. node-version.ts answers questions about them. */
 export const features = {
+  tagVersions: {
+    since: '0.6',
+    name: 'reading tags as versions',
+    page: 'git.md#follow-tags',
+    needs: 'managers',
+    until: 'An older leader sorts tags as text, so `vue3` is higher than `v2.0`.',
+  },
+  tagSets: {
+    since: '0.6',
+    name: 'a pattern of tags with square brackets',
+    page: 'git.md#follow-tags',
+    needs: 'managers',
+    until: 'It is refused, because an older leader would find no tag.',
+  },
+
   pathStandby: {
     since: '0.5',
     name: 'a standby copy of a path',

@@ -53,7 +53,7 @@ export async function fetchCommit(parts: Context, fetching: Fetching): Promise<F
 }
 
 async function fetchOnce(parts: Context, fetching: Fetching): Promise<FetchedCommit> {
-  const { project, source, ref, dir, scratchDir } = fetching;
+  const { project, source, ref, dir, scratchDir, say } = fetching;
   const url = source.settings.url ?? '';
   using late = timeout(
     parts.clock,
@@ -69,7 +69,7 @@ async function fetchOnce(parts: Context, fetching: Fetching): Promise<FetchedCom
   await ensureDir(scratchDir);
   const { result, knownHosts } = await Remote.use(parts, { source, signal }, async (remote) => ({
     tip: ref === undefined ? undefined : await remote.tip(),
-    ...(await remote.checkOut({ dir, scratchDir, ref, checkHost })),
+    ...(await remote.checkOut({ dir, scratchDir, ref, say, checkHost })),
   }));
   return { ...result, knownHosts };
 }

@@ -132,7 +132,7 @@ function checkStatusUrl(
 function checkTags({ queries }: ManagerContext, { branch, tags }: GitSettings): void {
   if (!tags) return;
   if (branch) throw badRequest('a repository follows either a branch or tags');
-  const gap = clusterGap(queries.all('node'), 'followedTags');
+  const gap = clusterGap(queries.all('node'), tags.includes('[') ? 'tagSets' : 'followedTags');
   if (gap !== null) throw badRequest(gap.message, gap.hint);
 }
 

@@ -1,6 +1,6 @@
 import { randomHexId } from '../../base/ids.ts';
 import { gitEnvironment } from '../../engine/build/fetch-git.ts';
-import { newestTag } from '../../model/git-names.ts';
+import { chooseTag, type TagChoice } from '../../model/git-tags.ts';
 import { ensureDir, readTextIfThere, removeTree, writeFileWhole } from '../../os/files.ts';
 import { proxyVariables } from '../../os/outbound/proxy-rules.ts';
 import { run } from '../../os/spawn.ts';
@@ -10,6 +10,8 @@ import { FetchError, type GitAccess, gitFailed, runGit } from './git-program.ts'
 import type { StoredSource } from './records.ts';
 
 type Parts = Pick<NodeParts, 'daemon' | 'random' | 'proxies'>;
+
+const namedTagsMax = 10;
 
 /** `commits`: by the name of the branch. */
 export type Branches = {
@@ -50,7 +52,7 @@ export class Remote {
 
   /** The commit to deploy. undefined: the repository follows tags, and has none yet. */
   async tip(): Promise<string | undefined> {
-    if (this.#tags !== '') return (await this.#newestTag())?.commit;
+    if (this.#tags !== '') return (await this.#chooseTag()).commit;
     const { url = '' } = this.#access.settings;
     const ref = this.#branchRef();
     const { code, stdout, stderr } = await runGit(this.#access, ['ls-remote', '--', url, ref]);
@@ -84,12 +86,15 @@ export class Remote {
   /** The newest files of the branch or of the followed tags, or those of `ref`. */
   async checkOut({
     ref,
+    say,
     ...options
-  }: Omit<CheckOutOptions, 'wanted'> & { readonly ref: string | undefined }): Promise<
-    Awaited<ReturnType<CheckOut['perform']>> & { readonly tag: string | undefined }
-  > {
+  }: Omit<CheckOutOptions, 'wanted'> & {
+    readonly ref: string | undefined;
+    readonly say: (line: string) => void;
+  }): Promise<Awaited<ReturnType<CheckOut['perform']>> & { readonly tag: string | undefined }> {
     const followsTags = ref === undefined && this.#tags !== '';
-    const tag = followsTags ? (await this.#newestTag())?.name : undefined;
+    const { newest: tag, passedOver = [] } = followsTags ? await this.#chooseTag() : {};
+    if (passedOver.length > 0) say(passedOverText(passedOver));
     if (followsTags && tag === undefined)
       throw gitFailed(
         `the repository has no release with a tag like ${this.#tags}`,
@@ -99,7 +104,7 @@ export class Remote {
     return { ...(await new CheckOut(this.#access, { ...options, wanted }).perform()), tag };
   }
 
-  async #newestTag(): Promise<Readonly<Record<'name' | 'commit', string>> | undefined> {
+  async #chooseTag(): Promise<TagChoice & { readonly commit: string | undefined }> {
     const { url = '' } = this.#access.settings;
     const ref = `refs/tags/${this.#tags}`;
     const words = ['ls-remote', '--tags', '--', url, ref, `${ref}^{}`];
@@ -110,13 +115,21 @@ export class Remote {
     // The commit of an annotated tag is in a second line, which ends with ^{}.
     const lines = [...stdout.matchAll(/^([\da-f]{40})\trefs\/tags\/(.+?)(?:\^\{\})?$/gm)];
     const commits = new Map(lines.map(([, commit = '', name = '']) => [name, commit]));
-    const name = newestTag(this.#tags, [...commits.keys()]);
-    return name === undefined ? undefined : { name, commit: commits.get(name) ?? '' };
+    const choice = chooseTag(this.#tags, [...commits.keys()]);
+    return { ...choice, commit: commits.get(choice.newest ?? '') };
   }
 
   #branchRef(): string {
     return this.#branch === '' ? 'HEAD' : `refs/heads/${this.#branch}`;
   }
+}
+
+function passedOverText(tags: readonly string[]): string {
+  const more = tags.length > namedTagsMax ? ` and ${tags.length - namedTagsMax} more` : '';
+  return (
+    `Passed over, as pre-releases or names without a version: ${tags.slice(0, namedTagsMax).join(', ')}${more}. ` +
+    'To deploy such a tag, give it to `flotilla git sync` with --ref'
+  );
 }
 
 /** A deploy key, in the formats of OpenSSH. */

@@ -2,7 +2,7 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypt
 import type { GitSettings } from '../../api/git.ts';
 import { AppError } from '../../base/app-error.ts';
 import { isRecord } from '../../base/record.ts';
-import { isFollowedTag } from '../../model/git-names.ts';
+import { isFollowedTag } from '../../model/git-tags.ts';
 
 export type Webhook = {
   /** By their names in lower case. */

@@ -106,9 +106,13 @@ test('production gets each release, by a webhook, and no other push', async () =
     60_000,
   );
   expect(await versionOf('shop')).toBe('ten');
-  expect(await ok('git ls')).toContain('tags v*');
+  await release('vue3-migration', 'stray');
+  const synced = await run('git sync shop');
+  expect(synced.stdout + synced.stderr).toMatch(/Passed over.*: v2.0.0-rc1, vue3-migration/);
+  expect(await versionOf('shop')).toBe('ten');
+  expect(await ok('git ls')).toMatch(/tags v\*.* v1.10.0/);
   await ok('git update shop --branch main');
-  await untilVersion('shop', 'old fix');
+  await untilVersion('shop', 'stray');
   await ok('git update shop --tags v* --poll 1s --no-webhook');
   await untilVersion('shop', 'ten');
   await release('v2.0.0', 'final', '-m', 'Two');

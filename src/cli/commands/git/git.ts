@@ -96,13 +96,15 @@ async function list({ options }: Parsed, context: CliContext): Promise<void> {
     URL: one.url,
     Branch: one.tags === undefined ? one.branch || '(default)' : `tags ${one.tags}`,
     Triggers: triggersOf(one),
+    Tag: plainLine(one.lastRun?.tag ?? ''),
     Commit: one.lastRun?.commit?.slice(0, 12) ?? '',
     State: one.lastRun === null ? '' : stateText(one.lastRun),
     Builds: buildSettingsOf(one),
     PublicKey: one.publicKey ?? '',
   }));
-  const all = { ...columns, Builds: 'BUILDS', PublicKey: 'PUBLIC KEY' };
-  const shown = [...Object.keys(columns), ...(rows.some((one) => one.Builds !== '') ? ['Builds'] : [])];
+  const all = { ...columns, Tag: 'TAG', Builds: 'BUILDS', PublicKey: 'PUBLIC KEY' };
+  const used = (['Tag', 'Builds'] as const).filter((key) => rows.some((one) => one[key] !== ''));
+  const shown = [...Object.keys(columns), ...used];
   await context.out.write(listText(options, { columns: all, shown, rows }));
   for (const { project, problem, statusProblem } of sources)
     for (const text of [problem, statusProblem])

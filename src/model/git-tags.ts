@@ -1,0 +1,86 @@
+import { matchesName } from './git-names.ts';
+
+/** A tag, read as a version. `v2.0.0-rc1` has the numbers `2.0.0`, and the suffix `-rc1`. */
+type Version = {
+  readonly name: string;
+  /** Words before the numbers that the pattern doesn't name: `ue` in `vue3` with `v*`. A tag with such words is no version. */
+  readonly words: string;
+  readonly numbers: string;
+  readonly suffix: string;
+  readonly isPreRelease: boolean;
+};
+
+/** What a repository that follows tags does with them. */
+export type TagChoice = {
+  /** undefined: no tag is followed. */
+  readonly newest: string | undefined;
+  /** The matching tags that a user may expect to be deployed: those without a version, and newer pre-releases. */
+  readonly passedOver: readonly string[];
+};
+
+const collator = new Intl.Collator('en', { numeric: true });
+/** A date with the numbers that follow it, or else numbers with dots. */
+const versionNumbers =
+  /(?:19|20)\d\d(?:(?:[-._]\d\d?){2}|\d{4})(?!\d)(?:[-._T]\d+(?![a-f\d]))*|\d+(?:\.\d+)*/;
+const preReleaseWord =
+  /(?<![a-z])(?:alpha|beta|canary|dev|next|nightly|pre|preview|rc|snapshot)(?![a-z])/i;
+
+/** Whether a repository that follows `pattern` may deploy this tag. A pre-release has to be asked for, as in `v*-rc*`. */
+export function isFollowedTag(pattern: string, tag: string): boolean {
+  const plain = pattern.replaceAll(/\[[^\]]+\]/g, '0');
+  const asksForPreReleases = /\*[^*]*[-a-z]/i.test(plain) || versionOf('', plain).isPreRelease;
+  return matchesName([pattern], tag) && (asksForPreReleases || !versionOf(pattern, tag).isPreRelease);
+}
+
+/**
+ * Chooses the followed tag with the highest version. Numbers count as numbers, a release is above its pre-releases, and
+ * a tag without a version is below all tags that have one. Source: Semantic Versioning 2.0.0, rule 11.
+ */
+export function chooseTag(pattern: string, tags: readonly string[]): TagChoice {
+  const all = tags.filter((one) => matchesName([pattern], one)).map((one) => versionOf(pattern, one));
+  const followed = all.filter((one) => isFollowedTag(pattern, one.name));
+  const hasDots = followed.some((one) => one.words === '' && one.numbers.includes('.'));
+  // Beside `v1.2.0`, the tag `v3-migration` is only a name. Among build numbers, `build-124-hotfix` is a version.
+  const isVersion = ({ words, numbers, suffix }: Version): boolean =>
+    words === '' && numbers !== '' && !(hasDots && /^\d+$/.test(numbers) && suffix !== '');
+  const compare = (a: Version, b: Version): number =>
+    Number(isVersion(a)) - Number(isVersion(b)) || compareVersions(a, b);
+  const newest = followed.toSorted(compare).at(-1);
+  const isExpected = (one: Version): boolean =>
+    newest === undefined ||
+    (isVersion(one)
+      ? one.isPreRelease && collator.compare(one.numbers, newest.numbers) >= 0
+      : isVersion(newest));
+  const passedOver = all
+    .filter((one) => one !== newest && isExpected(one))
+    .sort((a, b) => compare(b, a));
+  return { newest: newest?.name, passedOver: passedOver.map((one) => one.name) };
+}
+
+function compareVersions(a: Version, b: Version): number {
+  return (
+    collator.compare(a.words, b.words) ||
+    collator.compare(a.numbers, b.numbers) ||
+    Number(b.isPreRelease) - Number(a.isPreRelease) ||
+    collator.compare(a.suffix, b.suffix) ||
+    (a.name < b.name ? -1 : 1)
+  );
+}
+
+function versionOf(pattern: string, name: string): Version {
+  // The fixed beginning of the pattern is no part of the version, apart from numbers as in `v1.*` or `v2.0.0-*`.
+  const fixed = (/^[^*[]*/.exec(pattern)?.[0] ?? '').replace(/\d+\.\d.*$|\d[-\d._]*$/, '');
+  const rest = name.slice(fixed.length);
+  const found = versionNumbers.exec(rest);
+  const [numbers, at] = [found?.[0] ?? '', found?.index ?? rest.length];
+  const suffix = rest.slice(at + numbers.length);
+  const [label = ''] = suffix.split('+');
+  return {
+    name,
+    words: rest.slice(0, at).replace(/^[-_./@]*v?[-_.]?$/i, ''),
+    numbers,
+    suffix,
+    isPreRelease:
+      preReleaseWord.test(label) || (numbers.includes('.') && /^(?:-|\.?[a-z])/i.test(label)),
+  };
+}
