@@ -3,10 +3,12 @@ import { isNameOfFile, readAlone } from '../../model/data/mount-kinds.ts';
 import type { Mount, Network, Project, Service } from '../../model/project.ts';
 import { scopedName } from '../../model/services/names.ts';
 
+type Place = { readonly dir: string; readonly isOwn: boolean };
+
 /**
  * A copy of a project that shares no volume, network, port or domain with the original: one container for each
  * service, with empty volumes. Tests and previews start from it. Without `hasEgress`, it reaches
- * nothing outside itself. `dir`: the project's directory.
+ * nothing outside itself. `dir`: the project's directory. If that is the copy's own one, its writable paths stay.
  */
 export function isolatedProject(
   project: Project,
@@ -15,7 +17,10 @@ export function isolatedProject(
   return {
     name,
     services: Object.fromEntries(
-      Object.entries(project.services).map(([key, one]) => [key, isolated(one, dir)]),
+      Object.entries(project.services).map(([key, one]) => [
+        key,
+        isolated(one, { dir, isOwn: dir.endsWith(`/projects/${name}`) }),
+      ]),
     ),
     networks: ownNames<Network, Network>(
       name,
@@ -39,7 +44,7 @@ export function ownNames<Value, Next>(
   );
 }
 
-function isolated(service: Service, dir: string): Service {
+function isolated(service: Service, place: Place): Service {
   const {
     network_mode: mode,
     external_links: _links,
@@ -67,15 +72,16 @@ function isolated(service: Service, dir: string): Service {
       ? { network_mode: mode }
       : { networks: joined.length === 0 ? { default: { aliases } } : Object.fromEntries(joined) }),
     deploy: { resources: deploy?.resources ?? {}, placement: {} },
-    volumes: (service.volumes ?? []).map((one) => withoutData(one, dir)),
+    volumes: (service.volumes ?? []).map((one) => withoutData(one, place)),
     volumes_from: (service.volumes_from ?? []).filter((one) => !one.startsWith('container:')),
   };
 }
 
 /** A volume can't take the place of a file, so a file of the project, such as nginx.conf, is only read. */
-function withoutData(mount: Mount, dir: string): Mount {
+function withoutData(mount: Mount, { dir, isOwn }: Place): Mount {
   const { kind, source, target, isWritable } = readAlone(mount);
   if (kind === 'volume' || kind === 'temporary' || !isWritable) return mount;
+  if (isOwn && isWithin(dir, source)) return mount;
   return isWithin(dir, source) && isNameOfFile(source)
     ? { ...mount, read_only: true }
     : { type: 'volume', target };
