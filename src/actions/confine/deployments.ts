@@ -1,7 +1,9 @@
 import type { RegistryLogin } from '../../api/image-transfers.ts';
+import { isWithin } from '../../base/absolute-path.ts';
 import { selectedServices } from '../../graph/selection.ts';
 import { type Need, needsOf, usedKeys } from '../../model/confine/needs.ts';
 import { inOwnDir, isOwnPath } from '../../model/confine/own-paths.ts';
+import { projectDirOf } from '../../model/data/mount-kinds.ts';
 import { filledPathOf } from '../../model/data/sent-files.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Project } from '../../model/project.ts';
@@ -57,8 +59,13 @@ export async function confineDeployment<Given extends Deployment & Pick<Prepared
     }),
     ...Object.entries(versions).flatMap(([name, version]) => reach.needsOfVersion(name, version, paths)),
   ];
+  const isOfProject = ({ kind, value }: Missing): boolean =>
+    kind.startsWith('path') &&
+    ownDir !== undefined &&
+    isWithin(projectDirOf(given), value) &&
+    !isWithin(ownDir, value);
   refuseMissing(project.name, [
-    ...reach.missing(needs),
+    ...reach.missing(needs).map((one) => (isOfProject(one) ? { ...one, outsideOf: ownDir } : one)),
     ...names.flatMap((name) =>
       reach.excessOfJoined(name, names).map((one) => ({ ...one, path: `services.${name}` })),
     ),

@@ -17,7 +17,11 @@ import { hostsOf, routesOf } from '../../model/ingress/routes.ts';
 import { Owners } from '../access/owners.ts';
 
 /** `isBuiltByOther`: the permit is for the name of another application's image, which could no longer be deployed. */
-export type Lacking = Permit & { readonly isBuiltByOther?: boolean };
+export type Lacking = Permit & {
+  readonly isBuiltByOther?: boolean;
+  /** For a path in the project: the application's own directory, outside of which its data lies. */
+  readonly outsideOf?: string | undefined;
+};
 
 /** A permit that a request lacks, and the path of the value that needs it. */
 export type Missing = Lacking & { readonly path: string };

@@ -38,7 +38,12 @@ export function notPermitted(
   const project = permitHolderOf(projectName);
   const text = permitText(permit);
   const advice = adviceFor(permit, homeProjectOf(projectName));
-  const otherWay = advice === null ? '' : `${advice}, or `;
+  const otherWay =
+    permit.outsideOf !== undefined
+      ? `the data of this path lies outside of the application's own directory ${permit.outsideOf}, so `
+      : advice === null
+        ? ''
+        : `${advice}, or `;
   return new AppError({
     code: 'DAEMON_NOT_PERMITTED',
     message: `${subject}: ${project} may not ${actionOf(permit)} without a permit`,

@@ -1,5 +1,6 @@
 import { changeOverride } from '../../api/overrides.ts';
 import { readOverride } from '../../api/revisions.ts';
+import { inspectAccess } from '../../api/swarm.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { overrideCharsMax, type OverrideEdit } from '../../model/revisions/override.ts';
@@ -95,8 +96,15 @@ export const ingressRmCommand: Definition = defineCommand(
 );
 
 async function storedText(context: CliContext, project: string): Promise<string> {
-  const stored = await (await context.daemon()).call(readOverride, { project });
+  const client = await context.daemon();
+  const stored = await client.call(readOverride, { project });
   if (stored.text !== undefined) return stored.text;
+  if ((await client.call(inspectAccess, {})).user?.role === 'viewer')
+    throw new AppError({
+      code: 'DAEMON_NOT_PERMITTED',
+      message: `a viewer may not read the override file of ${project}, because it can have passwords`,
+      hint: 'ask an admin, or a deployer of the application',
+    });
   throw new AppError({
     code: 'CLUSTER_OVERRIDE_NOT_FOUND',
     message: `${project} has no override file`,
