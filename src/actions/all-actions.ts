@@ -30,6 +30,7 @@ import { notificationActions } from './notifications/actions.ts';
 import { imagePolicyActions } from './policy/actions.ts';
 import { problemActions } from './problems/actions.ts';
 import { deployActions } from './projects/deploy.ts';
+import { ownDirActions } from './own-dirs/on-node.ts';
 import { findDatabasesAction } from './projects/contested-databases.ts';
 import { listPathAction } from './projects/missing-files.ts';
 import { projectFileActions } from './projects/project-files.ts';
@@ -93,6 +94,7 @@ export const allActions: Actions = {
     loadImagesAction,
     ...ingressActions,
     listPathAction,
+    ...ownDirActions,
     findDatabasesAction,
     ...projectFileActions,
     ...logActions,

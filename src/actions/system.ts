@@ -5,6 +5,7 @@ import { type ProxySettings, readProxy } from '../os/outbound/proxy-rules.ts';
 import { readSystemNames } from '../os/node-facts.ts';
 import { type Action, action } from './action.ts';
 import type { Context } from './context.ts';
+import { ownDirUsage } from './own-dirs/on-node.ts';
 
 export const systemActions: readonly Action[] = [
   action(ping, async (context, { cleanedUp }, { signal }) => {
@@ -19,7 +20,10 @@ export const systemActions: readonly Action[] = [
     Os: facts.os,
   })),
   action(info, nodeInfo),
-  action(diskUsage, ({ engine }) => engine.diskUsage()),
+  action(diskUsage, async (context) => ({
+    ...(await context.engine.diskUsage()),
+    ownDirs: await ownDirUsage(context),
+  })),
 ];
 
 async function nodeInfo({ engine, net, queries, facts, proxies }: Context) {

@@ -186,7 +186,8 @@ export const listKeptPaths = operation({
   permission: 'admin',
   runsOn: 'leader',
   summary:
-    'List the former files of restored bind mounts. They are put back like a kept volume, by their `name`',
+    'List the former files of restored bind mounts, which are put back like a kept volume, by their `name`; and the ' +
+    'own directories of removed applications',
   response: message(listOf(keptPath)),
 });
 
@@ -195,7 +196,8 @@ export const removeKeptPath = operation({
   path: '/v1/kept-paths/remove',
   permission: 'admin',
   runsOn: 'leader',
-  summary: 'Delete the former files of a restored bind mount',
+  summary:
+    'Delete the former files of a restored bind mount, or the own directory of a removed application',
   body: message(object({ name: text })),
   response: message(object({})),
 });

@@ -151,6 +151,7 @@ export const diskUsage = operation({
         volumes: struct<DiskUsage['volumes']>({ ...share, items: listOf(volumeUsage) }),
         buildCache: struct<DiskUsage['buildCache']>({ ...share, items: listOf(cacheUsage) }),
         cachedCopies: optional(struct<DiskShare>(share)),
+        ownDirs: optional(struct<DiskShare>(share)),
       }),
     ),
   ),

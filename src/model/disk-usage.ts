@@ -48,4 +48,6 @@ export type DiskUsage = {
   readonly buildCache: DiskShare & { readonly items: readonly CacheUsage[] };
   /** The still copies and checkouts that make the next backup or fetch faster. */
   readonly cachedCopies?: DiskShare | undefined;
+  /** The own directories of applications. */
+  readonly ownDirs?: DiskShare | undefined;
 };

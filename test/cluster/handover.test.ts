@@ -72,6 +72,22 @@ test('a service that has shared the data all along is updated without waiting', 
   expect(runsOf(world)).toEqual(['shop-web-1 stopped', 'shop-web-1 started']);
 });
 
+test('on a cluster, the new writer gets the node of the data, and keeps waiting while that node is down', () => {
+  const world = new World({ daemonVersion: programVersion });
+  world.join('node2', { daemonVersion: programVersion });
+  world.up(fileOf({ db: postgres(path('/srv/db')) }));
+  world.settle();
+  const { nodeId } = world.task('shop-db-1');
+  world.up(fileOf({ postgres: postgres(path('/srv/db')) }, { removeOrphans: true }));
+  world.cut(nodeId);
+  run(world, 10);
+  expect(world.task('shop-postgres-1').desired).not.toBe('running');
+  world.comeBack(nodeId);
+  world.settle();
+  expect(world.show()).toBe('postgres-1 running/running');
+  expect(world.task('shop-postgres-1').nodeId).toBe(nodeId);
+});
+
 test('a service whose update fails does not return to data that another one takes over', () => {
   const world = worldWith({ app: postgres(volume('one')) });
   world.behaviours['broken'] = { rejects: true };
@@ -150,9 +166,10 @@ test('however data moves between services, it never has two of them, and every s
       expect(
         running()
           .map((one) => [one.name, one.volumes])
+          .map((one) => JSON.stringify(one))
           .sort(),
         world.show(),
-      ).toEqual(wanted.sort());
+      ).toEqual(wanted.map((one) => JSON.stringify(one)).sort());
     }),
     { numRuns: 20 },
   );

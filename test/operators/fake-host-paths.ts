@@ -9,6 +9,14 @@ export function ownDirOf(): null {
   return null;
 }
 
+export const untrustedPaths = (): never[] => [];
+
+export const ownDirNames = (): never[] => [];
+
+export const measureOwnDir = async (): Promise<object> => ({ fileCount: 0, sizeBytes: 0 });
+
+export async function removeOwnDir(): Promise<void> {}
+
 export function resolveHostPath(path: string): string {
   return path;
 }

@@ -9,6 +9,7 @@ import {
   takeBackupStep,
 } from '../../api/app-backups.ts';
 import { type Action, action, managerAction } from '../action.ts';
+import { deleteOwnDir, listLeftDirs, ownerOfLeftDir } from '../own-dirs/left-dirs.ts';
 import { unattended } from '../data-steps/command.ts';
 import { conduct } from '../data-steps/conduct.ts';
 import { withStorage } from '../data-steps/named-storage.ts';
@@ -52,11 +53,15 @@ export const appBackupActions: readonly Action[] = [
   managerAction(listClusterVolumes, async (context, _, caller) =>
     (await import('../data-steps/cluster-volumes.ts')).clusterVolumes(context, caller),
   ),
-  managerAction(listKeptPaths, async (context, _, { signal }) =>
-    (await import('./kept-paths.ts')).listKept({ context, signal, report: () => undefined }),
-  ),
+  managerAction(listKeptPaths, async (context, _, { signal }) => [
+    ...(await (await import('./kept-paths.ts')).listKept({ context, signal, report: () => undefined })),
+    ...(await listLeftDirs(context, signal)),
+  ]),
   managerAction(removeKeptPath, async (context, { body }, { signal }) => {
-    await (await import('./kept-paths.ts')).removeKept(await unattended(context, signal), body.name);
+    const owner = ownerOfLeftDir(context, body.name);
+    if (owner !== null) await deleteOwnDir(context, owner, signal);
+    else
+      await (await import('./kept-paths.ts')).removeKept(await unattended(context, signal), body.name);
     return {};
   }),
   action(takeBackupStep, async (context, { body }) =>

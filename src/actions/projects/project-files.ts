@@ -24,6 +24,7 @@ import { permitsOf } from '../confine/holdings.ts';
 import { ownDirFor, staysInPlace } from '../confine/own-dir.ts';
 import { notPermitted } from '../confine/refusal.ts';
 import type { ManagerContext } from '../context.ts';
+import { noteLinksOnNodes } from '../own-dirs/links.ts';
 import { checkProjectName } from './project-name.ts';
 
 type Place = { readonly path: string; readonly ownDir?: string };
@@ -71,6 +72,14 @@ async function offer(
   const others = nodes.filter(
     ({ id }) => body.isLocal !== true || path !== body.path || id !== caller.nodeId,
   );
+  if (others.length > 0)
+    await noteLinksOnNodes(context, {
+      projectName: project,
+      ownDir,
+      paths: [path],
+      isDryRun: dryRun,
+      signal: caller.signal,
+    });
   const sending = { project, path, entries, isComplete, dryRun, ...(ownDir && { ownDir }) };
   const send = async ({ id, hostname }: NodeObject): Promise<Answer> => {
     try {
@@ -106,7 +115,7 @@ function confinedPlace(
   if (ownDir !== undefined && isOwnPath(path, ownDir)) return { path, ownDir };
   const needed = { kind: dryRun ? 'path-ro' : 'path', value: path } as const;
   if (isPermitted(permitsOf(context, project), needed)) return { path };
-  throw notPermitted(project, needed, 'the project');
+  throw notPermitted(project, { ...needed, outsideOf: ownDir }, 'the project');
 }
 
 /** The nodes that have the path. The first one to get it is the node that deploys. */

@@ -21,6 +21,8 @@ import { rangeOf } from '../logs/container-output.ts';
 import { explain } from './explain-services.ts';
 import { projectLogs as readProjectLogs } from '../logs/project-logs.ts';
 import { imagesToRemove } from './project-images.ts';
+import { noteLeftDir } from '../own-dirs/left-dirs.ts';
+import { refuseLinksOfRestart } from '../own-dirs/links.ts';
 import { admitStart } from '../policy/admit.ts';
 import { follow } from './follow-change.ts';
 import { startConfirmed, warningOfUnstopped } from './lost-nodes.ts';
@@ -117,6 +119,7 @@ export const projectActions: readonly Action[] = [
                   stopGraceMs: body.graceMs ?? null,
                   withDependents: body.noDeps !== true,
                 });
+              await refuseLinksOfRestart(context, selection, caller.signal);
               await admitStart(context, caller, {
                 projectName: selection.projectName,
                 services: restart,
@@ -194,7 +197,7 @@ async function* down(
   const services = body.services ?? [];
   const named = [...imagesOf(context, projectName, services), ...(body.knownImages ?? [])];
   const anonymousVolumes = await protectedVolumesOf(context, projectName);
-  yield* follow(context, caller, projectName, 'removed', null, ({ control }) =>
+  const removal = follow(context, caller, projectName, 'removed', null, ({ control }) =>
     control.down({
       anonymousVolumes,
       projectName,
@@ -207,6 +210,8 @@ async function* down(
       externalNetworks: body.externalNetworks ?? [],
     }),
   );
+  const isForGood = body.volumes === true && body.dryRun !== true;
+  yield* isForGood ? noteLeftDir(context, { projectName, signal: caller.signal }, removal) : removal;
   if (body.rmi !== 'all' && body.rmi !== 'local') return;
   const known = body.removeOrphans === true ? null : (body.knownServices ?? null);
   const images = imagesToRemove(await context.engine.images.list(), {

@@ -38,15 +38,16 @@ async function runSystemDf({ options }: Parsed, context: CliContext): Promise<vo
     rowOf('Local Volumes', volumes),
     rowOf('Build Cache', buildCache),
     // Programs that give a format expect Docker's four rows.
-    ...(['', 'table'].includes(format) ? cachedRows(usage) : []),
+    ...(['', 'table'].includes(format) ? furtherRows(usage) : []),
   ];
   context.out.write(formatRows(format, { columns, rows }));
 }
 
-function cachedRows({ cachedCopies }: DiskUsage): Row[] {
-  return cachedCopies === undefined || cachedCopies.totalCount === 0
-    ? []
-    : [rowOf('Cached Copies', cachedCopies)];
+/** The rows that Docker lacks. Empty ones are left out. */
+function furtherRows({ ownDirs, cachedCopies }: DiskUsage): Row[] {
+  return Object.entries({ 'Application Files': ownDirs, 'Cached Copies': cachedCopies }).flatMap(
+    ([type, share]) => (share === undefined || share.totalCount === 0 ? [] : [rowOf(type, share)]),
+  );
 }
 
 function rowOf(type: string, { totalCount, activeCount, sizeBytes, reclaimableBytes }: DiskShare): Row {
@@ -76,6 +77,9 @@ async function verboseText(
   if (print !== null) return `${print(detailsOf(parts, false))}\n`;
   return [
     detailsText(detailsOf(parts, true), usage.buildCache.sizeBytes),
-    ...cachedRows(usage).map((row) => `Cached copies usage: ${row['Size']}\n`),
+    ...furtherRows(usage).map(
+      (row) =>
+        `${String(row['Type']).replace(/ \w/, (start) => start.toLowerCase())} usage: ${row['Size']}\n`,
+    ),
   ].join('\n');
 }

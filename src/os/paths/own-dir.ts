@@ -1,31 +1,23 @@
-import {
-  chmodSync,
-  closeSync,
-  lstatSync,
-  mkdirSync,
-  openSync,
-  realpathSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname } from 'node:path';
+import { chmodSync, closeSync, mkdirSync, openSync, realpathSync, writeFileSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
+import { isWithin } from '../../base/absolute-path.ts';
+import { assert } from '../../base/assert.ts';
 import { AppError } from '../../base/app-error.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { changeMode, makeDirAt, openAt, openFlags, openInside, resolve } from '../fd-ops.ts';
 import { errorName } from '../libc.ts';
-import { pathExistsSync } from '../sync-files.ts';
+import { removeTree } from '../files.ts';
+import { isSymlinkSync, listDirSync, pathExistsSync } from '../sync-files.ts';
+import { measureTrees } from '../tree-size.ts';
+import { markOf, noteLinks, notesFileOf, type PathUse, trustedExit } from './trusted-links.ts';
 
 /**
  * The own directory of an application is `projects/NAME` in the daemon's directory. Pushes and deployers may mount
  * anything in it, so its containers can put links there. Every use of a path in it goes through `openHostPath`, which
- * follows no link out of it.
+ * only follows a link out of it if an admin has made that link (trusted-links.ts).
  */
 
-/** A file beside the directory, where no container can reach it. */
-function markOf(dir: string): string {
-  return `${dir}.guarded`;
-}
-
-/** From now on, no link leads out of this directory. Only root can enter it. */
+/** From now on, only trusted links lead out of this directory. Only root can enter it. */
 export function guardOwnDir(dir: string): void {
   if (pathExistsSync(markOf(dir)) && pathExistsSync(dir)) return;
   mkdirSync(dir, { recursive: true, mode: 0o755 });
@@ -45,7 +37,7 @@ export function ownDirOf(path: string): string | null {
 
 /**
  * A descriptor (O_PATH) of a path of the host; null if it does not exist. `creates`: a missing one becomes a
- * directory. The caller closes it. Errors: ENGINE_MOUNT_SOURCE if a link leads out of an own directory.
+ * directory. The caller closes it. Errors: ENGINE_MOUNT_SOURCE if a link that is not trusted leads out of an own directory.
  */
 export function openHostPath(path: string, { creates = false } = {}): number | null {
   const dir = ownDirOf(path);
@@ -53,23 +45,46 @@ export function openHostPath(path: string, { creates = false } = {}): number | n
     if (creates && !pathExistsSync(path)) mkdirSync(path, { recursive: true, mode: 0o755 });
     return openIfThere(path);
   }
-  const names = cleanPath(path).slice(dir.length).split('/').filter(Boolean);
-  const isLinked = names[0] !== undefined && isLinkOfAdmin(dir, names[0]);
-  const root = openIfThere(isLinked ? `${dir}/${names.shift()}` : dir);
-  if (root === null || names.length === 0) return root;
-  try {
-    if (creates) makeDirsBeneath(root, names);
-    return openBeneath(root, names);
-  } catch (error) {
-    if (errorName(error) !== 'EXDEV') throw error;
-    throw new AppError({
-      code: 'ENGINE_MOUNT_SOURCE',
-      message: `${path} leads through a link out of the application's directory`,
-      hint: 'remove the link; to use another disk, mount it at that place, or name its own path in the file',
-    });
-  } finally {
-    closeSync(root);
-  }
+  const found = openInOwnDir(dir, cleanPath(path), creates);
+  if (found !== 'outside') return found;
+  throw new AppError({
+    code: 'ENGINE_MOUNT_SOURCE',
+    message: `${path} leads through a link out of the application's directory`,
+    hint: 'remove the link; to use another disk, mount it at that place, or name its own path in the file',
+  });
+}
+
+/** Notes the links that an admin has made, and returns the wanted paths that `openHostPath` is going to refuse. */
+export function untrustedPaths(
+  dir: string,
+  use: PathUse & { readonly isToGuard: boolean },
+): { path: string; isExposed: boolean }[] {
+  if (!use.isToGuard && ownDirOf(dir) === null) return [];
+  const leadsOut = (path: string): boolean => {
+    const found = openInOwnDir(dir, path, false);
+    if (typeof found === 'number') closeSync(found);
+    return found === 'outside';
+  };
+  const exposed = noteLinks(dir, use, leadsOut);
+  return use.wanted
+    .filter(leadsOut)
+    .map((path) => ({ path, isExposed: exposed.some((one) => one !== path && isWithin(one, path)) }));
+}
+
+/** The names of the applications that have a directory in `projects`. The files beside them have a dot. */
+export function ownDirNames(parent: string): string[] {
+  return listDirSync(parent).filter((name) => !name.includes('.'));
+}
+
+export async function measureOwnDir(dir: string): Promise<{ fileCount: number; sizeBytes: number }> {
+  const { fileCount = 0, sizeBytes = 0 } = (await measureTrees([dir])).get(dir) ?? {};
+  return { fileCount, sizeBytes };
+}
+
+/** Deletes the directory with its guard. It follows no link. */
+export async function removeOwnDir(dir: string): Promise<void> {
+  assert(/\/projects\/[^/.]+$/.test(dir), `${dir} is not the directory of an application`);
+  for (const path of [dir, notesFileOf(dir), markOf(dir)]) await removeTree(path);
 }
 
 /** The path without links; one that does not exist stays as it is. Errors: those of `openHostPath`. */
@@ -83,10 +98,44 @@ export function resolveHostPath(path: string): string {
   }
 }
 
-/** A link at the top that is older than the guard was not made by a container. Nobody can set that time. */
-function isLinkOfAdmin(dir: string, name: string): boolean {
-  const entry = lstatSync(`${dir}/${name}`, { throwIfNoEntry: false });
-  return entry?.isSymbolicLink() === true && entry.ctimeMs < lstatSync(markOf(dir)).mtimeMs;
+/** `outside`: a link that is not trusted leads out of the directory. */
+function openInOwnDir(dir: string, path: string, creates: boolean): number | null | 'outside' {
+  const inside = openBelow(openIfThere(dir), path.slice(dir.length), creates);
+  const exit = inside === 'outside' ? trustedExit(dir, path) : null;
+  if (exit === null) return inside;
+  // A missing target of a link may be a disk that is not mounted, so only a path below a link is created.
+  const isMissing = !isSymlinkSync(exit.path) && !pathExistsSync(exit.target);
+  if (creates && isMissing)
+    return openBelow(openWithoutLinks(dirname(exit.target)), basename(exit.target), true);
+  return openBelow(openWithoutLinks(exit.target), path.slice(exit.path.length), creates);
+}
+
+/** Opens `rest` below a descriptor, which it closes or returns. */
+function openBelow(root: number | null, rest: string, creates: boolean): number | null | 'outside' {
+  const names = rest.split('/').filter(Boolean);
+  if (root === null || names.length === 0) return root;
+  try {
+    if (creates) makeDirsBeneath(root, names);
+    return openBeneath(root, names);
+  } catch (error) {
+    if (errorName(error) !== 'EXDEV') throw error;
+    return 'outside';
+  } finally {
+    closeSync(root);
+  }
+}
+
+/** NOTE: a container may have put a link there since the path was resolved. */
+function openWithoutLinks(path: string): number | null {
+  const root = openSync('/', openFlags.path);
+  try {
+    return openInside(root, Buffer.from(`.${path}`), {
+      flags: openFlags.path,
+      resolve: resolve.beneath | resolve.noSymlinks,
+    });
+  } finally {
+    closeSync(root);
+  }
 }
 
 function openIfThere(path: string): number | null {

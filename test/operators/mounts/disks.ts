@@ -53,6 +53,7 @@ export const unpackFiles: typeof packing.unpackFiles = (...given) =>
 
 export { unpackedPath } from '../../../src/os/packed-files.ts';
 export { ownDirOf } from '../../../src/os/paths/own-dir.ts';
+export { measureOwnDir, ownDirNames, removeOwnDir, untrustedPaths } from '../fake-host-paths.ts';
 
 /** In a real daemon, actions and the agent name the same `dataDir`. */
 function placed<Sending extends { readonly path: string }>(

@@ -3,6 +3,7 @@ import { isAppError, messageOf } from '../../../base/app-error.ts';
 import type { Controller, Due, Term } from '../../../manager/runner.ts';
 import { parentInName } from '../../../model/confine/names.ts';
 import { previewRecords } from '../../../model/git-previews.ts';
+import { deleteOwnDir } from '../../own-dirs/left-dirs.ts';
 import { removeVariables } from '../../revisions/variables.ts';
 import { removeOldImages } from '../old-images.ts';
 import { forgetRuns, keyOfSource, previewsOf, sourceRecords, type StoredSource } from '../records.ts';
@@ -136,6 +137,10 @@ export class PreviewWatcher {
       await clock.sleep(pauseMs, this.#term);
     }
     await this.#down(name);
+    // With a node that is down or too old, the directory stays among the kept volumes.
+    await deleteOwnDir({ ...this.#parts, ...manager }, name, this.#term).catch((error: unknown) => {
+      if (!isAppError(error)) throw error;
+    });
     await removeOldImages(this.#parts, name);
     await manager.records.edit((table) => {
       forgetRuns(table, name);

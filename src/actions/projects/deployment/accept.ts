@@ -73,7 +73,7 @@ export async function confined<Given extends Deployment & Pick<PreparedDeploymen
   return confineDeployment(context, { ...deployment, isConfined: true }, caller);
 }
 
-/** Links at the top of an application's own directory pass for an admin's, until a container can make them. */
+/** Guards an application's own directory once a container can make links at its top, where old ones are trusted. */
 function guardedIfMounted<Given extends Deployment>(context: ManagerContext, deployment: Given): Given {
   const { name, services } = deployment.project;
   const ownDir = defaultDirOf(context, name);

@@ -1,10 +1,13 @@
 import { createPacer } from '../../../base/pacer.ts';
 import type { CheckedDeployment } from '../../../manager/control.ts';
+import { pathsOf } from '../../../model/data/mount-kinds.ts';
 import type { Deployment, PreparedDeployment } from '../../../model/deployment.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import type { Caller } from '../../caller.ts';
 import type { ManagerContext } from '../../context.ts';
 import type { Surveyed } from '../../machine-survey/before-up.ts';
+import { takeBackLeftDir } from '../../own-dirs/left-dirs.ts';
+import { refuseUntrustedLinks } from '../../own-dirs/links.ts';
 import { admitStart, imageGateOf } from '../../policy/admit.ts';
 import { abandonedWarnings, movedVolumeWarnings } from '../anonymous-data.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
@@ -35,8 +38,10 @@ export type Check = (
 export const allChecks: readonly Check[] = [
   checkPolicies,
   surveyMachines,
+  checkLinks,
   checkNeeds,
   checkImageVolumes,
+  checkLeftDir,
 ];
 
 /** For a deployment that brings its own data, or has none. */
@@ -112,6 +117,27 @@ async function* surveyMachines(plan: DeploymentPlan): AsyncGenerator<ChangeEvent
   for (const one of surveyed.warnings) yield { kind: 'warning', ...one };
   yield* abandonedWarnings(plan.context, plan.deployment.project.name, plan.checked.decision.changes);
   return surveyed;
+}
+
+async function* checkLinks(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
+  const { context, caller, deployment, checked, isDryRun } = plan;
+  const starting = checked.decision.changes.flatMap((change) => {
+    const object = change.kind === 'put' ? change.object : null;
+    return object?.kind === 'service' ? object.name : object?.kind === 'task' ? object.serviceName : [];
+  });
+  const call = { starting, isDryRun, signal: caller.signal };
+  for (const { code, message, hint } of await refuseUntrustedLinks(context, deployment, call))
+    yield { kind: 'warning', code, message: `${message}; ${hint}` };
+}
+
+async function* checkLeftDir({
+  context,
+  deployment,
+  isDryRun,
+}: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
+  const { name: projectName, services } = deployment.project;
+  const paths = Object.values(services).flatMap((one) => pathsOf(one));
+  yield* takeBackLeftDir(context, { projectName, paths, isDryRun });
 }
 
 function checkNeeds(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {

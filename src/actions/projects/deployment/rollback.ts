@@ -3,6 +3,7 @@ import type { ChangeEvent } from '../../../model/progress.ts';
 import type { Caller } from '../../caller.ts';
 import type { ManagerContext } from '../../context.ts';
 import { refuseProxyConflicts, routeEvents } from '../../ingress/in-deployments.ts';
+import { refuseUntrustedLinks } from '../../own-dirs/links.ts';
 import { admitRollback } from '../../policy/admit.ts';
 import { follow } from '../follow-change.ts';
 import { missingFilesOf } from '../missing-files.ts';
@@ -33,6 +34,15 @@ export async function* rollback(
     deployment === null ? [] : await missingFilesOf(context, deployment, caller.signal);
   const restored = deployment && { deployment, services: startedServices(deployment) };
   if (restored !== null) await refuseProxyConflicts(context, restored, caller.signal);
+  if (deployment !== null) {
+    const present = new Map(
+      context.queries.services(projectName).map((one) => [one.name, one.specHash]),
+    );
+    const starting = Object.entries(deployment.versions ?? {}).flatMap(([name, { specHash }]) =>
+      present.get(name) === specHash ? [] : name,
+    );
+    await refuseUntrustedLinks(context, deployment, { starting, isDryRun, signal: caller.signal });
+  }
   // After another deployment in the meantime, the previous revision is not the one that was checked.
   const latest = context.queries.rollbackDeployment(wanted);
   if (latest !== null) await confined(context, latest, caller);

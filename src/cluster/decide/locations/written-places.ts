@@ -85,7 +85,7 @@ function placesOf({ name, spec, volumeOf }: Writer): WrittenPlace[] {
         name,
       ),
       target: cleanPath(mount.target ?? ''),
-      isLocalPath: mount.type === 'bind' && !isDeclaredShared(mount),
+      isLocalPath: pathOf(mount) !== null && !isDeclaredShared(mount),
     };
   });
 }
