@@ -1,7 +1,7 @@
 import { upkeepRecords } from '../../model/backups/records.ts';
 import { runBackup } from '../../model/problems/fix-actions.ts';
 import { advice } from '../../model/problems/fix.ts';
-import { type BackupPlan, backupRecords, keepAll } from '../../model/schedules/schedules.ts';
+import { backupRecords } from '../../model/schedules/schedules.ts';
 import { recordOf, recordsOf } from '../state/records.ts';
 import { allOf } from '../state/view.ts';
 import type { Facts, Finding } from './finding.ts';
@@ -28,7 +28,7 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
         detail: value.removalFailure,
         fix: advice`remove the cause; for an append-only repository, schedule it again with --keep all; ${run}`,
       };
-    const anew = `flotilla backup schedule ${name} ${flagsOf(plan)} --init --repo NEW --password-file FILE`;
+    const anew = `flotilla backup schedule ${name} --init --repo NEW --password-file FILE`;
     if (value.readBack?.damage !== undefined)
       yield {
         ...about,
@@ -42,40 +42,4 @@ export function* failingUpkeep({ view }: Facts): Iterable<Finding> {
         fix: advice`repair the repository with restic, or begin a new one: \`${anew}\`; ${run}`,
       };
   }
-}
-
-/** The flags that repeat a schedule. Its shell commands are left to the user, because they may contain passwords. */
-function flagsOf({
-  cron,
-  timezone,
-  keep,
-  skipsMissed,
-  skipsReadBack,
-  skipsWeekly,
-  source,
-}: BackupPlan): string {
-  const volume = source.kind === 'volume' ? source : undefined;
-  const application = source.kind === 'application' ? source : undefined;
-  const { name = true, isToStop, maxPauseMs } = volume ?? application ?? {};
-  const check = application?.rehearsal?.check;
-  const flags = {
-    cron: `'${cron}'`,
-    timezone,
-    keep: keep === keepAll ? 'all' : keep,
-    [source.kind]: name,
-    'skip-missed': skipsMissed,
-    'skip-read-back': skipsReadBack,
-    'skip-weekly': skipsWeekly,
-    stop: isToStop,
-    'max-pause': maxPauseMs && `${maxPauseMs / 1000}s`,
-    dump: volume?.command && 'COMMAND',
-    container: volume?.container,
-    'all-images': application?.hasAllImages,
-    [check ? 'check' : 'rehearse']: check
-      ? `'${check.service}: COMMAND'`
-      : application?.rehearsal !== undefined,
-  };
-  return Object.entries(flags)
-    .flatMap(([flag, value]) => (value === true ? `--${flag}` : value ? `--${flag} ${value}` : []))
-    .join(' ');
 }
