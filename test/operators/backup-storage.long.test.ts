@@ -2,6 +2,9 @@ import { scene } from './scene.ts';
 import { expect, test, vi } from 'vitest';
 import { listProjectBackups } from '../../src/api/app-backups.ts';
 import { listBackupStorages, putBackupSchedule, putBackupStorage } from '../../src/api/schedules.ts';
+import { AppError } from '../../src/base/app-error.ts';
+import { storageCommand } from '../../src/cli/commands/backups/storage.ts';
+import { answered } from '../cli/answered.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
 import { callAs, deployerOf, root } from './access/users.ts';
 
@@ -99,4 +102,17 @@ test('mistakes are refused with their fix', async () => {
     ['backup storage rm -f far', 'these schedules write to storage far: state'],
   ])
     expect(await attempt(line), line).toContain(expected);
+});
+
+test('a generated password is printed before the daemon gets it, whatever the answer is', async () => {
+  const printed: string[] = [];
+  let atCall = '';
+  const answer = (target: string) => {
+    if (!target.includes('offsite')) return [];
+    atCall = printed.join('');
+    throw new AppError({ code: 'ENGINE_VOLUME_BACKUP', message: 'restic cat: Access Denied' });
+  };
+  const args = 'add offsite --repo s3:s3.test/b --init'.split(' ');
+  await expect(answered(storageCommand, answer, args, printed)).rejects.toThrow('Access Denied');
+  expect(atCall).toMatch(/not shown again: [0-9a-f]{36}\n/);
 });

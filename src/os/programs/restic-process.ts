@@ -3,6 +3,8 @@ import type { Clock } from '../../base/clock.ts';
 import { nanosToMs, parseDuration } from '../../base/duration.ts';
 import { wrongInput } from '../../base/error-fact.ts';
 import { isRecord, parseJson } from '../../base/record.ts';
+import { withoutLogins } from '../../base/shown-url.ts';
+import { withoutBucketInHost } from '../../model/data/restic-variables.ts';
 import { closeFd } from '../fd-ops.ts';
 import { memoryFile } from '../memory-file.ts';
 import { transferredBytes } from '../process-tree.ts';
@@ -22,6 +24,8 @@ type Options = Partial<Pick<Pipe, 'input'>> & {
   readonly cwd?: string;
   /** For commands that may compute for a long time, and that no container waits for. */
   readonly mayBeIdle?: boolean;
+  /** The repository has just been created with this password. */
+  readonly isJustCreated?: boolean;
 };
 
 /** Restic has stalled if it reads and writes less than `bytes` in this time. It renews its lock with less. */
@@ -29,7 +33,7 @@ const stall = { ms: 90_000, bytes: 32 * 1024, checkMs: 5_000 } as const;
 /** Restic doubles its wait after each failure of a request, and would go on for 15 minutes. */
 const retryWaitMsMax = 30_000;
 /** Restic 0.18 also repeats a request after these answers of S3, which are final. */
-const wrongKey = /access key id you provided|signature we calculated does not match/i;
+const wrongKey = /access ?key|the key '[^']*' is not valid|signature.*(?:not ?match|validation failed)/i;
 const missingBucket = /specified bucket does not exist/i;
 /** A process that waits for a dead network mount can't be killed. */
 const endMsMax = 5_000;
@@ -41,7 +45,7 @@ const fileFlags = { RESTIC_CACERT_PEM: '--cacert', RESTIC_TLS_CLIENT_CERT_PEM: '
 export async function restic(
   repository: Repository,
   argv: readonly string[],
-  { input = [], cwd = '/', mayBeIdle = false }: Options = {},
+  { input = [], cwd = '/', mayBeIdle = false, isJustCreated = false }: Options = {},
 ): Promise<string> {
   const { variables, cacheDir, clock } = repository;
   const failed = new AbortController();
@@ -78,7 +82,8 @@ export async function restic(
       },
     });
     const end = await Promise.race([running, abandoned.promise]);
-    if (end.code !== 0) throw resticFailure(repository, `restic ${argv[0] ?? ''}: ${reasonOf(end)}`);
+    if (end.code !== 0)
+      throw resticFailure(repository, `restic ${argv[0] ?? ''}: ${reasonOf(end)}`, { isJustCreated });
     return Buffer.concat(chunks).toString('utf8');
   } finally {
     watch.stop();
@@ -140,8 +145,13 @@ export function reasonIn(stderr: string): string {
   return [...new Set(lines.filter((line) => !isTrace(line)))].slice(-5).join(' ');
 }
 
-export function resticFailure(repository: Repository, text: string): AppError {
-  const [, hint, input] = hints.find(([pattern]) => pattern.test(text)) ?? [];
+export function resticFailure(
+  repository: Repository,
+  text: string,
+  { isJustCreated = false }: Pick<Options, 'isJustCreated'> = {},
+): AppError {
+  const address = repository.variables['RESTIC_REPOSITORY'] ?? '';
+  const [, hint, input] = hintsFor(address, isJustCreated).find(([said]) => said.test(text)) ?? [];
   return new AppError({
     code: 'ENGINE_VOLUME_BACKUP',
     message: withoutSecrets(repository, text),
@@ -173,11 +183,48 @@ const outage = new RegExp(
   'i',
 );
 /** Restic also repeats requests that a server refuses for good. */
-const refused = /wrong password|x509:|unauthorized|forbidden|denied|signature|access key/i;
+const refused = /wrong password|x509:|unauthorized|forbidden|denied|signature|access ?key|is not valid/i;
 
-const hints: readonly (readonly [said: RegExp, hint: string, input?: string])[] = [
+type Hint = readonly [said: Pick<RegExp, 'test'>, hint: string, input?: string];
+
+/** The first hint that fits restic's words is given. */
+function hintsFor(address: string, isJustCreated: boolean): readonly Hint[] {
+  return [
+    [/wrong password/, passwordHint(address, isJustCreated)],
+    ...(address.startsWith('s3:') ? s3Hints : []),
+    ...commonHints,
+  ];
+}
+
+/** Restic also says "wrong password" if it can't list the repository's keys, as with a bucket in the host. */
+function passwordHint(address: string, isJustCreated: boolean): string {
+  const meant = withoutBucketInHost(address);
+  if (meant !== null)
+    return `the host of the address begins with the bucket; write ${withoutLogins(meant)}, and use the same password`;
+  return isJustCreated
+    ? 'the password is right, but the new repository does not list its files: check the address, whose host must ' +
+        'not begin with the bucket, and then use the same password'
+    : 'give the password with which this repository was created, which may have been in an attempt that failed';
+}
+
+/** Each provider refuses a key in other words, but all report a missing file or bucket alike. */
+function isRefusalOfS3(text: string): boolean {
+  const isAtStart =
+    /Is there a repository|create (?:repository|key in repository)|Stat\(<config|List\(key/;
+  const hasOtherCause = /specified (?:key|bucket) does not exist|x509:|tls:|to HTTPS client|already/i;
+  return isAtStart.test(text) && !hasOtherCause.test(text) && !outage.test(text);
+}
+
+const s3Hints: readonly Hint[] = [
   [wrongKey, 'check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', 'AWS_ACCESS_KEY_ID'],
-  [/wrong password/, 'give the password with which this repository was created'],
+  [
+    { test: isRefusalOfS3 },
+    'check the address, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; the key must be allowed to list the bucket, ' +
+      'and to read, write and delete in it',
+  ],
+];
+
+const commonHints: readonly Hint[] = [
   [
     /Permission denied \(|Host key verification failed/,
     "root needs the SSH key and the server's host key on each manager, and on each node with data",

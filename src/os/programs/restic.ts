@@ -34,7 +34,7 @@ export async function openForBackup(repository: Repository, isToCreate: boolean)
   const printed = await pastLocks(repository, open).catch(async (error: unknown) => {
     if (!isToCreate || !isMissing(error)) throw error;
     await restic(repository, ['init']);
-    return open();
+    return restic(repository, ['cat', 'config', '--json'], { isJustCreated: true });
   });
   return parsedOutput(repository, configShape, { command: 'cat', printed }).id;
 }

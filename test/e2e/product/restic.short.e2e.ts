@@ -19,6 +19,9 @@ const s3Errors = {
     'InvalidAccessKeyId',
     'The AWS Access Key Id you provided does not exist in our records.',
   ],
+  's3-b2': [403, 'InvalidAccessKeyId', "The key 'the-id' is not valid"],
+  's3-malformed': [403, 'InvalidAccessKeyId', 'Malformed Access Key Id'],
+  's3-terse': [403, 'InvalidAccessKeyId', ''],
   's3-new': [404, 'NoSuchBucket', 'The specified bucket does not exist'],
 };
 
@@ -50,6 +53,7 @@ describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version)
       if (path.startsWith('/locks/')) onLock?.();
       return response.end();
     }
+    if (path === '/unlisted/keys/') return response.end('[]');
     if (path.endsWith('/'))
       return response.end(
         JSON.stringify(
@@ -137,6 +141,9 @@ describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version)
 
   test.for([
     ['s3-key', 'AWS_ACCESS_KEY_ID'],
+    ['s3-b2', 'AWS_ACCESS_KEY_ID'],
+    ['s3-malformed', 'AWS_ACCESS_KEY_ID'],
+    ['s3-terse', 'AWS_ACCESS_KEY_ID'],
     ['s3-new', '--init'],
   ])('does not repeat the final answer of bucket %s', async ([bucket, hint]) => {
     const variables = {
@@ -155,6 +162,15 @@ describe.for(hasMicromamba ? ['0.14', '0.18'] : ['0.14'])('restic %s', (version)
       isTemporary: false,
     });
     expect(warnings).toEqual([]);
+  });
+
+  test('blames the address if a new repository does not list its keys', { timeout }, async () => {
+    const RESTIC_REPOSITORY = `${repository.variables.RESTIC_REPOSITORY.replace(/\/$/, '')}/unlisted/`;
+    const variables = { ...repository.variables, RESTIC_REPOSITORY };
+    await expect(restic.openForBackup({ ...repository, variables }, true)).rejects.toMatchObject({
+      message: expect.stringContaining('wrong password'),
+      hint: expect.stringContaining('check the address'),
+    });
   });
 
   test('reports repeated requests at once, and gives up when nothing moves', { timeout }, async () => {

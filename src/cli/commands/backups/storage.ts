@@ -6,7 +6,6 @@ import {
   removeBackupStorage,
   testBackupStorage,
 } from '../../../api/schedules.ts';
-import { isAppError } from '../../../base/app-error.ts';
 import { withoutLogins } from '../../../base/shown-url.ts';
 import { addressOf } from '../../../model/backups/storages.ts';
 import { formatFlag, usage } from '../../compose/options.ts';
@@ -64,25 +63,18 @@ export async function saveStorage(
   const password =
     isNew && isToCreate && !given['RESTIC_PASSWORD'] ? randomBytes(18).toString('hex') : undefined;
   const repository = { ...given, ...(password !== undefined && { RESTIC_PASSWORD: password }) };
-  try {
-    await client.call(putBackupStorage, { name, body: { repository, isToCreate } });
-  } catch (error) {
-    if (password !== undefined && mayHaveCreated(error))
-      await context.err.write(`If the repository was created, its password is: ${password}\n`);
-    throw error;
-  }
+  // The call can fail, or be interrupted, after it has created the repository.
   if (password !== undefined)
-    await context.err.write(`The password of storage ${name} is not shown again: ${password}\n`);
+    await context.err.write(
+      `The password of storage ${name} is not shown again: ${password}\n` +
+        'If this command fails, set RESTIC_PASSWORD to that password before you repeat it.\n',
+    );
+  await client.call(putBackupStorage, { name, body: { repository, isToCreate } });
   if (isNew)
     await context.err.write(
       `Keep the password, the keys and the address ${target} outside of this cluster.\n` +
         'If its machines are lost, no backup can be restored without them.\n',
     );
-}
-
-/** A refusal comes before the repository is created, but an outage can come after that. */
-function mayHaveCreated(error: unknown): boolean {
-  return !isAppError(error) || error.isTemporary || error.code.startsWith('WIRE_');
 }
 
 async function runAdd({ args: [name = ''], options }: Parsed, context: CliContext): Promise<void> {
