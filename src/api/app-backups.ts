@@ -14,6 +14,7 @@ import {
   type ValueOf,
   variants,
 } from '../base/shape.ts';
+import { owners } from '../model/backups/owners.ts';
 import { gap, place, readBack } from '../model/backups/records.ts';
 import { copyLabels } from '../model/data/data-hold.ts';
 import { connection, events, message, operation } from './operation.ts';
@@ -229,6 +230,8 @@ const backupStep = named(
       content: oneOf('dir', 'file', 'dump'),
       /** The mount has `x-backup: true`, so even a path of the system is replaced. */
       isClaimed: optional(flag),
+      /** For the directories above a path that have to be created. */
+      owners: optional(owners),
     }),
     /** The checks of `fetch`. With a snapshot, also that of the space. */
     inspect: object({
@@ -245,7 +248,10 @@ const backupStep = named(
       configFiles: listOf(text),
       files: mapOf(text),
       copies: mapOf(object({ digest: text, archive: text })),
+      owners: optional(owners),
     }),
+    /** Asks for the owners of these paths, and of the directories above them. */
+    'read-owners': object({ kind: oneOf('read-owners'), paths: listOf(text) }),
     /** These paths had files on a lost node, so containers wait until they have some here. */
     await: object({ kind: oneOf('await'), project: text, paths: listOf(text) }),
     swap: object({
@@ -289,6 +295,7 @@ export const backupStepResult = object({
   /** Of the containers that mount the path, or something in it. */
   containerIds: optional(listOf(text)),
   written: optional(listOf(text)),
+  owners: optional(owners),
   /** The awaited paths that have files already. */
   present: optional(listOf(text)),
   sizes: optional(mapOf(number)),

@@ -34,6 +34,23 @@ export const features = {
     until: 'It is refused, because an older leader would find no tag.',
   },
 
+
+  recipes: {
+    since: '0.6',
+    name: 'the name of a recipe in a pushed compose file or in an override file',
+    page: 'application-backups.md#databases',
+    needs: 'managers',
+    until:
+      'An older leader or command refuses that file, also after `database add`. What is deployed is still saved as a dump.',
+  },
+  formerOwners: {
+    since: '0.6',
+    name: 'restoring the owners of the directories above a path',
+    page: 'application-backups.md#owners-and-modes',
+    needs: 'managers',
+    node: withPath,
+    until: 'A backup lacks these owners. An older node creates the directories with mode 755.',
+  },
   pathStandby: {
     since: '0.5',
     name: 'a standby copy of a path',

@@ -11,6 +11,7 @@ import { isLimited, type Principal } from '../../model/access/user.ts';
 import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
 import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
+import { ownersAbove } from '../../model/backups/owners.ts';
 import type { LastBackup, Place } from '../../model/backups/records.ts';
 import { isWrittenData, pathOf } from '../../model/data/mount-kinds.ts';
 import { manifestTag, partialTag, tagsOf } from '../../model/data/snapshots.ts';
@@ -27,6 +28,8 @@ import { noting, type NotingCommand } from '../data-steps/findings.ts';
 import { tidySeries } from '../data-steps/old-snapshots.ts';
 import { checkPause, noteBackup, saveWithPause } from '../data-steps/pause.ts';
 import { withCheckedPaths } from './checks.ts';
+import { ownersOn } from './owners.ts';
+import { projectOwnersOf } from './project-files.ts';
 import { type Archive, archiveOf, requireSameRepository } from './repository.ts';
 import { removeOld } from './retention.ts';
 import { saveImages } from './save-images.ts';
@@ -91,6 +94,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     variableSets.map((set) => [set, variablesOf(context.queries, { project, set })]),
   );
   const parts = saved.map(([part]) => part);
+  const projectOwners = await projectOwnersOf(command, data.deployment);
   const isPartial = missing.length > 0;
   const made: Manifest = {
     version: 1,
@@ -103,6 +107,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     variables,
     override: overrideOf(context.queries, project),
     parts,
+    projectOwners,
     ...(isPartial && { missing }),
   };
   const sizeBytes = parts.reduce((sum, one) => sum + one.sizeBytes, 0);
@@ -227,7 +232,7 @@ async function saveOn(
   const { context, archive, wanted, tags, report } = saving;
   const placed = await placesOf(saving, node, pieces);
   const services = context.queries.services(wanted.project);
-  const owners = pieces.flatMap(({ kind, owner }) =>
+  const ownerNames = pieces.flatMap(({ kind, owner }) =>
     kind === 'anonymous' ? (owner?.serviceName ?? []) : [],
   );
   const hasPaths = pieces.some((one) => one.kind === 'path' && one.isReadOnly !== true);
@@ -238,7 +243,7 @@ async function saveOn(
     serviceIds: services
       .filter(
         ({ name, spec: { volumes = [], volumes_from: lenders = [] } }) =>
-          owners.includes(name) ||
+          ownerNames.includes(name) ||
           lenders.length > 0 ||
           (hasPaths && volumes.some((one) => pathOf(one) !== null && isWrittenData(one))),
       )
@@ -277,6 +282,8 @@ async function saveOn(
     );
     saved.push(...files);
   }
+  const paths = places.flatMap((one) => (one.kind === 'path' ? one.name : []));
+  const owners = await ownersOn(saving, node.id, paths);
   return placed.flatMap(([{ kind, name }, part]) => {
     const found = saved.find(({ place }) => place.kind === kind && place.name === name);
     if (found === undefined) return [];
@@ -288,7 +295,8 @@ async function saveOn(
       text: 'Saved',
       details: `on ${node.hostname} (${humanSize(sizeBytes)})`,
     });
-    return [[{ ...part, snapshot, sizeBytes, origin, isFile }, found] as const];
+    const above = kind === 'path' ? ownersAbove(owners, name) : undefined;
+    return [[{ ...part, snapshot, sizeBytes, origin, isFile, owners: above }, found] as const];
   });
 }
 

@@ -3,6 +3,7 @@ import type { Pipe } from '../../os/programs/program-pipe.ts';
 import { repositoryIdOf } from '../../os/programs/restic.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
+import { readOwners } from '../data-steps/former-owners.ts';
 import { fetchFormerPath, measureFormerPath } from '../data-steps/path-steps.ts';
 import { writeProject } from '../data-steps/project-steps.ts';
 import { repositoryOn } from '../data-steps/repository.ts';
@@ -57,7 +58,9 @@ async function perform(
     case 'measure-kept':
       return measureFormerPath(step);
     case 'write-project':
-      return writeProject(context, step);
+      return writeProject(context, step, call.warn);
+    case 'read-owners':
+      return { owners: await readOwners(step.paths) };
     case 'await':
       return { present: context.engine.knownPaths.noteLost(step.project, step.paths) };
     case 'survey':

@@ -2,12 +2,14 @@ import { isWithin } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { counted } from '../../base/units.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
+import type { Owners } from '../../model/backups/owners.ts';
 import { projectDirOf, readMounts, sourcesOf } from '../../model/data/mount-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { supports } from '../../model/node-version.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
 import { isAppError } from '../../base/app-error.ts';
+import { ownersFor, ownersOn } from './owners.ts';
 
 type Wanted = {
   readonly loadedFrom?: Deployment['loadedFrom'] | null;
@@ -16,6 +18,7 @@ type Wanted = {
   readonly nodeId: string;
   /** The paths that a restore is about to bring. */
   readonly restored?: readonly string[];
+  readonly owners?: Owners | undefined;
 };
 
 /**
@@ -24,7 +27,7 @@ type Wanted = {
  */
 export async function writeProjectFiles(
   command: Command,
-  { loadedFrom: source, isConfined, commit, nodeId, restored = [] }: Wanted,
+  { loadedFrom: source, isConfined, commit, nodeId, restored = [], owners }: Wanted,
 ): Promise<readonly string[]> {
   const { context, report } = command;
   if (source == null || isConfined === true || commit !== undefined) return [];
@@ -47,6 +50,7 @@ export async function writeProjectFiles(
       configFiles: source.configFiles,
       files: Object.fromEntries(files),
       copies: Object.fromEntries(copies),
+      ...ownersFor(command, nodeId, owners),
     });
     const details = `on ${node.hostname} (${counted(written.length, 'path')})`;
     if (written.length > 0)
@@ -57,6 +61,22 @@ export async function writeProjectFiles(
     warn(command, `the files of the project could not be written to ${dir}: ${error.message}`);
     return [];
   }
+}
+
+/** The owners that `writeProjectFiles` will need, as the project's node has them now. */
+export async function projectOwnersOf(
+  command: Command,
+  { project, loadedFrom: source, isConfined, commit }: Deployment,
+): Promise<Owners> {
+  const nodeId = command.context.queries.get('project', project.name)?.nodeId;
+  if (source == null || isConfined === true || commit !== undefined || nodeId == null) return {};
+  const paths = Object.keys({ ...source.files, ...source.copies });
+  const dir = projectDirOf(source);
+  return ownersOn(
+    command,
+    nodeId,
+    paths.filter((one) => isWithin(dir, one)),
+  );
 }
 
 /** Lets containers wait for paths that had files. Returns those that none of these nodes has. */
@@ -85,7 +105,7 @@ export async function awaitPaths(
 /** Without a mount in it, the project's directory may have been on a laptop, so only a recovery writes it then. */
 export async function restoreProjectFiles(
   command: Command,
-  { deployment, parts }: Manifest,
+  { deployment, parts, projectOwners }: Manifest,
   { callerNodeId, isRecovery }: { readonly callerNodeId: string; readonly isRecovery: boolean },
 ): Promise<void> {
   const { queries } = command.context;
@@ -99,7 +119,10 @@ export async function restoreProjectFiles(
   if (!isRecovery && !mounted.some((one) => isWithin(dir, one))) return;
   const home = queries.get('node', queries.get('project', project.name)?.nodeId ?? '');
   const nodeId = home?.status === 'ready' ? home.id : callerNodeId;
-  await writeProjectFiles(command, { ...deployment, nodeId, restored });
+  // The project's node may have had none of its files, as after a deployment from a laptop.
+  const known = [...parts.map((one) => one.owners), projectOwners];
+  const owners = Object.fromEntries(known.flatMap((one) => Object.entries(one ?? {})));
+  await writeProjectFiles(command, { ...deployment, nodeId, restored, owners });
   // A recovery has seen to these already, and a deployed application runs on the files that it has.
   if (isRecovery || isConfined === true || queries.services(project.name).length > 0) return;
   const paths = inPlace.filter((path) => !restored.some((one) => isWithin(one, path)));

@@ -17,6 +17,7 @@ import { noteBackup } from '../data-steps/pause.ts';
 import { checkPlaces, warnOfMissingPaths } from './checks.ts';
 import { chooseBackup } from './choose.ts';
 import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication } from './copies.ts';
+import { ownersFor } from './owners.ts';
 import { differingVariables, reportPlan, variablesToAdd, warnOfNewerFiles, withLoads } from './plan.ts';
 import { awaitEarlier, requireUndoable } from './preconditions.ts';
 import { restoreProjectFiles } from './project-files.ts';
@@ -154,7 +155,7 @@ export async function sourceOf(
     savedMs,
     backupMs: from === project ? savedMs : undefined,
     loadImages: (restoring) => loadImages(restoring, archive),
-    fetch: async (restoring, { snapshot, dump, isFile }, { nodeId, place }) => {
+    fetch: async (restoring, { snapshot, dump, isFile, owners }, { nodeId, place }) => {
       const content = dump !== undefined ? 'dump' : isFile === true ? 'file' : 'dir';
       const step = {
         place,
@@ -162,6 +163,8 @@ export async function sourceOf(
         repository: archive.variables,
         snapshot,
         ...claimOn(context.queries.get('node', nodeId), place.name, claimed),
+        // A deployer must not choose the owners of directories on the host.
+        ...ownersFor(command, nodeId, isLimited(caller.user) ? undefined : owners),
       };
       return (
         (await ask(restoring, context.node(nodeId), { kind: 'fetch', ...step, content })).inode ?? ''

@@ -5,7 +5,7 @@ import { sha256Hex } from '../../base/sha256.ts';
 import { asideOf } from '../../model/backups/records.ts';
 import { type ContainerInfo, isUp } from '../../model/container.ts';
 import { resolveLinks } from '../../os/exchange.ts';
-import { ensureDir, fileFacts, pathExists, removeTree, renameDurable } from '../../os/files.ts';
+import { fileFacts, pathExists, removeTree, renameDurable } from '../../os/files.ts';
 import {
   endExchange,
   exchangeEntries,
@@ -20,6 +20,7 @@ import { syncTree } from '../../os/programs/rsync.ts';
 import { treeSizes } from '../../os/tree-size.ts';
 import type { Context } from '../context.ts';
 import { backupFailure } from './container-command.ts';
+import { makeFormerDirs } from './former-owners.ts';
 import { requireOwnParent } from './own-paths.ts';
 import { isSpared, pathToReplace } from './system-paths.ts';
 
@@ -46,7 +47,7 @@ export async function inspectPath(
 /** Returns what stands for the inode in the record if the entries are exchanged; null if the path is. */
 export async function fetchPath(
   context: Context,
-  step: Staging,
+  step: Staging & Pick<Step<'fetch'>, 'owners'>,
   {
     fetchTo,
     signal,
@@ -68,7 +69,7 @@ export async function fetchPath(
     return markOf(tree);
   }
   const aside = asideOf({ kind: 'path', name: path }, suffix);
-  await ensureDir(dirname(path), 0o755);
+  await makeFormerDirs(context, dirname(path), { owners: step.owners, warn });
   const entry = await fetchTo(`${aside}.part`);
   await syncTree(`${aside}.part`, signal);
   await renameDurable(entry, aside);

@@ -3,38 +3,30 @@ import type { BackupStep, BackupStepResult } from '../../api/app-backups.ts';
 import { isWithin } from '../../base/absolute-path.ts';
 import { bytesFromBase64 } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
-import {
-  ensureDir,
-  type FileFacts,
-  fileFacts,
-  pathExists,
-  realPathOrSame,
-  removeTree,
-  renamePath,
-  writeFileDurable,
-} from '../../os/files.ts';
+import { pathExists, removeTree, renamePath, writeFileDurable } from '../../os/files.ts';
 import { unpackedPath, unpackFiles } from '../../os/packed-files.ts';
 import { ownDirOf } from '../../os/paths/own-dir.ts';
-import { setOwnerAndMode } from '../../os/sync-files.ts';
 import type { Context } from '../context.ts';
+import { giveFormerOwner, makeFormerDirs } from './former-owners.ts';
 import { isEmptyEntry } from './system-paths.ts';
 
 type Step = Extract<BackupStep, { readonly kind: 'write-project' }>;
 
 /** Gives a project's directory the files that it has lost. It overwrites nothing, and stays out of own directories. */
 export async function writeProject(
-  { daemon }: Context,
-  { configFiles, files, copies }: Step,
+  context: Context,
+  { configFiles, files, copies, owners }: Step,
+  warn: (message: string) => void,
 ): Promise<BackupStepResult> {
   const isAllowed = (path: string): boolean =>
-    !isWithin(daemon.rootDir, path) && ownDirOf(path) === null;
+    !isWithin(context.daemon.rootDir, path) && ownDirOf(path) === null;
   const written: string[] = [];
   let hasProject = false;
   for (const path of configFiles) hasProject ||= await pathExists(path);
   // The outermost first, because it has those inside it.
   for (const [path, copy] of Object.entries(copies).sort(([a], [b]) => a.length - b.length)) {
     if (!isAllowed(path) || ((await pathExists(path)) && !(await isEmptyEntry(path)))) continue;
-    await makeDirs(dirname(path));
+    await makeFormerDirs(context, dirname(path), { owners, warn });
     const scratch = join(dirname(path), '.flotilla-unpacked');
     await removeTree(scratch);
     await unpackFiles(scratch, {
@@ -53,20 +45,10 @@ export async function writeProject(
   );
   for (const path of paths) {
     if (!isAllowed(path) || (await pathExists(path))) continue;
-    const owner = await makeDirs(dirname(path));
+    await makeFormerDirs(context, dirname(path), { owners, warn });
     await writeFileDurable(path, bytesFromBase64(files[path] ?? ''), 0o600);
-    setOwnerAndMode(path, owner, 0o600);
+    await giveFormerOwner(path, owners);
     written.push(path);
   }
   return { written };
-}
-
-/** New directories belong to the owner of the one above them, such as a user's home. Returns that owner. */
-async function makeDirs(dir: string): Promise<FileFacts> {
-  const found = await fileFacts(await realPathOrSame(dir));
-  if (found !== null) return found;
-  const owner = await makeDirs(dirname(dir));
-  await ensureDir(dir);
-  setOwnerAndMode(dir, owner, 0o755);
-  return owner;
 }

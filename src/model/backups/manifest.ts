@@ -16,6 +16,7 @@ import {
 import { deploymentShape } from '../deployment-shape.ts';
 import { variables } from '../revisions/variables.ts';
 import { slotHostname } from '../data/hostnames.ts';
+import { owners } from './owners.ts';
 import { dataNodes } from './records.ts';
 
 /**
@@ -40,6 +41,8 @@ const part = object({
   origin: text,
   /** A bind mount of a single file. */
   isFile: optional(flag),
+  /** Of a path: those of the directories above it. Absent before 0.6.0. */
+  owners: optional(owners),
   dump: optional(object({ dump: text, load: text, service: text })),
 });
 
@@ -66,6 +69,8 @@ export const manifest = object({
   override: optional(text),
   external: object({ secret: data, config: data }),
   parts: listOf(part),
+  /** Those of the project's files, and of the directories above them. Absent before 0.6.0. */
+  projectOwners: optional(owners),
   hostnames: optional(listOf(slotHostname)),
   dataNodes: optional(dataNodes),
   /** The data that could not be reached. Such a backup is partial. */
