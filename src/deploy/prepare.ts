@@ -1,5 +1,6 @@
 import type { RegistryLogin } from '../api/image-transfers.ts';
 import { selectedServices } from '../graph/selection.ts';
+import { withStoredRecipes } from '../model/backups/backup-key.ts';
 import { furtherImagesOf } from '../model/services/borrowed.ts';
 import type { Deployment, DeploymentOptions } from '../model/deployment.ts';
 import type { Service } from '../model/project.ts';
@@ -100,7 +101,7 @@ export async function* prepare(
     yield* delivery.checkTypedFiles({ ...delivering, way: 'checkout' }, files);
   const whole: Deployment = {
     ...loaded.deployment,
-    project: withBuiltNames(project),
+    project: withStoredRecipes(withBuiltNames(project)),
     ...(Object.keys(files).length === 0 ? {} : { files }),
     ...(revision === undefined || loaded.source.isLeaderOlder === true
       ? {}

@@ -33,8 +33,6 @@ export const features = {
     needs: 'managers',
     until: 'It is refused, because an older leader would find no tag.',
   },
-
-
   recipes: {
     since: '0.6',
     name: 'the name of a recipe in a pushed compose file or in an override file',

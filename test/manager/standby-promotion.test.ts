@@ -172,6 +172,11 @@ describe('with backups of the application', () => {
       '; then: flotilla volume rm shop_files && flotilla service scale shop_web=1 && flotilla volume restore shop_files --load ' +
         "'THE LOAD COMMAND OF x-backup'; then: ",
     ],
+    [
+      'a recipe',
+      { 'x-backup': 'postgres' },
+      '; then: flotilla volume rm shop_files && flotilla service scale shop_web=1 && flotilla volume restore shop_files --load recipe:postgres; then: ',
+    ],
   ] as const)(
     'no hint puts a backup with %s over the copy, before or after the promotion',
     async ([, files, restore]) => {

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
-import { dumpOf } from '../../src/model/backups/backup-key.ts';
+import { dumpOf, loadHintOf, withStoredRecipes } from '../../src/model/backups/backup-key.ts';
+import { loadCommandOf, storedRecipe } from '../../src/model/backups/recipes/recipes.ts';
+import { formerRecipes } from '../former-recipes.ts';
 import { loadFiles } from './load-files.ts';
 
 const checked = 'healthcheck: {test: ready}';
@@ -21,8 +23,36 @@ test('a dump runs in the service that mounts its volume', () => {
   expect(load('x-backup: false', '').diagnostics).toEqual([]);
 });
 
+const projectWith = (value: unknown) => load(`x-backup: ${JSON.stringify(value)}`).project;
+
+test.for<[string, unknown, string]>([
+  ['a name', 'postgres', 'postgres'],
+  ['a name with a service', { recipe: 'mariadb', service: 'db' }, 'mariadb'],
+  ...Object.entries(formerRecipes).map(([title, { kind, ...commands }]) => [title, commands, kind]),
+])('%s stands for the recipe of this release', ([, value, name]) => {
+  const project = projectWith(value);
+  for (const form of [project, withStoredRecipes(project)]) {
+    expect(dumpOf(form, 'data')).toEqual({ ...storedRecipe(name), service: 'db' });
+    expect(loadHintOf(form.volumes.data)).toBe(`recipe:${name}`);
+  }
+});
+
+test("a stored recipe is loaded by its name, and a changed former one is the user's own", () => {
+  const [line] = storedRecipe('postgres').load.split('\n');
+  const options = { keepsLogins: false };
+  expect(loadCommandOf({ dump: `${line}\nold`, load: `${line}\nold` }, options)).toBe(
+    loadCommandOf(storedRecipe('postgres'), options),
+  );
+  const own = { dump: formerRecipes['PostgreSQL of 0.3.0'].dump, load: 'psql -U postgres' };
+  expect(dumpOf(projectWith(own), 'data')).toEqual({ ...own, service: 'db' });
+});
+
 test.for<[string, string, RegExp]>([
-  ['x-backup: true', checked, /^5:.*neither a mapping nor false/],
+  ['x-backup: true', checked, /^5:.*not a recipe, a mapping or false/],
+  ['x-backup: postgresql', checked, /^5:.*no recipe "postgresql".*`x-backup: postgres`/],
+  ['x-backup: {recipe: postgres, load: b}', checked, /^5:.*no key `load` beside `recipe`/],
+  ['x-backup: {recipe: mariadb, service: web}', checked, /^5:.*mount the volume: db/],
+  ['x-backup: postgres', '', /^5:.*`healthcheck`/],
   ['x-backup: {dump: a}', checked, /^5:.*`load` has to be a shell command/],
   ['x-backup: {dump: [a], load: b}', checked, /^5:.*`dump` has to be a shell command/],
   ['x-backup: {dump: a, lod: b}', checked, /^5:.*has no key `lod`/],

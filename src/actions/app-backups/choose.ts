@@ -1,4 +1,3 @@
-import { posix } from 'node:path';
 import { isWithin } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { isLimited } from '../../model/access/user.ts';
@@ -28,6 +27,7 @@ import { backupFailure } from '../data-steps/container-command.ts';
 import { warnOfLoss } from '../data-steps/loss-warning.ts';
 import { variablesOf } from '../revisions/variables.ts';
 import { dataOf, requireFreeName } from './copies.ts';
+import { warnOfPasswords, withRecipeLoads } from './passwords.ts';
 import { confineCopy, confineData } from './permits.ts';
 import { type Archive, isManifest, readManifest } from './repository.ts';
 import { warn } from '../data-steps/backup-steps.ts';
@@ -104,19 +104,17 @@ export async function chooseBackup(
   const backup = inDirectoryOf(given, accepted);
   if (accepted.isConfined === true) confineData(command, backup);
   // NOTE: only after the checks above, because these tell whether two passwords are equal.
-  if (isDataOnly) warnOfPasswords(command, saved, backup);
+  if (isDataOnly) warnOfPasswords(command, saved, backup, { parts: backup.parts });
   else if (project === from)
-    warnOfPasswords(
-      command,
-      saved,
-      presentOf(command, project) ?? saved,
-      replacedValues(command, saved),
-    );
+    warnOfPasswords(command, saved, presentOf(command, project) ?? saved, {
+      replaced: replacedValues(command, saved),
+    });
   if (copy !== null) {
     requireFreeName(command, backup, from);
     warnOfCopy(command, copy.dropped, { project, from, isIsolated });
   }
-  return { backup, text, savedMs: Date.parse(found.snapshot.time) };
+  const parts = withRecipeLoads(backup, { saved, isDataOnly });
+  return { backup: { ...backup, parts }, text, savedMs: Date.parse(found.snapshot.time) };
 }
 
 function warnOfDamage(command: Command, { variables }: Archive): void {
@@ -162,48 +160,6 @@ function replacedValues({ context }: Command, { deployment, variables }: Manifes
   return Object.entries(variablesOf(context.queries, { project: deployment.project.name })).flatMap(
     ([name, { value, isGenerated }]) =>
       isGenerated === true && Object.hasOwn(variables['production'] ?? {}, name) ? value : [],
-  );
-}
-
-/** The images of databases only read their password variables while the volume is empty. */
-function warnOfPasswords(
-  command: Command,
-  saved: Manifest,
-  { deployment }: Pick<Manifest, 'deployment'>,
-  replaced: readonly unknown[] = [],
-): void {
-  for (const [name, { volumes = [] }] of Object.entries(deployment.project.services)) {
-    if (!Object.hasOwn(saved.deployment.project.services, name)) continue;
-    const [former, present] = [settingsOf(saved.deployment, name), settingsOf(deployment, name)];
-    const keys = Object.keys(present).filter(
-      (key) =>
-        /pass(word)?(_file)?$/i.test(key) &&
-        present[key] !== former[key] &&
-        !replaced.includes(present[key]),
-    );
-    if (keys.length > 0 && volumes.some((one) => one.read_only !== true))
-      warn(
-        command,
-        `service ${name} had a different ${keys.join(' and ')} in the backup. If it is a database, the restored data ` +
-          'may have that password, and refuse clients until you change it in the database',
-      );
-  }
-}
-
-/** The variables of a service. One that names the file of a secret has the content of that secret. */
-function settingsOf(
-  { project, secretData }: Manifest['deployment'],
-  name: string,
-): Record<string, unknown> {
-  const { environment = {}, secrets = [] } = project.services[name] ?? {};
-  const files = new Map(
-    secrets.map(({ source = '', target = source }) => [
-      posix.resolve('/run/secrets', target),
-      secretData[source],
-    ]),
-  );
-  return Object.fromEntries(
-    Object.entries(environment).map(([key, value]) => [key, files.get(value ?? '') ?? value]),
   );
 }
 

@@ -1,6 +1,7 @@
 import { isRecord } from '../../base/record.ts';
 import { humanSize } from '../../base/units.ts';
 import { type Manifest, partText } from '../../model/backups/manifest.ts';
+import { givenLoadCommand } from '../../model/backups/recipes/recipes.ts';
 import { copyLabels, isSetAside, keptAdvice } from '../../model/data/data-hold.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
@@ -60,7 +61,7 @@ export function withLoads(parts: Manifest['parts'], loads: readonly string[]): M
           `--load needs a command for one of: ${names.join(', ')}`,
           `--load '${names[0]}=COMMAND'`,
         );
-      return [name ?? names[0], load];
+      return [name ?? names[0], givenLoadCommand(load)];
     }),
   );
   return parts.map((one) =>

@@ -4,6 +4,7 @@ import { slotLabel } from '../../engine/volume/local-volumes.ts';
 import type { DataLock } from '../../manager/data-lock.ts';
 import type { Hold } from '../../manager/holds.ts';
 import type { Resources } from '../../manager/resources.ts';
+import { givenLoadCommand } from '../../model/backups/recipes/recipes.ts';
 import type { DataGroup } from '../../model/data/data-hold.ts';
 import type { VolumeObject } from '../../model/objects.ts';
 import { timeMsIn } from '../../model/data/snapshots.ts';
@@ -77,6 +78,7 @@ export async function restore(
       id,
       from,
       ...given,
+      ...(given.command !== undefined && { command: givenLoadCommand(given.command) }),
     });
     const isPart = given.snapshot !== undefined && !snapshot.startsWith(given.snapshot.slice(0, 8));
     return {

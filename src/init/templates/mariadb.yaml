@@ -20,8 +20,4 @@ services:
 volumes:
   db-data:
     # A backup saves a dump, which also suits a later version of MariaDB.
-    x-backup:
-      dump: >
-        MYSQL_PWD=$$MARIADB_ROOT_PASSWORD mariadb-dump -u root
-        --all-databases --single-transaction --routines --events --flush-privileges
-      load: MYSQL_PWD=$$MARIADB_ROOT_PASSWORD mariadb -u root
+    x-backup: mariadb

@@ -20,12 +20,4 @@ services:
 volumes:
   db-data:
     # A backup saves a dump, which also suits a later version of PostgreSQL.
-    x-backup:
-      dump: pg_dumpall -U "$${POSTGRES_USER:-postgres}" --clean --if-exists
-      load: |
-        user=$${POSTGRES_USER:-postgres}
-        sed -E "1,/^.connect/{/^(DROP ROLE IF EXISTS|CREATE ROLE) \"?$$user\"?;/d}" |
-          psql -q -U "$$user" -v ON_ERROR_STOP=1 postgres
-        # The dump may come from another application, such as production for staging.
-        echo "ALTER ROLE CURRENT_USER PASSWORD :'own'" |
-          psql -q -U "$$user" -v ON_ERROR_STOP=1 -v own="$$POSTGRES_PASSWORD" postgres
+    x-backup: postgres

@@ -2,10 +2,18 @@ import { cleanPath } from '../../base/clean-path.ts';
 import { isRecord } from '../../base/record.ts';
 import { pathOf } from '../data/mount-kinds.ts';
 import type { Extensions, Project, Service } from '../project.ts';
+import {
+  type DumpCommands,
+  isRecipeName,
+  loadFlagOf,
+  recipeNames,
+  recipeOf,
+  storedRecipe,
+} from './recipes/recipes.ts';
 
 /**
- * `x-backup` of a volume or a bind mount: `false` leaves it out. A volume can be saved as a dump. With `true`, a
- * restore replaces a bind mount even if that is a path of the system.
+ * `x-backup` of a volume or a bind mount: `false` leaves it out. A volume can be saved as a dump, by a recipe or
+ * by commands. With `true`, a restore replaces a bind mount even if that is a path of the system.
  */
 export const backupKey = 'x-backup';
 
@@ -13,7 +21,7 @@ export const backupKey = 'x-backup';
 export const leftOutLabel = 'io.flotilla.no-backup';
 
 /** Shell commands for a container of `service`. */
-export type Dump = { readonly dump: string; readonly load: string; readonly service: string };
+export type Dump = DumpCommands & { readonly service: string };
 
 export type BackupKeyProblem = {
   readonly path: readonly (string | number)[];
@@ -32,13 +40,48 @@ export function claimedPaths(services: readonly Service[]): string[] {
     .flatMap((one) => (one[backupKey] === true ? cleanPath(one.source ?? '') : []));
 }
 
-/** null: the files of this volume are saved. In: a project without problems. */
+/**
+ * The commands that save and load a volume; null if its files are saved. A recipe gets the commands of this release.
+ * In: a project without problems.
+ */
 export function dumpOf(project: Project, volumeKey: string): Dump | null {
-  const given = project.volumes?.[volumeKey]?.[backupKey];
-  if (!isRecord(given)) return null;
-  const { dump, load, service = usersOf(project, volumeKey)[0] } = given;
-  const isValid = typeof dump === 'string' && typeof load === 'string' && typeof service === 'string';
-  return isValid ? { dump, load, service } : null;
+  const given = mappingOf(project.volumes?.[volumeKey]);
+  const commands = given === null ? null : commandsOf(given);
+  const { service = usersOf(project, volumeKey)[0] } = given ?? {};
+  return commands !== null && typeof service === 'string' ? { ...commands, service } : null;
+}
+
+/** What to give `--load` for the dump of this volume; null if its files are saved. Commands may contain passwords. */
+export function loadHintOf(declared: Extensions | undefined): string | null {
+  const commands = commandsOf(mappingOf(declared) ?? {});
+  if (commands === null) return null;
+  const name = recipeOf(commands);
+  return name === null ? `'THE LOAD COMMAND OF ${backupKey}'` : loadFlagOf(name);
+}
+
+/** The project as a deployment sends it, with each named recipe in the form that every leader can use. */
+export function withStoredRecipes(project: Project): Project {
+  if (project.volumes === undefined) return project;
+  const volumes = Object.entries(project.volumes).map(([key, volume]) => {
+    const { recipe, ...others } = mappingOf(volume) ?? {};
+    const stored = isRecipeName(recipe) && { [backupKey]: { ...others, ...storedRecipe(recipe) } };
+    return [key, { ...volume, ...stored }] as const;
+  });
+  return { ...project, volumes: Object.fromEntries(volumes) };
+}
+
+/** A volume's key in its long form, for which a name alone is short; null if it has neither. */
+function mappingOf(declared: Extensions | undefined): Readonly<Record<string, unknown>> | null {
+  const given = declared?.[backupKey];
+  if (typeof given === 'string') return { recipe: given };
+  return isRecord(given) ? given : null;
+}
+
+function commandsOf({ recipe, dump, load }: Readonly<Record<string, unknown>>): DumpCommands | null {
+  if (isRecipeName(recipe)) return storedRecipe(recipe);
+  if (typeof dump !== 'string' || typeof load !== 'string') return null;
+  const name = recipeOf({ dump, load });
+  return name === null ? { dump, load } : storedRecipe(name);
 }
 
 export function backupKeyProblems(project: Project): BackupKeyProblem[] {
@@ -67,19 +110,15 @@ export function backupKeyProblems(project: Project): BackupKeyProblem[] {
 }
 
 function volumeProblems(project: Project, key: string): BackupKeyProblem[] {
-  const given = project.volumes?.[key]?.[backupKey];
-  if (given === undefined || given === false) return [];
-  const hint = `write \`${backupKey}: {dump: COMMAND, load: COMMAND}\`, or \`${backupKey}: false\``;
-  if (!isRecord(given))
-    return [{ path: [], message: `\`${backupKey}\` is neither a mapping nor false`, hint }];
-  const unknown = Object.keys(given).find((one) => !['dump', 'load', 'service'].includes(one));
-  if (unknown !== undefined)
-    return [{ path: [unknown], message: `\`${backupKey}\` has no key \`${unknown}\``, hint }];
-  const missing = ['dump', 'load'].find(
-    (one) => typeof given[one] !== 'string' || given[one].trim() === '',
-  );
-  if (missing !== undefined)
-    return [{ path: [], message: `\`${missing}\` has to be a shell command`, hint }];
+  const volume = project.volumes?.[key];
+  if (volume?.[backupKey] === undefined || isLeftOut(volume)) return [];
+  const given = mappingOf(volume);
+  const fault = given === null ? `\`${backupKey}\` is not a recipe, a mapping or false` : faultOf(given);
+  if (given === null || fault !== null) {
+    const forms = [...recipeNames, '{dump: COMMAND, load: COMMAND}', 'false'];
+    const hint = `write one of: ${forms.map((one) => `\`${backupKey}: ${one}\``).join(', ')}`;
+    return [{ path: unknownKeysOf(given ?? {}).slice(0, 1), message: fault ?? '', hint }];
+  }
   const users = usersOf(project, key);
   if (users.length === 0) return [];
   const { service = users.length === 1 ? users[0] : undefined } = given;
@@ -88,18 +127,42 @@ function volumeProblems(project: Project, key: string): BackupKeyProblem[] {
       {
         path: [],
         message: '`service` has to name the service that runs the commands',
-        hint: `these services mount the volume: ${users.join(', ')}`,
+        hint:
+          `these services mount the volume: ${users.join(', ')}` +
+          (isRecipeName(given['recipe'])
+            ? `; write \`${backupKey}: {recipe: ${given['recipe']}, service: NAME}\``
+            : ''),
       },
     ];
   const { healthcheck } = project.services[service] ?? {};
   if (healthcheck !== undefined && healthcheck.disable !== true) return [];
   return [
     {
-      path: ['load'],
-      message: `a restore can't tell when service \`${service}\` is ready for \`load\``,
+      path: 'load' in given ? ['load'] : [],
+      message: `a restore can't tell when service \`${service}\` is ready to load its dump`,
       hint: 'give that service a `healthcheck`',
     },
   ];
+}
+
+/** What is wrong with the recipe or the commands; null if nothing is. */
+function faultOf(given: Readonly<Record<string, unknown>>): string | null {
+  const [unknown] = unknownKeysOf(given);
+  if (unknown !== undefined)
+    return `\`${backupKey}\` has no key \`${unknown}\`${'recipe' in given ? ' beside `recipe`' : ''}`;
+  if ('recipe' in given)
+    return isRecipeName(given['recipe'])
+      ? null
+      : `there is no recipe ${JSON.stringify(given['recipe'])}`;
+  const missing = ['dump', 'load'].find(
+    (one) => typeof given[one] !== 'string' || given[one].trim() === '',
+  );
+  return missing === undefined ? null : `\`${missing}\` has to be a shell command`;
+}
+
+function unknownKeysOf(given: Readonly<Record<string, unknown>>): string[] {
+  const known = 'recipe' in given ? ['recipe', 'service'] : ['dump', 'load', 'service'];
+  return Object.keys(given).filter((one) => !known.includes(one));
 }
 
 function usersOf({ services }: Project, key: string): string[] {

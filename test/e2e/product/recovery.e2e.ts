@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { s3Command, s3Login, s3Port } from '../../lab/s3-server.ts';
 import { needDebian } from '../programs.ts';
-import { buildImages, databases, recipeOf, rehearsalLine } from './recipes.ts';
+import { buildMariadb, buildSqlite } from './database-images.ts';
+import { databases, recipeOf, rehearsalLine } from './recipes.ts';
 import { eventually, makeWorld, type World } from './world.ts';
 
 // The manual's recipes are saved on one machine, and restored on an empty one. The tests build on each other.
@@ -60,7 +61,7 @@ afterAll(async () => {
 });
 
 test('recipes: the databases are saved', async () => {
-  if (isLab) await buildImages(first);
+  if (isLab) for (const build of [buildMariadb, buildSqlite]) await build(first);
   for (const name of names) {
     await up(name, recipeOf(databases[name].title));
     await sh(first, name, databases[name].fill);
@@ -94,7 +95,13 @@ if (isLab) {
     await up('shop', recipeOf('PostgreSQL'));
     await ok(first, rehearsalLine);
     expect(await ok(first, 'backup run proof')).toContain('was rehearsed');
-    await up('shop', recipeOf('PostgreSQL').replace(/pg_dumpall.*/, 'pg_dump -U postgres postgres'));
+    await up(
+      'shop',
+      recipeOf('PostgreSQL').replace(
+        /x-backup: .*/,
+        'x-backup: {dump: pg_dump -U postgres, load: psql -U postgres}',
+      ),
+    );
     await expect(ok(first, 'backup run proof')).rejects.toThrow(
       /rehearsal has failed.*"orders" does not exist/,
     );

@@ -90,7 +90,10 @@ export const volumeRestoreCommand: Definition = defineCommand('volume restore', 
   )
     .argument('<volume>')
     .option('--from <volume>', 'Use a snapshot of another volume')
-    .option('--load <command>', 'Pass a saved dump to this shell command in the running container')
+    .option(
+      '--load <command>',
+      'Pass a saved dump to this shell command in the running container, or to recipe:postgres or recipe:mariadb',
+    )
     .option(
       '--node <node>',
       'Node for a volume that no node has (default: this one, if its services can run here)',

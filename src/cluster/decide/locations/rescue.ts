@@ -1,5 +1,4 @@
-import { isRecord } from '../../../base/record.ts';
-import { backupKey, isLeftOut, leftOutLabel } from '../../../model/backups/backup-key.ts';
+import { isLeftOut, leftOutLabel, loadHintOf } from '../../../model/backups/backup-key.ts';
 import { lastBackupRecords, restoreRecords } from '../../../model/backups/records.ts';
 import { dataText, type NodeData } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject, VolumeObject } from '../../../model/objects.ts';
@@ -262,8 +261,8 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
     !allOf(view, 'volume').some((one) => one.name === name && hasCopies(view, one))
   ) {
     const restore = `flotilla volume restore ${name}`;
-    if (!users.some((one) => isRecord(declarationOf(view, one, name)?.[backupKey])))
-      return { ...rescue, command: restore };
+    const [load] = users.flatMap((one) => loadHintOf(declarationOf(view, one, name)) ?? []);
+    if (load === undefined) return { ...rescue, command: restore };
     // A dump needs its service on an empty volume.
     const counts = users
       .flatMap((one) => (one.run === undefined ? `${labelOf(view, one)}=1` : []))
@@ -271,7 +270,7 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
     const start = `flotilla volume rm ${name} && flotilla service scale ${counts}`;
     return {
       ...rescue,
-      command: `${start} && ${restore} --load 'THE LOAD COMMAND OF ${backupKey}'`,
+      command: `${start} && ${restore} --load ${load}`,
       isByHand: true,
     };
   }
