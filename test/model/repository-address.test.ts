@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { adviceForUrl, s3Address, withoutBucketInHost } from '../../src/model/data/restic-variables.ts';
+import { withoutBucketInHost } from '../../src/base/bucket-host.ts';
+import { adviceForUrl, s3Address } from '../../src/model/data/restic-variables.ts';
 
 test.for([
   ['s3.test', 'b', 's3:https://s3.test/b'],

@@ -1,3 +1,4 @@
+import { splitBucketHost, withoutBucketInHost } from '../../base/bucket-host.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
 
 /** Variables that name files with certificates. Restic runs elsewhere, so their content travels, as `NAME_PEM`. */
@@ -39,36 +40,4 @@ export function s3Address(endpoint: string, bucket: string): string {
   const address = `s3:${isRepeated ? origin : url}/${path}`;
   const isInHost = splitBucketHost(address)?.bucket === path.split('/')[0];
   return (isInHost ? withoutBucketInHost(address) : null) ?? address;
-}
-
-/**
- * The address that is meant by one whose host begins with the bucket, such as `s3:backups.s3.example.com/shop`. Restic
- * can write there, but can't list what it has written. null: the host is not known to have a bucket.
- */
-export function withoutBucketInHost(address: string): string | null {
-  const split = splitBucketHost(address);
-  if (split === null) return null;
-  const { start, bucket, endpoint, path } = split;
-  const isRepeated = `${path}/`.startsWith(`/${bucket}/`);
-  return `${start}${endpoint}${isRepeated ? '' : `/${bucket}`}${path}`;
-}
-
-/** The endpoints of providers. A server of one's own may well be `backups.example.com`, with the bucket `backups`. */
-const providerEndpoint = [
-  String.raw`(?:s3|oss|obs|cos)(?:-[\w-]+)?(?:\.[\w-]+){2,}`,
-  String.raw`[\w-]+\.(?:digitaloceanspaces|linodeobjects|vultrobjects|your-objectstorage|upcloudobjects)\.com`,
-  String.raw`sos-[\w-]+\.exo\.io`,
-  String.raw`\w{32}(?:\.\w+)?\.r2\.cloudflarestorage\.com`,
-  String.raw`storage\.(?:googleapis\.com|yandexcloud\.net)`,
-].join('|');
-const bucketHost = new RegExp(
-  String.raw`^(s3:(?:https?://|//)?)([\w.-]+?)\.((?:${providerEndpoint})(?::\d+)?)(/.*)?$`,
-  'i',
-);
-
-function splitBucketHost(
-  address: string,
-): Readonly<Record<'start' | 'bucket' | 'endpoint' | 'path', string>> | null {
-  const [, start, bucket = '', endpoint = '', path = ''] = bucketHost.exec(address) ?? [];
-  return start === undefined ? null : { start, bucket, endpoint, path };
 }

@@ -1,10 +1,10 @@
 import { AppError } from '../../base/app-error.ts';
+import { withoutBucketInHost } from '../../base/bucket-host.ts';
 import type { Clock } from '../../base/clock.ts';
 import { nanosToMs, parseDuration } from '../../base/duration.ts';
 import { wrongInput } from '../../base/error-fact.ts';
 import { isRecord, parseJson } from '../../base/record.ts';
 import { withoutLogins } from '../../base/shown-url.ts';
-import { withoutBucketInHost } from '../../model/data/restic-variables.ts';
 import { closeFd } from '../fd-ops.ts';
 import { memoryFile } from '../memory-file.ts';
 import { transferredBytes } from '../process-tree.ts';
