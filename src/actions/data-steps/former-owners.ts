@@ -30,7 +30,11 @@ export async function readOwners(paths: readonly string[]): Promise<Owners> {
 /** A restore makes a directory in place of a link, and that is no longer inside the directories above the target. */
 async function leadsIntoClosedDir(path: string): Promise<boolean> {
   if ((await fileFacts(path))?.kind !== 'symlink') return false;
-  for (let dir = dirname(await realPathOrSame(path)); !isWithin(dir, path); dir = dirname(dir))
+  for (
+    let dir = dirname(await realPathOrSame(path));
+    dir !== '/' && !isWithin(dir, path);
+    dir = dirname(dir)
+  )
     if ((((await fileFacts(dir))?.mode ?? 0) & 0o001) === 0) return true;
   return false;
 }
