@@ -95,6 +95,7 @@ export async function* sendNamedFiles(
   const deployed = await deployedProject(caller.projectName, access);
   const writable = sourcesOf(mountsOf(deployed), 'project-data');
   const offers = [];
+  const refusals: AppError[] = [];
   for (const given of paths) {
     const local = resolve(caller.cwd, given);
     const path = isWithin(projectDirOf(deployed), local)
@@ -118,10 +119,13 @@ export async function* sendNamedFiles(
     const answers = await compare(deployed, offer, access);
     const { sizeBytes, ...filled } = withContents(offer, answers);
     if (sizeBytes > limits.deployedFilesBytesMax) throw unreadable(local, tooLarge);
-    offers.push(filled);
     const kept = answers.flatMap(({ result }) => result?.differing ?? []);
     const shown = firstOf(kept.map((one) => mountName(join(mount, one), deployed.workingDir)));
-    if (kept.length > 0 && inner.length < withheld.length) throw hasOwnDatabase(given, answers);
+    if (kept.length > 0 && inner.length < withheld.length) {
+      refusals.push(hasOwnDatabase(given, answers));
+      continue;
+    }
+    offers.push(filled);
     const left = inner.map((one) => mountName(one.path, caller.cwd));
     if (left.length > 0)
       yield {
@@ -135,6 +139,7 @@ export async function* sendNamedFiles(
       };
   }
   if (!caller.isDryRun) yield* sendOffers(deployed, offers, access);
+  if (refusals[0] !== undefined) throw refusals[0];
 }
 
 async function deployedProject(name: string, { client }: Access): Promise<Mounting> {

@@ -4,6 +4,7 @@ import { firstOf } from '../../base/units.ts';
 import { isDatabaseMount } from '../../model/data/database-files.ts';
 import { mountName } from '../../model/data/mount-table.ts';
 import { ignoredNames, trackedNames } from '../../os/paths/project-entries.ts';
+import { statFileSync } from '../../os/sync-files.ts';
 import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
@@ -78,10 +79,12 @@ export async function* reportWithheld(
   const words = lacking.map((path) =>
     shellWord(mountName(path, source.cwd === workingDir ? workingDir : '')),
   );
+  const hasDirectory = lacking.some((path) => statFileSync(path)?.isDirectory === true);
+  const when = hasDirectory ? ' while the server has no database of its own there' : '';
   yield {
     kind: 'warning',
     message:
-      `${staysText(lacking, workingDir)}. To send ${lacking.length === 1 ? 'it' : 'them'}: ` +
+      `${staysText(lacking, workingDir)}. To send ${lacking.length === 1 ? 'it' : 'them'}${when}: ` +
       `flotilla compose -p ${project.name} send ${words.join(' ')}`,
   };
 }

@@ -27,7 +27,7 @@ const directorySigns: Readonly<Record<string, readonly RegExp[]>> = {
 };
 
 /** The first bytes of the files of SQLite, Redis, Valkey, DuckDB, H2 and bbolt. */
-const fileHeads = /^(?:SQLite format 3|REDIS\d{4}|VALKEY\d{3}|.{8}DUCK|H:2,|.{16}\xed\xda\x0c\xed)/s;
+const fileHeads = /^(?:SQLite format 3|REDIS\d{4}|VALKEY\d{3}|.{8}DUCK|H:2,|.{16}\xed\xda\f\xed)/s;
 const fileNames = /^dump\.rdb$|\.(?:aof|sqlite3?)$/;
 /** SQLite and DuckDB keep their newest rows in files beside the database. */
 const logSuffix = /(?:-wal|-shm|-journal|\.wal)$/;

@@ -13,7 +13,7 @@ useWorld((made) => (world = made), 180_000);
 
 beforeAll(async () => {
   await needDebian('git=git');
-  const projects = ['shop', 'site', 'copy'].flatMap((name) => ['--project', name]);
+  const projects = ['shop', 'seeded', 'site', 'copy'].flatMap((name) => ['--project', name]);
   token = (
     await world.ok(['user', 'create', 'dev', '-q', '--role', 'deployer', ...projects])
   ).stdout.trim();
@@ -61,6 +61,11 @@ test("the server's PostgreSQL has neither the rows nor the password of the lapto
   expect(await inside('shop', tables)).toBe('0\n');
   expect((await run('compose send ./pgdata')).stderr).toContain('has a database of its own');
   expect((await run('compose up -d --wait')).stderr).not.toContain('pgdata');
+
+  // Before the first start, it can be sent on purpose.
+  for (const line of ['create', 'send ./pgdata', 'up -d --wait'])
+    expect(await from(cwd)(`compose -p seeded ${line}`), line).toMatchObject({ code: 0 });
+  expect(await inside('seeded', 'psql -tAc "table mine"')).toBe('1\n');
 }, 300_000);
 
 test('a writable directory arrives without databases and env files, until the named command sends them', async () => {
