@@ -59,6 +59,15 @@ export async function pathExists(path: string): Promise<boolean> {
 
 export function setOwnerAndMode(): void {}
 
+/** The simulated disks have no owners. */
+export async function readOwners(): Promise<object> {
+  return {};
+}
+
+export function makeFormerDirs(_: unknown, dir: string): Promise<void> {
+  return ensureDir(dir);
+}
+
 /** The files of projects are the operator's, and no machine loses them. */
 export async function writeProject(): Promise<object> {
   return {};

@@ -20,7 +20,7 @@ const standIns: readonly (readonly [RegExp, string])[] = [
     './fake-disk.ts',
   ],
   [/\/src\/actions\/\S+ \S+\/volume\/path-volumes\.ts$/, './fake-host-paths.ts'],
-  [/\/project-steps\.ts$/, './fake-disk.ts'],
+  [/\/(project-steps|former-owners)\.ts$/, './fake-disk.ts'],
   [/\/src\/actions\/\S+ \S+\/programs\/restic\.ts$/, './fake-restic.ts'],
   [/\/src\/actions\/\S+ \S+\/(still-copies|room|generations|changed-files)\.ts$/, './fake-copies.ts'],
   [/\/src\/actions\/standby\/\S+ \S+\/rsync\.ts$/, './fake-copies.ts'],

@@ -10,10 +10,10 @@ await useStandIns([
   [/\/src\/actions\/\S+ \S+\/(programs\/restic|still-copies)\.ts$/, ofBackups],
   [/\/save-steps\.ts \S+\/path-volumes\.ts$/, ofBackups],
   [
-    /\/src\/actions\/\S+\/(\w+-steps|survey|system-paths)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
+    /\/src\/actions\/\S+\/(\w+-steps|survey|system-paths|former-owners)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
     ofSteps,
   ],
-  [/\/project-steps\.ts$/, null],
+  [/\/(project-steps|former-owners)\.ts$/, null],
   [/\/src\/(agent|actions)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/, onDisks],
   [/\/src\/agent\/project-files\.ts \S+\/packed-files\.ts$/, onDisks],
   [/\/src\/actions\/git\/\S+ \S+\/(remote|source-process)\.ts$/, ofPush],
