@@ -7,6 +7,9 @@ type Version = {
   readonly words: string;
   readonly numbers: string;
   readonly suffix: string;
+  readonly form: 'date' | 'dotted' | 'number';
+  /** A `v` stands before the numbers. */
+  readonly hasV: boolean;
   readonly isPreRelease: boolean;
 };
 
@@ -21,9 +24,10 @@ export type TagChoice = {
 const collator = new Intl.Collator('en', { numeric: true });
 /** A date with the numbers that follow it, or else numbers with dots. */
 const versionNumbers =
-  /(?:19|20)\d\d(?:(?:[-._]\d\d?){2}|\d{4})(?!\d)(?:[-._T]\d+(?![a-f\d]))*|\d+(?:\.\d+)*/;
-const preReleaseWord =
-  /(?<![a-z])(?:alpha|beta|canary|dev|next|nightly|pre|preview|rc|snapshot)(?![a-z])/i;
+  /(?<date>(?:19|20)\d\d(?:(?:[-._]\d\d?){2}|\d{4})(?!\d)(?:[-._T]\d+(?![a-f\d]))*)|\d+(?:\.\d+)*/;
+const preReleaseWord = /(?<![a-z])(?:alpha|beta|rc)(?![a-z])/i;
+/** A suffix with nothing but numbers, the hashes of commits, and metadata after a `+`. */
+const suffixWithoutWords = /^(?:[-._](?:\d+|g?[a-f\d]{5,}))*(?:\+.*)?$/;
 
 /** Whether a repository that follows `pattern` may deploy this tag. A pre-release has to be asked for, as in `v*-rc*`. */
 export function isFollowedTag(pattern: string, tag: string): boolean {
@@ -39,10 +43,7 @@ export function isFollowedTag(pattern: string, tag: string): boolean {
 export function chooseTag(pattern: string, tags: readonly string[]): TagChoice {
   const all = tags.filter((one) => matchesName([pattern], one)).map((one) => versionOf(pattern, one));
   const followed = all.filter((one) => isFollowedTag(pattern, one.name));
-  const hasDots = followed.some((one) => one.words === '' && one.numbers.includes('.'));
-  // Beside `v1.2.0`, the tag `v3-migration` is only a name. Among build numbers, `build-124-hotfix` is a version.
-  const isVersion = ({ words, numbers, suffix }: Version): boolean =>
-    words === '' && numbers !== '' && !(hasDots && /^\d+$/.test(numbers) && suffix !== '');
+  const isVersion = versionTest(followed);
   const compare = (a: Version, b: Version): number =>
     Number(isVersion(a)) - Number(isVersion(b)) || compareVersions(a, b);
   const newest = followed.toSorted(compare).at(-1);
@@ -55,6 +56,21 @@ export function chooseTag(pattern: string, tags: readonly string[]): TagChoice {
     .filter((one) => one !== newest && isExpected(one))
     .sort((a, b) => compare(b, a));
   return { newest: newest?.name, passedOver: passedOver.map((one) => one.name) };
+}
+
+/** Returns a function that tells versions from other names. That depends on how the repository names its releases. */
+function versionTest(tags: readonly Version[]): (tag: Version) => boolean {
+  const numbered = tags.filter((one) => one.words === '' && one.numbers !== '');
+  const usesV = numbered.some((one) => one.hasV);
+  const usesSemVer = numbered.some((one) => one.form === 'dotted' && one.numbers.split('.').length > 2);
+  return ({ words, numbers, suffix, form, hasV, isPreRelease }) => {
+    if (words !== '' || numbers === '') return false;
+    // Beside `v1.2.0`, the tags `1234` and `2026-12-01` are names.
+    if (usesV && !hasV && form !== 'dotted') return false;
+    if (form === 'date' || isPreRelease || suffixWithoutWords.test(suffix)) return true;
+    // `v3-migration` and `2.0_old` are names, but `build-124-hotfix` is a version among build numbers.
+    return form === 'number' && !hasV && !usesSemVer;
+  };
 }
 
 function compareVersions(a: Version, b: Version): number {
@@ -80,6 +96,8 @@ function versionOf(pattern: string, name: string): Version {
     words: rest.slice(0, at).replace(/^[-_./@]*v?[-_.]?$/i, ''),
     numbers,
     suffix,
+    form: found?.groups?.['date'] !== undefined ? 'date' : numbers.includes('.') ? 'dotted' : 'number',
+    hasV: /(?<![a-z])v$/i.test(name.slice(0, fixed.length + at)),
     isPreRelease:
       preReleaseWord.test(label) || (numbers.includes('.') && /^(?:-|\.?[a-z])/i.test(label)),
   };
