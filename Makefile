@@ -69,7 +69,7 @@ suites: build
 	scripts/test.sh $(filter test test-long test-ci,$(MAKECMDGOALS))
 
 .PHONY: release-check
-release-check: build  ## Run every test file and lab that has not passed on these files: [SINCE=commit] [ONLY=test/e2e,lab] [SHARD=i/n] (root)
+release-check: build  ## Run every test file and lab that has not passed on these files: [SINCE=commit] [ONLY=test/e2e,lab] [SHARD=i/n] [SKIPS=allow] (root)
 	@node test/suites/release-check.ts
 
 .PHONY: demo-images

@@ -14,10 +14,10 @@ jobs:
       fail-fast: false
       matrix:
         target:
-          - release-check SHARD=1/4
-          - release-check SHARD=2/4
-          - release-check SHARD=3/4
-          - release-check SHARD=4/4
+          - release-check SKIPS=allow SHARD=1/4
+          - release-check SKIPS=allow SHARD=2/4
+          - release-check SKIPS=allow SHARD=3/4
+          - release-check SKIPS=allow SHARD=4/4
           - bench ONLY=all RUNS=1
     steps:
       - uses: actions/checkout@v4

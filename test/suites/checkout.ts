@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { root } from './suites.ts';
 
-/** Without BASE or an upstream branch, the commits of so many hours before the last one count as one change. */
-const changeHours = 3;
+/** Without a base to compare with, so many of the files that the last commits have edited count as changed. */
+const recent = { commits: 20, files: 3 };
 
 /** What git prints; '' if it fails, as in a directory without history. */
 function git(...args: string[]): string {
@@ -29,18 +29,19 @@ export function commitsSince(commit: string): string[] {
   return first === '' ? [] : [first, ...linesOf(git('rev-list', `${first}..HEAD`))];
 }
 
-/** The files that are new or edited since the base of the present change. A file that has only moved is neither. */
-export function changedFiles(): string[] {
-  const fields = git('diff', '--name-status', '--find-renames', '--diff-filter=AMR', baseCommit());
-  const edited = linesOf(fields).filter((line) => !line.startsWith('R100'));
-  return [...edited.map((line) => line.split('\t').at(-1) ?? ''), ...untracked()];
-}
-
-function baseCommit(): string {
-  const head = headCommit();
-  const forked = [process.env['BASE'] ?? '', '@{upstream}']
+/**
+ * Those of these files that are new or edited since BASE or the upstream branch. If the commit is level with both, they
+ * are the files that were edited last. A file that has only moved doesn't count.
+ */
+export function changedAmong(files: readonly string[]): string[] {
+  const editedIn = (...command: string[]): string[] =>
+    linesOf(git(...command, '--name-status', '--find-renames', '--diff-filter=AMR'))
+      .filter((line) => !line.startsWith('R100'))
+      .map((line) => line.split('\t').at(-1) ?? '');
+  const known = (names: string[]): string[] => [...new Set(names)].filter((one) => files.includes(one));
+  const base = [process.env['BASE'] ?? '', '@{upstream}']
     .map((other) => git('merge-base', 'HEAD', other))
-    .find((commit) => commit !== '' && commit !== head);
-  const before = Number(git('log', '-1', '--format=%ct')) - changeHours * 3600;
-  return forked ?? (git('rev-list', '-1', `--before=@${before}`, 'HEAD') || head);
+    .find((commit) => commit !== '' && commit !== headCommit());
+  const last = base === undefined ? known(editedIn('log', `-${recent.commits}`, '--format=')) : [];
+  return known([...editedIn('diff', base ?? 'HEAD'), ...untracked(), ...last.slice(0, recent.files)]);
 }

@@ -1,5 +1,5 @@
-// make release-check [SINCE=commit] [ONLY=beginning,…] [SHARD=i/n]: runs the checks, every test file and the short form
-// of every lab, but none that has already passed on these files. The last line is: N passed, N failed.
+// make release-check [SINCE=commit] [ONLY=beginning,…] [SHARD=i/n] [SKIPS=allow]: runs the checks, every test file and the short form
+// of every lab, but none that has already passed on these files. The last line is: N passed, N failed, N skipped.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, openSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { lastRuns, recordRun, withoutPass } from './runs.ts';
 import { e2eFiles, root, unitFiles } from './suites.ts';
 
 // The commands below have their own meaning for these variables.
-const { SINCE, ONLY, SHARD, MAKEFLAGS: _flags, MAKEOVERRIDES: _overrides, ...env } = process.env;
+const { SINCE, ONLY, SHARD, SKIPS, MAKEFLAGS: _flags, MAKEOVERRIDES: _overrides, ...env } = process.env;
 const [shard, shards] = (SHARD || '1/1').split('/').map(Number);
 if (!(Number.isInteger(shard) && shard >= 1 && shard <= shards))
   refuse(`SHARD must be like 2/8, not ${SHARD}`);
@@ -67,8 +67,13 @@ for (const name of unproved.filter(isSkipped))
   console.log(`SKIPPED ${name}: this machine lacks what it needs`);
 for (const name of failed)
   console.log(`FAILED ${name}${commands.has(name) ? `: see ${logs}/${name}.log` : ''}`);
-console.log(`${wanted.length - unproved.length} passed, ${failed.length} failed`);
-process.exitCode = failed.length === 0 ? 0 : 1;
+const skippedCount = unproved.length - failed.length;
+if (skippedCount > 0 && SKIPS !== 'allow')
+  console.log('A skipped step proves nothing. If another machine has run it, add SKIPS=allow.');
+console.log(
+  `${wanted.length - unproved.length} passed, ${failed.length} failed, ${skippedCount} skipped`,
+);
+process.exitCode = (SKIPS === 'allow' ? failed : unproved).length === 0 ? 0 : 1;
 
 /** The reporter records the result of each file. */
 async function runFiles([program, ...args]: string[], all: readonly string[]): Promise<void> {
