@@ -146,8 +146,6 @@ networks:
 
 volumes:
   db-data:
-    # A backup saves a dump, which also suits a later version of PostgreSQL.
-    x-backup: postgres
   cache-data:
 
 configs:
