@@ -6,6 +6,7 @@ import { overrideCharsMax, overrideRecords } from '../../model/revisions/overrid
 import { type Action, managerAction } from '../action.ts';
 import { parentOfPreview } from '../../model/git-previews.ts';
 import { runRecords } from '../../model/git.ts';
+import { isRecipeName } from '../../model/backups/recipes/recipes.ts';
 import { clusterGap, warningOf } from '../../model/node-version.ts';
 import { requestRun } from '../git/records.ts';
 import { checkProjectName } from '../projects/project-name.ts';
@@ -48,7 +49,9 @@ export const overrideActions: readonly Action[] = [
   }),
   managerAction(changeOverride, (context, { project, body }, { warn }) => {
     checkOwner(context.queries, project);
-    const gap = clusterGap(context.queries.all('node'), 'overrideFiles');
+    const nodes = context.queries.all('node');
+    const addsRecipe = body.kind === 'add-database' && isRecipeName(body.database);
+    const gap = clusterGap(nodes, 'overrideFiles') ?? (addsRecipe ? clusterGap(nodes, 'recipes') : null);
     if (gap !== null) warn(`DAEMON_NODE_OUTDATED: ${warningOf(gap)}`);
     const job = { projectName: project, edit: body, env: context.daemon.clientEnv };
     return toTheEnd(runSourceJob(job, new AbortController().signal));
