@@ -23,6 +23,8 @@ export const checkLinksOnNode = operation({
       wanted: listOf(text),
       used: listOf(text),
       permitted: listOf(text),
+      /** An admin is adding the permits for the wanted paths. */
+      isVouched: flag,
       isDryRun: flag,
     }),
   ),

@@ -2,6 +2,7 @@ import { addPermits, listPermits, removePermits } from '../../api/permits.ts';
 import { AppError } from '../../base/app-error.ts';
 import { parsePermit, permitText } from '../../model/confine/permits.ts';
 import { type Action, managerAction } from '../action.ts';
+import { noteLinksOnNodes } from '../own-dirs/links.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import { permitRecords } from './holdings.ts';
 
@@ -14,10 +15,10 @@ export const permitActions: readonly Action[] = [
       .filter(({ key }) => (project ?? key) === key)
       .map(({ key, value }) => ({ project: key, permits: value.permits })),
   ),
-  managerAction(addPermits, async ({ records }, { project, permits: given }) => {
+  managerAction(addPermits, async (context, { project, permits: given }, { signal }) => {
     checkProjectName(project);
     const added = given.map(normalText);
-    return records.edit((table) => {
+    const result = await context.records.edit((table) => {
       const permits = [
         ...new Set([...(table.get(permitRecords, project)?.permits ?? []), ...added]),
       ].sort();
@@ -26,6 +27,15 @@ export const permitActions: readonly Action[] = [
       table.put(permitRecords, project, { permits });
       return { project, permits };
     });
+    const paths = added.flatMap((one) => /^path=(.*)$/s.exec(one)?.[1] ?? []);
+    await noteLinksOnNodes(context, {
+      projectName: project,
+      paths,
+      isVouched: true,
+      isDryRun: true,
+      signal,
+    });
+    return result;
   }),
   managerAction(removePermits, async (context, { project, permits: given }) => {
     const removed = given.map(normalText);

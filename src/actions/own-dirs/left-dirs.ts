@@ -1,9 +1,9 @@
 import type { KeptPath } from '../../api/app-backups.ts';
 import { measureOwnDirOnNode, removeOwnDirOnNode } from '../../api/own-dirs.ts';
 import { isWithin } from '../../base/absolute-path.ts';
-import { isAppError } from '../../base/app-error.ts';
+import { AppError, isAppError } from '../../base/app-error.ts';
 import { shellWord } from '../../base/shell-word.ts';
-import { object, text } from '../../base/shape.ts';
+import { number, object, text } from '../../base/shape.ts';
 import type { NodeObject } from '../../model/objects.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import { type Collection, collection } from '../../model/record.ts';
@@ -19,9 +19,9 @@ import type { Context, ManagerParts } from '../context.ts';
 type Parts = Context & Pick<ManagerParts, 'control' | 'records'>;
 
 /** By application: the own directory that `down -v` has left. The next deployment takes it back. */
-export const leftDirRecords: Collection<{ readonly dir: string }> = collection(
+export const leftDirRecords: Collection<{ readonly dir: string; readonly sinceMs: number }> = collection(
   'left-dirs',
-  object({ dir: text }),
+  object({ dir: text, sinceMs: number }),
 );
 
 const measureMsMax = 5_000;
@@ -68,6 +68,7 @@ export async function* takeBackLeftDir(
 export async function listLeftDirs(parts: Parts, signal: AbortSignal): Promise<KeptPath[]> {
   const lists = parts.queries
     .records(leftDirRecords)
+    .filter(({ key }) => !hasReturned(parts.queries, key))
     .map(({ value }) => measure(parts, value.dir, signal));
   return (await Promise.all(lists)).flat();
 }
@@ -78,7 +79,10 @@ export function ownerOfLeftDir({ queries }: Parts, name: string): string | null 
   return queries.records(leftDirRecords).find(({ value }) => value.dir === dir)?.key ?? null;
 }
 
-/** Deletes the own directory of an application that has no containers, and forgets which nodes had its data. */
+/**
+ * Deletes the own directory of an application that has no containers, and forgets which nodes had its data.
+ * Errors: ENGINE_VOLUME_IN_USE.
+ */
 export async function deleteOwnDir(
   parts: Parts,
   projectName: string,
@@ -86,11 +90,32 @@ export async function deleteOwnDir(
 ): Promise<void> {
   const { control, queries, records } = parts;
   const dir = queries.record(leftDirRecords, projectName)?.value.dir ?? dirOf(parts, projectName);
+  if (hasReturned(queries, projectName))
+    throw new AppError({
+      code: 'ENGINE_VOLUME_IN_USE',
+      message: `${dir} is not deleted, because ${projectName} has been deployed again`,
+      hint: `to give up its data, remove it first: flotilla compose -p ${projectName} down -v`,
+    });
   for (const node of holdersOf(parts, dir)) {
     await parts.node(node.id).call(removeOwnDirOnNode, { body: { dir } }, signal);
     await control.updateNode(node.id, { forgottenData: pathsIn(node, dir) });
   }
   await records.edit((table) => table.remove(leftDirRecords, projectName));
+}
+
+/** Whether the application was deployed after it had left its directory. An older leader keeps the record then. */
+export function hasReturned(queries: Parts['queries'], projectName: string): boolean {
+  const leftMs = queries.record(leftDirRecords, projectName)?.value.sinceMs ?? Infinity;
+  const deployedMs = [
+    ...queries.services(projectName).map((one) => one.createdMs),
+    ...queries.all('revision').flatMap((one) => (one.projectName === projectName ? one.createdMs : [])),
+    ...queries
+      .all('node')
+      .flatMap(({ data = [] }) =>
+        data.flatMap((one) => (one.projectName === projectName ? one.sinceMs : [])),
+      ),
+  ];
+  return deployedMs.some((one) => one > leftMs);
 }
 
 function dirOf(parts: Parts, projectName: string): string {
@@ -127,9 +152,11 @@ async function measure(parts: Parts, dir: string, signal: AbortSignal): Promise<
 }
 
 /** Returns false while a manager is too old for records. */
-async function record({ records }: Parts, projectName: string, dir: string): Promise<boolean> {
+async function record({ clock, records }: Parts, projectName: string, dir: string): Promise<boolean> {
   try {
-    await records.edit((table) => table.put(leftDirRecords, projectName, { dir }));
+    await records.edit((table) =>
+      table.put(leftDirRecords, projectName, { dir, sinceMs: clock.nowMs() }),
+    );
     return true;
   } catch (error) {
     if (isAppError(error, 'MANAGER_FEATURE_LEVEL')) return false;

@@ -22,6 +22,8 @@ type Question = {
   /** The directory that a deployment is about to give the application. */
   readonly ownDir?: string | undefined;
   readonly paths: readonly string[];
+  /** An admin is adding the permits for these paths. */
+  readonly isVouched?: boolean;
   readonly isDryRun: boolean;
   readonly signal: AbortSignal;
 };
@@ -117,12 +119,13 @@ export async function noteLinksOnNodes(parts: Parts, question: Question): Promis
   const nodes = queries.all('node');
   const usedOn = (nodeId: string): string[] =>
     inDir((queries.get('node', nodeId)?.data ?? []).map((one) => one.source));
-  const permits = permitsOf(parts, projectName).filter((one) => one.kind.startsWith('path'));
+  const permits = permitsOf(parts, projectName).filter((one) => one.kind === 'path');
   const body = {
     dir,
     isToGuard: guardedDir !== undefined,
     wanted,
     permitted: inDir(permits.map((one) => one.value)),
+    isVouched: question.isVouched === true,
     isDryRun,
   };
   const answers = answersOf(

@@ -5,7 +5,7 @@ import type { DiskShare } from '../../model/disk-usage.ts';
 import { measureOwnDir, ownDirNames, removeOwnDir, untrustedPaths } from '../../os/paths/own-dir.ts';
 import { type Action, action } from '../action.ts';
 import type { Context } from '../context.ts';
-import { leftDirRecords } from './left-dirs.ts';
+import { hasReturned, leftDirRecords } from './left-dirs.ts';
 
 /** What a node does with the own directories of applications. */
 export const ownDirActions: readonly Action[] = [
@@ -35,7 +35,8 @@ export async function ownDirUsage({ daemon, queries, manager }: Context): Promis
   for (const name of ownDirNames(parent)) {
     const { fileCount, sizeBytes } = await measureOwnDir(`${parent}/${name}`);
     if (fileCount === 0) continue;
-    const isLeft = manager !== null && queries.record(leftDirRecords, name) !== null;
+    const isLeft =
+      manager !== null && queries.record(leftDirRecords, name) !== null && !hasReturned(queries, name);
     usage.totalCount += 1;
     usage.sizeBytes += sizeBytes;
     if (isLeft) usage.reclaimableBytes += sizeBytes;

@@ -4,10 +4,12 @@ import { isWithin } from '../../base/absolute-path.ts';
 import { assert } from '../../base/assert.ts';
 import { AppError } from '../../base/app-error.ts';
 import { cleanPath } from '../../base/clean-path.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { changeMode, makeDirAt, openAt, openFlags, openInside, resolve } from '../fd-ops.ts';
 import { errorName } from '../libc.ts';
 import { removeTree } from '../files.ts';
-import { isSymlinkSync, listDirSync, pathExistsSync } from '../sync-files.ts';
+import { listMounts } from '../mount.ts';
+import { isSymlinkSync, listDirSync, pathExistsSync, resolvedPath } from '../sync-files.ts';
 import { measureTrees } from '../tree-size.ts';
 import { markOf, noteLinks, notesFileOf, type PathUse, trustedExit } from './trusted-links.ts';
 
@@ -81,9 +83,23 @@ export async function measureOwnDir(dir: string): Promise<{ fileCount: number; s
   return { fileCount, sizeBytes };
 }
 
-/** Deletes the directory with its guard. It follows no link. */
-export async function removeOwnDir(dir: string): Promise<void> {
+/**
+ * Deletes the directory with its guard. It follows no link. Errors: ENGINE_VOLUME_IN_USE if something is mounted in it,
+ * because that would be emptied, too.
+ */
+export async function removeOwnDir(
+  dir: string,
+  mounts: readonly { readonly target: string }[] = listMounts(),
+): Promise<void> {
   assert(/\/projects\/[^/.]+$/.test(dir), `${dir} is not the directory of an application`);
+  const real = `${resolvedPath(dirname(dir)) ?? dirname(dir)}/${basename(dir)}`;
+  const mounted = mounts.find(({ target }) => isWithin(real, target))?.target;
+  if (mounted !== undefined)
+    throw new AppError({
+      code: 'ENGINE_VOLUME_IN_USE',
+      message: `${dir} is not deleted, because a file system is mounted at ${mounted}`,
+      hint: `unmount it first, which keeps its files: umount ${shellWord(mounted)}`,
+    });
   for (const path of [dir, notesFileOf(dir), markOf(dir)]) await removeTree(path);
 }
 

@@ -6,7 +6,8 @@ import { endOfLinks, makeDirSync, readTextSync, replaceFileSync, resolvedPath } 
 /*
  * Which links may lead out of an application's own directory: those that an admin has made, for example to keep data on
  * another disk. Containers and deployers can make links, too, but only below a path that was mounted or sent to. So a
- * node notes those paths, and where each link that it trusts leads.
+ * node notes those paths, and where each link that it trusts leads. A deployment only notes links that are older than
+ * the guard. A newer one is only noted by `permit add`.
  */
 
 /** A path that leads out of the directory, and the place without links at which it ends. */
@@ -24,7 +25,10 @@ export type PathUse = {
   readonly wanted: readonly string[];
   /** Those that containers have mounted so far. */
   readonly used: readonly string[];
+  /** Those with a permit for writing. */
   readonly permitted: readonly string[];
+  /** An admin is adding the permits for the wanted paths right now, and so vouches for their links. */
+  readonly isVouched: boolean;
   /** Nothing is mounted or sent yet. */
   readonly isDryRun: boolean;
 };
@@ -60,17 +64,21 @@ export function noteLinks(
 ): readonly string[] {
   const before = readNotes(dir);
   const exposed = [...new Set([...(before?.exposed ?? []), ...use.used])];
-  const exitOf = (path: string): Exit | null => {
-    const above = exposed.filter((one) => one !== path && isWithin(one, path));
-    const isPermitted = use.permitted.includes(path);
-    if (isPermitted && above.every((one) => use.permitted.includes(one)) && leadsOut(path))
-      return { path, target: endOf(path) };
+  const isBelow = (paths: readonly string[], path: string): boolean =>
+    paths.some((one) => one !== path && isWithin(one, path));
+  const old = [...new Set([...use.used, ...use.wanted])].flatMap((path) => {
     const wasInUse = before === null && use.used.includes(path);
-    return isPermitted || wasInUse || above.length === 0 ? oldExit(dir, path) : null;
-  };
-  const found = [...new Set([...use.used, ...use.wanted])].flatMap((path) => exitOf(path) ?? []);
+    // A deployer could send links to a permitted path without mounting it.
+    const isOutOfReach = !isBelow([...exposed, ...use.permitted], path);
+    return use.permitted.includes(path) || wasInUse || isOutOfReach ? (oldExit(dir, path) ?? []) : [];
+  });
+  const vouched = (use.isVouched ? use.wanted : [])
+    .filter((path) => !isBelow(exposed, path) && leadsOut(path))
+    .map((path) => ({ path, target: endOf(path) }));
+  // Only an admin changes the target that was noted for a link.
+  const exits = [...old, ...(before?.exits ?? []), ...vouched];
   const notes: Notes = {
-    exits: [...new Map([...(before?.exits ?? []), ...found].map((one) => [one.path, one])).values()],
+    exits: [...new Map(exits.map((one) => [one.path, one])).values()],
     exposed: use.isDryRun ? exposed : [...new Set([...exposed, ...use.wanted])],
   };
   const isEmpty = notes.exits.length + notes.exposed.length === 0;

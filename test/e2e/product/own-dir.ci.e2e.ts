@@ -98,16 +98,18 @@ test('`down -v` names the directory that stays, which is listed and can be delet
   await follow('gone', { ...fileOf(1, './data:/data'), 'data/seed': 'seed' });
   await ok('compose -p gone down -v');
   expect(await ok('git sync gone')).toContain('starts with the files that `down -v` has left');
-  expect(await ok('volume ls --kept -q')).toBe('');
+  expect(await ok('volume ls --kept')).not.toContain(ownDir('gone'));
 
   await ok('git rm gone');
   const [, removal] = /to delete them: flotilla (.*)/.exec(
     (await run('compose -p gone down -v')).stderr,
   );
-  expect(await ok('volume ls --kept -q')).toBe(`${ownDir('gone')}\n`);
+  expect(await ok('volume ls --kept')).toContain(ownDir('gone'));
+  expect(await ok('volume ls --kept -q')).toBe('');
   expect(await ok('system df')).toMatch(/Application Files .* 4B/);
   await ok(removal);
-  expect([existsSync(ownDir('gone')), await ok('volume ls --kept -q')]).toEqual([false, '']);
+  expect(existsSync(ownDir('gone'))).toBe(false);
+  expect(await ok('volume ls --kept')).not.toContain(ownDir('gone'));
 }, 120_000);
 
 test("a deployer learns that a path's data lies elsewhere, and a viewer that the override file is hidden", async () => {

@@ -73,7 +73,7 @@ export async function confined<Given extends Deployment & Pick<PreparedDeploymen
   return confineDeployment(context, { ...deployment, isConfined: true }, caller);
 }
 
-/** Guards an application's own directory once a container can make links at its top, where old ones are trusted. */
+/** Guards the application's directory if a service mounts all of it, because that service could create links there. */
 function guardedIfMounted<Given extends Deployment>(context: ManagerContext, deployment: Given): Given {
   const { name, services } = deployment.project;
   const ownDir = defaultDirOf(context, name);

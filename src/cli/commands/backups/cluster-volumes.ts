@@ -35,10 +35,11 @@ export async function listOnAllNodes(
   options: Parsed['options'],
 ): Promise<void> {
   const isKept = options['kept'] === true;
+  const isQuiet = options['quiet'] === true;
   const volumes = await (await context.daemon()).call(listClusterVolumes, {});
   const all = [
     ...volumes,
-    ...(isKept ? await keptPaths(context) : options['quiet'] === true ? [] : await copiedPaths(context)),
+    ...(isKept ? await keptPaths(context, isQuiet) : isQuiet ? [] : await copiedPaths(context)),
   ];
   const listed = all.filter(
     (one) => matchesVolume(one, filters) && (isKept ? isOldCopy(one) : !isSetAside(one)),
@@ -56,10 +57,13 @@ export async function listOnAllNodes(
   );
 }
 
-/** Only admins see them, and a leader of version 0.4.0 keeps no record of them. */
-async function keptPaths(context: CliContext): Promise<ClusterVolume[]> {
+/**
+ * Lists the kept paths. Only admins see them, and a leader of version 0.4.0 keeps no record of them. `--quiet` leaves
+ * out the directories of removed applications, which are no copies, because scripts pass its names to `volume rm`.
+ */
+async function keptPaths(context: CliContext, isQuiet: boolean): Promise<ClusterVolume[]> {
   const all = await (await context.daemon()).call(listKeptPaths, {}).catch(noneIfUnanswered);
-  return all.map(keptPathAsVolume);
+  return all.filter(({ name, path }) => !isQuiet || name !== path).map(keptPathAsVolume);
 }
 
 /** The paths that get standby copies. `--quiet` leaves them out, because scripts pass its names to `volume rm`. */
