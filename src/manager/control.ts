@@ -27,6 +27,7 @@ import {
   type RemovalOptions,
 } from '../cluster/decide/nodes.ts';
 import { decideContainerUpdate } from '../cluster/decide/container-update.ts';
+import { refuseSecondServers } from '../cluster/decide/locations/second-servers.ts';
 import { severalWriterWarnings } from '../cluster/decide/locations/several-writers.ts';
 import { resultOf } from '../cluster/decide/ended-tasks.ts';
 import {
@@ -255,6 +256,7 @@ export function createControl(options: {
     scale: (one) =>
       changeServices({ ...one, services: Object.keys(one.replicas) }, (view) => {
         const changes = decideScale(view, one);
+        refuseSecondServers(view, changes);
         const warnings = severalWriterWarnings(view, changes, one.replicas).map(warningOf);
         return { changes, services: Object.keys(one.replicas).sort(), warnings };
       }),
@@ -311,6 +313,7 @@ export function createControl(options: {
 function starting(view: View, decision: Decision): Decision {
   refuseGoneOwners(view, decision.changes);
   refuseStoppedOwners(view, decision.changes);
+  refuseSecondServers(view, decision.changes);
   return decision;
 }
 

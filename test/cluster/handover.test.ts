@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { programVersion } from '../../src/base/version.ts';
+import { decideStart, decideStop } from '../../src/cluster/decide/commands.ts';
+import { refuseSecondServers } from '../../src/cluster/decide/locations/second-servers.ts';
 import { explainService } from '../../src/cluster/decide/why.ts';
+import { isDatabaseMount } from '../../src/model/data/database-files.ts';
 import { fc } from '../property.ts';
 import { dependsOn, deployment, service, World } from './world.ts';
 
@@ -115,6 +118,93 @@ test('a database is refused while the service that gives up its files is left ou
   const next = { app: service(), db: postgres(volume('one')) };
   expect(world.up(fileOf(next, { services: ['db'] })).isRefused).toBe(true);
   expect(world.up(fileOf(next)).isRefused).toBe(false);
+});
+
+const db = postgres(path('/srv/db'));
+const stop = (world, ...services) => {
+  world.decide((view) => decideStop(view, { projectName: 'shop', services, stopGraceMs: null }));
+  world.settle();
+};
+const start = ({ view }, ...services) =>
+  refuseSecondServers(view, decideStart(view, { projectName: 'shop', services }).changes);
+
+test('a renamed database that was only created does not start beside its former self', () => {
+  const world = worldWith({ db });
+  expect(world.up(fileOf({ postgres: db }, { noStart: true })).isRefused).toBe(false);
+  world.settle();
+  expect(() => start(world, 'postgres')).toThrow(
+    'second database server on /srv/db, where shop-db-1 runs',
+  );
+  expect(world.up(fileOf({ postgres: db })).isRefused).toBe(true);
+  stop(world, 'db');
+  expect(() => start(world)).toThrow('both start a database server');
+  expect(world.up(fileOf({ postgres: db })).isRefused).toBe(false);
+  world.settle();
+  expect(() => start(world, 'db')).toThrow('where shop-postgres-1 runs');
+});
+
+test.for([
+  [{}, true],
+  [{ command: ['-c', 'fsync=off'] }, true],
+  [{ command: ['sh', '-c', 'chown postgres /x && exec postgres'] }, true],
+  [{ image: 'postgis/postgis', volumes: [path('/srv/db', pgdata)] }, true],
+  [{ command: ['pg_dump', '-U', 'postgres'] }, false],
+  [{ command: ['postgres', '--version'] }, false],
+  [{ entrypoint: ['/backup.sh'] }, false],
+  [{ image: 'prodrigestivill/postgres-backup-local' }, false],
+  [{ environment: { PGDATA: `${pgdata}/other` } }, false],
+  [{ image: 'redis', volumes: [path('/srv/db', '/data')] }, false],
+  [{ volumes: [path('/srv/db2', pgdata)] }, false],
+])(
+  'another application with %j on the files of a running server is refused: %s',
+  ([fields, isRefused]) => {
+    const world = worldWith({ db });
+    const decision = world.up(deployment({ db: { ...db, ...fields } }, { name: 'store' }));
+    expect(decision.isRefused).toBe(isRefused);
+    if (isRefused) expect(decision.diagnostics[0].hint).toContain('flotilla compose -p shop stop db');
+  },
+);
+
+test('two servers that run on one directory already are updated, and come back after a reboot', () => {
+  const always = { ...db, restart: 'always' };
+  const world = worldWith({ a: always, b: always });
+  expect(world.up(fileOf({ a: always, b: { ...always, command: ['-N', '9'] } })).isRefused).toBe(false);
+  world.settle();
+  world.reboot();
+  world.settle();
+  expect(world.show().match(/running\/running/g)).toHaveLength(2);
+});
+
+test('a sidecar with the image and the files of a database can be renamed', () => {
+  const sidecar = { ...db, command: ['sleep', '1d'] };
+  const world = worldWith({ db, backup: sidecar });
+  expect(world.up({ ...fileOf({ db, saver: sidecar }), foundDatabases: ['/srv/db'] }).isRefused).toBe(
+    false,
+  );
+});
+
+test('a deployment that hands over a database warns while a manager would not wait', () => {
+  const world = new World({ daemonVersion: '0.5.0' });
+  world.up(fileOf({ db }));
+  world.settle();
+  const { isRefused, diagnostics } = world.up(fileOf({ postgres: db }, { removeOrphans: true }));
+  expect([isRefused, diagnostics[0].message]).toEqual([
+    false,
+    expect.stringContaining('needs version 0.6'),
+  ]);
+});
+
+test.for([
+  ['postgres', '/pgdata', true],
+  ['postgres:18', '/var/lib/postgresql', true],
+  ['bitnami/postgresql', '/bitnami/postgresql', true],
+  ['mongo', '/data/db', true],
+  ['postgres', '/backup-data', false],
+  ['postgres', '/var/lib/postgresql/backups', false],
+  ['mysql', '/var/lib/mysql-files', false],
+  ['mongo-express', '/data', false],
+])('%s keeps a database at %s: %s', ([image, target, isDatabase]) => {
+  expect(isDatabaseMount(image, target)).toBe(isDatabase);
 });
 
 test('however data moves between services, it never has two of them, and every service starts', () => {

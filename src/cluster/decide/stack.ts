@@ -23,6 +23,7 @@ import { withChosenPorts } from './chosen-ports.ts';
 import { versionFor } from './updates/deployed-version.ts';
 import { withoutUnmetConstraints } from './stacks/laptop-constraints.ts';
 import { severalWriterWarnings } from './locations/several-writers.ts';
+import { checkSecondServers } from './locations/second-servers.ts';
 import { checkStayingWriters } from './locations/staying-writers.ts';
 import { checkPathChanges } from './locations/changed-paths.ts';
 import { chooseHome } from './locations/home.ts';
@@ -206,6 +207,8 @@ export function decideStack(
       : []),
   ];
   const rivals = checkStayingWriters(view, deployment, changes);
+  if (rivals.every((one) => one.severity !== 'error'))
+    rivals.push(...checkSecondServers(view, changes, { isDeployment: true }));
   if (rivals.some((one) => one.severity === 'error'))
     return { isRefused: true, changes: [], diagnostics: rivals, services: [] };
   const isRecorded = deployment.isReturn !== true;

@@ -1,6 +1,6 @@
 /**
  * Recognizes a database's files. Two servers must never write to them at once, and a laptop doesn't send them unasked.
- * They are known by their names and first bytes. Where nobody can look at them, the image that mounts them tells.
+ * They are known by their names and first bytes. If the files can't be read, the image and the mount's target decide.
  */
 
 /** An entry of a directory. `head`: the first `headBytes` of a file, in latin1; empty for anything else. */
@@ -24,6 +24,8 @@ const directorySigns: Readonly<Record<string, readonly RegExp[]>> = {
   RabbitMQ: [/^schema\.DAT$/],
   Prometheus: [/^chunks_head$/, /^wal$/],
   etcd: [/^snap$/, /^wal$/],
+  LMDB: [/^data\.mdb$/],
+  MinIO: [/^\.minio\.sys$/],
 };
 
 /** The first bytes of the files of SQLite, Redis, Valkey, DuckDB, H2 and bbolt. */
@@ -50,18 +52,50 @@ export function databaseFilesAmong(files: readonly ListedFile[]): string[] {
   );
 }
 
-const databaseProgram = new RegExp(
-  'postg(?!rest)|pgvector|timescale|mysql|mariadb|percona|mongo|redis|valkey|keydb|clickhouse|elasticsearch|' +
-    'opensearch|influx|couchdb|cassandra|neo4j|rabbitmq|etcd|prometheus',
-);
+/** By the format of their files: the names of images, and their data directories beside those of Bitnami. */
+const families = {
+  postgres: [
+    /postg(?!rest)|pgvector|timescale/,
+    /^(?:\/var\/lib\/(?:postgresql|pgsql)(?:\/\d+)?(?:\/data|\/docker|\/main)?(?:\/pgdata)?|(?:\/home\/postgres)?\/pgdata(?:\/data)?)$/,
+  ],
+  mongo: [/mongo/, /^\/data(?:\/db|\/configdb)?$/],
+  mysql: [/mysql|mariadb|percona/, /^\/var\/lib\/mysql(?:\/data)?$/],
+  redis: [/redis|valkey|keydb/, /^(?:\/data|\/var\/lib\/redis)$/],
+  clickhouse: [/clickhouse/, /^\/var\/lib\/clickhouse$/],
+  elasticsearch: [/elasticsearch|opensearch/, /^\/usr\/share\/\w+\/data$/],
+  influxdb: [/influx/, /^\/var\/lib\/influxdb\d?(?:\/data)?$/],
+  couchdb: [/couchdb/, /^\/opt\/couchdb\/data$/],
+  cassandra: [/cassandra/, /^\/var\/lib\/cassandra(?:\/data)?$/],
+  neo4j: [/neo4j/, /^(?:\/var\/lib\/neo4j)?\/data$/],
+  rabbitmq: [/rabbitmq/, /^\/var\/lib\/rabbitmq(?:\/mnesia)?$/],
+  etcd: [/etcd/, /^(?:\/var\/lib\/etcd|\/etcd-data|\/data)$/],
+  prometheus: [/prometheus/, /^(?:\/prometheus(?:\/data)?|\/var\/lib\/prometheus|\/data)$/],
+} as const;
+
+const bitnamiDir = /^\/bitnami(?:\/[^/]+(?:\/data)?)?$/;
+/** Images that only have a database in their name. */
+const toolNames = /backup|dump|exporter|express|admin|commander|insight|dashboards|sentinel|client/;
+
+/** The format of the files of a well-known database's image, such as `mysql` for MariaDB; null for other images. */
+export function databaseFamilyOf(image: string): string | null {
+  return familyOf(image)?.[0] ?? null;
+}
 
 export function isDatabaseImage(image: string): boolean {
-  return databaseProgram.test(programOf(image));
+  return familyOf(image) !== undefined;
 }
 
 /** Whether a well-known database keeps its files at this target. Its directories for dumps and scripts don't count. */
 export function isDatabaseMount(image: string, target: string): boolean {
-  return isDatabaseImage(image) && /^\/(?:data|var\/lib|bitnami|prometheus)(?:\/|$)|data$/.test(target);
+  const dirs = familyOf(image)?.[1][1];
+  const dir = target.replace(/\/+$/, '');
+  return dirs !== undefined && (dirs.test(dir) || bitnamiDir.test(dir));
+}
+
+function familyOf(image: string): [string, readonly [RegExp, RegExp]] | undefined {
+  const program = programOf(image);
+  if (toolNames.test(program)) return undefined;
+  return Object.entries(families).find(([, [names]]) => names.test(program));
 }
 
 /** The name of an image without its registry, its owner and its tag. */

@@ -17,7 +17,7 @@ import { placesGivenUp, placesWritten, touches, type WrittenPlace } from './writ
 export type DepartingWriter = {
   readonly task: TaskObject;
   readonly place: WrittenPlace;
-  /** Its end waits for no update. */
+  /** It is already being stopped or removed. */
   readonly isEnding: boolean;
 };
 

@@ -2,7 +2,7 @@ import { isWithin } from '../../../base/absolute-path.ts';
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import { select } from '../../../graph/selection.ts';
 import type { ContestedData } from '../../../model/data/data-record.ts';
-import { isDatabaseMount } from '../../../model/data/database-files.ts';
+import { serverFilesIn } from '../../../model/data/database-server.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
@@ -25,8 +25,8 @@ import {
  * would wait for ever (handover.ts), so it is refused for a database's files, and starts with a warning for other data.
  */
 
-/** `orphan`: the file lacks it. `disabled`: its profile is not active. `skipped`: the command doesn't update it. */
-type Reason = 'orphan' | 'disabled' | 'skipped';
+/** `orphan`: the file lacks it. `skipped`: the command doesn't update it. */
+type Reason = 'orphan' | 'skipped';
 
 type Rivalry = ContestedData & {
   readonly staying: ServiceObject;
@@ -88,7 +88,7 @@ function rivalriesOf(view: View, deployment: PreparedDeployment): Rivalry[] {
   });
 }
 
-/** Why the deployment leaves a service as it is; null if it updates or removes the service. */
+/** Why the deployment leaves a service as it is; null if it updates or removes the service, or has no say in it. */
 function reasonToStay(
   { name, desired, run, spec }: ServiceObject,
   { project, options, disabledServices = [] }: PreparedDeployment,
@@ -99,7 +99,8 @@ function reasonToStay(
   if (project.services[name] === spec) return null;
   if (Object.hasOwn(project.services, name))
     return selected.has(name) && !options.noRecreate ? null : 'skipped';
-  if (disabledServices.includes(name)) return 'disabled';
+  // The file may well mean a service of another profile to share the data.
+  if (disabledServices.includes(name)) return null;
   return options.removeOrphans ? null : 'orphan';
 }
 
@@ -112,17 +113,16 @@ function runningNodeIds(view: View, { id }: ServiceObject): string[] {
 function judge(view: View, deployment: PreparedDeployment, rivalry: Rivalry): Diagnostic[] {
   const { project, options } = deployment;
   const { staying, reason, oldPlace, newName, newPlace } = rivalry;
-  const isOldServer = isDatabaseMount(staying.spec.image ?? '', oldPlace.target);
-  const isNewServer = isDatabaseMount(project.services[newName]?.image ?? '', newPlace.target);
-  // The file may well mean a service of another profile to share the data.
-  if (reason === 'disabled' && !(isOldServer && isNewServer)) return [];
-  const isDatabase = isOldServer || isNewServer || hasFoundDatabase(view, deployment, rivalry);
+  const newSpec = project.services[newName];
+  const isDatabase =
+    serverFilesIn(staying.spec, oldPlace) !== null ||
+    (newSpec !== undefined && serverFilesIn(newSpec, newPlace) !== null) ||
+    hasFoundDatabase(view, deployment, rivalry);
   const before = projectGraph(view, project.name).services.get(newName);
   const isNewWriter =
     before === undefined ||
     before.desired === 'removed' ||
-    !touches(placesWritten(view, before), oldPlace) ||
-    (isNewServer && runningNodeIds(view, before).length === 0);
+    !touches(placesWritten(view, before), oldPlace);
   if (!isNewWriter && !isDatabase) return [];
   const harm = isDatabase ? ", and two writers can destroy a database's files" : '';
   return [
@@ -138,7 +138,10 @@ function judge(view: View, deployment: PreparedDeployment, rivalry: Rivalry): Di
   ];
 }
 
-/** A database that a third service has mounted by itself, such as `./pgdata` below `.`, belongs to neither rival. */
+/**
+ * Whether a node has found a database of the rivals. It belongs to neither if a third service is its server, or has
+ * mounted it by itself, such as `./pgdata` below `.`.
+ */
 function hasFoundDatabase(
   view: View,
   { project, foundDatabases = [] }: PreparedDeployment,
@@ -146,8 +149,13 @@ function hasFoundDatabase(
 ): boolean {
   const ofOthers = servicesOfProject(view, project.name)
     .filter(({ name }) => name !== staying.name && name !== newName)
-    .flatMap((one) => placesWritten(view, one))
-    .filter((one) => one.source !== source && isWithin(source, one.source));
+    .flatMap((other) =>
+      placesWritten(view, other).filter(
+        (one) =>
+          serverFilesIn(other.spec, one) !== null ||
+          (one.source !== source && isWithin(source, one.source)),
+      ),
+    );
   return foundDatabases.some(
     (found) => isWithin(source, found) && !ofOthers.some((one) => isWithin(one.source, found)),
   );
@@ -155,13 +163,11 @@ function hasFoundDatabase(
 
 const situations: Readonly<Record<Reason, string>> = {
   orphan: 'is no longer in the file but still runs',
-  disabled: 'is in no active profile but still runs',
   skipped: 'keeps running with its former mounts',
 };
 
 function hintFor(reason: Reason, { name, projectName }: ServiceObject): string {
   if (reason === 'orphan')
     return `to remove ${name} first, run the command again with --remove-orphans (stack deploy: --prune)`;
-  const stop = `stop it first: flotilla compose -p ${projectName} stop ${name}`;
-  return reason === 'skipped' ? `update ${name} in the same command, or ${stop}` : stop;
+  return `update ${name} in the same command, or stop it first: flotilla compose -p ${projectName} stop ${name}`;
 }

@@ -4,6 +4,7 @@ import { boundDevice } from '../../../model/machine-survey.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import type { Project, Service } from '../../../model/project.ts';
 import { volumesSourcesOf } from '../../../model/services/borrowed.ts';
+import { scopedName } from '../../../model/services/names.ts';
 import { allOf, get, type View } from '../../state/view.ts';
 import { projectGraph } from '../facts.ts';
 import { isDeclaredShared, isOverlapping } from './mounts.ts';
@@ -26,8 +27,8 @@ type Writer = {
 
 /** Lists what a stored version of a service writes to, also through `volumes_from`. */
 export function placesWritten(view: View, service: ServiceObject): WrittenPlace[] {
-  const writerOf = ({ name, spec, refs }: ServiceObject): Writer => ({
-    name,
+  const writerOf = ({ projectName, name, spec, refs }: ServiceObject): Writer => ({
+    name: scopedName(projectName, name),
     spec,
     volumeOf: (key) => get(view, 'volume', refs.volumes[key] ?? ''),
   });
@@ -46,7 +47,7 @@ export function placesWrittenInFile(view: View, project: Project, serviceName: s
   };
   return [serviceName, ...lenderNames(project.services[serviceName] ?? {})].flatMap((name) => {
     const spec = project.services[name];
-    return spec === undefined ? [] : placesOf({ name, spec, volumeOf });
+    return spec === undefined ? [] : placesOf({ name: scopedName(project.name, name), spec, volumeOf });
   });
 }
 

@@ -1,0 +1,157 @@
+import type { Diagnostic } from '../../../base/diagnostic.ts';
+import { refusalOf } from '../../../base/refusal.ts';
+import { databaseFamilyOf, isDatabaseImage } from '../../../model/data/database-files.ts';
+import { serverFilesIn } from '../../../model/data/database-server.ts';
+import { clusterGap } from '../../../model/node-version.ts';
+import type { ServiceObject } from '../../../model/objects.ts';
+import { isStandalone } from '../../../model/standalone.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
+import type { Change } from '../../../model/transaction.ts';
+import { applyChanges } from '../../state/apply.ts';
+import { isAlive } from '../../state/node-use.ts';
+import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
+import { isAtRest, isLeaving } from '../facts.ts';
+import { possibleNodes } from '../schedule/schedule.ts';
+import { problem } from '../stack-objects.ts';
+import { placesWritten, placeText, type WrittenPlace } from './written-places.ts';
+
+/*
+ * No command starts a database server on the files that the server of another service runs on, in any application.
+ * Only commands are checked, so a server that runs already is still updated and restarted, also after a reboot.
+ */
+
+/** `files`: see `serverFilesIn`. */
+type Server = { readonly service: ServiceObject; readonly place: WrittenPlace; readonly files: string };
+
+/**
+ * Returns the errors and warnings for the servers that these changes start. `isDeployment`: a compose file asks for
+ * them, so two that start together only get a warning.
+ */
+export function checkSecondServers(
+  view: View,
+  changes: readonly Change[],
+  { isDeployment }: { readonly isDeployment: boolean },
+): Diagnostic[] {
+  const ids = changedDatabaseIds(view, changes);
+  if (ids.length === 0) return [];
+  const next = applyChanges(view, { ...view, changes }).view;
+  const running = allOf(view, 'service')
+    .flatMap((one) => serversOf(view, one))
+    .filter((one) => activeTasks(view, one.service).length > 0);
+  const starting = ids
+    .flatMap((id) => wantedServers(next, id))
+    .filter(
+      ({ service, files }) =>
+        !running.some((one) => one.service.id === service.id && one.files === files),
+    );
+  return starting.flatMap((server, index) => {
+    const isRival = (other: Server): boolean =>
+      other.files === server.files &&
+      other.service.id !== server.service.id &&
+      (!server.place.isLocalPath || shareNode(next, server.service, other.service));
+    const rivals = running.filter(isRival);
+    const staying = rivals.find((one) => !isAwaited(next, one, server));
+    if (staying !== undefined) return refusal(view, server, staying);
+    const twin = starting.slice(0, index).find(isRival);
+    if (twin !== undefined) return startTogether(server, twin, isDeployment);
+    return rivals.length > 0 ? olderManagerWarning(view, server) : [];
+  });
+}
+
+/** The same for a command that starts stored services. Errors: CLUSTER_SEVERAL_WRITERS. */
+export function refuseSecondServers(view: View, changes: readonly Change[]): void {
+  const found = checkSecondServers(view, changes, { isDeployment: false });
+  const errors = found.filter((one) => one.severity === 'error');
+  if (errors.length > 0) throw refusalOf(errors);
+}
+
+function changedDatabaseIds(view: View, changes: readonly Change[]): string[] {
+  const services = changes.flatMap((change) => {
+    const object = change.kind === 'put' ? change.object : null;
+    if (object?.kind === 'service') return object;
+    return object?.kind === 'task' ? (get(view, 'service', object.serviceId) ?? []) : [];
+  });
+  return [...new Set(services.flatMap(({ id, spec }) => (isDatabaseImage(spec.image ?? '') ? id : [])))];
+}
+
+/** A path with a template is another one in each container. */
+function serversOf(view: View, service: ServiceObject): Server[] {
+  if (!isDatabaseImage(service.spec.image ?? '')) return [];
+  return placesWritten(view, service).flatMap((place) => {
+    const files = serverFilesIn(service.spec, place);
+    return files === null || place.source.includes('{{') ? [] : { service, place, files };
+  });
+}
+
+function wantedServers(view: View, serviceId: string): Server[] {
+  const service = get(view, 'service', serviceId);
+  return service?.desired === 'running' && service.replicas > 0 ? serversOf(view, service) : [];
+}
+
+/** The tasks that have a process, or are about to get one. */
+function activeTasks(view: View, { id, desired }: ServiceObject): TaskObject[] {
+  return tasksOfService(view, id).filter(
+    (task) => isAlive(task) || (desired === 'running' && !isLeaving(task) && !isAtRest(view, task)),
+  );
+}
+
+function shareNode(view: View, left: ServiceObject, right: ServiceObject): boolean {
+  const nodeIdsOf = (service: ServiceObject): readonly string[] => {
+    const placed = tasksOfService(view, service.id).flatMap((task) => task.nodeId ?? []);
+    return placed.length > 0 ? placed : possibleNodes(view)(service);
+  };
+  const nodeIds = nodeIdsOf(left);
+  return nodeIdsOf(right).some((id) => nodeIds.includes(id));
+}
+
+/** Whether the old server gives up the files, and the new one waits for that (handover.ts). */
+function isAwaited(next: View, old: Server, { service }: Server): boolean {
+  return (
+    old.service.projectName === service.projectName &&
+    wantedServers(next, old.service.id).every((one) => one.files !== old.files)
+  );
+}
+
+function refusal(view: View, { service, place }: Server, { service: other }: Server): Diagnostic {
+  const containerName = activeTasks(view, other)[0]?.containerName ?? other.name;
+  const isContainer = other.run !== undefined || isStandalone(other.projectName);
+  const stop = isContainer
+    ? `stop ${containerName}`
+    : `compose -p ${other.projectName} stop ${other.name}`;
+  return problem({
+    code: 'CLUSTER_SEVERAL_WRITERS',
+    message:
+      `service ${service.run?.of ?? service.name} would start a second database server on ${placeText(place)}, ` +
+      `where ${containerName} runs; two servers can destroy a database's files`,
+    hint: `give it data of its own, or stop the other server first: flotilla ${stop}`,
+    path: `services.${service.name}.volumes`,
+  });
+}
+
+function startTogether({ service, place }: Server, twin: Server, isDeployment: boolean): Diagnostic {
+  // Caches may share a directory without harm.
+  const isCache = databaseFamilyOf(service.spec.image ?? '') === 'redis';
+  return problem({
+    severity: isDeployment || isCache ? 'warning' : 'error',
+    code: 'CLUSTER_SEVERAL_WRITERS',
+    message:
+      `services ${twin.service.name} and ${service.name} both start a database server on ${placeText(place)}; ` +
+      "two servers can destroy a database's files",
+    hint: 'start only one of them, or give each its own data',
+    path: `services.${service.name}.volumes`,
+  });
+}
+
+function olderManagerWarning(view: View, { service, place }: Server): Diagnostic[] {
+  const gap = clusterGap(allOf(view, 'node'), 'departingWriters');
+  if (gap === null) return [];
+  return [
+    problem({
+      severity: 'warning',
+      code: 'CLUSTER_SEVERAL_WRITERS',
+      message: `service ${service.name} takes over the database in ${placeText(place)}: ${gap.message}. ${gap.until}`,
+      hint: gap.hint,
+      path: `services.${service.name}.volumes`,
+    }),
+  ];
+}
