@@ -1,4 +1,4 @@
-import { flag, number, object, text, type ValueOf } from '../base/shape.ts';
+import { flag, number, object, optional, text, type ValueOf } from '../base/shape.ts';
 import { parentInName } from './confine/names.ts';
 import { type Collection, collection, type RecordObject } from './record.ts';
 import type { Variables } from './revisions/variables.ts';
@@ -12,6 +12,8 @@ const preview = object({
   host: text,
   createdMs: number,
   isRemoving: flag,
+  /** The directory of its writable paths. A preview of version 0.5.0 has none, and keeps anonymous volumes instead. */
+  dir: optional(text),
 });
 
 /** By the name of the preview's own application. */
@@ -24,6 +26,7 @@ export const previewsMax = 100;
 export const clusterPreviewsMax = 300;
 
 export const hostVariable = 'FLOTILLA_PREVIEW_HOST';
+export const dirVariable = 'FLOTILLA_PREVIEW_DIR';
 export const branchVariable = 'FLOTILLA_PREVIEW_BRANCH';
 
 export type PreviewLookup = {

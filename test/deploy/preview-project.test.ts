@@ -6,9 +6,12 @@ import { directory } from './revisions/rig.ts';
 
 const name = 'shop_git-preview-cart';
 
-async function previewOf(text: string, host = 'cart.example.net') {
+async function previewOf(text: string, host = 'cart.example.net', hasDir = false) {
   const cwd = directory({ 'compose.yaml': text, 'key.txt': 'key' });
-  const variables = { FLOTILLA_PREVIEW_HOST: { value: host } };
+  const variables = {
+    FLOTILLA_PREVIEW_HOST: { value: host },
+    ...(hasDir && { FLOTILLA_PREVIEW_DIR: { value: cwd } }),
+  };
   const loading = loadProject({ cwd, env: {}, projectName: name, variables }, { services: [] });
   for (;;) {
     const step = await loading
@@ -108,4 +111,11 @@ configs: {down: {content: Sorry}}`);
 
 test('without a domain, a preview has no routes', async () => {
   expect(JSON.stringify((await previewOf(routed, '')).services)).not.toContain('x-ingress');
+});
+
+test('a writable path stays in a preview with a directory, and is an anonymous volume in an older one', async () => {
+  const text = 'services: {web: {image: web, volumes: ["./data:/data"]}}';
+  const mountsOf = async (hasDir) => (await previewOf(text, '', hasDir)).services['web'].volumes;
+  expect(await mountsOf(true)).toMatchObject([{ type: 'bind' }]);
+  expect(await mountsOf(false)).toEqual([{ type: 'volume', target: '/data' }]);
 });

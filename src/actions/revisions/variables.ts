@@ -5,6 +5,7 @@ import type { RecordTable } from '../../manager/records.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
 import {
   branchVariable,
+  dirVariable,
   hostVariable,
   parentOfPreview,
   previewRecords,
@@ -38,12 +39,13 @@ export function variablesOf(queries: Pick<Queries, 'record'>, place: Place): Var
   const parent =
     (place.set ?? 'production') === 'production' ? parentOfPreview(queries, place.project) : null;
   if (parent !== null) {
-    const { host = '', branch = '' } = table.get(previewRecords, place.project) ?? {};
+    const { host = '', branch = '', dir } = table.get(previewRecords, place.project) ?? {};
     return {
       ...variablesOf(queries, { project: parent, set: 'previews' }),
       ...storedIn(table, place),
       [hostVariable]: { value: host },
       [branchVariable]: { value: branch, isOfDeployer: true },
+      ...(dir !== undefined && { [dirVariable]: { value: dir } }),
     };
   }
   const production = storedIn(table, { project: place.project });

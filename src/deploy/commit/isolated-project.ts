@@ -3,24 +3,22 @@ import { isNameOfFile, readAlone } from '../../model/data/mount-kinds.ts';
 import type { Mount, Network, Project, Service } from '../../model/project.ts';
 import { scopedName } from '../../model/services/names.ts';
 
-type Place = { readonly dir: string; readonly isOwn: boolean };
+/** `dir`: the project's directory. `isOwn`: it belongs to the copy alone, so the writable paths in it stay. */
+export type Place = { readonly dir: string; readonly isOwn: boolean };
 
 /**
  * A copy of a project that shares no volume, network, port or domain with the original: one container for each
  * service, with empty volumes. Tests and previews start from it. Without `hasEgress`, it reaches
- * nothing outside itself. `dir`: the project's directory. If that is the copy's own one, its writable paths stay.
+ * nothing outside itself.
  */
 export function isolatedProject(
   project: Project,
-  { name, hasEgress, dir }: { readonly name: string; readonly hasEgress: boolean; readonly dir: string },
+  { name, hasEgress, ...place }: Place & { readonly name: string; readonly hasEgress: boolean },
 ): Project {
   return {
     name,
     services: Object.fromEntries(
-      Object.entries(project.services).map(([key, one]) => [
-        key,
-        isolated(one, { dir, isOwn: dir.endsWith(`/projects/${name}`) }),
-      ]),
+      Object.entries(project.services).map(([key, one]) => [key, isolated(one, place)]),
     ),
     networks: ownNames<Network, Network>(
       name,

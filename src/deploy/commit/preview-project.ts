@@ -4,7 +4,7 @@ import { readRoute, routesOf } from '../../model/ingress/routes.ts';
 import type { Project, Service } from '../../model/project.ts';
 import { imageNameOf } from '../../model/services/names.ts';
 import { replicasIn } from '../../model/services/service-kinds.ts';
-import { isolatedProject, ownNames } from './isolated-project.ts';
+import { isolatedProject, ownNames, type Place } from './isolated-project.ts';
 
 /** The extensions that only concern a service's own containers. The others scale it, or copy its data. */
 const keptExtensions: readonly string[] = ['triggers', 'x-timeout', 'x-reload'];
@@ -13,8 +13,8 @@ const keptExtensions: readonly string[] = ['triggers', 'x-timeout', 'x-reload'];
  * What a preview runs in place of the project in its files: an isolated copy, with its own names for secrets, configs
  * and built images. Its routes are at and below `host`; if that is "", it has none.
  */
-export function previewProject(project: Project, host: string, dir: string = '/'): Project {
-  const copy = isolatedProject(project, { name: project.name, hasEgress: true, dir });
+export function previewProject(project: Project, host: string, place: Place): Project {
+  const copy = isolatedProject(project, { name: project.name, hasEgress: true, ...place });
   const images = imageNames(project);
   const hosts = host === '' ? new Map<string, string>() : previewHosts(project, host);
   const services = Object.entries(project.services).map(([name, given]): [string, Service] => {

@@ -25,6 +25,6 @@ export function testProject(project: Project, { service, dir, hasEgress }: Test)
   ]);
   return isolatedProject(
     { ...project, services: Object.fromEntries(services) },
-    { name: testProjectOf(project.name), hasEgress, dir },
+    { name: testProjectOf(project.name), hasEgress, dir, isOwn: false },
   );
 }

@@ -7,6 +7,7 @@ import { planPreviews } from './plan-previews.ts';
 import { clusterPreviewsMax, previewRecords, previewsUsual } from '../../../model/git-previews.ts';
 import { previewsOf, requestRun, sourceRecords, type StoredSource } from '../records.ts';
 import type { Branches } from '../remote.ts';
+import { defaultDirOf } from '../../confine/own-dir.ts';
 import type { Context } from '../../context.ts';
 
 type Found = Branches & { readonly project: string; readonly source: StoredSource };
@@ -17,7 +18,7 @@ type Found = Branches & { readonly project: string; readonly source: StoredSourc
  */
 export function followBranches(
   table: RecordTable,
-  { queries, clock, random }: Pick<Context, 'queries' | 'clock' | 'random'>,
+  { queries, clock, random, daemon }: Pick<Context, 'queries' | 'clock' | 'random' | 'daemon'>,
   { project, source: { settings }, commits, defaultBranch }: Found,
 ): readonly string[] {
   const { previews: patterns = [], previewDomain = '', previewsMax = previewsUsual } = settings;
@@ -42,7 +43,11 @@ export function followBranches(
   for (const one of plan.added) {
     const name = previewProjectOf(project, one.label);
     const preview = { ...one, id: randomId(random), host: hostOf(one.label), createdMs };
-    table.put(previewRecords, name, { ...preview, isRemoving: false });
+    table.put(previewRecords, name, {
+      ...preview,
+      isRemoving: false,
+      dir: defaultDirOf({ daemon }, name),
+    });
     requestRun(table, name, { trigger: 'add', commit: commits.get(one.branch), createdMs });
   }
   for (const one of present.filter(({ isRemoving }) => !isRemoving)) {
