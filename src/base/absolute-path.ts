@@ -12,3 +12,9 @@ export function isWithin(directory: string, path: string): boolean {
     path.startsWith(directory) && (path.length === directory.length || path[directory.length] === '/')
   );
 }
+
+/** Lists a path after its parents, from the top: `a/b` → ``, `a`, `a/b`, and `/a/b` → ``, `/a`, `/a/b`. */
+export function withParents(path: string): string[] {
+  const parts = path.split('/');
+  return [...new Set(['', ...parts.map((_, index) => parts.slice(0, index + 1).join('/'))])];
+}

@@ -7,7 +7,7 @@ import { selectedServices } from '../graph/selection.ts';
 import { serviceHash } from '../spec/hash.ts';
 import type { Loaded } from '../spec/input.ts';
 import { load } from '../spec/load.ts';
-import { hostVariable, isPreview } from '../model/git-previews.ts';
+import { dirVariable, hostVariable, isPreview } from '../model/git-previews.ts';
 import type { Reporting } from './events.ts';
 import { hasError, invalidProject, type LoadedFiles, withSources } from './project-error.ts';
 import {
@@ -60,6 +60,8 @@ export type LoadedProject = {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly secretEnvironments: Loaded['secretEnvironments'];
   readonly files: LoadedFiles;
+  /** The paths that `env_file` and `--env-file` name. */
+  readonly envFiles: readonly string[];
   /** What else a revision keeps of the loading. */
   readonly found: ProjectFiles & Pick<Loaded, 'profiles'>;
 };
@@ -114,12 +116,12 @@ export async function* loadProject(
   const preview = isPreview(inFiles.name, source.variables)
     ? await import('./commit/preview-project.ts')
     : null;
+  const dir = checkoutDir ?? loaded.workingDir;
   const project =
-    preview?.previewProject(
-      inFiles,
-      source.variables?.[hostVariable]?.value ?? '',
-      checkoutDir ?? loaded.workingDir,
-    ) ?? inFiles;
+    preview?.previewProject(inFiles, source.variables?.[hostVariable]?.value ?? '', {
+      dir,
+      isOwn: dir === source.variables?.[dirVariable]?.value,
+    }) ?? inFiles;
   // For the revision, before a build gives anyone the time to change it.
   if (found.usesDotenv) reader.readData(`${loaded.workingDir}/.env`);
   const readable = { ...loaded, readData: reader.readData };
@@ -171,6 +173,13 @@ export async function* loadProject(
     environment: Object.fromEntries(loaded.environment),
     secretEnvironments: loaded.secretEnvironments,
     files: { project, locate: loaded.locate, reader },
+    envFiles: [
+      ...found.envFiles,
+      ...loaded.envFiles,
+      ...Object.values(loaded.disabledServices).flatMap(({ env_file = [] }) =>
+        env_file.map((one) => one.path),
+      ),
+    ],
     found: { ...found, profiles: loaded.profiles },
   };
 }

@@ -55,6 +55,8 @@ export type ProjectFiles = {
   readonly given: ReadonlyMap<string, string>;
   /** Whether the project's own `.env` serves interpolation. */
   readonly usesDotenv: boolean;
+  /** The paths of the env files that serve interpolation, such as those of `--env-file`. */
+  readonly envFiles: readonly string[];
   /** The names of the variables that env files use. The loader adds those that it uses. */
   readonly used: Set<string>;
 };
@@ -107,6 +109,7 @@ export function findProject(context: ReadContext, flags: ProjectFlags): ProjectF
     typedFiles: named !== undefined || (context.env['COMPOSE_FILE'] ?? '') !== '' ? files : [],
     given: first.isListed || workingDir !== first.folder ? first.environment : shellOf(context),
     usesDotenv: !first.isListed && !isDotenvOff(context),
+    envFiles: first.paths,
     used,
   };
 }

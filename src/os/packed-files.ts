@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { gunzip, gunzipSync, gzipSync } from 'node:zlib';
 import { fileFacts, pathExists, removeTree } from './files.ts';
 import { packNamed } from './pack-folder.ts';
+import { entriesOfTar } from './tar-entries.ts';
 import { encodeTarHeader, tarBlockBytes, tarEnd, tarPadding } from './tar-header.ts';
 import { unpackInto } from './unpack-into.ts';
 
@@ -58,6 +59,12 @@ export function packTexts(texts: ReadonlyMap<string, Uint8Array>, base?: Uint8Ar
     tarEnd,
   ]);
   return { archive: gzipSync(tar), digest: digestOf(tar) };
+}
+
+/** Returns the sizes of the entries of an archive, by their names in its directory. */
+export function packedSizes(archive: Uint8Array, bytesMax: number): Map<string, number> {
+  const entries = entriesOfTar(gunzipSync(archive, { maxOutputLength: bytesMax }));
+  return new Map(entries.map((one) => [one.path.toString().slice(entryName.length + 1), one.sizeBytes]));
 }
 
 function parentOf(name: string): string {

@@ -1,7 +1,11 @@
 import { tarBlockBytes } from './tar-header.ts';
 
 /** `path`: without a slash at its end. */
-export type ListedEntry = { readonly path: Buffer; readonly isFolder: boolean };
+export type ListedEntry = {
+  readonly path: Buffer;
+  readonly isFolder: boolean;
+  readonly sizeBytes: number;
+};
 
 const nameBytesMax = 100;
 const slash = 0x2f;
@@ -21,6 +25,13 @@ export async function* withEntries(
     list(piece);
     yield piece;
   }
+}
+
+/** Lists the entries of such an archive that is in memory. */
+export function entriesOfTar(tar: Uint8Array): ListedEntry[] {
+  const entries: ListedEntry[] = [];
+  entryLister((one) => entries.push(one))(tar);
+  return entries;
 }
 
 function entryLister(onEntry: (entry: ListedEntry) => void): (piece: Uint8Array) => void {
@@ -47,10 +58,11 @@ function entryLister(onEntry: (entry: ListedEntry) => void): (piece: Uint8Array)
       return;
     }
     const path = records?.get('path') ?? nameIn(block);
-    skippedBytes = padded(Number(records?.get('size') ?? sizeBytes));
+    const contentBytes = Number(records?.get('size') ?? sizeBytes);
+    skippedBytes = padded(contentBytes);
     records = null;
     const end = path.findLastIndex((byte) => byte !== slash) + 1;
-    onEntry({ path: path.subarray(0, end), isFolder: type === folder });
+    onEntry({ path: path.subarray(0, end), isFolder: type === folder, sizeBytes: contentBytes });
   };
   return (piece) => {
     for (let at = 0; at < piece.length;) {

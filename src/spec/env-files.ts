@@ -30,6 +30,7 @@ export function resolveEnvFiles(
   const services: { [name: string]: Service } = Object.create(null);
   for (const [name, service] of Object.entries(project.services)) {
     let next = service;
+    for (const { path } of service.env_file ?? []) session.envFiles.add(path);
     const placeOf: PlaceOf = (key, index) => locate(['services', name, key, String(index)]);
     if (phases.resolveEnvironment)
       next = withEnvironment(session, next, { environment, placeOf, isUsed: Object.hasOwn(used, name) });

@@ -90,6 +90,8 @@ export type Loaded = {
   readonly files: readonly string[];
   /** Every file that was read: includes, bases of `extends`, env files. */
   readonly readFiles: readonly string[];
+  /** The paths that `env_file` names. */
+  readonly envFiles: readonly string[];
   readonly environment: ReadonlyMap<string, string>;
   /** By secret, the variables of the project that defines it. An included project has variables of its own. */
   readonly secretEnvironments: ReadonlyMap<string, ReadonlyMap<string, string>>;

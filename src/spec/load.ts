@@ -272,6 +272,7 @@ function typed(
     workingDir: input.workingDir,
     files: input.files,
     readFiles: [...session.readFiles],
+    envFiles: [...session.envFiles],
     environment,
     secretEnvironments: session.secretEnvironments,
     diagnostics: sortDiagnostics(report.diagnostics),

@@ -21,6 +21,8 @@ export type Session = {
   readonly report: Report;
   readonly needs: Map<string, Need>;
   readonly readFiles: Set<string>;
+  /** The paths that `env_file` names. */
+  readonly envFiles: Set<string>;
   /** Caches bases of `extends` by file and directory, since several services often extend the same one. */
   readonly bases: Map<string, FileModel>;
   readonly secretEnvironments: Map<string, ReadonlyMap<string, string>>;
@@ -50,6 +52,7 @@ export function newSession(input: LoadInput, phases: Phases): Session {
     report: new Report(new Origins()),
     needs: new Map(),
     readFiles: new Set(),
+    envFiles: new Set(),
     bases: new Map(),
     secretEnvironments: new Map(),
     counts: { includes: 0, copied: 0 },

@@ -4,6 +4,7 @@ import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import { type ReadMount, sourcesOf } from '../../model/data/mount-kinds.ts';
 import { fillKey, type SentEntry } from '../../model/data/sent-files.ts';
+import type { PlannedFiles } from '../../model/plan.ts';
 import { packTexts } from '../../os/packed-files.ts';
 import { trackedNames } from '../../os/paths/project-entries.ts';
 import { mountName } from '../../model/data/mount-table.ts';
@@ -17,8 +18,8 @@ import {
   reportWithheld,
   reportWithheldFromCopies,
   screenCopy,
+  type ScreenedCopy,
   screenWritable,
-  type Travelling,
 } from './laptop-files.ts';
 import { isOfProject, type Mounting, mountsOf, type Way } from './project-mounts.ts';
 import {
@@ -32,14 +33,14 @@ import {
   withContents,
 } from './sending.ts';
 import { typedEntries } from './typed-files.ts';
-import { type Screened, type Withheld, without } from './withheld.ts';
+import { type Withheld, without } from './withheld.ts';
 
 export type Delivery = {
   readonly files: Files;
   /** What has to be sent right before the deployment. */
   readonly offers: readonly Offer[];
   /** For a plan: the files of the offers, and those of a laptop's copies. */
-  readonly travelling: readonly Travelling[];
+  readonly travelling: readonly PlannedFiles[];
 };
 
 type Delivering = {
@@ -60,9 +61,9 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
   const all = mountsOf(loaded.deployment);
   const mounts = all.filter((one) => names.includes(one.serviceName));
   const { findings, withheld } = await compareWritable(delivering, way === 'checkout' ? all : mounts);
-  const copies = new Map<string, Screened>();
+  const copies = new Map<string, ScreenedCopy>();
   for (const path of isLaptop ? sourcesOf(all, 'source') : [])
-    copies.set(path, await screenCopy(loaded, path));
+    copies.set(path, await screenCopy(loaded, path, delivering.access));
   const filling = way === 'checkout' ? findings.filter((one) => hasFiles(one.offer.entries)) : [];
   const { files, unsent } = packPaths(
     [...sourcesOf(all, 'source'), ...filling.map((one) => fillKey(one.offer.path))],
@@ -93,11 +94,12 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
     ...judged.filter(({ offer }) => offers.some(({ path }) => path === offer.path)).map(travellingOf),
     ...used.map(([path, one]) => ({ path, names: one.names, isCopy: true })),
   ].filter((one) => one.names.length > 0);
-  if (isLaptop && delivering.isLenient !== true) {
-    yield* reportWithheld(loaded, withheld, delivering.access);
+  const isOnlyEdits = delivering.isLenient === true;
+  yield* reportWithheld(loaded, withheld, { access: delivering.access, isOnlyEdits });
+  if (isLaptop && !isOnlyEdits) {
     yield* reportWithheldFromCopies(
       loaded,
-      used.flatMap(([, one]) => one.withheld),
+      used.map(([, one]) => one),
     );
     yield* reportIgnored(loaded, travelling);
   }
@@ -218,15 +220,27 @@ async function offerFiles(
   };
   const unsent = whole === null ? { unsent: `it is too large, or can't be read; ${tooLarge}` } : {};
   const answers = await compare(loaded.deployment, offer, access);
-  if (answers.every(({ result }) => result?.removed.every(isWanted) !== false))
-    return { offer, answers, ...unsent };
-  // The node has got a withheld file earlier, and must not take it for one that was removed from the project.
+  const kept = new Set(
+    answers.flatMap(({ result }) => result?.removed ?? []).filter((name) => !isWanted(name)),
+  );
+  if (kept.size === 0) return { offer, answers, ...unsent };
+  // The node has got these withheld files earlier, and must not take them for files that were removed from the project.
+  const guarded = { ...offer, entries: [...offer.entries, ...[...kept].sort().map(standInFor)] };
+  const next = await compare(loaded.deployment, guarded, access);
+  if (next.every(({ result }) => result?.written.every(isWanted) !== false))
+    return { offer: guarded, answers: next, ...unsent };
+  // A node that lacks the path, or was interrupted while it wrote such a file, would write the stand-in.
   const partial = { ...offer, isComplete: false };
   return { offer: partial, answers: await compare(loaded.deployment, partial, access), ...unsent };
 }
 
+/** An entry that keeps what a node has under this name: an untracked directory replaces nothing, and never differs. */
+function standInFor(name: string): SentEntry {
+  return { name, kind: 'dir', digest: '', mode: 0o755, uid: 0, gid: 0, claim: 'untracked' };
+}
+
 /** The files of a writable path that some node is going to get. */
-function travellingOf({ offer: { path, entries }, answers }: Finding): Travelling {
+function travellingOf({ offer: { path, entries }, answers }: Finding): PlannedFiles {
   const written = new Set(answers.flatMap(({ result }) => result?.written ?? []));
   // An entry that has its content already only stands in for a withheld file.
   const names = entries.flatMap(({ kind, name, content }) =>

@@ -20,7 +20,7 @@ import { tooLarge } from './copies.ts';
 import { prepareDelivery, sendOffers } from './delivery.ts';
 import { type Mounting, mountsOf } from './project-mounts.ts';
 import { type Answer, compare, entriesAt, withContents } from './sending.ts';
-import { screen, without } from './withheld.ts';
+import { databaseDirsOf, screen, without } from './withheld.ts';
 
 /** Files that were edited after their application was deployed. */
 
@@ -111,7 +111,8 @@ export async function* sendNamedFiles(
           "a path outside the project's directory is never sent",
       });
     const name = relative(mount, path);
-    const { withheld } = screen(local);
+    const databaseDirs = databaseDirsOf(deployed).map((dir) => join(local, relative(path, dir)));
+    const { withheld } = screen(local, { databaseDirs });
     const inner = withheld.filter((one) => one.path !== local);
     const entries = entriesWithParents(local, name, without(inner, local));
     const from = local.slice(0, name === '' ? undefined : -name.length - 1);

@@ -1,48 +1,53 @@
 import { join, relative } from 'node:path';
+import { readRevision } from '../../api/revisions.ts';
+import { isWithin, withParents } from '../../base/absolute-path.ts';
+import { isAppError } from '../../base/app-error.ts';
+import { bytesFromBase64 } from '../../base/base64.ts';
+import { limits } from '../../base/limits.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { firstOf } from '../../base/units.ts';
-import { isDatabaseMount } from '../../model/data/database-files.ts';
 import { mountName } from '../../model/data/mount-table.ts';
+import type { PlannedFiles } from '../../model/plan.ts';
+import { packedSizes } from '../../os/packed-files.ts';
 import { ignoredNames, trackedNames } from '../../os/paths/project-entries.ts';
 import { statFileSync } from '../../os/sync-files.ts';
 import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { mountsOf } from './project-mounts.ts';
-import { compare } from './sending.ts';
-import { screen, type Screened, type Withheld } from './withheld.ts';
+import { compare, entriesAt } from './sending.ts';
+import { databaseDirsOf, screen, type Screened, type Withheld } from './withheld.ts';
 
 /* Decides what the mounts of a laptop's project leave out, and tells the user what stays and what travels. */
 
-/** The files of one mounted path that reach the nodes. `isCopy`: services only read the path. */
-export type Travelling = {
-  readonly path: string;
-  readonly names: readonly string[];
-  readonly isCopy: boolean;
-};
+/** `stillSent`: the paths of the databases and env files that travel, because the deployed copy has them. */
+export type ScreenedCopy = Screened & { readonly stillSent: readonly string[] };
 
 /** Each question is a call, and a project may have hundreds of small databases. */
 const askedMax = 20;
 
 /** Screens a writable path. An env file that has a mount of its own is sent anyway. */
-export function screenWritable({ deployment }: LoadedProject, path: string): readonly Withheld[] {
+export function screenWritable(
+  { deployment, envFiles }: LoadedProject,
+  path: string,
+): readonly Withheld[] {
   const mounts = mountsOf(deployment);
-  const databaseDirs = mounts
-    .filter((one) =>
-      isDatabaseMount(deployment.project.services[one.serviceName]?.image ?? '', one.target),
-    )
-    .map((one) => one.source);
-  return screen(path, databaseDirs).withheld.filter(
+  return screen(path, { databaseDirs: databaseDirsOf(deployment), envFiles }).withheld.filter(
     (one) => one.kind === 'database' || mounts.every(({ source }) => source !== one.path),
   );
 }
 
-/** Screens a path that services only read. A database there is sent if it is the mount itself, or if Git tracks it. */
+/**
+ * Screens a path that services only read. A database there is sent if it is the mount itself, or if Git tracks it. What
+ * the deployed copy has is sent again, because the application may need it.
+ */
 export async function screenCopy(
-  { deployment, source }: LoadedProject,
+  loaded: LoadedProject,
   path: string,
-): Promise<Screened> {
-  const { withheld, names } = screen(path);
+  access: Access,
+): Promise<ScreenedCopy> {
+  const { deployment, source, envFiles } = loaded;
+  const { withheld, names } = screen(path, { envFiles });
   const tracked = withheld.length === 0 ? new Set() : await trackedNames(path, source.env);
   const isSent = (one: Withheld): boolean =>
     one.kind === 'database' && (one.path === path || tracked.has(relative(path, one.path)));
@@ -54,25 +59,65 @@ export async function screenCopy(
         outer === path && mounts.some((one) => one.serviceName === serviceName && one.target === seenAt)
       );
     });
+  const others = withheld.flatMap((one) =>
+    isSent(one) ? [] : { ...one, isMountPoint: isCovered(one.path) },
+  );
+  const sizes =
+    others.length === 0 ? new Map<string, number>() : await deployedSizes(loaded, path, access);
+  // An empty entry may only stand in for a withheld file, so it doesn't let a full one through.
+  const isDeployed = (one: Withheld): boolean =>
+    sizes.entries().some(([name, sizeBytes]) => sizeBytes > 0 && isWithin(one.path, join(path, name))) ||
+    (one.isMountPoint !== true &&
+      sizes.has(relative(path, one.path)) &&
+      statFileSync(one.path)?.sizeBytes === 0);
+  const stillSent = others.filter(isDeployed);
   return {
-    withheld: withheld.flatMap((one) =>
-      isSent(one) ? [] : { ...one, isMountPoint: isCovered(one.path) },
-    ),
-    names: [...names, ...withheld.filter(isSent).map((one) => relative(path, one.path))],
+    withheld: others.filter((one) => !stillSent.includes(one)),
+    names: [
+      ...names,
+      ...[...withheld.filter(isSent), ...stillSent].map((one) => relative(path, one.path)),
+    ],
+    stillSent: stillSent.map((one) => one.path),
   };
 }
 
-/** Names what is withheld from writable paths, unless the nodes have files of their own there. */
+/** The sizes of the files in the deployed copy of a path, which may have come from another directory. */
+async function deployedSizes(
+  { deployment: { project, workingDir } }: LoadedProject,
+  path: string,
+  { client, signal }: Access,
+): Promise<Map<string, number>> {
+  const { revision } = await client
+    .call(readRevision, { project: project.name }, signal)
+    .catch((error: unknown) => {
+      if (!isAppError(error) || signal?.aborted === true) throw error;
+      return { revision: null };
+    });
+  const formerPath = join(revision?.source?.workingDir ?? workingDir, relative(workingDir, path));
+  const { parts = [] } = revision?.mounted[path] ?? revision?.mounted[formerPath] ?? {};
+  const archive = Buffer.concat(parts.map((one) => bytesFromBase64(one)));
+  return archive.length === 0 ? new Map() : packedSizes(archive, limits.deployedFilesUnpackedMax);
+}
+
+/**
+ * Names what is withheld from writable paths, if the nodes lack it, or have another version of an env file.
+ * `isOnlyEdits`: what they lack is not named.
+ */
 export async function* reportWithheld(
   { deployment, source }: LoadedProject,
   withheld: readonly Withheld[],
-  access: Access,
+  { access, isOnlyEdits }: { readonly access: Access; readonly isOnlyEdits: boolean },
 ): Reporting {
   const lacking: string[] = [];
-  for (const [index, path] of [...new Set(withheld.map((one) => one.path))].entries()) {
-    const offer = { path, entries: [], isComplete: false, isGlobal: false, isLocal: false };
+  for (const [index, [path, kind]] of [
+    ...new Map(withheld.map((one) => [one.path, one.kind])),
+  ].entries()) {
+    const entries = kind === 'env' ? (entriesAt(path, () => 'untracked') ?? []) : [];
+    const offer = { path, entries, isComplete: false, isGlobal: false, isLocal: false };
     const answers = index < askedMax ? await compare(deployment, offer, access) : [];
-    if (answers.every(({ result }) => result?.wasEmpty !== false)) lacking.push(path);
+    const isEdited = answers.some(({ result }) => result?.differing.includes(''));
+    if (isEdited || (!isOnlyEdits && answers.every(({ result }) => result?.wasEmpty !== false)))
+      lacking.push(path);
   }
   if (lacking.length === 0) return;
   const { workingDir, project } = deployment;
@@ -89,11 +134,22 @@ export async function* reportWithheld(
   };
 }
 
-/** Names what is withheld from copies. `compose send` can't change a copy. */
+/** Names what is withheld from copies, and what they still have. `compose send` can't change a copy. */
 export async function* reportWithheldFromCopies(
   { deployment }: LoadedProject,
-  withheld: readonly Withheld[],
+  copies: readonly ScreenedCopy[],
 ): Reporting {
+  const stillSent = copies
+    .flatMap((one) => one.stillSent)
+    .map((one) => mountName(one, deployment.workingDir));
+  if (stillSent.length > 0)
+    yield {
+      kind: 'warning',
+      message:
+        `still sending databases or env files, because the deployed application has them: ${firstOf(stillSent, askedMax)}. ` +
+        'To stop that, deploy once without them in the mounted directory',
+    };
+  const withheld = copies.flatMap((one) => one.withheld);
   const mounts = mountsOf(deployment);
   const paths = [...new Set(withheld.flatMap((one) => (one.isMountPoint === true ? [] : one.path)))];
   const [first] = paths;
@@ -111,7 +167,7 @@ export async function* reportWithheldFromCopies(
 /** Names the files that travel although Git ignores them. A directory stands for its files if Git has none of them. */
 export async function* reportIgnored(
   { deployment, source }: LoadedProject,
-  travelling: readonly Travelling[],
+  travelling: readonly PlannedFiles[],
 ): Reporting {
   const shown = new Set<string>();
   for (const { path, names } of travelling) {
@@ -129,15 +185,10 @@ export async function* reportIgnored(
     };
 }
 
-/** `a/b` → ``, `a`, `a/b` */
-function withParents(name: string): string[] {
-  return ['', ...name.split('/').map((_, index, parts) => parts.slice(0, index + 1).join('/'))];
-}
-
 function staysText(paths: readonly string[], workingDir: string): string {
   const names = firstOf(
     paths.map((path) => mountName(path, workingDir)),
     askedMax,
   );
-  return `${names} ${paths.length === 1 ? 'stays' : 'stay'} on this machine, as databases and env files do`;
+  return `not sent, because ${paths.length === 1 ? 'it is a database or an env file' : 'they are databases or env files'}: ${names}`;
 }

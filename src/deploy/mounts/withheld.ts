@@ -2,7 +2,9 @@ import { basename, join } from 'node:path';
 import { isWithin } from '../../base/absolute-path.ts';
 import { limits } from '../../base/limits.ts';
 import * as databaseRule from '../../model/data/database-files.ts';
+import { placeholders } from '../../model/data/sent-files.ts';
 import { findDatabases } from '../../os/paths/find-databases.ts';
+import { type Mounting, mountsOf } from './project-mounts.ts';
 
 /** What a laptop keeps to itself until the user names it: its databases, and env files in a mounted directory. */
 export type Withheld = {
@@ -21,24 +23,45 @@ export type Screened = {
 /** No archive that may travel has more entries, because each takes a block of 512 bytes. */
 const screenedEntriesMax = limits.deployedFilesUnpackedMax / 512;
 
-/**
- * Finds what is withheld in a path of this machine. `databaseDirs`: where well-known databases keep their files, which
- * they often hide from the user.
- */
-export function screen(path: string, databaseDirs: readonly string[] = []): Screened {
+/** What the compose file says about the paths of this machine. */
+type Known = { readonly databaseDirs?: readonly string[]; readonly envFiles?: readonly string[] };
+
+/** Finds what is withheld in a path of this machine. */
+export function screen(path: string, { databaseDirs = [], envFiles = [] }: Known = {}): Screened {
   const { databases, others, unreadable } = findDatabases(path, databaseRule, screenedEntriesMax);
-  const hidden = unreadable.filter((name) =>
-    databaseDirs.some((dir) => isWithin(dir, join(path, name))),
+  const filled = [
+    ...databases,
+    ...unreadable,
+    ...others.filter((name) => !placeholders.has(basename(name))),
+  ];
+  const wholes = databaseDirs.filter(
+    (dir) => isWithin(path, dir) && filled.some((name) => isWithin(dir, join(path, name))),
   );
+  const isApart = (name: string): boolean => !wholes.some((dir) => isWithin(dir, join(path, name)));
+  const isEnv = (name: string): boolean => isEnvFile(name, envFiles.includes(join(path, name)));
+  const rest = others.filter(isApart);
   return {
     withheld: [
-      ...[...databases, ...hidden].map(
-        (name) => ({ path: join(path, name), kind: 'database' }) as const,
+      ...[...wholes, ...databases.filter(isApart).map((name) => join(path, name))].map(
+        (one) => ({ path: one, kind: 'database' }) as const,
       ),
-      ...others.filter(isEnvFile).map((name) => ({ path: join(path, name), kind: 'env' }) as const),
+      ...rest.filter(isEnv).map((name) => ({ path: join(path, name), kind: 'env' }) as const),
     ],
-    names: others.filter((name) => !isEnvFile(name)),
+    names: rest.filter((name) => !isEnv(name)),
   };
+}
+
+/**
+ * Lists the paths that well-known databases mount as their data. Redis is left out: its files are known by their names,
+ * and its configuration often lies beside them.
+ */
+export function databaseDirsOf(deployment: Mounting): string[] {
+  const dirs = mountsOf(deployment).flatMap(({ serviceName, source, target }) => {
+    const image = deployment.project.services[serviceName]?.image ?? '';
+    const isRedis = databaseRule.databaseFamilyOf(image) === 'redis';
+    return databaseRule.isDatabaseMount(image, target) && !isRedis ? source : [];
+  });
+  return [...new Set(dirs)];
 }
 
 /** Returns a filter for the names in `path` that leaves out what is withheld. */
@@ -46,8 +69,17 @@ export function without(withheld: readonly Withheld[], path: string): (name: str
   return (name) => !withheld.some((one) => isWithin(one.path, join(path, name)));
 }
 
-/** `.env`, `.env.local`, `prod.env` and `.envrc`. An example has no secrets. */
-function isEnvFile(name: string): boolean {
+/** `.env.local`, `.envrc`, `.flaskenv` and `prod.env` */
+const envName = /^\.env(?:rc$|[._-])|\.env$|^\.flaskenv$/;
+/** `env.production` and `app.env.bak`. Other endings, as in `env.py`, are too often those of source code. */
+const envOfStage =
+  /(?:^|\.)env(?:\.(?:local|dev|development|prod|production|live|stage|staging|test|testing|qa|docker|secrets?|bak|backup|old|orig|save))+$/;
+const sourceCode = /\.[cm]?[jt]sx?$/;
+const example = /\b(?:example|sample|template|dist)\b/;
+
+/** Whether a file is an env file with secrets. `isNamed`: the project reads it as one. The mount itself never counts. */
+function isEnvFile(name: string, isNamed: boolean): boolean {
   const own = basename(name);
-  return /^\.env(?:rc$|[._-])|\.env$/.test(own) && !/\b(?:example|sample|template|dist)\b/.test(own);
+  const isEnv = isNamed || envName.test(own) || envOfStage.test(own);
+  return name !== '' && isEnv && !sourceCode.test(own) && !example.test(own);
 }

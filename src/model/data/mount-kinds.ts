@@ -1,4 +1,4 @@
-import { isWithin } from '../../base/absolute-path.ts';
+import { isWithin, withParents } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import type { ContainerMount } from '../container-spec.ts';
 import type { Mount, Project, Service } from '../project.ts';
@@ -179,9 +179,4 @@ export function hostUsesOf({ volumes = [], devices = [], extra_hosts: hosts = []
       .flatMap(({ kind, source }) => (kind === 'host' && !isApiSocket(source) ? source : [])),
     ...devices.flatMap((one) => one.source ?? []),
   ];
-}
-
-function withParents(path: string): string[] {
-  const parts = path.split('/');
-  return parts.slice(1).map((_, index) => parts.slice(0, index + 2).join('/'));
 }

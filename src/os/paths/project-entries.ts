@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { withParents } from '../../base/absolute-path.ts';
 import { run } from '../spawn.ts';
 import { pathExistsSync, statFileSync } from '../sync-files.ts';
 
@@ -63,8 +64,6 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The names in a path that Git tracks, with their directories. There are none without Git or a repository. */
 export async function trackedNames(path: string, env: Environment): Promise<Set<string>> {
-  const withParents = (name: string): string[] =>
-    name === '.' || name === '' ? [''] : [name, ...withParents(dirname(name))];
   return new Set((await listWithGit(path, [], env)).flatMap(withParents));
 }
 

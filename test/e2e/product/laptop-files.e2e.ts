@@ -55,7 +55,9 @@ test("the server's PostgreSQL has neither the rows nor the password of the lapto
   const run = from(cwd, { PASSWORD: 'production' });
   expect(await run('compose up -d --wait')).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/\.\/pgdata stays on this machine.*compose -p shop send \.\/pgdata\n/),
+    stderr: expect.stringMatching(
+      /not sent, because .*: \.\/pgdata\. .*compose -p shop send \.\/pgdata\n/,
+    ),
   });
   const tables = `PGPASSWORD=production psql -h app -tAc "select count(*) from pg_tables where tablename = 'mine'"`;
   expect(await inside('shop', tables)).toBe('0\n');
@@ -103,6 +105,17 @@ test('a writable directory arrives without databases and env files, until the na
   expect(await inside('site', 'find /www -type f | wc -l; cat /www/.env /one.db')).toBe(
     `10\nB=2${sqlite}`,
   );
+
+  // An edit of a withheld file is named, and one that was sent as a project file doesn't keep others from being removed.
+  writeFileSync(join(cwd, 'www/.env'), 'B=3');
+  writeFileSync(join(cwd, 'www/settings'), 'D=4');
+  addToGit(cwd);
+  expect((await run('compose up -d')).stderr).toContain('an env file: ./www/.env.');
+  execFileSync('git', ['rm', '-qf', 'www/index'], { cwd });
+  expect(await run('compose --env-file www/settings up -d')).toMatchObject({ code: 0 });
+  expect(await inside('site', 'cd /www; cat .env settings; test -e index || echo gone')).toBe(
+    'B=2D=4gone\n',
+  );
 }, 180_000);
 
 test('a read-only directory arrives without them, until they have the named mount', async () => {
@@ -111,8 +124,16 @@ test('a read-only directory arrives without them, until they have the named moun
     writeFileSync(join(cwd, 'compose.yaml'), fileOf('copy', idle('./www:/www:ro', ...volumes)));
     return from(cwd)('compose up -d');
   };
-  const [, mount] = /\.\/www\/app\.db, \.\/www\/\.env stay .*its own: (\S+)/.exec((await up()).stderr);
+  const [, mount] = /\.\/www\/app\.db, \.\/www\/\.env\. .*its own: (\S+)/.exec((await up()).stderr);
   expect(await inside('copy', 'ls -A /www')).toBe('index\n');
   expect(await up(mount, './www/.env:/www/.env:ro')).toMatchObject({ code: 0 });
   expect(await inside('copy', 'cat /www/.env /www/app.db')).toBe(`B=2${sqlite}`);
+
+  // A file that the deployed copy has keeps arriving when it counts as an env file.
+  writeFileSync(join(cwd, 'www/settings'), 'D=4');
+  await up();
+  const id = await inside('copy', 'hostname');
+  const { stderr } = await from(cwd)('compose --env-file www/settings up -d');
+  expect(stderr).toContain('the deployed application has them: ./www/settings.');
+  expect(await inside('copy', 'hostname; ls -A /www')).toBe(`${id}index\nsettings\n`);
 }, 180_000);
