@@ -52,6 +52,15 @@ test('a renamed PostgreSQL is refused beside its orphan, and keeps all rows when
   await ok('compose rollback --wait');
   write({ db: server });
   expect(await count('db')).toBe(1500);
+
+  write({ postgres: server });
+  await ok('compose run --rm -T postgres psql --version');
+  await ok('compose create');
+  for (const line of ['start postgres', 'run --rm -T postgres', '-p other up -d'])
+    expect(await run(`compose ${line}`), line).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/second database server[^]*compose -p vendor stop db/),
+    });
 }, 300_000);
 
 test('the files of a volume decide between a warning and a refusal, whatever the image is', async () => {
