@@ -26,7 +26,12 @@ function setUp() {
     const changes = { MODE: { value: 'draft' } };
     editVariables(table, queries, { project: 'shop', set: 'previews', changes, user: undefined });
   });
-  const parts = { queries, clock: { nowMs: () => 0 }, random: seededRandom(1), daemon: { rootDir: '/r' } };
+  const parts = {
+    queries,
+    clock: { nowMs: () => 0 },
+    random: seededRandom(1),
+    daemon: { rootDir: '/r' },
+  };
   const commits = new Map([['cart', 'c'.repeat(40)]]);
   edit((table) =>
     followBranches(table, parts, { project: 'shop', source, commits, defaultBranch: 'main' }),

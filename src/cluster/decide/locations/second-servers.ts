@@ -116,14 +116,14 @@ function refusal(view: View, { service, place }: Server, { service: other }: Ser
   const containerName = activeTasks(view, other)[0]?.containerName ?? other.name;
   const isContainer = other.run !== undefined || isStandalone(other.projectName);
   const stop = isContainer
-    ? `stop ${containerName}`
-    : `compose -p ${other.projectName} stop ${other.name}`;
+    ? `flotilla stop ${containerName}`
+    : `flotilla compose -p ${other.projectName} stop ${other.name}`;
   return problem({
     code: 'CLUSTER_SEVERAL_WRITERS',
     message:
       `service ${service.run?.of ?? service.name} would start a second database server on ${placeText(place)}, ` +
       `where ${containerName} runs; two servers can destroy a database's files`,
-    hint: `give it data of its own, or stop the other server first: flotilla ${stop}`,
+    hint: `give it data of its own, or stop the other server first: ${stop}`,
     path: `services.${service.name}.volumes`,
   });
 }
