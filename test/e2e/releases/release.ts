@@ -37,13 +37,16 @@ export function useRelease(commit: Release, nodes: number, take: (lab: ReleaseLa
   let lab: Lab | undefined;
   beforeAll(async () => {
     if (isMissing) return;
-    const program = execFileSync(join(home, 'scripts/build-release.sh'), [commit], {
-      encoding: 'utf8',
-    }).trim();
+    const program = builtRelease(commit);
     lab = await openLab({ nodes, mirror: process.env['FLOTILLA_TEST_MIRROR'] ?? null });
     take({ ...lab, program, oldOn: (machine) => commandOf(program, machine) });
   }, 300_000);
   afterAll(() => lab?.close());
+}
+
+/** Builds a release, unless that is done, and returns the path of its command. */
+export function builtRelease(commit: Release): string {
+  return execFileSync(join(home, 'scripts/build-release.sh'), [commit], { encoding: 'utf8' }).trim();
 }
 
 /** Skips the tests of a file if the clone lacks the commit, and returns whether it does. */
@@ -56,7 +59,7 @@ export function skipWithout(commit: Release): boolean {
   return isMissing;
 }
 
-function commandOf(program: string, machine: Machine): Command {
+export function commandOf(program: string, machine: Machine): Command {
   const run: Command['run'] = (args, options = {}) =>
     runProcess(() => machine.start([program, ...args], options), options);
   const ok: Command['ok'] = async (args, options) => {
