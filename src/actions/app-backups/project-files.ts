@@ -1,9 +1,11 @@
 import { isWithin } from '../../base/absolute-path.ts';
+import { base64FromBytes, bytesFromBase64 } from '../../base/base64.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { counted } from '../../base/units.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import type { Owners } from '../../model/backups/owners.ts';
 import { projectDirOf, readMounts, sourcesOf } from '../../model/data/mount-kinds.ts';
+import { filledPathOf } from '../../model/data/sent-files.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { supports } from '../../model/node-version.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
@@ -13,6 +15,8 @@ import { ownersFor, ownersOn } from './owners.ts';
 
 type Wanted = {
   readonly loadedFrom?: Deployment['loadedFrom'] | null;
+  /** The read-only files that a cluster mounts as copies. */
+  readonly files?: Deployment['files'];
   readonly isConfined?: boolean | undefined;
   readonly commit?: string | undefined;
   readonly nodeId: string;
@@ -27,7 +31,7 @@ type Wanted = {
  */
 export async function writeProjectFiles(
   command: Command,
-  { loadedFrom: source, isConfined, commit, nodeId, restored = [], owners }: Wanted,
+  { loadedFrom: source, files: mounted = {}, isConfined, commit, nodeId, restored = [], owners }: Wanted,
 ): Promise<readonly string[]> {
   const { context, report } = command;
   if (source == null || isConfined === true || commit !== undefined) return [];
@@ -41,7 +45,14 @@ export async function writeProjectFiles(
   const files = Object.entries(source.files).flatMap(([path, content]) =>
     content !== null && isWanted(path) ? [[path, content] as const] : [],
   );
-  const copies = Object.entries(source.copies).filter(([path]) => isWanted(path));
+  const copies = [
+    ...Object.entries(source.copies).filter(([path]) => isWanted(path)),
+    ...Object.entries(mounted).flatMap(([path, { digest, parts }]) =>
+      isWanted(path) && filledPathOf(path) === null
+        ? [[path, { digest, archive: joined(parts) }] as const]
+        : [],
+    ),
+  ];
   if (files.length + copies.length === 0) return [];
   const node = context.node(nodeId);
   try {
@@ -63,14 +74,18 @@ export async function writeProjectFiles(
   }
 }
 
+function joined(parts: readonly string[]): string {
+  return base64FromBytes(Buffer.concat(parts.map((one) => bytesFromBase64(one))));
+}
+
 /** The owners that `writeProjectFiles` will need, as the project's node has them now. */
 export async function projectOwnersOf(
   command: Command,
-  { project, loadedFrom: source, isConfined, commit }: Deployment,
+  { project, loadedFrom: source, files, isConfined, commit }: Deployment,
 ): Promise<Owners> {
   const nodeId = command.context.queries.get('project', project.name)?.nodeId;
   if (source == null || isConfined === true || commit !== undefined || nodeId == null) return {};
-  const paths = Object.keys({ ...source.files, ...source.copies });
+  const paths = Object.keys({ ...source.files, ...source.copies, ...files });
   const dir = projectDirOf(source);
   return ownersOn(
     command,

@@ -25,7 +25,12 @@ export async function recoverReadOnlyFiles(
       .filter((one) => one.nodeId === null || isLost(one.nodeId));
     let written: readonly string[] = [];
     if (!isScheduled && stored !== null && (isLost(formerId) || had.length > 0)) {
-      written = await writeProjectFiles(command, { ...stored, loadedFrom: stored.source, nodeId });
+      written = await writeProjectFiles(command, {
+        ...stored,
+        loadedFrom: stored.source,
+        files: stored.mounted,
+        nodeId,
+      });
       await holds.setProjectNode(project, nodeId);
     }
     const paths = had
