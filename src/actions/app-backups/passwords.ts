@@ -40,10 +40,14 @@ export function warnOfPasswords(
   }: { readonly replaced?: readonly unknown[]; readonly parts?: readonly Part[] },
 ): void {
   const kept = parts.flatMap(({ dump }) => (dump && recipeOf(dump) !== null ? dump.service : []));
+  // The clients of such a database have the same passwords.
+  const keptValues = kept.flatMap((name) =>
+    changedPasswords(saved, present, name).map(([, value]) => value),
+  );
   for (const [name, { volumes = [] }] of Object.entries(present.deployment.project.services)) {
     if (!Object.hasOwn(saved.deployment.project.services, name) || kept.includes(name)) continue;
     const keys = changedPasswords(saved, present, name).flatMap(([key, value]) =>
-      replaced.includes(value) ? [] : key,
+      replaced.includes(value) || keptValues.includes(value) ? [] : key,
     );
     if (keys.length > 0 && volumes.some((one) => one.read_only !== true))
       warn(
