@@ -96,7 +96,7 @@ async function list({ options }: Parsed, context: CliContext): Promise<void> {
     URL: one.url,
     Branch: one.tags === undefined ? one.branch || '(default)' : `tags ${one.tags}`,
     Triggers: triggersOf(one),
-    Tag: plainLine(one.lastRun?.tag ?? ''),
+    Tag: plainLine(one.lastRun?.tag ?? (one.tags === undefined ? '' : (one.lastRun?.ref ?? ''))),
     Commit: one.lastRun?.commit?.slice(0, 12) ?? '',
     State: one.lastRun === null ? '' : stateText(one.lastRun),
     Builds: buildSettingsOf(one),
