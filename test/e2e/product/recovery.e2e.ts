@@ -164,7 +164,10 @@ volumes: {data: {}}`;
   });
 
   test('faults: `down -v` is undone, also for an anonymous volume', async () => {
-    const kept = (await ok(first, 'compose -p tiny down -v')).match(/(?<=put-back )[\w.-]+/g);
+    // The command also names the volume that the restore has replaced.
+    const kept = (await ok(first, 'compose -p tiny down -v')).match(
+      /(?<=put-back )\w+\.removed-[\w-]+/g,
+    );
     await first.ok(['compose', '-p', 'tiny', 'create'], {
       cwd: first.project({ 'compose.yaml': tiny('busybox') }),
     });
