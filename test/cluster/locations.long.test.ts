@@ -9,9 +9,7 @@ import { planOf } from '../../src/cluster/decide/plan.ts';
 import { decideReport } from '../../src/cluster/decide/report.ts';
 import { simulate } from '../../src/cluster/decide/simulate.ts';
 import { decideStack } from '../../src/cluster/decide/stack.ts';
-import { putRecord } from '../../src/cluster/state/records.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';
-import { lostDataRecords } from '../../src/model/backups/records.ts';
 import { deployment, service } from './world.ts';
 import {
   anonymous,
@@ -309,21 +307,6 @@ describe('--forget-data', () => {
     update(world, 'node2', { forgottenData: [name] });
     scale(world, 1);
     expect([nodesOf(world), dataOn(world, 'node2')]).toEqual([['node3'], []]);
-  });
-
-  test('frees a service from the removed node that had its project', () => {
-    const source = '/srv/shop/init.sh';
-    const world = cluster();
-    deploy(world, { db: { ...bind(source), scale: 0 } });
-    const mark = { kind: 'path', name: source, source, serviceName: 'db', slot: 1 };
-    world.decide((view) => [
-      patch(get(view, 'project', 'shop'), { nodeId: 'removed' }),
-      putRecord(lostDataRecords, 'shop', [mark]),
-    ]);
-    scale(world, 1);
-    expect(why(world)).toContain('no suitable node');
-    update(world, 'node3', { forgottenData: [source] });
-    expect(nodesOf(world)).toEqual(['node3']);
   });
 
   test('rejects what the node does not have, and volumes', () => {

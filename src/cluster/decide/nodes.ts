@@ -111,7 +111,6 @@ export function decideUpdateNode(
   const { changes: givenUp, rest: forgottenData } = decideLostDataGivenUp(
     view,
     update.forgottenData ?? [],
-    node.id,
   );
   const next = {
     availability: update.availability ?? node.availability,

@@ -5,8 +5,7 @@ import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { isJobRun } from '../../../model/services/service-kinds.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { putRecord, recordOf, recordsOf, removeRecord } from '../../state/records.ts';
-import { get, servicesOfProject, type View } from '../../state/view.ts';
-import { patch } from '../draft.ts';
+import { servicesOfProject, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
 import { boundPaths, isOverlapping } from './mounts.ts';
@@ -35,25 +34,18 @@ export function decideLostData(view: View, node: NodeObject): Change[] {
   });
 }
 
-/**
- * `node update --forget-data`, on any node. If the project's directory was on the lost node too, it is now on this one.
- * `rest`: the names that are of no lost data.
- */
+/** `node update --forget-data`, on any node. `rest`: the names that are of no lost data. */
 export function decideLostDataGivenUp(
   view: View,
   names: readonly string[],
-  nodeId: string,
 ): { readonly changes: readonly Change[]; readonly rest: readonly string[] } {
   const records = recordsOf(view, lostDataRecords);
   const changes = records.flatMap(({ key, value }) => {
     const left = value.filter((one) => !names.includes(one.name));
     if (left.length === value.length) return [];
-    const project = get(view, 'project', key);
-    const isHomeless = project?.nodeId !== undefined && get(view, 'node', project.nodeId) === undefined;
-    return [
-      left.length === 0 ? removeRecord(lostDataRecords, key) : putRecord(lostDataRecords, key, left),
-      ...(isHomeless ? [patch<'project'>(project, { nodeId })] : []),
-    ].flat();
+    return left.length === 0
+      ? removeRecord(lostDataRecords, key)
+      : putRecord(lostDataRecords, key, left);
   });
   const known = records.flatMap(({ value }) => value.map((one) => one.name));
   return { changes, rest: names.filter((one) => !known.includes(one)) };
