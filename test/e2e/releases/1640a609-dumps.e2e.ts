@@ -21,7 +21,7 @@ const former = Object.values(formerRecipes).flatMap(({ kind, ...commands }) =>
   kind === 'postgres' ? commands : [],
 );
 
-async function deployAndSave(deployer: Command, name: string, backup: unknown): Promise<void> {
+async function deployAndSave(command: Command, name: string, backup: unknown): Promise<void> {
   const [machine] = lab.machines;
   const init =
     'create role web login; create table t(i int); insert into t values (1); grant all on t to web;';
@@ -34,14 +34,14 @@ async function deployAndSave(deployer: Command, name: string, backup: unknown): 
     machine,
     Object.fromEntries(Object.entries(files).map(([file, text]) => [`${name}/${file}`, text])),
   );
-  await run(deployer, `compose --project-directory ${join(machine.dir, name)} up --wait`);
-  await sql(deployer, name, 'insert into t values (41)');
+  await run(command, `compose --project-directory ${join(machine.dir, name)} up --wait`);
+  await sql(command, name, 'insert into t values (41)');
   // The init script doesn't make these roles.
   const rights =
     'create role ann; create role "B b"; create table u(s text); alter table u owner to ann; grant select on u to "B b", public';
-  await sql(deployer, name, `${rights}; insert into u values ('GRANT ALL ON t TO nobody;')`, 'postgres');
+  await sql(command, name, `${rights}; insert into u values ('GRANT ALL ON t TO nobody;')`, 'postgres');
   await run(lab.oldOn(machine), `compose -p ${name} backup --init`);
-  await sql(deployer, name, 'delete from t');
+  await sql(command, name, 'delete from t');
 }
 
 test('a leader of 0.5.0 saves and loads a dump for a recipe that our command has deployed', async () => {
