@@ -157,12 +157,12 @@ fi
 [ "$SUITE" = short ] || scripts/need.sh strace=strace
 # Tests start hundreds of programs from their TypeScript source. With a cache, Node.js removes their types only once.
 export NODE_COMPILE_CACHE=$PWD/.cache/compiled-tests
-# A process group of its own, so that it can be ended with all its processes.
+[ "$SUITE" = simulations ] || suite 'unit tests' env SUITE="$SUITE" vitest run --reporter=./test/suites/reporter.ts
+# These begin after the unit tests, which leave no idle time. They get a process group, so that all can be ended at once.
 set -m
 in_idle_time </dev/null &
 background=$!
 set +m
-[ "$SUITE" = simulations ] || suite 'unit tests' env SUITE="$SUITE" vitest run --reporter=./test/suites/reporter.ts
 [ "$SUITE" = short ] || long_suite
 [ "$SUITE" = simulations ] || with_containers suite 'end-to-end tests' env SUITE="$SUITE" IS_CHECKED=1 scripts/e2e.sh
 wait

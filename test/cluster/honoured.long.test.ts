@@ -54,7 +54,7 @@ describe('supported keys', () => {
     );
   });
 
-  // Its effect is tested in test/e2e/product/build.short.e2e.ts.
+  // Its effect is tested in test/e2e/product/build.e2e.ts.
   test('build is supported; on a cluster, the image is on one node', () => {
     const project = { name: 'shop', services: { web: service({ build: { context: '.' } }) } };
     expect(checkSupport(project, { target: 'laptop' })).toEqual([]);

@@ -7,7 +7,7 @@ import { createSpareProcess } from '../../../src/engine/build/spare-process.ts';
 import { latin1Path } from '../../../src/engine/image/layer-path.ts';
 import { matchSources, realPathIn, type Tree, type TreeNode } from '../../../src/engine/build/tree.ts';
 
-// Small parts of builds, without containers. For complete builds, see test/e2e/product/build.short.e2e.ts.
+// Small parts of builds, without containers. For complete builds, see test/e2e/product/build.e2e.ts.
 
 describe('--chmod', () => {
   // Expected modes: GNU chmod.
