@@ -5,7 +5,7 @@ import { noSuch } from '../../src/base/error-fact.ts';
 import { dockerWordsOf } from '../../src/docker/error-words.ts';
 import { messageOf, prefixed, withoutService } from '../../src/docker/errors.ts';
 
-// test/e2e/docker/error-words.e2e.ts causes the errors for real.
+// test/e2e/docker/error-words.short.e2e.ts causes the errors for real.
 test.for([
   ['host:5000/web', 'host:5000/web:latest'],
   ['web:1', 'web:1'],

@@ -12,6 +12,7 @@ const isFixed = (file) => suiteOf(file) !== 'long';
 test.for([
   ['test/a/b.test.ts', 'short'],
   ['test/a/b.ci.test.ts', 'ci'],
+  ['test/cli/b.test.ts', 'ci'],
   ['test/a/b.long.test.ts', 'long'],
   ['test/e2e/b.e2e.ts', 'long'],
   ['test/e2e/b.short.e2e.ts', 'short'],

@@ -16,10 +16,13 @@ export const e2eFiles = (): string[] => globSync('test/e2e/**/*.e2e.ts', { cwd: 
 
 export const kindOf = (file: string): 'unit' | 'e2e' => (file.endsWith('.e2e.ts') ? 'e2e' : 'unit');
 
-/** Reads the suite from a name such as `users.ci.e2e.ts`. Without one, a unit test is short and an end-to-end test long. */
+/** Each unit test file of these modules needs a process of its own, which would take too long for `make test`. */
+const foldersOfCi = /^test\/(?:cli|engine|membership|os|wire)\//;
+
+/** Reads the suite from a name such as `users.ci.e2e.ts`, or else from the file's kind and folder. */
 export function suiteOf(file: string): string {
   const [, named] = /\.(short|ci|long)\.(?:test|e2e)\.ts$/.exec(file) ?? [];
-  return named ?? (kindOf(file) === 'unit' ? 'short' : 'long');
+  return named ?? (kindOf(file) === 'e2e' ? 'long' : foldersOfCi.test(file) ? 'ci' : 'short');
 }
 
 /** The files that CI runs for a commit: the suites `short` and `ci`, the changed files, and one shard of the others. */
