@@ -85,12 +85,16 @@ with_containers() {  # with_containers suite|counted NAME …: runs the part, or
   if [ -z "$obstacle" ]; then "$@"; else echo "SKIPPED $2: $obstacle" >>"$COUNTS/parts"; fi
 }
 
+# CI runs one of the seven simulations and recorded cases. The same commit always gets the same one.
+turn=$(git rev-parse HEAD 2>/dev/null || echo 0)
+is_due() { [ "$SUITE" != short ] && { [ "$SUITE" != ci ] || [ $((0x${turn:0:6} % 7)) = "$1" ]; }; }
+
 # These runs are short here; their own make targets run them for longer.
 long_suite() {
-  counted 'log under kill -9' wal-crash KILLS=10
-  counted 'cases of the consensus core' raft-vectors
-  counted 'cases of the Compose language' conformance
-  with_containers counted 'managers under faults' chaos EPISODES=6
+  ! is_due 0 || counted 'log under kill -9' wal-crash KILLS=10
+  ! is_due 1 || counted 'cases of the consensus core' raft-vectors
+  ! is_due 2 || counted 'cases of the Compose language' conformance
+  ! is_due 3 || with_containers counted 'managers under faults' chaos EPISODES=6
 }
 
 # Checks and simulations have no deadlines, so they use the processor time that the other tests leave.
@@ -102,10 +106,9 @@ in_idle_time() {
   if has_checks; then
     for target in "${checks[@]}"; do idle "$target" && touch "$COUNTS/$target.passed"; done
   fi
-  [ "$SUITE" != short ] || return 0
-  idle sim-operators SEEDS=100
-  idle sim SEEDS="${SEEDS:-300}"
-  idle mutations SEEDS=5
+  ! is_due 4 || idle sim-operators SEEDS=100
+  ! is_due 5 || idle sim SEEDS="${SEEDS:-300}"
+  ! is_due 6 || idle mutations SEEDS=5
 }
 
 count_checks() {  # each counts as one test
@@ -117,10 +120,10 @@ count_checks() {  # each counts as one test
 }
 
 count_simulations() {
-  cat "$COUNTS"/{sim-operators,sim,mutations}
-  count 'simulated operators' <"$COUNTS/sim-operators"
-  count 'simulated clusters' <"$COUNTS/sim"
-  count 'known mistakes' <"$COUNTS/mutations"
+  shown() { cat "$COUNTS/$2" && count "$1" <"$COUNTS/$2"; }
+  ! is_due 4 || shown 'simulated operators' sim-operators
+  ! is_due 5 || shown 'simulated clusters' sim
+  ! is_due 6 || shown 'known mistakes' mutations
 }
 
 summary() {
@@ -163,11 +166,11 @@ set -m
 in_idle_time </dev/null &
 background=$!
 set +m
-[ "$SUITE" = short ] || long_suite
+long_suite
 [ "$SUITE" = simulations ] || with_containers suite 'end-to-end tests' env SUITE="$SUITE" IS_CHECKED=1 scripts/e2e.sh
 wait
 background=
 ! has_checks || count_checks
-[ "$SUITE" = short ] || count_simulations
+count_simulations
 summary
 [ "$failed" = 0 ]

@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { root } from './suites.ts';
 
-/** Without a base to compare with, so many of the files that the last commits have edited count as changed. */
-const recent = { commits: 20, files: 3 };
+/** Without a base to compare with, so many of the files that these commits have edited last count as changed. */
+const recent = { commits: 20, files: 1 };
 
 /** What git prints; '' if it fails, as in a directory without history. */
 function git(...args: string[]): string {

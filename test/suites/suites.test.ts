@@ -50,7 +50,7 @@ test('a commit always gets the same files, with the fixed and the changed ones',
 });
 
 test.for(all.map((files) => [files]))('the shards of many commits have every file', ([files]) => {
-  const commits = Array.from({ length: 300 }, (_, index) => String(index));
+  const commits = Array.from({ length: 400 }, (_, index) => String(index));
   const reached = new Set(commits.flatMap((commit) => filesOfCi(files, { commit, changed: [] })));
   expect(files.filter((file) => !reached.has(file))).toEqual([]);
 });

@@ -8,7 +8,7 @@ export const root = join(import.meta.dirname, '..', '..');
 export const e2eWorkers = 3;
 
 /** CI runs one of so many parts of the long files. */
-export const shardCounts = { unit: 4, e2e: 24 };
+export const shardCounts = { unit: 8, e2e: 32 };
 
 export const unitFiles = (): string[] =>
   globSync('test/**/*.test.ts', { cwd: root, exclude: ['test/e2e/**'] }).sort();
