@@ -156,9 +156,22 @@ export const rollbackProject = operation({
   path: '/v1/projects/{project}/rollback',
   permission: 'change',
   runsOn: 'leader',
-  summary: 'Roll back to a revision, by default the previous one',
+  summary: 'Restore a revision with the settings that it had, by default the previous one',
   parameters: project,
   body: message(object({ revision: optional(integer), wait: optional(flag), timeoutMs, dryRun })),
+  response: events(changeEvent),
+});
+
+export const rollbackCode = operation({
+  method: 'POST',
+  path: '/v1/projects/{project}/rollback-code',
+  permission: 'change',
+  runsOn: 'manager',
+  summary:
+    'Deploy the code of a revision with the present settings, and wait until it is healthy. By default, that is the ' +
+    'last revision that has worked and has other code',
+  parameters: project,
+  body: message(object({ revision: optional(integer), timeoutMs, dryRun })),
   response: events(changeEvent),
 });
 

@@ -10,6 +10,10 @@ export const commands: Subcommands = {
     summary: 'Write a compose file for the project in this directory',
     load: async () => (await import('./commands/init.ts')).initCommand,
   },
+  rollback: {
+    summary: 'Return an application to its former code, and keep its settings',
+    load: async () => (await import('./commands/rollback.ts')).rollbackCommand,
+  },
   run: {
     summary: 'Create and run a new container from an image',
     load: async () => (await import('./commands/run.ts')).runCommand,

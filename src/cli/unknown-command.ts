@@ -13,7 +13,7 @@ export const notYet: Readonly<Record<string, string>> = {
 /** Commands of `compose` that people type without it. */
 const ofCompose: readonly string[] = ['up', 'down', 'ls', 'watch'];
 /** The same for those that need no files, if the application is named. */
-const ofApplications: readonly string[] = ['rollback', 'restore', 'backups', 'scale'];
+const ofApplications: readonly string[] = ['restore', 'backups', 'scale'];
 
 /**
  * Explains an unknown command: it is not supported yet, belongs to `compose`, or is misspelled.

@@ -13,6 +13,7 @@ import type { Variables } from '../model/revisions/variables.ts';
 import { fromRevision, opened, textAt } from './revisions/from-revision.ts';
 import { changeOverrideFile, type OverrideJob } from './revisions/change-override.ts';
 import { loadGenerating } from './revisions/generated-variables.ts';
+import { rollBack, type RollbackJob } from './revisions/roll-back.ts';
 import { variablesOf } from './revisions/open-source.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 
@@ -32,19 +33,21 @@ export type SourceJob = SourceRequest & {
 
 /**
  * Checks, plans or deploys compose files whose text is given; all else is as in the revision that
- * runs. Another kind of job edits the override file.
+ * runs. Other kinds of jobs edit the override file, and roll back.
  * Errors: those of `deploy`, after their diagnostics; DAEMON_FILE_CHANGED.
  */
 export async function* deploySourceJob(
-  job: SourceJob | OverrideJob,
+  job: SourceJob | OverrideJob | RollbackJob,
   client: Client<unknown>,
   logins: Logins,
 ): AsyncGenerator<SourceEvent, void, undefined> {
-  const mode = 'edit' in job ? 'edit' : job.mode;
+  const mode = 'mode' in job ? job.mode : null;
   const events =
     'edit' in job
       ? changeOverrideFile(job, client, logins)
-      : eventsOf(job, client, givenLogins(job.logins ?? [], logins));
+      : 'target' in job
+        ? rollBack(job, client, logins)
+        : eventsOf(job, client, givenLogins(job.logins ?? [], logins));
   let unsaved =
     'files' in job && mode === 'deploy' ? job.files.filter((one) => one.replaces !== undefined) : [];
   for (const { path, replaces = '' } of unsaved) if (!hasText(path, replaces)) throw changed(path);

@@ -35,6 +35,12 @@ import { applyChanges } from '../cluster/state/apply.ts';
 import { servicesUsing, userNames } from '../cluster/decide/users.ts';
 import { specWithReplicas } from '../cluster/decide/replicas.ts';
 import { type MoveState, moveStateOf } from '../cluster/decide/rebalance.ts';
+import {
+  asRollback,
+  type RollbackTarget,
+  rollbackTarget,
+} from '../cluster/decide/revisions/code-rollback.ts';
+import { undoAction } from '../cluster/decide/revisions/code-and-settings.ts';
 import { neededImages } from '../cluster/decide/revisions.ts';
 import { type HeldImage, unneededImages } from '../cluster/decide/unneeded-images.ts';
 import {
@@ -178,6 +184,11 @@ export type Queries = {
   readonly servicePut: (wanted: ServicePut) => PreparedDeployment;
   /** Errors: CLUSTER_PROJECT_NOT_FOUND, CLUSTER_REVISION_NOT_FOUND. */
   readonly deploymentDetails: (projectName: string, number: number) => DeploymentDetails;
+  /** See cluster/decide/revisions/code-rollback.ts for these two. */
+  readonly rollbackTarget: (projectName: string, number: number | null) => RollbackTarget;
+  readonly asRollback: <Given extends PreparedDeployment>(deployment: Given) => Given;
+  /** The command that undoes what was deployed after this revision. */
+  readonly undoCommand: (projectName: string, number: number) => string;
   /** The newest first. */
   readonly revisions: (
     projectName: string,
@@ -311,6 +322,9 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     servicePut: (wanted) => servicePut(store.view(), wanted),
     deploymentDetails: (projectName, number) => deploymentDetails(store.view(), projectName, number),
     revisions: (projectName, reader) => summarizeRevisions(store.view(), projectName, reader),
+    rollbackTarget: (projectName, number) => rollbackTarget(store.view(), projectName, number),
+    undoCommand: (projectName, number) => undoAction(store.view(), projectName, number).command,
+    asRollback: (deployment) => asRollback(store.view(), deployment),
     revisionProject: (projectName, number) => revisionProject(store.view(), projectName, number),
     storedRevision: (projectName, number) => storedRevision(store.view(), projectName, number),
     sourcesLeftRunning: (projectName) => sourcesLeftRunning(store.view(), projectName),

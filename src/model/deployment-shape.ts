@@ -77,7 +77,12 @@ export const deploymentShape: Shape<Deployment> = named(
       struct<NonNullable<Deployment['run']>>({ ...serviceRunFields, of: nullable(text), service: text }),
     ),
     loadedFrom: optional(revisionSource),
-    redeploy: optional(struct<NonNullable<Deployment['redeploy']>>({ keptImages: listOf(text) })),
+    redeploy: optional(
+      struct<NonNullable<Deployment['redeploy']>>({
+        keptImages: listOf(text),
+        restores: optional(number),
+      }),
+    ),
     isConfined: optional(flag),
     source: optional(listOf(struct<SourceFile>({ path: text, text }))),
     commit: optional(textLike('the hash of a commit', /^[0-9a-f]{40,64}$/)),

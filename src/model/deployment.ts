@@ -31,9 +31,10 @@ export type Deployment = {
   readonly loadedFrom?: RevisionSource;
   /**
    * It was loaded from a revision, so its paths are still those of the node that they were on. `keptImages`: the
-   * services that keep their image unless they name another one.
+   * services that keep their image unless they name another one. `restores`: the number of that revision, if the
+   * deployment is a rollback to its code.
    */
-  readonly redeploy?: { readonly keptImages: readonly string[] };
+  readonly redeploy?: { readonly keptImages: readonly string[]; readonly restores?: number };
   /** A deployer has written a part of it, so it only gets what a deployer would, whoever sends it. */
   readonly isConfined?: boolean;
   /** The text of files that were typed into the editor, and exist nowhere else. */

@@ -19,6 +19,13 @@ const withPath = 'the node with the path';
 
 /** The features by version, with the newest first. node-version.ts answers questions about them. */
 export const features = {
+  codeRollback: {
+    since: '0.6',
+    name: '`flotilla rollback`, and applying an override file that a command has left out',
+    page: 'revisions.md#roll-back',
+    needs: 'managers',
+    until: 'An older leader only has `compose rollback`, and deploys what the command has sent.',
+  },
   tagVersions: {
     since: '0.6',
     name: 'reading tags as versions',

@@ -37,7 +37,7 @@ const withoutDefaults = (input: unknown) =>
 test.for(Object.entries(offers).filter(([name]) => name !== 'recreateService'))(
   'the button of %s makes the call of its command',
   async ([name, offer]) => {
-    const action = offer('shop', name === 'rollBack' ? 3 : 'web');
+    const action = offer('shop', ['rollBack', 'restoreRevision'].includes(name) ? 3 : 'web');
     expect(withoutDefaults(await inputOfCommand(action))).toEqual(action.input);
   },
 );

@@ -23,8 +23,8 @@ test.for([
 });
 
 test.for([
-  ['rollback', ['shop'], '`flotilla compose -p shop rollback`'],
-  ['rollback', [], '`flotilla compose -p APP rollback`'],
+  ['restore', ['shop'], '`flotilla compose -p shop restore`'],
+  ['restore', [], '`flotilla compose -p APP restore`'],
   ['deploy', ['shop'], '`flotilla git sync shop`'],
 ] as const)('the unknown command %s %j names %s', ([name, rest, expected]) => {
   expect(unknownCommand('flotilla', name, { known: [], rest }).hint).toContain(expected);

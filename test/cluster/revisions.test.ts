@@ -115,7 +115,7 @@ describe('revisions of an application', () => {
         code: 'CLUSTER_ROLLED_BACK',
         message:
           'revision 4 of shop failed and was rolled back automatically: revision 2 is already running',
-        hint: 'to go back further: flotilla compose rollback 1',
+        hint: 'to go back further: flotilla rollback -p shop 1',
       },
     ]);
     world.behaviours['web'] = { health: 'healthy' };

@@ -52,10 +52,10 @@ describe('a route', () => {
   });
 
   test.for([
-    ['with a deployment', 20_000, ['flotilla compose -p shop rollback 1']],
+    ['with a deployment', 20_000, ['flotilla rollback -p shop 1']],
     ['before it', 0, []],
     ['long after it', hour, []],
-    ['with a deployment three minutes ago', 3 * minute, ['flotilla compose -p shop rollback 1'], 36],
+    ['with a deployment three minutes ago', 3 * minute, ['flotilla rollback -p shop 1'], 36],
     ['minutes before it', minute, [], 36],
   ])('whose requests began to fail %s', ([, laterMs, commands, slots = 4]) => {
     const world = deployed(route);

@@ -119,7 +119,7 @@ describe('a new version that has opened data', () => {
         '  for plain files such as uploads, `failure_action: rollback` in `deploy.update_config` lets a service return; ' +
         'never set that for a database\n' +
         'correct the service and run `flotilla compose up` again; or, if the previous version can read ' +
-        'the data: flotilla compose -p shop rollback 1',
+        'the data: flotilla rollback -p shop 1',
     );
     shop.deploy({ app: app(2) });
     expect(shop.result()).toContain('exited (3)');
@@ -253,7 +253,7 @@ test('`why` names the reason of a replacement, and what a failure has caused or 
     explainService(shop.view, { projectName: 'shop', serviceName: 'app', nowMs: shop.nowMs }).join('\n');
   expect(why()).toContain('if that update fails, it is left as it is once it has started');
   shop.deploy({ app: app(2) });
-  expect(why()).toMatch(/is not rolled back.*\n.*image: app:1 → app:2\n.*compose -p shop rollback 1/);
+  expect(why()).toMatch(/is not rolled back.*\n.*image: app:1 → app:2\n.*rollback -p shop 1/);
   shop.deploy({ app: app(3, { volumes: [] }) });
   expect(why()).toMatch(/if that update fails, it is rolled back$/m);
   const name = { projectName: 'shop', serviceName: 'app' };

@@ -41,7 +41,7 @@ export const controlActions: readonly Action[] = [
         throw new AppError({
           code: 'DAEMON_GIT_NOT_FOUND',
           message: `${project} has no run in progress`,
-          hint: `to undo a deployment: flotilla compose -p ${project} rollback`,
+          hint: `to undo a deployment: flotilla rollback -p ${project}`,
         });
       table.put(
         runRecords,

@@ -16,7 +16,11 @@ export const deployActions: readonly Action[] = [
     return (body.dryRun === true ? dryRunUp : up)(
       context,
       { ...caller, logins },
-      { ...ofProject(body.deployment, project), logins: storedLogins(logins), kept: null },
+      {
+        ...context.queries.asRollback(ofProject(body.deployment, project)),
+        logins: storedLogins(logins),
+        kept: null,
+      },
       body,
     );
   }),

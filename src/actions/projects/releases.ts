@@ -27,6 +27,6 @@ export function leftOnNewVersion({ queries }: ManagerContext, before: RevisionOb
   if (names.length === 0 || queries.get('revision', id)?.number !== number) return [];
   const message =
     `these services stay on the new version: ${names.join(', ')} ` +
-    `(to undo the deployment: flotilla compose -p ${projectName} rollback ${number})`;
+    `(to undo the deployment: ${queries.undoCommand(projectName, number)})`;
   return [{ kind: 'warning', code: 'CLUSTER_PARTLY_DEPLOYED', message }];
 }

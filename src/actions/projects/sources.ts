@@ -6,6 +6,8 @@ import {
   type SourceEvent,
   type SourceRequest,
 } from '../../api/sources.ts';
+import { rollbackCode } from '../../api/projects.ts';
+import { supports } from '../../model/node-version.ts';
 import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import type { Queries } from '../../manager/queries.ts';
@@ -45,6 +47,13 @@ export const sourceActions: readonly Action[] = [
     return home.isHere
       ? runWorker(context, input.project, input.body, caller)
       : home.events(deploySource, input, caller.signal);
+  }),
+  managerAction(rollbackCode, async function* (context, input, caller) {
+    const home = homeOf(context, input.project, caller);
+    // The revision has what a rollback needs, so an older node with the files doesn't hold it up.
+    if (!home.isHere && supports(context.queries.get('node', home.id), 'codeRollback'))
+      return yield* home.events(rollbackCode, input, caller.signal);
+    yield* (await import('../revisions/roll-back.ts')).rollBackCode(context, input, caller);
   }),
 ];
 
@@ -150,28 +159,36 @@ async function* runWorker(
     profiles: specs.flatMap((one) => one.profiles ?? []),
     isStack: specs.some(isOfStack),
   };
-  const lent = isLimited(user) ? context.access.lend(user) : null;
+  const job = {
+    ...request,
+    ...deployed,
+    projectName,
+    dir,
+    revision,
+    variables: variablesOf(context.queries, { project: projectName }),
+    override: overrideOf(context.queries, projectName) ?? '',
+  };
+  yield* runJobAs(context, job, caller);
+}
+
+/** Runs a job in the name of the caller. That of a deployer has only the deployer's rights, and runs in a jail. */
+export async function* runJobAs<Event = SourceEvent>(
+  context: Context,
+  job: { readonly projectName: string },
+  { user, signal }: Pick<Caller, 'user' | 'signal'>,
+): AsyncGenerator<Event, void, undefined> {
+  const named = isLimited(user) ? user : user?.role === 'admin' ? { ...user, role: user.role } : null;
+  const lent = named && context.access.lend(named);
+  const token = lent && { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() };
   let jail = null;
   try {
     const { openJail } = await import('./source-process.ts');
-    jail = lent === null ? null : await openJail(context, defaultDir);
+    jail = isLimited(user) ? await openJail(context, defaultDirOf(context, job.projectName)) : null;
     const place =
-      lent === null
-        ? { env: context.daemon.clientEnv }
-        : { env: { FLOTILLA_ACCESS_TOKEN: lent.token.reveal() }, jail: jail?.root };
-    yield* runSourceJob(
-      {
-        ...request,
-        ...deployed,
-        ...place,
-        projectName,
-        dir,
-        revision,
-        variables: variablesOf(context.queries, { project: projectName }),
-        override: overrideOf(context.queries, projectName) ?? '',
-      },
-      signal,
-    );
+      jail === null
+        ? { env: { ...context.daemon.clientEnv, ...token } }
+        : { env: token, jail: jail.root };
+    yield* runSourceJob<Event>({ ...job, ...place }, signal);
   } finally {
     lent?.end();
     await jail?.close();
@@ -182,10 +199,10 @@ const workersMax = 8;
 let workers = 0;
 
 /** Runs a job of deploy/deploy-source.ts in a process of its own. Errors: BASE_LIMIT, and those of the job. */
-export async function* runSourceJob(
+export async function* runSourceJob<Event = SourceEvent>(
   job: object,
   signal: AbortSignal,
-): AsyncGenerator<SourceEvent, void, undefined> {
+): AsyncGenerator<Event, void, undefined> {
   if (workers >= workersMax)
     throw new AppError({
       code: 'BASE_LIMIT',
@@ -194,7 +211,7 @@ export async function* runSourceJob(
     });
   workers += 1;
   try {
-    yield* (await import('./source-process.ts')).startSourceProcess<SourceEvent>(job, signal).events;
+    yield* (await import('./source-process.ts')).startSourceProcess<Event>(job, signal).events;
   } finally {
     workers -= 1;
   }

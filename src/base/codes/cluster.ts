@@ -95,6 +95,8 @@ export const clusterCodes = {
     'A deployment has failed, and some services stay on the new version (warning).',
   CLUSTER_RELEASE_CANCELLED:
     'An atomic deployment was cancelled, and its services return to the previous revision.',
+  CLUSTER_SETTINGS_UNFIT:
+    "The stored variables or the override file can't be applied to the code that was to be deployed.",
   CLUSTER_PASSWORD_MISSING:
     'A variable of `x-generate` is not set, and its service has data that needs the earlier value.',
   CLUSTER_OVERRIDE_NOT_FOUND: 'The application has no stored override file.',

@@ -195,7 +195,7 @@ export function addLifecycle(program: Command, flags: () => ComposeFlags, contex
     .action(async (paths: string[]) => (await import('./send.ts')).send(context, flags(), paths));
   program
     .command('rollback [revision]')
-    .description('Roll back the application to a revision, by default the previous one')
+    .description('Restore a revision with its former settings, by default the previous one')
     .option('--wait', 'Wait for services to be running|healthy')
     .option(
       '--wait-timeout <seconds>',

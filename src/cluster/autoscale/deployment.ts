@@ -18,14 +18,14 @@ import { servicesOfProject, type View } from '../state/view.ts';
  * doesn't change the load. A number that the command names, or that has changed in the file, takes precedence.
  */
 export function withAutoscaledCounts(view: View, deployment: PreparedDeployment): PreparedDeployment {
-  const { project, options, versions, run } = deployment;
+  const { project, options, versions, restores, run } = deployment;
   const counts = Object.entries(project.services).flatMap(([name, spec]) => {
     const autoscale = name === run?.service ? null : autoscaleOf(spec);
     if (autoscale === null) return [];
     const existing = servicesOfProject(view, project.name).find(
       (one) => one.name === name && one.desired !== 'removed',
     );
-    const isRollback = versions?.[name] !== undefined;
+    const isRollback = (versions?.[name] ?? restores) !== undefined;
     const asked = options.scale[name];
     if (!isRollback && asked !== undefined && asked !== existing?.replicas) return [];
     const isKept = isRollback || (existing !== undefined && countIn(existing.spec) === countIn(spec));

@@ -84,7 +84,9 @@ export function recordRevision(
   const { kept, changes: stored } = keptSourceOf(view, { deployment, same }, idGenerator);
   const texts = kept === undefined ? (source ?? same?.source ?? []) : [];
   const origin =
-    same ?? (isAmendment(deployment) ? (presentRevision(view, project.name) ?? last) : undefined);
+    revisions.find((one) => one.number === deployment.redeploy?.restores) ??
+    same ??
+    (isAmendment(deployment) ? (presentRevision(view, project.name) ?? last) : undefined);
   const commit = given ?? origin?.commit;
   if (
     isRepeated &&

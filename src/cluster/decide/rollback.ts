@@ -16,13 +16,11 @@ import { stableText } from './stable-text.ts';
 import { problem } from './stack-objects.ts';
 import { decideStack, type StackDecision } from './stack.ts';
 import { projectGraph } from './facts.ts';
-import { changedSince } from './releases/begin-release.ts';
 import { oneOffsOf } from './releases/one-offs.ts';
 import { logOf } from './revisions/deployment-log.ts';
 import { resultOf } from './revisions/deployment-result.ts';
 import { rollbackWarnings } from './revisions/rollback-warnings.ts';
 import { copiedFilesOf } from './revisions/kept-source.ts';
-import { notRunWarning } from './releases/skipped-one-offs.ts';
 
 export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
   readonly projectName: string;
@@ -52,13 +50,9 @@ export function decideRollback(
     restores: revision.number,
   };
   const decision = decideStack(view, deployment, idGenerator);
-  const changed = changedSince(view, revision);
-  const warnings = (deployment.completed ?? [])
-    .filter((name) => changed.includes(name))
-    .map((name) => notRunWarning(projectName, name));
   return {
     ...decision,
-    diagnostics: [...decision.diagnostics, ...warnings, ...rollbackWarnings(view, revision)],
+    diagnostics: [...decision.diagnostics, ...rollbackWarnings(view, revision)],
     revision,
   };
 }
@@ -96,8 +90,7 @@ export function deploymentOf(
     configData: {},
     kept: revision.kept ?? null,
     versions,
-    // An old migration may refuse a newer schema. Those of a failed revision may never have completed.
-    completed: hasFailed(revision) ? [] : oneOffsOf(projectGraph(view, projectName), versions),
+    completed: skippedOneOffs(view, revision),
     options: {
       ...plainDeploymentOptions,
       scale: Object.fromEntries(scale),
@@ -107,6 +100,13 @@ export function deploymentOf(
     },
     ...(usesCopies === true && copiedFilesOf(view, revision)),
   };
+}
+
+/** An old migration may refuse a newer schema. Those of a failed revision may never have completed. */
+export function skippedOneOffs(view: View, revision: RevisionObject): string[] {
+  return hasFailed(revision)
+    ? []
+    : oneOffsOf(projectGraph(view, revision.projectName), versionsOf(view, revision));
 }
 
 /** The present revision, if later ones failed and were rolled back automatically. */
@@ -124,7 +124,7 @@ function restoredRevision(view: View, projectName: string): ReturnType<typeof de
       `revision ${revision.number} is already running`,
     ...(former === undefined
       ? {}
-      : { hint: `to go back further: flotilla compose rollback ${former.number}` }),
+      : { hint: `to go back further: flotilla rollback -p ${projectName} ${former.number}` }),
     path: 'services',
   });
   return { isRefused: false, changes: [], diagnostics: [warning], services: [], revision };
@@ -140,7 +140,7 @@ function revisionBefore(
   );
 }
 
-function chosenRevision(view: View, projectName: string, number: number | null): RevisionObject {
+export function chosenRevision(view: View, projectName: string, number: number | null): RevisionObject {
   const revisions = revisionsOfProject(view, projectName);
   const [last] = revisions;
   if (last === undefined)

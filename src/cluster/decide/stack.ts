@@ -293,7 +293,7 @@ function serviceChanges(
 ): Change[] {
   const {
     view,
-    deployment: { project, options, run, versions, redeploy },
+    deployment: { project, options, run, versions, redeploy, restores },
     idGenerator,
   } = context;
   const { name, spec, existing } = input;
@@ -342,7 +342,9 @@ function serviceChanges(
     // The number of containers of a global service depends on the nodes: see global.ts.
     replicas: places?.length ?? replicasOf(name, spec, options),
     ...(isScaledByHand === true && !namesReplicas(spec) ? { isScaledByHand } : {}),
-    ...(versions?.[name] !== undefined && spec['x-canary'] !== undefined ? { isRestored: true } : {}),
+    ...((versions?.[name] ?? restores) !== undefined && spec['x-canary'] !== undefined
+      ? { isRestored: true }
+      : {}),
     ...(places === undefined ? {} : { places }),
     ...withFiles(context.deployment.nodesWithFiles?.get(name) ?? existing?.nodesWithFiles),
     ...keptRoutePorts(existing, version),

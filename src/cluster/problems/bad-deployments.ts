@@ -1,4 +1,4 @@
-import { rollBack } from '../../model/problems/fix-actions.ts';
+import { undoAction } from '../decide/revisions/code-and-settings.ts';
 import { advice } from '../../model/problems/fix.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
 import { slotMs } from '../../model/problems/route-history.ts';
@@ -28,7 +28,7 @@ export function withRollback(view: View, problem: ClusterProblem): ClusterProble
     before !== newest.services[serviceName]?.definitionId &&
     resultOf(previous) === 'succeeded';
   if (!isSuspect || !canHelp || hasOtherReason(view, projectName, serviceName)) return problem;
-  const back = rollBack(projectName, previous.number);
+  const back = undoAction(view, projectName, previous.number);
   const offer = advice`${{ text: fix, actions }}; or, if the previous version can read the data: \`${back}\``;
   const cause = `${problem.cause}; this began with revision ${newest.number}`;
   return { ...problem, cause, fix: offer.text, actions: offer.actions };

@@ -101,7 +101,7 @@ function asEffectOfRelease(
   const subject = { type: 'application', name: projectName };
   return {
     causedBy: idOf({ subject, kind: 'release-failed' }),
-    fix: releaseAdvice(projectName, failure),
+    fix: releaseAdvice(view, projectName, failure),
   };
 }
 
@@ -274,7 +274,7 @@ export function* failedUpdates({ view, nowMs }: Facts): Iterable<Finding> {
       causedBy: isOfRelease ? idOf({ subject, kind: 'release-failed' }) : undefined,
       fix:
         isOfRelease && release.failure !== undefined
-          ? releaseAdvice(service.projectName, release.failure)
+          ? releaseAdvice(view, service.projectName, release.failure)
           : (updateError(view, service, update).hint ?? whyHint(view, service)),
     };
   }
@@ -313,7 +313,7 @@ export function* failedReleases({ view }: Facts): Iterable<Finding> {
       sinceMs: failedMs,
       cause: `the last deployment of ${name} has failed, and ${outcome}`,
       detail: error.message.split('\n')[0],
-      fix: releaseAdvice(name, release.failure),
+      fix: releaseAdvice(view, name, release.failure),
     };
   }
 }

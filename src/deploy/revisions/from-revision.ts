@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { base64FromBytes, bytesFromBase64 } from '../../base/base64.ts';
 import type { Project } from '../../model/project.ts';
 import { overridePath } from '../../model/revisions/override.ts';
+import { givenUnder } from '../../model/revisions/settings.ts';
 import type { OpenedRevision, StoredRevision } from '../../model/revisions/stored-revision.ts';
 import { valuesOf, type Variables } from '../../model/revisions/variables.ts';
 import type { FoundFile } from '../../os/plain-file.ts';
@@ -32,11 +33,7 @@ export function fromRevision(
 ): ProjectSource {
   const revision = opened(stored);
   const { source } = revision;
-  const own = new Map(Object.entries(valuesOf(changes.variables)));
-  const shadowed = new Map(Object.entries(source.shadowed));
-  const given = Object.entries(source.given).filter(
-    ([name]) => !own.has(name) || own.get(name) === shadowed.get(name),
-  );
+  const given = Object.entries(givenUnder(source, valuesOf(changes.variables)));
   const { cwd, env, envFile = [], file = [] } = changes;
   const shell = Object.entries(env).filter(
     ([name, value]) => value !== undefined && !ambient.test(name),

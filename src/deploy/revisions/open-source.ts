@@ -64,7 +64,7 @@ async function* withoutFiles(source: ProjectSource, client: Client<unknown>): Re
       message:
         `revision ${revision.number} has failed, but some services stay on it, so it is deployed again; ` +
         `if the previous version can read the data, you can go back first: ` +
-        `flotilla compose -p ${project} rollback ${revision.partlyReturnedTo}`,
+        `flotilla rollback -p ${project} ${revision.partlyReturnedTo}`,
     };
   const hasDirectory = revision.hasDirectory && client.remoteHost === undefined;
   return fromRevision(

@@ -35,9 +35,17 @@ export const cancelJobRun = (name: string): FixAction => ({
 });
 
 export const rollBack = (project: string, revision: number): FixAction => ({
-  command: `flotilla compose -p ${project} rollback ${revision}`,
+  command: `flotilla rollback -p ${project} ${revision}`,
   label: `Roll back to revision ${revision}`,
   loss: 'The previous version then runs on the data that the failed version has left.',
+  operation: 'rollbackCode',
+  input: { project, body: { revision } },
+});
+
+export const restoreRevision = (project: string, revision: number): FixAction => ({
+  command: `flotilla compose -p ${project} rollback ${revision}`,
+  label: `Restore revision ${revision} with its settings`,
+  loss: 'The stored settings stay as they are, so the next deployment applies them again.',
   operation: 'rollbackProject',
   input: { project, body: { revision } },
 });

@@ -5,7 +5,7 @@ import { resumeGitSource, syncGitSource } from '../../api/git.ts';
 import { removeNode, updateNode } from '../../api/nodes.ts';
 import { testReceiver } from '../../api/notifications.ts';
 import type { Operation } from '../../api/operation.ts';
-import { restartProject, rollbackProject, startProject } from '../../api/projects.ts';
+import { restartProject, rollbackCode, rollbackProject, startProject } from '../../api/projects.ts';
 import { acceptBackupLoss, resumeBackupSchedule, runBackupSchedule } from '../../api/schedules.ts';
 import { recreateService } from '../../api/services.ts';
 import { acceptVolumeLoss, promoteVolume } from '../../api/standby.ts';
@@ -28,6 +28,7 @@ export const fixOperations: Readonly<Record<string, Operation>> = {
   restoreVolume,
   resumeBackupSchedule,
   resumeGitSource,
+  rollbackCode,
   rollbackProject,
   runBackupSchedule,
   startProject,

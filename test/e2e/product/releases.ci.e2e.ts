@@ -57,7 +57,7 @@ services:
   const plain = await up('2', '--wait');
   const [, undo = ''] =
     /new version: migrate, worker \(to undo the deployment: flotilla (.*)\)/.exec(plain.stderr) ?? [];
-  expect(undo, plain.stderr).toBe('compose -p half rollback 1');
+  expect(undo, plain.stderr).toBe('rollback -p half 1');
   expect((await world.ok(undo.split(' '))).stderr).toContain('migrate is not run again');
   const atomic = await up('3', '--atomic');
   expect([atomic.code, atomic.stderr]).toEqual([

@@ -107,7 +107,7 @@ test('a variable that is not in effect is marked, and one command applies it', a
   expect(await ok('compose -p keys exec -T app env')).toContain('KEY=rotated');
   expect(await ok('env ls keys')).not.toContain('not applied');
   const { stderr } = await world.ok('compose -p keys rollback'.split(' '));
-  expect(stderr).toMatch(/their values of revision 1 back: KEY.*flotilla env apply keys/);
+  expect(stderr).toMatch(/their values of revision 1 back: KEY.*flotilla rollback -p keys 1/);
   expect(await ok('env ls keys')).toContain('not applied yet');
   await ok('compose -p keys down');
   expect((await world.run(['env', 'apply', 'keys'])).stderr).toContain('keys is not deployed');

@@ -28,6 +28,7 @@ export const projectRules: readonly Rule[] = [
   ofProject(projects.projectLogs),
   ofProject(previousProjectLogs),
   ofProject(projects.rollbackProject),
+  ofProject(projects.rollbackCode),
   ofProject(projects.stopProject),
   ofProject(projects.startProject),
   ofProject(projects.restartProject),

@@ -220,7 +220,7 @@ async function cancel({ args: [project = ''] }: Parsed, context: CliContext): Pr
   throw new AppError({
     code: 'DAEMON_GIT_FAILED',
     message: `run ${deployed.number} was deployed before it could be cancelled`,
-    hint: `flotilla compose -p ${project} rollback`,
+    hint: `flotilla rollback -p ${project}`,
   });
 }
 

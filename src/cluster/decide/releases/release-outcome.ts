@@ -1,4 +1,4 @@
-import { rollBack } from '../../../model/problems/fix-actions.ts';
+import { undoAction } from '../revisions/code-and-settings.ts';
 import { advice, type Fix } from '../../../model/problems/fix.ts';
 import type { Release, ReleaseFailure } from '../../../model/revisions/release.ts';
 import type { ObjectError } from '../../../model/task-object.ts';
@@ -35,7 +35,7 @@ export function releaseError(view: View, projectName: string, failure: ReleaseFa
       ...(again === undefined ? [] : [`  with the previous revision, ${again}`]),
       ...details,
     ].join('\n'),
-    hint: releaseAdvice(projectName, failure).text,
+    hint: releaseAdvice(view, projectName, failure).text,
   };
 }
 
@@ -53,7 +53,7 @@ function outcomeText({ returnedTo, held }: ReleaseFailure, { kind }: GoalVerdict
   return `all services ${kind === 'open' ? 'return' : 'have returned'} to revision ${returnedTo}`;
 }
 
-export function releaseAdvice(projectName: string, failure: ReleaseFailure): Fix {
+export function releaseAdvice(view: View, projectName: string, failure: ReleaseFailure): Fix {
   const { returnedTo, held, serviceName } = failure;
   const logs = `flotilla compose -p ${projectName} logs`;
   // The logs of replaced containers go back many versions.
@@ -61,7 +61,7 @@ export function releaseAdvice(projectName: string, failure: ReleaseFailure): Fix
   if (returnedTo === null) return advice`deploy a correction; to see more output: ${logs} ${which}`;
   return Object.keys(held).length === 0
     ? advice`deploy a correction; to see the output of the failed version: ${logs} --previous ${which}`
-    : advice`deploy a correction; or, if the previous version can read the data: ${rollBack(projectName, returnedTo)}`;
+    : advice`deploy a correction; or, if the previous version can read the data: ${undoAction(view, projectName, returnedTo)}`;
 }
 
 export function releaseOf(view: View, projectName: string): Release | undefined {

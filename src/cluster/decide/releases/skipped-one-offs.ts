@@ -35,7 +35,7 @@ export function staysSkipped(
   return !hasRefused && isSameProgram(before, { version: next, source: deployment.loadedFrom });
 }
 
-/** A warning for each one-off that stays skipped although it has changed. In: the changes of the deployment. */
+/** A warning for each one-off that is skipped although it has changed. In: the changes of the deployment. */
 export function skippedWarnings(
   view: View,
   deployment: PreparedDeployment,
@@ -45,14 +45,15 @@ export function skippedWarnings(
     if (change.kind !== 'put' || change.object.kind !== 'service') return [];
     const next = change.object;
     const existing = get(view, 'service', next.id);
-    if (existing === undefined || existing.specHash === next.specHash) return [];
-    return staysSkipped(view, deployment, { existing, next })
-      ? notRunWarning(next.projectName, next.name)
-      : [];
+    if (existing?.specHash === next.specHash) return [];
+    const isSkipped =
+      (deployment.restores !== undefined && deployment.completed?.includes(next.name) === true) ||
+      (existing !== undefined && staysSkipped(view, deployment, { existing, next }));
+    return isSkipped ? notRunWarning(next.projectName, next.name) : [];
   });
 }
 
-export function notRunWarning(projectName: string, name: string): Diagnostic {
+function notRunWarning(projectName: string, name: string): Diagnostic {
   return problem({
     code: 'CLUSTER_NOT_RUN_AGAIN',
     severity: 'warning',

@@ -14,7 +14,7 @@ import { presentVersion } from '../versions.ts';
 import { changeText, type Reader } from '../../../model/services/field-change.ts';
 import { storedNameOf } from '../../../model/services/names.ts';
 import { isOfCompose } from '../../../model/services/service-kinds.ts';
-import { rollBack } from '../../../model/problems/fix-actions.ts';
+import { undoAction } from '../revisions/code-and-settings.ts';
 import { hasFailed, versionsOf } from '../revisions.ts';
 import { reasonOfWait } from './waiting-update.ts';
 
@@ -156,7 +156,7 @@ export function rollbackCommand(view: View, service: ServiceObject): string {
     (one) => !hasFailed(one) && versionsOf(view, one)[name]?.specHash === update?.from.specHash,
   );
   return revision !== undefined && isOfCompose(service, project)
-    ? rollBack(projectName, revision.number).command
+    ? undoAction(view, projectName, revision.number).command
     : `flotilla service rollback ${storedNameOf(service, project)}`;
 }
 

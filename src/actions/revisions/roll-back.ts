@@ -1,0 +1,54 @@
+import { assert } from '../../base/assert.ts';
+import type { ValueOf } from '../../base/shape.ts';
+import type { rollbackCode } from '../../api/projects.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
+import type { Caller } from '../caller.ts';
+import type { Context } from '../context.ts';
+import { runJobAs } from '../projects/sources.ts';
+import { revisionFor } from './actions.ts';
+import { overrideOf, variablesOf } from './variables.ts';
+
+type Request = { readonly project: string; readonly body: ValueOf<typeof rollbackCode.body.shape> };
+
+/** `flotilla rollback`: chooses the revision, and has a process load and deploy it with the rights of the caller. */
+export async function* rollBackCode(
+  context: Context,
+  { project, body }: Request,
+  caller: Caller,
+): AsyncGenerator<ChangeEvent, void, undefined> {
+  const { queries, nodeId } = context;
+  const { number, warnings } = queries.rollbackTarget(project, body.revision ?? null);
+  const [target, running] = [number, null].map((one) =>
+    revisionFor(context, { project, number: one }, { nodeId, user: caller.user }),
+  );
+  assert(target != null && running != null, 'the chosen revision is stored');
+  const job = {
+    projectName: project,
+    target,
+    running,
+    variables: variablesOf(queries, { project }),
+    override: overrideOf(queries, project),
+    isDryRun: body.dryRun === true,
+    timeoutMs: body.timeoutMs ?? null,
+  };
+  for (const one of warnings) yield warningOf(one);
+  const id = `Code of revision ${number}`;
+  let reported = 0;
+  for await (const one of runJobAs(context, job, caller)) {
+    if (one.kind === 'diagnostics') {
+      // Each list has the earlier findings, too. The error that follows has the errors.
+      yield* one.diagnostics
+        .slice(reported)
+        .flatMap((found) => (found.severity === 'error' ? [] : warningOf(found)));
+      reported = Math.max(reported, one.diagnostics.length);
+    } else if (one.kind === 'change') {
+      if (one.event.kind === 'done') yield { kind: 'progress', id, status: 'done', text: 'Restored' };
+      yield one.event;
+    }
+  }
+}
+
+function warningOf(found: { code: string; message: string; hint?: string | undefined }): ChangeEvent {
+  const { code, message, hint } = found;
+  return { kind: 'warning', code, message: hint === undefined ? message : `${message} (${hint})` };
+}

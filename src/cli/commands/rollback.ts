@@ -1,0 +1,63 @@
+import { rollbackCode } from '../../api/projects.ts';
+import { isAppError, AppError } from '../../base/app-error.ts';
+import { dryRunOf } from '../compose/flags.ts';
+import { linkedName } from '../compose/linked-name.ts';
+import { revisionArgument, secondsFlag, text } from '../compose/options.ts';
+import { projectNameOf } from '../compose/project-name.ts';
+import type { CliContext } from '../context.ts';
+import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
+import { printModes, progressPrinter } from '../print/modes.ts';
+import { runChange } from '../run-change.ts';
+
+export const rollbackCommand: Definition = defineCommand('rollback', run, (command) =>
+  command
+    .description(
+      'Deploy the code of an earlier revision with the present settings, and wait until it is healthy',
+    )
+    .argument('[revision]', 'Default: the last revision that has worked and has other code')
+    .option(
+      '-p, --project-name <app>',
+      "The application (default: the one of this directory's compose file)",
+    )
+    .option('--dry-run', 'Show what would happen, and change nothing')
+    .option(
+      '--wait-timeout <seconds>',
+      'Undo the rollback if the services are not healthy after this time',
+    ),
+);
+
+async function run({ args: [given], options }: Parsed, context: CliContext): Promise<void> {
+  const revision = revisionOf(given);
+  const timeoutMs = secondsFlag('--wait-timeout', options['waitTimeout']);
+  const projectName = text(options['projectName']);
+  const named = projectName === null ? await linkedName(context, {}, 'rollback') : { projectName };
+  const flags = { ...named, dryRun: options['dryRun'] === true };
+  const { name: project } = await projectNameOf(context, flags);
+  const client = await context.daemon();
+  const body = { revision, timeoutMs, ...dryRunOf(flags) };
+  try {
+    await runChange({
+      context,
+      printer: progressPrinter(context, printModes(context, flags), 'rollback'),
+      call: (signal) => client.events(rollbackCode, { project, body }, signal),
+    });
+  } catch (error) {
+    if (!isAppError(error, 'WIRE_NO_ROUTE') && !isAppError(error, 'DAEMON_NODE_OUTDATED')) throw error;
+    throw new AppError({
+      code: 'DAEMON_NODE_OUTDATED',
+      message: 'a rollback that keeps the present settings needs version 0.6 on the server',
+      hint: `to restore a revision with its former settings: flotilla compose -p ${project} rollback ${given ?? ''}`.trim(),
+      cause: error,
+    });
+  }
+}
+
+/** Most commands take the application as their first argument. */
+function revisionOf(given: string | undefined): number | undefined {
+  if (given === undefined || !/^[a-z][\w-]*$/.test(given)) return revisionArgument(given);
+  throw new AppError({
+    code: 'CLI_USAGE',
+    message: `a revision is a number, not "${given}"`,
+    hint: `to name the application: flotilla rollback -p ${given}`,
+  });
+}

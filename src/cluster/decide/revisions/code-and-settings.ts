@@ -1,0 +1,127 @@
+import { isWithin } from '../../../base/absolute-path.ts';
+import { bytesFromBase64 } from '../../../base/base64.ts';
+import { filledPathOf } from '../../../model/data/sent-files.ts';
+import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
+import { restoreRevision, rollBack } from '../../../model/problems/fix-actions.ts';
+import type { FixAction } from '../../../model/problems/fix.ts';
+import { overridePath } from '../../../model/revisions/override.ts';
+import type { RevisionSource } from '../../../model/revisions/revision-source.ts';
+import { generatedNamesOf, givenUnder } from '../../../model/revisions/settings.ts';
+import { isSamePin } from '../../../model/supply-chain/pinned-image.ts';
+import { revisionsOfProject, type View } from '../../state/view.ts';
+import { isSameContent, versionsOf } from '../revisions.ts';
+import { stableText } from '../stable-text.ts';
+import { sourceOfRevision } from './kept-source.ts';
+
+/** How a revision differs from an earlier one. */
+export type Difference = {
+  readonly hasOtherCode: boolean;
+  /** The stored variables that have another value. */
+  readonly variables: readonly string[];
+  readonly hasOtherOverride: boolean;
+};
+
+type Pair = Readonly<Record<'before' | 'after', RevisionObject>>;
+type Loaded = {
+  readonly source: RevisionSource;
+  readonly versions: Readonly<Record<string, ServiceVersion>>;
+};
+
+/** A change that was made without the files, as by `service update`, counts as one of the code. */
+export function differenceOf(view: View, pair: Pair): Difference {
+  const [before, after] = [pair.before, pair.after].map((one): Loaded | null => {
+    const source = sourceOfRevision(view, one);
+    return source && { source, versions: versionsOf(view, one) };
+  });
+  const isChanged = !isSameContent(pair.before, pair.after);
+  if (before == null || after == null)
+    return { hasOtherCode: isChanged, variables: [], hasOtherOverride: false };
+  const isAmended = pair.before.kept?.isAmended === true || pair.after.kept?.isAmended === true;
+  const variables = Object.entries(after.source.stored).flatMap(([name, value]) =>
+    (before.source.given[name] ?? before.source.stored[name]) === value ? [] : name,
+  );
+  const hasOtherOverride = before.source.files[overridePath] !== after.source.files[overridePath];
+  const removed = Object.keys(before.source.stored).filter(
+    (name) => !Object.hasOwn(settingsOf(after), name),
+  );
+  const hasOtherCode = isChanged && (isAmended || !isSameCode(before, after));
+  // New code may use other variables, although nobody has changed one.
+  const isUsedByBoth = (name: string): boolean => Object.hasOwn(before.source.stored, name);
+  return {
+    hasOtherCode,
+    variables: (hasOtherCode ? variables.filter(isUsedByBoth) : [...variables, ...removed]).sort(),
+    hasOtherOverride,
+  };
+}
+
+/** The command that undoes what was deployed after a revision. If that was a setting, the former code won't help. */
+export function undoAction(view: View, projectName: string, number: number): FixAction {
+  const revisions = revisionsOfProject(view, projectName);
+  const [after, before] = [revisions[0], revisions.find((one) => one.number === number)];
+  const difference = after && before && differenceOf(view, { before, after });
+  const isOfSettings =
+    difference?.hasOtherCode === false &&
+    (difference.hasOtherOverride || difference.variables.length > 0);
+  return (isOfSettings ? restoreRevision : rollBack)(projectName, number);
+}
+
+function settingsOf({ source }: Loaded): Record<string, string> {
+  return { ...source.stored, ...source.shadowed };
+}
+
+/** Whether the earlier revision, with the settings of the later one, is the later one. */
+function isSameCode(before: Loaded, after: Loaded): boolean {
+  const generated = [before, after].flatMap(({ versions }) =>
+    Object.values(versions).flatMap((one) => generatedNamesOf(one.spec)),
+  );
+  const settings = settingsOf(after);
+  const inputOf = ({ source }: Loaded): string =>
+    stableText([
+      source.configFiles.map((path) => source.files[path] ?? null),
+      source.profiles,
+      source.scale,
+      Object.entries(givenUnder(source, settings)).filter(([name]) => !generated.includes(name)),
+      dotenvLines(source, [...generated, ...Object.keys(settings)]),
+    ]);
+  return (
+    inputOf(before) === inputOf(after) &&
+    agree(otherFilesOf(before.source), otherFilesOf(after.source)) &&
+    Object.entries(before.versions).every(([name, one]) => isSameImage(one, after.versions[name]))
+  );
+}
+
+/** With the same files, only a setting can give a service an image with another name. */
+function isSameImage({ spec, image }: ServiceVersion, other: ServiceVersion | undefined): boolean {
+  if (other === undefined || spec.image !== other.spec.image || image == null || other.image == null)
+    return true;
+  return isSamePin(image, other.image);
+}
+
+/** The lines of the project's `.env`, without those that set these variables. */
+function dotenvLines({ files, workingDir }: RevisionSource, without: readonly string[]): string[] {
+  const lines = new TextDecoder()
+    .decode(bytesFromBase64(files[`${workingDir}/.env`] ?? ''))
+    .split(/\r?\n/);
+  const nameIn = (line: string): string => /^\s*(?:export\s+)?([\w.-]+)/.exec(line)?.[1] ?? '';
+  return lines.filter((line) => !/^\s*(?:#|$)/.test(line) && !without.includes(nameIn(line)));
+}
+
+/** The files that the compose files refer to or mount, by a name that is the same in each checkout. */
+function otherFilesOf({ files, packed, workingDir }: RevisionSource): Map<string, string | null> {
+  const nameOf = (path: string): string =>
+    isWithin(workingDir, path) ? `.${path.slice(workingDir.length)}` : path;
+  const read = Object.entries(files).filter(
+    ([path]) => path !== overridePath && nameOf(path) !== './.env',
+  );
+  return new Map([
+    ...read.map(([path, content]) => [`file ${nameOf(path)}`, content] as const),
+    ...Object.entries(packed).map(
+      ([key, digest]) => [`mount ${nameOf(filledPathOf(key) ?? key)}`, digest] as const,
+    ),
+  ]);
+}
+
+/** With the same compose files, a file that only one side has is named by a setting. */
+function agree(a: ReadonlyMap<string, string | null>, b: ReadonlyMap<string, string | null>): boolean {
+  return [...a].every(([name, content]) => !b.has(name) || b.get(name) === content);
+}

@@ -1,0 +1,29 @@
+import { base64FromBytes } from '../../base/base64.ts';
+import type { Service } from '../project.ts';
+import { overridePath } from './override.ts';
+import type { RevisionSource } from './revision-source.ts';
+
+// The settings of an application are its stored variables, the variables of `x-generate`, and its override file. All
+// else that a revision was loaded from is its code.
+
+/** The variables that a service names in `x-generate`. */
+export function generatedNamesOf(service: Service): string[] {
+  return [service['x-generate']].flat().filter((one) => typeof one === 'string');
+}
+
+/** The values of the shell and of `--env-file` that still count. A variable that was stored since replaces one. */
+export function givenUnder(
+  { given, shadowed }: Pick<RevisionSource, 'given' | 'shadowed'>,
+  stored: Readonly<Record<string, string>>,
+): Record<string, string> {
+  const isKept = (name: string): boolean =>
+    !Object.hasOwn(stored, name) || stored[name] === shadowed[name];
+  return Object.fromEntries(Object.entries(given).filter(([name]) => isKept(name)));
+}
+
+/** Whether a source was loaded with exactly this override file. undefined: without one. */
+export function hasOverride({ files, omitted }: RevisionSource, text: string | undefined): boolean {
+  if (omitted.includes(overridePath)) return text !== undefined;
+  const wanted = text === undefined ? undefined : base64FromBytes(new TextEncoder().encode(text));
+  return (files[overridePath] ?? undefined) === wanted;
+}
