@@ -94,7 +94,8 @@ const revision = named(
   'An application as it was deployed, and what was changed then. `subject` and `author` are those of the commit, ' +
     'and `run` has the log of a push. `restores`: the revision that a rollback has restored. ' +
     '`restoredFrom`: the snapshot of a restore, or `Docker` for an import. ' +
-    '`adoptedFrom`: the nodes whose containers were newer than the store, and have made this revision.',
+    '`adoptedFrom`: the nodes whose containers were newer than the store, and have made this revision. ' +
+    '`hasNewCode` and `newSettings` compare it with the last revision that has run before it.',
   object({
     number: integer,
     deployedMs: number,
@@ -109,6 +110,8 @@ const revision = named(
     restoredFrom: optional(text),
     adoptedFrom: optional(texts),
     failedService: optional(text),
+    hasNewCode: optional(flag),
+    newSettings: optional(texts),
     changes: texts,
   }),
 );

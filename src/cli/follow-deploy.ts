@@ -15,6 +15,8 @@ export type Following = {
   readonly isBuildOnStdout?: boolean;
   /** Findings in a Dockerfile fail the command. */
   readonly isCheck?: boolean;
+  /** A warning with a question waits for the answer, if there is a terminal. */
+  readonly mayAsk?: boolean;
 };
 
 /** Prints the events of a deployment or build, and returns its result. Prints errors that have a place in a file. */
@@ -59,7 +61,8 @@ class DeployPrinter {
       case 'diagnostics':
         return warn(context, event);
       case 'warning':
-        return context.err.write(`warning: ${event.message}\n`);
+        await context.err.write(`warning: ${event.message}\n`);
+        return event.question === undefined ? undefined : this.#ask(event.question);
       case 'generated':
         return context.err.write(`${event.text}\n`);
       case 'note':
@@ -86,6 +89,13 @@ class DeployPrinter {
   finish(): void {
     this.#finishProgress();
     this.#builds?.finish();
+  }
+
+  async #ask(question: string): Promise<void> {
+    const { context, mayAsk = false } = this.#following;
+    if (!mayAsk || !context.stdin.isTTY || !context.err.isTty) return;
+    const { confirm } = await import('./prompt.ts');
+    if (!(await confirm(context, `${question} [y/N] `))) throw new ExitWith(1);
   }
 
   #finishProgress(): void {

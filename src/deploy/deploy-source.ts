@@ -14,6 +14,8 @@ import { fromRevision, opened, textAt } from './revisions/from-revision.ts';
 import { changeOverrideFile, type OverrideJob } from './revisions/change-override.ts';
 import { loadGenerating } from './revisions/generated-variables.ts';
 import { rollBack, type RollbackJob } from './revisions/roll-back.ts';
+import { type MergeJob, withOverride } from './revisions/merge-override.ts';
+import type { Deployment } from '../model/deployment.ts';
 import { variablesOf } from './revisions/open-source.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 
@@ -33,14 +35,15 @@ export type SourceJob = SourceRequest & {
 
 /**
  * Checks, plans or deploys compose files whose text is given; all else is as in the revision that
- * runs. Other kinds of jobs edit the override file, and roll back.
+ * runs. Other kinds of jobs edit the override file, merge it into a deployment, or roll back.
  * Errors: those of `deploy`, after their diagnostics; DAEMON_FILE_CHANGED.
  */
 export async function* deploySourceJob(
-  job: SourceJob | OverrideJob | RollbackJob,
+  job: SourceJob | OverrideJob | RollbackJob | MergeJob,
   client: Client<unknown>,
   logins: Logins,
-): AsyncGenerator<SourceEvent, void, undefined> {
+): AsyncGenerator<SourceEvent | { readonly deployment: Deployment }, void, undefined> {
+  if ('sent' in job) return yield { deployment: await withOverride(job, client) };
   const mode = 'mode' in job ? job.mode : null;
   const events =
     'edit' in job

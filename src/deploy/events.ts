@@ -15,7 +15,8 @@ export type DeployEvent =
   /** Warnings about the files. */
   | ({ readonly kind: 'diagnostics' } & FileDiagnostics)
   | { readonly kind: 'loaded'; readonly project: Project }
-  | { readonly kind: 'warning'; readonly message: string }
+  /** With a `question`, a user at a terminal gets the chance to stop the deployment. */
+  | { readonly kind: 'warning'; readonly message: string; readonly question?: string }
   | BuildEvent
   /** Progress of a provider, of pushing a build cache, of copying built images to managers, and of the change. */
   | {

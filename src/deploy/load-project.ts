@@ -7,6 +7,7 @@ import { selectedServices } from '../graph/selection.ts';
 import { serviceHash } from '../spec/hash.ts';
 import type { Loaded } from '../spec/input.ts';
 import { load } from '../spec/load.ts';
+import { parentInName } from '../model/confine/names.ts';
 import { dirVariable, hostVariable, isPreview } from '../model/git-previews.ts';
 import type { Reporting } from './events.ts';
 import { hasError, invalidProject, type LoadedFiles, withSources } from './project-error.ts';
@@ -88,9 +89,10 @@ export type LoadOptions = {
 
 /** Errors: ProjectError, CLI_NO_COMPOSE_FILE, CLI_NO_SUCH_SERVICE. */
 export async function* loadProject(
-  source: ProjectSource,
+  given: ProjectSource,
   options: LoadOptions,
 ): Reporting<LoadedProject> {
+  const source = yield* withOwnOverride(given);
   const named = [...options.services, ...Object.keys(options.scale ?? {})];
   const { found, reader } = findFiles(source, source, source.reader);
   const phases = {
@@ -182,6 +184,17 @@ export async function* loadProject(
     ],
     found: { ...found, profiles: loaded.profiles },
   };
+}
+
+/** A preview has the override file of its application, without the values of production. */
+async function* withOwnOverride(source: ProjectSource): Reporting<ProjectSource> {
+  const { projectName = '', variables, override } = source;
+  if (!override || !isPreview(projectName, variables)) return source;
+  const { withIsolatedOverride } = await import('./commit/isolated-override.ts');
+  return yield* withIsolatedOverride(source, {
+    owner: parentInName(projectName) ?? '',
+    set: 'previews',
+  });
 }
 
 /** The test service is not part of the application, even without a profile. */

@@ -28,8 +28,11 @@ export async function isUnchangedSince(
   const trustedDevices = new Set<number>();
   const isUnchanged = async (path: string): Promise<boolean> => {
     const found = await lstat(path);
-    const changedMs =
-      path === top && found.isDirectory() && (await isEmpty(path)) ? found.mtimeMs : found.ctimeMs;
+    const isPrepared =
+      found.isDirectory() &&
+      found.ctimeMs + 1000 + tickMs >= sinceMs &&
+      ((path === top && (await isEmpty(path))) || (await isOfPostgres(path)));
+    const changedMs = isPrepared ? found.mtimeMs : found.ctimeMs;
     const hasWholeSeconds = found.ctimeMs % 1000 === 0;
     if (signal.aborted || changedMs + tickMs + (hasWholeSeconds ? 1000 : 0) >= sinceMs) return false;
     if (!trustedDevices.has(found.dev) && !trustedTypes.includes((await statfs(path)).type))
@@ -41,6 +44,11 @@ export async function isUnchangedSince(
     return true;
   };
   return isUnchanged(top);
+}
+
+/** The image of PostgreSQL sets the mode of its directory at each start, also if it then refuses the files. */
+async function isOfPostgres(path: string): Promise<boolean> {
+  return (await lstat(join(path, 'PG_VERSION')).catch(() => null)) !== null;
 }
 
 async function isEmpty(path: string): Promise<boolean> {

@@ -20,6 +20,10 @@ export const planCases = wikiCases({
       'compose -p wiki restore --dry-run',
       /^ok[^]*backup: KEY[^]*wiki_db +gets the files[^]*added: OLD[^]*change: environment.V\n[^]*web +is removed/,
     );
+    await run(
+      'compose -p wiki restore --dry-run',
+      /differ from the backup.*: wiki.yaml .*source -o DIR/,
+    );
     await run('compose -p wiki restore --load cat', /has no dump/);
     await has('wiki_db', 'later');
     await run('compose -p wiki restore --data-only', /^ok[^]*wiki-web-1 +(Started|Healthy)/);

@@ -13,11 +13,17 @@ test.for<[string, boolean]>([
   ['chmod 600 a/b/file', false],
   ['touch a/lock; rm a/lock', false],
   ['rm -r a link', false],
+  ['chmod 700 a', false],
+  ['chmod 700 db', true],
+  ['chmod 700 db; touch db/lock; rm db/lock', false],
 ])('after `%s`, a tree is unchanged: %s', async ([script, expected]) => {
   // NOTE: /tmp may be a tmpfs, whose times prove nothing.
   const dir = mkdtempSync('/var/tmp/flotilla-tree-');
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  execSync('mkdir -p data/a/b; echo old >data/a/b/file; ln -s .. data/link', { cwd: dir });
+  execSync(
+    'mkdir -p data/a/b data/db; echo old | tee data/db/PG_VERSION >data/a/b/file; ln -s .. data/link',
+    { cwd: dir },
+  );
   const [cwd, { signal }] = [`${dir}/data`, new AbortController()];
   await expect.poll(() => isUnchangedSince(cwd, Date.now(), signal), { timeout: 30_000 }).toBe(true);
   const sinceMs = Date.now();

@@ -17,6 +17,7 @@ import { noteBackup } from '../data-steps/pause.ts';
 import { checkPlaces, warnOfMissingPaths } from './checks.ts';
 import { chooseBackup } from './choose.ts';
 import { forgetRemovedCopy, isIsolatedCopy, isOwnApplication } from './copies.ts';
+import { warnOfChangedProject } from './changed-project.ts';
 import { ownersFor } from './owners.ts';
 import { differingVariables, reportPlan, variablesToAdd, warnOfNewerFiles, withLoads } from './plan.ts';
 import { awaitEarlier, requireUndoable } from './preconditions.ts';
@@ -52,6 +53,7 @@ export async function restoreApplication(
   const isDataOnly = source.isDataOnly === true;
   requireUndoable(command, project, source.backup);
   if (from === project) warnOfNewerFiles(command, source);
+  if (from === project && !isDataOnly) warnOfChangedProject(command, source.backup, caller);
   reportPlan(command, source);
   if (from === project && !isDataOnly) await warnOfMissingPaths(command, source.backup, caller.nodeId);
   if (wanted.isDryRun === true)

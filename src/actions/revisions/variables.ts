@@ -10,13 +10,13 @@ import {
   parentOfPreview,
   previewRecords,
 } from '../../model/git-previews.ts';
-import { type Collection, collection } from '../../model/record.ts';
 import { overrideRecords } from '../../model/revisions/override.ts';
 import type { RevisionSource } from '../../model/revisions/revision-source.ts';
+import { whyNotIn } from '../../model/revisions/settings.ts';
 import {
   type Variable,
   type Variables,
-  variables,
+  variableRecords,
   variablesCharsMax,
   type VariableSet,
   variableSets,
@@ -26,9 +26,6 @@ import { sourceRecords, type StoredSource } from '../git/records.ts';
 
 // Version 0.2.0 has production's variables in the settings of a repository. So that such a leader can still deploy
 // it, the settings have a copy of them. What only the settings have, or have with another value, counts as set.
-
-/** By `PROJECT/SET`. */
-const variableRecords: Collection<Variables> = collection('variables', variables);
 
 type Place = { readonly project: string; readonly set?: VariableSet | undefined };
 type Table = Pick<RecordTable, 'get'>;
@@ -86,18 +83,6 @@ function whyNotInEffect(
 ): Variable['notInEffect'] {
   const reasons = sources.map((one) => whyNotIn(one, name, variable));
   return reasons[0] ?? (reasons.some((one) => one !== undefined) ? 'changed' : undefined);
-}
-
-function whyNotIn(
-  { stored, shadowed, given, readsDotenv }: RevisionSource,
-  name: string,
-  { value }: Variable,
-): Variable['notInEffect'] {
-  const running = given[name] ?? stored[name];
-  // These choose files and profiles, and a revision keeps the result instead.
-  if (running === value || name.startsWith('COMPOSE_')) return undefined;
-  if (shadowed[name] === value) return 'overridden';
-  return running !== undefined || readsDotenv ? 'changed' : 'unused';
 }
 
 export type VariablesEdit = Place & {

@@ -3,6 +3,7 @@ import { listRevisions, inspectDeployment, type Revision } from '../../api/proje
 import { isAppError } from '../../base/app-error.ts';
 import {
   type FailedPush,
+  newsTexts,
   originTexts,
   updateFailedText,
   withFailedPushes,
@@ -65,7 +66,7 @@ export function historyText(
       const [first = '', ...others] = [
         ...(one.number === null
           ? [one.reason]
-          : [...changeTexts(one, one === oldest), ...resultTexts(one)]),
+          : [...changeTexts(one, one === oldest), ...resultTexts(one), ...newsTexts(one)]),
         ...originTexts(one),
       ].map(plainLine);
       return [

@@ -57,6 +57,7 @@ export async function up(
     end,
     isBuildQuiet: !options.hasBuildProgress,
     isBuildOnStdout: true,
+    mayAsk: options.mode === 'change' && given['yes'] !== true && client.remoteHost !== undefined,
   };
   const change: Deploy = (signal, onContainer) =>
     runChange({

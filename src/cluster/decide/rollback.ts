@@ -17,6 +17,7 @@ import { problem } from './stack-objects.ts';
 import { decideStack, type StackDecision } from './stack.ts';
 import { projectGraph } from './facts.ts';
 import { oneOffsOf } from './releases/one-offs.ts';
+import { differenceOf } from './revisions/code-and-settings.ts';
 import { logOf } from './revisions/deployment-log.ts';
 import { resultOf } from './revisions/deployment-result.ts';
 import { rollbackWarnings } from './revisions/rollback-warnings.ts';
@@ -197,6 +198,8 @@ export type RevisionSummary = ShownRecord & {
   readonly deployedMs: number;
   readonly isPresent: boolean;
   readonly commit?: string;
+  readonly hasNewCode?: boolean;
+  readonly newSettings?: readonly string[];
   /** The differences from the previous revision: `web: image: web:1 → web:2`. */
   readonly changes: readonly string[];
 };
@@ -215,6 +218,11 @@ export function summarizeRevisions(
     deployedMs: deployedMsOf(revision),
     isPresent: revision === present,
     ...shownRecord(revision),
+    ...newsOf(
+      view,
+      { after: revision, before: revisions.slice(index + 1).find((one) => !hasFailed(one)) },
+      reader,
+    ),
     ...(revision.commit === undefined ? {} : { commit: revision.commit }),
     changes: [
       ...changesOf(view, { revision, earlier: revisions.slice(index + 1) }, reader),
@@ -233,6 +241,21 @@ export function deploymentDetails(view: View, projectName: string, number: numbe
   return {
     log: logOf(view, revision),
     rollbackWarnings: rollbackWarnings(view, revision).map((one) => one.message),
+  };
+}
+
+/** Whether the code or the settings differ from the last revision that has run. A viewer gets no names of variables. */
+function newsOf(
+  view: View,
+  { before, after }: { readonly before: RevisionObject | undefined; readonly after: RevisionObject },
+  { isViewer }: Reader,
+): Pick<RevisionSummary, 'hasNewCode' | 'newSettings'> {
+  if (before === undefined) return {};
+  const { hasOtherCode, variables, hasOtherOverride } = differenceOf(view, { before, after });
+  const names = isViewer === true && variables.length > 0 ? ['variables'] : variables;
+  return {
+    hasNewCode: hasOtherCode,
+    newSettings: [...names, ...(hasOtherOverride ? ['the override file'] : [])],
   };
 }
 

@@ -26,6 +26,7 @@ import {
   unreachableRepositories,
 } from './runs.ts';
 import { failedReleases, failedUpdates, failingServices } from './services.ts';
+import { unappliedSettings } from './settings.ts';
 import { fillingDisks, lowMemories } from './shortages.ts';
 import { withSilences } from './silenced.ts';
 import { oldStandbyCopies } from './standby.ts';
@@ -60,6 +61,7 @@ const finders: readonly Finder[] = [
   awayFromHome,
   failedUpdates,
   failedReleases,
+  unappliedSettings,
   // Of two problems with the same ID, the later one counts.
   failingRoutes,
   deadRoutes,

@@ -13,6 +13,7 @@ import { type Generating, loadGenerating } from '../revisions/generated-variable
 import { overrideOf } from '../revisions/open-source.ts';
 import { Candidates } from './candidates.ts';
 import { withComposeFile } from './commit-files.ts';
+import { withIsolatedOverride } from './isolated-override.ts';
 import { withHints } from './log-lines.ts';
 import { runTest } from './run-test.ts';
 import { namesIn } from '../../os/compose-host.ts';
@@ -60,14 +61,21 @@ export async function* deployCommit(job: CommitJob, access: Access): Reporting {
         `the test gets none of production's variables; ` +
         `to give it some: flotilla env set ${projectName} --for tests KEY=VALUE`,
     };
+  // Without a way out of its networks, a test can't reach what the override file names.
+  const isTestOnline = job.testHasEgress !== false;
+  const ofTests = { owner: projectName, set: 'tests' } as const;
   const tested =
     testService === null
       ? null
-      : yield* loadCheckout(forTest, [testService], {
-          owner: `${projectName} --for tests`,
-          client,
-          set: 'tests',
-        });
+      : yield* loadCheckout(
+          isTestOnline ? yield* withIsolatedOverride(forTest, ofTests) : forTest,
+          [testService],
+          {
+            owner: `${projectName} --for tests`,
+            client,
+            set: 'tests',
+          },
+        );
   const candidates = new Candidates(loaded, tested, access);
   let newest = loaded;
   try {
@@ -92,6 +100,8 @@ function hasChosen(variables: CommitJob['variables']): boolean {
   return Object.values(variables).some((one) => one.isGenerated !== true);
 }
 
+const uncommittedPage = 'see "Files that must not be committed" in docs/override.md';
+
 /** A run has no shell, and `.env` is not to be committed, so its hints name `env set` with the words in `owner`. */
 async function* loadCheckout(
   source: ProjectSource,
@@ -103,10 +113,18 @@ async function* loadCheckout(
   } catch (error) {
     if (!isAppError(error) || error.reasons.length === 0) throw error;
     const set = `flotilla env set ${owner}`;
-    throw withHints(error, (hint, fact) => {
+    throw withHints(error, (hint, fact, reason) => {
       if (fact?.kind === 'variable-required') return `${set} ${fact.name}=VALUE`;
       if (fact?.kind === 'env-file-missing')
-        return `commit it; or name \`.env\` in \`env_file\`, and store its variables: ${set} --env-file FILE`;
+        return (
+          `commit it; or store its variables (${set} --env-file FILE), and give the service ` +
+          `\`env_file: !override [.env]\` in the override file: ${uncommittedPage}`
+        );
+      if (reason?.code === 'CLI_FILE_UNREADABLE' && fact === undefined)
+        return (
+          `${hint}; if it must not be committed, store it as a variable, and name that in the override ` +
+          `file: ${uncommittedPage}`
+        );
       return fact?.kind === 'dotenv-missing' ? `store its variables: ${set} --env-file FILE` : hint;
     });
   }

@@ -47,10 +47,10 @@ export function placeLines(error: unknown): readonly string[] {
 /** For hints that were written for a command in a shell, and don't work for a run. */
 export function withHints(
   error: AppError,
-  reword: (hint: string, fact: ErrorFact | undefined) => string,
+  reword: (hint: string, fact: ErrorFact | undefined, reason?: Diagnostic) => string,
 ): AppError {
   const reasons = error.reasons.map((one) =>
-    one.hint === undefined ? one : { ...one, hint: reword(one.hint, one.fact) },
+    one.hint === undefined ? one : { ...one, hint: reword(one.hint, one.fact, one) },
   );
   return new AppError({
     ...error.toJSON(),

@@ -1,3 +1,4 @@
+import { AppError } from '../../base/app-error.ts';
 import { isLoopback } from '../../os/outbound/loopback.ts';
 import type { ProxySettings } from '../../os/outbound/proxy-rules.ts';
 
@@ -41,6 +42,13 @@ const dockerHubHost = 'registry-1.docker.io';
 export function endpointsOf(domain: string, settings: RegistrySettings): Endpoint[] {
   const mirrors = (settings.mirrors[domain] ?? []).flatMap((text) => mirrorEndpoint(text, settings));
   const host = domain === 'docker.io' ? dockerHubHost : domain;
+  // The grammar of image names allows `sail-8.4/app`, but a host name can't end with a number.
+  if (!URL.canParse(`https://${host}/`))
+    throw new AppError({
+      code: 'ENGINE_PULL_NOT_FOUND',
+      message: `the name of the image begins with ${domain}, which is not the address of a registry`,
+      hint: 'build the image, or correct its name',
+    });
   const isInsecure = settings.insecure.includes(domain) || isLoopback(host);
   const secure: Endpoint = {
     base: new URL(`https://${host}/`),

@@ -1,6 +1,6 @@
 import { cleanPath } from '../../base/clean-path.ts';
 import { pathOf } from '../data/mount-kinds.ts';
-import type { Project } from '../project.ts';
+import type { Mount, Project, Service } from '../project.ts';
 import type { Part } from './manifest.ts';
 
 /** The place of a saved part in another revision or application; null if that has none. */
@@ -21,10 +21,30 @@ export function partIn(target: Project, part: Part, saved: Project): Part | null
   const isLoadable =
     dump === undefined ||
     target.services[dump.service]?.volumes?.some((one) => key === '' || one.source === key) === true;
-  if (!isLoadable) return null;
+  if (!isLoadable) {
+    const successor = successorOf(saved.services[dump.service], target.services[dump.service], key);
+    const renamed = target.volumes?.[successor ?? '']?.name;
+    return renamed === undefined ? null : { ...part, name: renamed };
+  }
   const found = target.volumes?.[key]?.name;
   if (found !== undefined) return { ...part, name: found };
   return target.name === saved.name ? part : null;
+}
+
+/** The key of the volume that a service has in place of a former one: at the same mount point, or its only one. */
+function successorOf(
+  before: Service | undefined,
+  now: Service | undefined,
+  key: string,
+): string | undefined {
+  const volumesOf = (service: Service | undefined): Mount[] =>
+    (service?.volumes ?? []).filter(
+      (one) => one.type === 'volume' && one.source && one.read_only !== true,
+    );
+  const [former, present] = [volumesOf(before), volumesOf(now)];
+  const target = former.find((one) => one.source === key)?.target;
+  const isOnly = former.length === 1 && present.length === 1;
+  return present.find((one) => isOnly || one.target === target)?.source;
 }
 
 /** The volumes and the paths that the services of a project can write to. */

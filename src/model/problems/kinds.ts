@@ -49,6 +49,7 @@ export const problemKinds = [
   'failed-over',
   'volume-emptied',
   'release-failed',
+  'settings-not-applied',
   'git-paused',
   'git-unreachable',
   'git-run-failed',

@@ -47,8 +47,34 @@ export function causeAndDetails({ message }: ObjectError): { cause: string; deta
 
 type Shown = { readonly [Key in keyof DeploymentRecord]?: DeploymentRecord[Key] | undefined };
 
-/** Where a deployment has come from, in a few words each. */
-export function originTexts(shown: Shown): string[] {
+type News = Shown & {
+  readonly hasNewCode?: boolean | undefined;
+  readonly newSettings?: readonly string[] | undefined;
+};
+
+/** What kind of change a revision is; undefined for the oldest one, and if nothing has changed. */
+export function kindOfRevision(
+  revision: News,
+): 'rollback' | 'restore' | 'code' | 'settings' | 'code and settings' | undefined {
+  const { restores, restoredFrom, hasNewCode = false, newSettings = [] } = revision;
+  if (restores !== undefined) return 'rollback';
+  if (restoredFrom !== undefined) return 'restore';
+  if (newSettings.length === 0) return hasNewCode ? 'code' : undefined;
+  return hasNewCode ? 'code and settings' : 'settings';
+}
+
+/** The same in words, with the names of the settings. `originTexts` describes a rollback and a restore. */
+export function newsTexts(revision: News): string[] {
+  const { newSettings = [] } = revision;
+  return [
+    ...(kindOfRevision(revision)?.startsWith('code') === true ? ['new code'] : []),
+    ...(newSettings.length === 0 ? [] : [`changed settings: ${newSettings.join(', ')}`]),
+  ];
+}
+
+/** Where a deployment has come from, in a few words each. A revision shows its own number, and not that of its run. */
+export function originTexts(shown: Shown & { readonly number?: number | null }): string[] {
+  const isRevision = typeof shown.number === 'number';
   const { user, subject, author, run, restores, restoredFrom, adoptedFrom } = shown;
   const isOfPush = run !== undefined && (user === undefined || user.startsWith('git:'));
   const isOfRoot = user === undefined || user === unnamed.socket;
@@ -61,7 +87,9 @@ export function originTexts(shown: Shown): string[] {
     ...(subject === undefined
       ? []
       : [`commit${author === undefined ? '' : ` by ${author}`}: ${subject}`]),
-    ...(run === undefined ? [] : [`from run ${run} of the repository`]),
+    ...(run === undefined
+      ? []
+      : [isRevision ? 'from the repository' : `from run ${run} of the repository`]),
     ...(isNamed ? [`deployed by ${isOfRoot ? 'root' : user}`] : []),
   ];
 }

@@ -2,6 +2,7 @@ import { base64FromBytes } from '../../base/base64.ts';
 import type { Service } from '../project.ts';
 import { overridePath } from './override.ts';
 import type { RevisionSource } from './revision-source.ts';
+import type { Variable } from './variables.ts';
 
 // The settings of an application are its stored variables, the variables of `x-generate`, and its override file. All
 // else that a revision was loaded from is its code.
@@ -26,4 +27,17 @@ export function hasOverride({ files, omitted }: RevisionSource, text: string | u
   if (omitted.includes(overridePath)) return text !== undefined;
   const wanted = text === undefined ? undefined : base64FromBytes(new TextEncoder().encode(text));
   return (files[overridePath] ?? undefined) === wanted;
+}
+
+/** Why a source lacks the value of a stored variable; undefined if it has that value. */
+export function whyNotIn(
+  { stored, shadowed, given, readsDotenv }: RevisionSource,
+  name: string,
+  { value }: Variable,
+): Variable['notInEffect'] {
+  const running = given[name] ?? stored[name];
+  // These choose files and profiles, and a revision keeps the result instead.
+  if (running === value || name.startsWith('COMPOSE_')) return undefined;
+  if (shadowed[name] === value) return 'overridden';
+  return running !== undefined || readsDotenv ? 'changed' : 'unused';
 }

@@ -9,6 +9,7 @@ import {
   textLike,
   type ValueOf,
 } from '../../base/shape.ts';
+import { type Collection, collection } from '../record.ts';
 
 export const variableSets = ['production', 'tests', 'previews'] as const;
 export type VariableSet = (typeof variableSets)[number];
@@ -35,6 +36,9 @@ export const variable = named(
 
 export type Variables = Readonly<Record<string, Variable>>;
 export const variables = mapOf(variable);
+
+/** By `PROJECT/SET`. */
+export const variableRecords: Collection<Variables> = /*@__PURE__*/ collection('variables', variables);
 
 export const effectTexts = {
   changed: 'not applied yet',

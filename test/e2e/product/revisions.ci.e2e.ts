@@ -82,6 +82,8 @@ test("a deployer's revision is edited, run and deployed again without its direct
   await ok('env set shop KEY=new');
   expect(await seen('run', '--rm', '-T')).toBe('two shell new hello 1\n');
   expect(await edit((old) => old.replace('"1"', '"2"'))).toContain('CLI_BUILD_CHANGED');
+  await ok('rollback -p shop', 'ci');
+  expect(await seen('exec', '-T')).toBe('one shell new hello 1\n');
 }, 180_000);
 
 test('commands on a deployed application know its required variables', async () => {
@@ -120,6 +122,7 @@ test('it gets no more than the permits from an admin, and a viewer reads nothing
     'env set shop A=1',
     'compose -p shop config',
     'compose -p shop source -o out',
+    'rollback -p shop',
   ])
     expect((await world.run(line.split(' '), options('eve'))).stderr, line).toContain(
       'DAEMON_NOT_PERMITTED',

@@ -48,3 +48,49 @@ services:
   const history = JSON.parse((await ok('compose -p notes history --format json')).stdout);
   expect(history[0]).toMatchObject({ number: 5, restores: 1, isPresent: true, result: 'succeeded' });
 }, 120_000);
+
+test('stored variables and the override file take the place of files that are not committed', async () => {
+  const dir = world.project({
+    'compose.yaml': `name: keys
+services:
+  web:
+    build: .
+    image: sail-8.4/app
+    command: [sleep, "600"]
+    stop_grace_period: 0s
+    env_file: [./.envs/production]
+    volumes: ["./certs/site.key:/etc/ssl/site.key:ro"]
+`,
+    Dockerfile: 'FROM busybox',
+    'o.yaml': `services:
+  web:
+    env_file: !override [.env]
+    volumes: !override []
+    secrets: [{source: tls-key, target: /etc/ssl/site.key}]
+secrets:
+  tls-key: !override {environment: TLS_KEY}
+`,
+  });
+  await world.ok(['env', 'set', 'keys', '--secret', 'TLS_KEY=first\nsecond', 'MODE=production']);
+  await ok('override set keys o.yaml', { cwd: dir });
+  await ok('compose up -d', { cwd: dir });
+  expect(await seen('keys', 'echo $MODE; cat /etc/ssl/site.key')).toBe('production\nfirst\nsecond');
+}, 120_000);
+
+test('an update is rolled back if PostgreSQL only sets the mode of its directory, and refuses the files', async () => {
+  const dir = world.project({
+    'compose.yaml': `name: pg
+services:
+  web:
+    image: busybox
+    command: [sh, -c, "chmod 700 /db; test -e /db/PG_VERSION || echo $V >/db/PG_VERSION; grep $V /db/PG_VERSION && sleep 600"]
+    stop_grace_period: 0s
+    volumes: ["data:/db"]
+volumes: {data: {}}
+`,
+  });
+  await ok('compose up --atomic', { cwd: dir, env: { V: '15' } });
+  const { stderr } = await world.run(['compose', 'up', '--atomic'], { cwd: dir, env: { V: '17' } });
+  expect(stderr).toContain('revision 1 is running again');
+  expect(await seen('pg', 'cat /db/PG_VERSION')).toBe('15');
+}, 120_000);

@@ -172,6 +172,9 @@ test('a deployment fails, and a rollback leads to a revision of the release', sl
   expect(await admin.run(['git', 'sync', 'site'], { timeoutMs: 180_000 })).toMatchObject({ code: 1 });
   expect(await deployNotes('flotilla', 'broken')).toMatchObject({ code: 1 });
   // The third revision of `site` has the database.
+  await ok('rollback -p site 3');
+  await ok('rollback -p notes 1');
+  await expectWhole('v1');
   await ok('compose -p site rollback --wait 3');
   expect(await fromLaptop('flotilla', 'rollback --wait 1')).toSatisfy(hasSucceeded);
   await expectWhole('v1');

@@ -53,6 +53,21 @@ test('data that an admin has linked to another disk with 0.4.0 outlasts two upgr
   push(2);
   await ok(machine, 'git sync shop');
   expect(await seen()).toBe('row\nsleep\x002d\0');
+  await ok(machine, 'rollback -p shop 1');
+  expect(await seen()).toBe('row\nsleep\x001d\0');
   await ok(machine, 'compose -p shop rollback --wait 1');
   expect(await seen()).toBe('row\nsleep\x001d\0');
 }, 400_000);
+
+test('a deployment with the command of 0.4.0 gets the override file', async () => {
+  const [machine] = lab.machines;
+  const web = { image: 'busybox', command: 'sleep 1d', stop_signal: 'KILL' };
+  writeFiles(machine, {
+    'notes/compose.yaml': JSON.stringify({ services: { web } }),
+    'override.yaml': 'services: {web: {environment: {OF: override}}}',
+  });
+  await machine.ok(['override', 'set', 'notes', `${machine.dir}/override.yaml`]);
+  const old = commandOf(builtRelease('4068f098'), machine);
+  await old.ok(['compose', '-f', `${machine.dir}/notes/compose.yaml`, 'up', '-d']);
+  expect(await machine.ok(['exec', 'notes-web-1', 'env'])).toContain('OF=override');
+}, 120_000);

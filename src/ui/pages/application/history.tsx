@@ -2,17 +2,13 @@ import { structuredPatch } from 'diff';
 import { Undo2 } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { type GitSource, listGitRuns, pauseGitSource } from '../../../api/git.ts';
-import {
-  listRevisions,
-  inspectDeployment,
-  type Revision,
-  rollbackProject,
-} from '../../../api/projects.ts';
+import { listRevisions, inspectDeployment, type Revision, rollbackCode } from '../../../api/projects.ts';
 import { hideSecrets } from '../../../base/hide-secrets.ts';
 import { counted } from '../../../base/units.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
 import {
   type FailedPush,
+  kindOfRevision,
   originTexts,
   updateFailedText,
   withFailedPushes,
@@ -54,12 +50,14 @@ export function History({ project, source }: { readonly project: string } & Orig
           const oldest = number === 1 ? 'First deployment' : 'Oldest revision that is kept';
           const run = runs.find((one) => one.number === revision.run && one.commit === revision.commit);
           const reason = result === 'failed' ? (run?.message?.split('\n', 1) ?? []) : [];
+          const kind = kindOfRevision(revision);
           const isOpen = opened === String(number);
           const present = revisions.find((one) => one.isPresent) ?? revisions[0];
           return (
             <article key={number} className="card revision" aria-label={`Revision ${number}`}>
               <div className="card-head">
                 <h2>{revisionTitle(revision)}</h2>
+                {kind !== undefined && <span className="tag">{kind}</span>}
                 {isPresent && <span className="tag">Current</span>}
                 {result !== 'succeeded' && <Badge status={resultBadges[result]} />}
                 <div className="actions">
@@ -76,7 +74,15 @@ export function History({ project, source }: { readonly project: string } & Orig
                     </DialogButton>
                   )}
                   {canChange && !isPresent && (
-                    <RollBack project={project} source={source} from={present} to={revision} />
+                    <RollBack
+                      project={project}
+                      source={source}
+                      from={present}
+                      to={revision}
+                      hasSameSettings={revisions
+                        .slice(0, index)
+                        .every((one) => !one.newSettings?.length)}
+                    />
                   )}
                 </div>
               </div>
@@ -180,22 +186,41 @@ function Log(input: { readonly project: string; readonly revision: number }): Re
   );
 }
 
-/** What the rollback would warn of, while it can still be cancelled. */
+/** What the rollback would warn of, or why it would be refused, while it can still be cancelled. */
 function Risks({ project, to }: Omit<Pair, 'from'>): ReactNode {
-  const { data } = useQuery(inspectDeployment, { project, revision: to.number }, freshness);
-  return data?.rollbackWarnings.map((text) => (
-    <Note key={text} tone="warn">
-      {sentence(text)}
-    </Note>
-  ));
+  const read = async (signal: AbortSignal): Promise<string[]> => {
+    const body = { revision: to.number, dryRun: true };
+    const warnings: string[] = [];
+    for await (const one of client.events(rollbackCode, { project, body }, signal))
+      if (one.kind === 'warning') warnings.push(one.message);
+    return warnings;
+  };
+  return (
+    <Loaded result={useRead(`risks ${project} ${to.number}`, read, { kinds: ['revision'] })}>
+      {(warnings) =>
+        warnings.map((text) => (
+          <Note key={text} tone="warn">
+            {sentence(text)}
+          </Note>
+        ))
+      }
+    </Loaded>
+  );
 }
 
 type Pair = { readonly project: string; readonly from: Revision | undefined; readonly to: Revision };
 
-function RollBack({ project, source, from, to }: Pair & Origin): ReactNode {
+/** `hasSameSettings`: the two revisions only differ in their code, so their differences are what the rollback undoes. */
+function RollBack({
+  project,
+  source,
+  from,
+  to,
+  hasSameSettings,
+}: Pair & Origin & { readonly hasSameSettings: boolean }): ReactNode {
   async function* rollBack(isToPause: boolean): AsyncGenerator<ChangeEvent> {
     if (isToPause) await client.call(pauseGitSource, { project });
-    yield* client.events(rollbackProject, { project, body: { revision: to.number } });
+    yield* client.events(rollbackCode, { project, body: { revision: to.number } });
   }
   const run = (form: FormData): void =>
     void startChange(`Roll back ${project}`, rollBack(form.has('pause')));
@@ -215,8 +240,8 @@ function RollBack({ project, source, from, to }: Pair & Origin): ReactNode {
         <p>This returns to the commit “{to.subject}”.</p>
       )}
       <p>
-        Changed services get new containers, and services that this revision lacks are removed. Volumes
-        keep their present data.{' '}
+        The code goes back, and services that it lacks are removed. The stored variables, the domains and
+        the databases stay as they are, and so does the data.{' '}
         {source === undefined ? (
           <>
             Files on disk stay as they are: correct them before the next <code>compose up</code>.
@@ -230,7 +255,7 @@ function RollBack({ project, source, from, to }: Pair & Origin): ReactNode {
           Also pause the repository, so that no push is deployed until you resume it
         </Choice>
       )}
-      <Differences project={project} from={from} to={to} />
+      {hasSameSettings && <Differences project={project} from={from} to={to} />}
     </DialogButton>
   );
 }

@@ -1,5 +1,6 @@
 import type { Revision } from '../../../api/projects.ts';
-import type { DeploymentResult } from '../../../model/revisions/deployment-record.ts';
+import { firstOf } from '../../../base/units.ts';
+import { type DeploymentResult, kindOfRevision } from '../../../model/revisions/deployment-record.ts';
 import type { Status } from '../../data/status.ts';
 
 export const resultBadges: Readonly<Record<DeploymentResult, Status>> = {
@@ -10,8 +11,10 @@ export const resultBadges: Readonly<Record<DeploymentResult, Status>> = {
 };
 
 /** The subject of its commit, if it has one. A revision that no push has made keeps the commit of the one before. */
-export function revisionTitle({ number, subject, run, restores, restoredFrom }: Revision): string {
+export function revisionTitle(revision: Revision): string {
+  const { number, subject, run, restores, restoredFrom, newSettings = [] } = revision;
   if (subject === undefined || subject === '') return `Revision ${number}`;
   if (restores !== undefined || restoredFrom !== undefined) return `Back to “${subject}”`;
+  if (kindOfRevision(revision) === 'settings') return `Changed ${firstOf(newSettings)}`;
   return run === undefined ? `${subject} (edited)` : subject;
 }

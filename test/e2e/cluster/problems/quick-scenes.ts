@@ -112,6 +112,19 @@ const failedUpdates: Scene = {
   },
 };
 
+const forgottenSettings: Scene = {
+  kinds: ['settings-not-applied'],
+  cause: async ({ ok, up }) => {
+    await ok('env set tuned LEVEL=info');
+    await up(
+      'tuned',
+      `services: {web: ${serviceOn(here, 'network_mode: none, command: [sleep, "999"], environment: [LEVEL]')}}`,
+    );
+    await ok('env set tuned LEVEL=debug');
+    return () => ok('env apply tuned');
+  },
+};
+
 /** One route answers with status 500, and the other one never answers. */
 const failingRequests: Scene = {
   kinds: ['route-failing'],
@@ -308,6 +321,7 @@ export const quickScenes: Readonly<Record<string, readonly Scene[]>> = {
     takenPorts,
     missingAddress,
     failedUpdates,
+    forgottenSettings,
     unplaceable,
     failedBackup,
     silentServers,

@@ -1,0 +1,77 @@
+import type { Client } from '../../api/client.ts';
+import { AppError } from '../../base/app-error.ts';
+import { withStoredRecipes } from '../../model/backups/backup-key.ts';
+import { sourcesOf } from '../../model/data/mount-kinds.ts';
+import type { Deployment } from '../../model/deployment.ts';
+import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
+import type { Variables } from '../../model/revisions/variables.ts';
+import { asStack } from '../as-stack.ts';
+import { withBuiltImageIds } from '../built-images.ts';
+import { lastOf } from '../events.ts';
+import { withBuiltNames } from '../images.ts';
+import { mountsOf } from '../mounts/project-mounts.ts';
+import { fromRevision } from './from-revision.ts';
+import { loadGenerating } from './generated-variables.ts';
+import { withSource } from './keep-source.ts';
+
+export type MergeJob = {
+  readonly projectName: string;
+  /** As a command has sent it, without the contents of its mounted files. */
+  readonly sent: Deployment;
+  readonly variables: Variables;
+  readonly override: string;
+  readonly isDryRun: boolean;
+};
+
+/**
+ * Loads a deployment again from the files that came with it, and merges the override file that it lacks. It reads no
+ * disk, builds nothing and runs no program. Errors: those of `loadGenerating`; CLUSTER_SETTINGS_UNFIT.
+ */
+export async function withOverride(job: MergeJob, client: Client<unknown>): Promise<Deployment> {
+  const { projectName, sent, variables, override, isDryRun } = job;
+  const { options } = sent;
+  const isStack = sent.loadedFrom?.isStack === true;
+  const source = fromRevision(asRevision(sent), { cwd: '/', env: {}, projectName, variables, override });
+  const loading = { ...options, isStack, contents: { withDependencies: !options.noDeps } };
+  const loaded = await lastOf(loadGenerating(source, loading, { client, isTrial: isDryRun }));
+  requireComplete(sent, loaded.deployment);
+  const { project } = isStack ? asStack(loaded.deployment.project) : loaded.deployment;
+  const merged = { ...sent, ...loaded.deployment, project: withStoredRecipes(withBuiltNames(project)) };
+  return lastOf(withSource(await withBuiltImageIds(merged, { client }), loaded, isStack));
+}
+
+function asRevision({
+  loadedFrom,
+  project,
+  workingDir,
+  secretData,
+  configData,
+}: Deployment): StoredRevision {
+  const definition = { project, workingDir, isStack: false, secretData, configData };
+  return {
+    number: 0,
+    newest: 0,
+    isConfined: false,
+    isAmended: false,
+    hasDirectory: false,
+    ...(loadedFrom === undefined ? { source: null, definition } : { source: loadedFrom }),
+    mounted: {},
+    inPlace: [],
+    images: {},
+    lacks: [],
+  };
+}
+
+/** Only the command can run a provider, or send further files. */
+function requireComplete(sent: Deployment, merged: Omit<Deployment, 'options'>): void {
+  const known = mountsOf(sent).map((one) => one.source);
+  const [message] = [
+    ...sourcesOf(mountsOf(merged), 'source').flatMap((path) =>
+      known.includes(path) ? [] : `the file mounts ${path}, which the command has not sent`,
+    ),
+    ...Object.entries(merged.project.services).flatMap(([name, { provider }]) =>
+      provider === undefined ? [] : `service ${name} has a provider, which only the command can run`,
+    ),
+  ];
+  if (message !== undefined) throw new AppError({ code: 'CLUSTER_SETTINGS_UNFIT', message });
+}
