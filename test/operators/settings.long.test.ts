@@ -102,6 +102,18 @@ describe('a rollback', () => {
     expect(state()).toEqual({ web: { CODE: '2' } });
   });
 
+  test('says so if a stored variable chooses the image', async () => {
+    const { up, run, release } = await shop();
+    release(1, 'other');
+    for (const name of ['web', 'other']) {
+      await run(`env set app NAME=${name}`);
+      await up({ web: { image: '${NAME}:latest' } });
+    }
+    expect(await run('rollback -p app 1')).toContain(
+      'web gets other:latest and not its image of revision 1',
+    );
+  });
+
   test('returns to a change that was made without the files', async () => {
     const { up, run, state } = await shop();
     await up({ web: web({ CODE: '1' }) });

@@ -1,5 +1,5 @@
 import { planProject, upProject } from '../../api/deploy.ts';
-import { rollbackProject } from '../../api/projects.ts';
+import { rollbackCode, rollbackProject } from '../../api/projects.ts';
 import { AppError } from '../../base/app-error.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { overrideRecords } from '../../model/revisions/override.ts';
@@ -13,7 +13,7 @@ import { describePlan, dryRunUp } from './deployment/dry-run.ts';
 import { rollback } from './deployment/rollback.ts';
 import { up } from './deployment/up.ts';
 
-/** `compose up`, its plan, and `compose rollback`. */
+/** `compose up`, its plan, and both rollbacks. */
 export const deployActions: readonly Action[] = [
   managerAction(upProject, async function* (context, { project, body }, caller) {
     const isDryRun = body.dryRun === true;
@@ -35,6 +35,9 @@ export const deployActions: readonly Action[] = [
     const isFinal = sent.loadedFrom !== undefined && sent.redeploy === undefined;
     const deployment = isFinal ? await withSettings(context, sent, { caller, isDryRun: true }) : sent;
     return describePlan(context, { ...caller, logins: loginsFor(context, body) }, deployment);
+  }),
+  managerAction(rollbackCode, async function* (context, input, caller) {
+    yield* (await import('../revisions/roll-back.ts')).rollBackCode(context, input, caller);
   }),
   managerAction(rollbackProject, (context, { project, body }, caller) =>
     rollback(context, caller, project, body),

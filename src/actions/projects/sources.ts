@@ -6,8 +6,6 @@ import {
   type SourceEvent,
   type SourceRequest,
 } from '../../api/sources.ts';
-import { rollbackCode } from '../../api/projects.ts';
-import { supports } from '../../model/node-version.ts';
 import { AppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import type { Queries } from '../../manager/queries.ts';
@@ -48,13 +46,6 @@ export const sourceActions: readonly Action[] = [
       ? runWorker(context, input.project, input.body, caller)
       : home.events(deploySource, input, caller.signal);
   }),
-  managerAction(rollbackCode, async function* (context, input, caller) {
-    const home = homeOf(context, input.project, caller);
-    // The revision has what a rollback needs, so an older node with the files doesn't hold it up.
-    if (!home.isHere && supports(context.queries.get('node', home.id), 'codeRollback'))
-      return yield* home.events(rollbackCode, input, caller.signal);
-    yield* (await import('../revisions/roll-back.ts')).rollBackCode(context, input, caller);
-  }),
 ];
 
 /** The running revision. */
@@ -64,7 +55,7 @@ export function presentRevisionOf(queries: Queries, projectName: string): Revisi
 }
 
 /** The node with the files. A worker could not deploy them, and one that is down can't be asked. */
-function homeOf({ queries, node }: Context, projectName: string, { via, user }: Caller): Node {
+export function homeOf({ queries, node }: Context, projectName: string, { via, user }: Caller): Node {
   const home = queries.get('node', queries.get('project', projectName)?.nodeId ?? '');
   return node(
     via !== 'direct' && home?.role === 'manager' && home.status === 'ready' ? home.id : null,

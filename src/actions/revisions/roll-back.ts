@@ -1,10 +1,11 @@
 import { assert } from '../../base/assert.ts';
 import type { ValueOf } from '../../base/shape.ts';
-import type { rollbackCode } from '../../api/projects.ts';
+import { rollbackCode } from '../../api/projects.ts';
+import { supports } from '../../model/node-version.ts';
 import type { ChangeEvent } from '../../model/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { Context } from '../context.ts';
-import { runJobAs } from '../projects/sources.ts';
+import { homeOf, runJobAs } from '../projects/sources.ts';
 import { revisionFor } from './actions.ts';
 import { overrideOf, variablesOf } from './variables.ts';
 
@@ -17,6 +18,10 @@ export async function* rollBackCode(
   caller: Caller,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
   const { queries, nodeId } = context;
+  const home = homeOf(context, project, caller);
+  // The revision has what a rollback needs, so an older node with the files doesn't hold it up.
+  if (!home.isHere && supports(queries.get('node', home.id), 'codeRollback'))
+    return yield* home.events(rollbackCode, { project, body }, caller.signal);
   const { number, warnings } = queries.rollbackTarget(project, body.revision ?? null);
   const [target, running] = [number, null].map((one) =>
     revisionFor(context, { project, number: one }, { nodeId, user: caller.user }),

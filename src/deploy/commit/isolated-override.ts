@@ -1,12 +1,12 @@
 import { withoutLiterals } from '../../spec/print/without-literals.ts';
 import type { Reporting } from '../events.ts';
-import type { ProjectSource } from '../load-project.ts';
+import type { ReadContext } from '../read-project.ts';
 
 /** The source of a preview or a test, without production's values in the override file of the application `owner`. */
-export async function* withIsolatedOverride(
-  source: ProjectSource,
+export async function* withIsolatedOverride<Source extends ReadContext>(
+  source: Source,
   { owner, set }: { readonly owner: string; readonly set: 'previews' | 'tests' },
-): Reporting<ProjectSource> {
+): Reporting<Source> {
   if (!source.override) return source;
   const { text, removed } = withoutLiterals(source.override, Object.keys(source.variables ?? {}));
   if (removed.length > 0)

@@ -71,6 +71,7 @@ export async function* rollBack(job: RollbackJob, client: Client<unknown>, login
       if (event.kind !== 'loaded') continue;
       isLoaded = true;
       yield* builtInValues(event.project, target);
+      yield* chosenImages(event.project, target);
     }
   } catch (error) {
     throw error instanceof ProjectError && !isLoaded ? unfit(job, error.reasons) : error;
@@ -175,6 +176,21 @@ async function* builtInValues({ services }: Project, { source, number }: StoredR
         message: `the image of ${name} was built with the values of revision ${number}: ${changed.sort().join(', ')}`,
       };
   }
+}
+
+/** Names the services whose image doesn't go back, because a setting names it. */
+async function* chosenImages(
+  { services }: Project,
+  { images, imagesByName = {}, number }: StoredRevision,
+): Reporting {
+  for (const [name, { image }] of Object.entries(services))
+    if (image !== undefined && Object.hasOwn(images, name) && !Object.hasOwn(imagesByName, image))
+      yield {
+        kind: 'warning',
+        message:
+          `${name} gets ${image} and not its image of revision ${number}, because a stored variable or the ` +
+          'override file chooses it',
+      };
 }
 
 function unfit({ projectName, target }: RollbackJob, reasons: ProjectError['reasons']): AppError {

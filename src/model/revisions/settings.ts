@@ -1,4 +1,3 @@
-import { base64FromBytes } from '../../base/base64.ts';
 import type { Service } from '../project.ts';
 import { overridePath } from './override.ts';
 import type { RevisionSource } from './revision-source.ts';
@@ -25,8 +24,13 @@ export function givenUnder(
 /** Whether a source was loaded with exactly this override file. undefined: without one. */
 export function hasOverride({ files, omitted }: RevisionSource, text: string | undefined): boolean {
   if (omitted.includes(overridePath)) return text !== undefined;
-  const wanted = text === undefined ? undefined : base64FromBytes(new TextEncoder().encode(text));
+  const wanted = text === undefined ? undefined : base64Of(text);
   return (files[overridePath] ?? undefined) === wanted;
+}
+
+/** NOTE: browsers load this module, so it does without base/base64.ts. */
+function base64Of(text: string): string {
+  return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''));
 }
 
 /** Why a source lacks the value of a stored variable; undefined if it has that value. */

@@ -38,7 +38,7 @@ export function rollbackTarget(view: View, projectName: string, number: number |
       message: `${projectName} has no earlier revision that has worked and has other code`,
       hint:
         `\`flotilla compose -p ${projectName} history\` lists the revisions; ` +
-        'to undo a setting, change it with `flotilla env` or `flotilla override`',
+        `to undo a change of the settings: flotilla compose -p ${projectName} rollback`,
     });
   const isRunning = number === null && presentRevision(view, projectName) === target;
   return {
