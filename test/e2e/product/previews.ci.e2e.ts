@@ -71,6 +71,8 @@ test('a branch runs beside production, with its own data, variables and image, a
     'compose.override.yaml': 'services: {}',
   });
   await ok('env set shop --for previews MODE=draft');
+  const stored = world.project({ 'o.yaml': 'services: {web: {environment: {URL: production}}}' });
+  await ok(`override set shop ${stored}/o.yaml`);
   await ok(
     `git add shop ${shop.url} -b main --poll 1s -e PASSWORD=real --previews feature/* --previews m* --previews-max 1`,
   );
@@ -83,11 +85,12 @@ test('a branch runs beside production, with its own data, variables and image, a
   await shop.git('branch', 'feature/cart', 'other');
   const log = await untilRun(commit);
   expect(log).toContain('Published ports: none');
+  expect(log).toContain('flotilla env set shop --for previews URL=VALUE');
   expect(log).toContain('flotilla git update shop --file');
   await untilPreviews('feature/cart:deployed\n');
-  const script = 'echo $(cat /version) $(ls /data) $PASSWORD $MODE $FLOTILLA_PREVIEW_BRANCH';
+  const script = 'echo $(cat /version) $(ls /data) $PASSWORD $URL $MODE $FLOTILLA_PREVIEW_BRANCH';
   expect(await inWeb(cart, script)).toBe('cart draft feature/cart\n');
-  expect(await inWeb('shop', script)).toBe('main orders real\n');
+  expect(await inWeb('shop', script)).toBe('main orders real production\n');
   expect(await ok('image inspect shop-web --format {{.Id}}')).toBe(image);
 }, 240_000);
 

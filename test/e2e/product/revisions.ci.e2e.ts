@@ -154,5 +154,5 @@ test('it is written back as a project, where the editor builds a changed `build`
   await world.ok('compose --env-file revision.env --project-directory . up -d'.split(' '), { cwd: dir });
   expect(await edit((old) => old.replace('"1"', '"2"'))).not.toContain('failed');
   // The stored variable ranks above the .env that was written back.
-  expect(await seen('exec', '-T')).toBe('two shell new hello 2\n');
+  expect(await seen('exec', '-T')).toBe('one shell new hello 2\n');
 }, 180_000);

@@ -4,6 +4,7 @@ import { findProblemsOf, messagesOf } from './messages.ts';
 import { Stage } from './stage.ts';
 import { goodVersion, longStopMs, type Version } from './story.ts';
 
+vi.mock('../../../src/actions/projects/source-process.ts', () => import('../releases/fake-process.ts'));
 vi.setConfig({ testTimeout: 240_000 });
 
 const badMigration = { migrate: { crashesAfterMs: 300 } };
@@ -214,7 +215,7 @@ describe('the commands in hints work', () => {
     const texts = [output, ...[...notices, ...findProblemsOf(stage)].map((one) => one.fix)].join('\n');
     expect(texts).not.toContain('start-first');
     const commands = new Set(Array.from(texts.matchAll(/flotilla ([^`;)\n]+)/g), (one) => one[1]));
-    const undoing = [...commands].filter((one) => one.includes(' rollback '));
+    const undoing = [...commands].filter((one) => /\brollback /.test(one));
     expect(commands.size).toBeGreaterThan(1);
     for (const command of [...commands.difference(new Set(undoing)), ...undoing])
       expect(await say(command), command).toMatch(/^ok/);
