@@ -4,6 +4,7 @@ import { inspectContainer, statInContainer } from '../../api/containers.ts';
 import { listTrafficProblems } from '../../api/networks.ts';
 import type { Operation } from '../../api/operation.ts';
 import { operations } from '../../api/operations.ts';
+import { rollbackCode } from '../../api/projects.ts';
 import { resizeContainer, resizeExec } from '../../api/sessions.ts';
 import { listVolumeSnapshots } from '../../api/storage.ts';
 import { isAppError } from '../../base/app-error.ts';
@@ -137,7 +138,12 @@ export class AuditedCall {
 }
 
 function modeOf(operation: Operation, { body }: Input): unknown {
-  return operation === deploySource && isRecord(body) ? body['mode'] : undefined;
+  if (!isRecord(body)) return undefined;
+  if (operation === deploySource) return body['mode'];
+  // The dialog of the web UI tries a rollback when it opens.
+  const redeploy = isRecord(body['deployment']) ? body['deployment']['redeploy'] : undefined;
+  const isRollback = operation === rollbackCode || (isRecord(redeploy) && 'restores' in redeploy);
+  return isRollback && body['dryRun'] === true ? 'plan' : undefined;
 }
 
 function refusalIn(error: unknown): { readonly message: string } | undefined {
