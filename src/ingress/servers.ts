@@ -36,14 +36,19 @@ export function serversOf(route: AssignedRoute): WantedServer[] {
   }));
 }
 
-/** Takes the containers that this node can't reach out of rotation, unless no others would get the requests. */
+/**
+ * Takes the containers that this node can't reach out of rotation, unless no others would get the requests. If it
+ * reaches none, and the managers don't count on any either, requests get their error at once.
+ */
 export function withReachableServers(
   route: AssignedRoute,
   isReachable: (ip: string) => boolean,
 ): AssignedRoute {
   if (route.servers.every((one) => isReachable(one.ip))) return route;
-  if (!serversOf(route).some((one) => one.isEnabled && one.weight > 0 && isReachable(one.ip)))
-    return route;
+  const enabled = serversOf(route).filter((one) => one.isEnabled);
+  const isDead =
+    route.servers.every((one) => one.state !== 'serving') && !enabled.some((one) => isReachable(one.ip));
+  if (!isDead && !enabled.some((one) => one.weight > 0 && isReachable(one.ip))) return route;
   return {
     ...route,
     servers: route.servers.map((one) => (isReachable(one.ip) ? one : { ...one, state: 'idle' })),

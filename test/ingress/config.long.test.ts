@@ -163,6 +163,14 @@ test("spaces in a client's Host header shift no field of the log", () => {
 });
 
 test.for([
+  ['serving', true],
+  ['running', false],
+] as const)('the only server is unreachable and %s: it gets requests: %s', ([state, expected]) => {
+  const route = { id: 'r', servers: [{ taskId: 'a', ip: '10.1.0.2', port: 80, weight: 1, state }] };
+  expect(serversOf(withReachableServers(route, () => false))[0].isEnabled).toBe(expected);
+});
+
+test.for([
   [{}, [false, true]],
   [{ state: 'running' }, [true, false]],
   [{ weight: 0 }, [true, true]],
