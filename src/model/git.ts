@@ -35,6 +35,8 @@ export type GitRun = {
   readonly tip?: string | undefined;
   /** The tag that it has fetched, if the repository follows tags. */
   readonly tag?: string | undefined;
+  /** For `git sync`: the run of a push that was under way. If both have the same commit, its result counts. */
+  readonly follows?: number | undefined;
   /** The release that it has begun. */
   readonly releaseId?: string | undefined;
   readonly createdMs: number;
@@ -62,6 +64,7 @@ export const gitRun: Shape<GitRun> = named(
     ref: optional(text),
     tip: optional(text),
     tag: optional(text),
+    follows: optional(integer),
     releaseId: optional(text),
     createdMs: number,
     startedMs: optional(number),
@@ -76,7 +79,7 @@ export const runRecords: Collection<readonly GitRun[]> = collection('git-runs', 
 /** By project: since when pushes start no runs. */
 export const pauseRecords: Collection<number> = collection('git-pauses', number);
 
-export type RunRequest = Pick<GitRun, 'trigger' | 'commit' | 'ref' | 'user' | 'createdMs'>;
+export type RunRequest = Pick<GitRun, 'trigger' | 'commit' | 'ref' | 'user' | 'follows' | 'createdMs'>;
 
 export const gitRunsMax = 10;
 
@@ -102,8 +105,18 @@ export function withRequest(runs: readonly GitRun[], request: RunRequest): GitRu
   const [last, ...earlier] = runs;
   if (last?.state === 'waiting' && last.ref === request.ref) {
     const { trigger, user } = isForced(last) ? last : request;
+    // A request that follows no run wants a deployment of its own.
+    const { follows: _, ...alone } = last;
+    const kept = isForced(request) && request.follows === undefined ? alone : last;
+    const follows = isForced(last) ? undefined : request.follows;
     return [
-      { ...last, trigger, ...(user !== undefined && { user }), commit: request.commit ?? last.commit },
+      {
+        ...kept,
+        ...(follows !== undefined && { follows }),
+        trigger,
+        ...(user !== undefined && { user }),
+        commit: request.commit ?? last.commit,
+      },
       ...earlier,
     ];
   }
@@ -115,6 +128,40 @@ export function withRequest(runs: readonly GitRun[], request: RunRequest): GitRu
   const open = all.filter((one) => !isFinished(one));
   const finished = all.filter(isFinished).slice(0, Math.max(0, gitRunsMax - open.length));
   return all.filter((one) => open.includes(one) || finished.includes(one));
+}
+
+/** The run that `git sync` follows: that of a push which has begun after the last change of the variables. */
+export function runToFollow(runs: readonly GitRun[], changedMs: number): GitRun | undefined {
+  const run = runs.find((one) => one.state === 'running');
+  return run !== undefined &&
+    !isForced(run) &&
+    run.ending === undefined &&
+    (run.startedMs ?? 0) > changedMs
+    ? run
+    : undefined;
+}
+
+/** Whether a run has to wait for the result of an earlier one with the same commit, instead of taking over. */
+export function repeatsOpenRun(run: GitRun, runs: readonly GitRun[]): boolean {
+  return runs.some((one) => {
+    if (one.number >= run.number || isFinished(one)) return false;
+    if (one.number === run.follows) return (run.commit ?? one.commit) === one.commit;
+    return !isForced(run) && run.commit !== undefined && one.commit === run.commit;
+  });
+}
+
+/** Whether a run deploys this commit even if it has been tried. */
+export function deploysAgain(run: GitRun, runs: readonly GitRun[], commit: string): boolean {
+  const followed = runs.find((one) => one.number === run.follows);
+  return (
+    isForced(run) &&
+    !(
+      followed?.commit === commit &&
+      isTried(followed) &&
+      followed.ending === undefined &&
+      followed.state !== 'unchanged'
+    )
+  );
 }
 
 /** The newest run that came to an end by itself. */

@@ -12,10 +12,11 @@ import {
   sourceRecords,
 } from './records.ts';
 import { unnamed } from '../../model/access/audit.ts';
-import { pauseRecords } from '../../model/git.ts';
+import { pauseRecords, runRecords, runToFollow } from '../../model/git.ts';
 import { keepVariables } from '../revisions/variables.ts';
 import { controlActions } from './control-runs.ts';
 import { previewActions } from './previews/actions.ts';
+import { variablesChangedMs } from '../revisions/variables.ts';
 
 /** An older replay only makes the leader look at the branch. */
 const deliveriesMax = 1000;
@@ -67,13 +68,14 @@ export const gitActions: readonly Action[] = [
       return {};
     }),
   ),
-  managerAction(git.syncGitSource, ({ records, clock }, { project, ref }, caller) =>
+  managerAction(git.syncGitSource, ({ records, queries, clock }, { project, ref }, caller) =>
     records.edit((table) => {
       found(gitSourceIn(table, project), project);
       const user = caller.user?.name ?? unnamed.socket;
-      return {
-        run: requestRun(table, project, { trigger: 'sync', ref, user, createdMs: clock.nowMs() }),
-      };
+      const runs = ref === undefined ? (table.get(runRecords, project) ?? []) : [];
+      const follows = runToFollow(runs, variablesChangedMs(queries, project))?.number;
+      const request = { trigger: 'sync', ref, user, ...(follows !== undefined && { follows }) } as const;
+      return { run: requestRun(table, project, { ...request, createdMs: clock.nowMs() }) };
     }),
   ),
   managerAction(git.noteGitPush, ({ records, clock }, { project, delivery, commit }) =>

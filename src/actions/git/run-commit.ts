@@ -5,7 +5,7 @@ import {
   type CommitEvent,
   type GitRun,
   isFinished,
-  isForced,
+  deploysAgain,
   repeatedEnd,
   runRecords,
 } from '../../model/git.ts';
@@ -162,7 +162,9 @@ export class CommitRun {
       this.log.add(`Commit ${commit.slice(0, 12)}: ${subject}`);
       await this.#store(fetched, knownHosts);
       this.#commit = commit;
-      const repeated = isForced(run) ? null : repeatedEnd(this.#runs(), commit);
+      const repeated = deploysAgain(run, this.#runs(), commit)
+        ? null
+        : repeatedEnd(this.#runs(), commit);
       if (repeated?.state === 'failed')
         this.log.add(
           `error: this commit has been tried before: ${repeated.message ?? repeated.ending ?? ''}\n` +

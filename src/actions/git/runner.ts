@@ -5,8 +5,8 @@ import type { Commit } from '../../manager/store/store.ts';
 import {
   type GitRun,
   isFinished,
-  isForced,
   pauseRecords,
+  repeatsOpenRun,
   requestAfterPoll,
   runRecords,
 } from '../../model/git.ts';
@@ -212,11 +212,4 @@ function changesGit({ events }: Commit): boolean {
 
 function intervalMsOf({ settings: { pollMs = 0 } }: StoredSource): number {
   return pollMs === 0 ? unreachablePollMs : Math.max(pollMs, 1000);
-}
-
-/** A late webhook for the commit that is rolling out waits for that result, instead of taking over. */
-function repeatsOpenRun(run: GitRun, runs: readonly GitRun[]): boolean {
-  const isSame = (one: GitRun): boolean =>
-    one.number < run.number && !isFinished(one) && one.commit === run.commit;
-  return !isForced(run) && run.commit !== undefined && runs.some(isSame);
 }

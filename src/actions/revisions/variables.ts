@@ -30,6 +30,15 @@ import { sourceRecords, type StoredSource } from '../git/records.ts';
 type Place = { readonly project: string; readonly set?: VariableSet | undefined };
 type Table = Pick<RecordTable, 'get'>;
 
+/** When the variables or the override file of an application last changed. */
+export function variablesChangedMs(queries: Pick<Queries, 'record'>, project: string): number {
+  const times = [project, parentOfPreview(queries, project) ?? project].flatMap((name) => [
+    queries.record(overrideRecords, name),
+    ...variableSets.map((set) => queries.record(variableRecords, `${name}/${set}`)),
+  ]);
+  return Math.max(0, ...times.map((one) => one?.updatedMs ?? 0));
+}
+
 /** With their values, also for those that are inherited. A preview gets the set that its parent has for previews. */
 export function variablesOf(queries: Pick<Queries, 'record'>, place: Place): Variables {
   const table: Table = { get: (of, key) => queries.record(of, key)?.value ?? null };

@@ -3,8 +3,11 @@ import { buildLimitsOf } from '../../../src/actions/git/commit-job.ts';
 import { linesOf, withoutDir } from '../../../src/deploy/commit/log-lines.ts';
 import { testProject } from '../../../src/deploy/commit/test-project.ts';
 import {
+  deploysAgain,
+  repeatsOpenRun,
   requestAfterPoll,
   runAfterUpdate,
+  runToFollow,
   stateText,
   withRequest,
   withRollback,
@@ -160,4 +163,21 @@ test('the log of a run has no line for each count of copied bytes', () => {
     [],
     ['Image web Copied'],
   ]);
+});
+
+test('a sync waits for the push that is under way, and only deploys another commit or other variables', () => {
+  const before = runsOf({ state: 'running', trigger: 'poll', commit: 'b', startedMs: 50 });
+  expect(runToFollow(before, 60)).toBeUndefined();
+  const runs = withRequest(before, {
+    trigger: 'sync',
+    follows: runToFollow(before, 40)?.number,
+    createdMs: 70,
+  });
+  expect(repeatsOpenRun(runs[0], runs)).toBe(true);
+  const ended = [runs[0], { ...runs[1], state: 'deployed' }];
+  expect(['b', 'c'].map((commit) => deploysAgain(runs[0], ended, commit))).toEqual([false, true]);
+  for (const request of [{ trigger: 'push', commit: 'c' }, { trigger: 'update' }]) {
+    const later = withRequest(runs, { ...request, createdMs: 80 });
+    expect(repeatsOpenRun(later[0], later)).toBe(false);
+  }
 });
