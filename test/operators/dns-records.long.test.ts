@@ -115,6 +115,16 @@ describe('the command', () => {
     expect(state.calls).toBe(calls);
   });
 
+  test('forgets the address of a removed node', async () => {
+    const { run, listed, world } = await kept();
+    await run('node demote n3');
+    await run('node rm --force n3');
+    await world.pass(5_000);
+    expect(listed()).toEqual(ips.slice(0, 2));
+    expect(await run('ingress dns ls')).not.toContain(ips[2]);
+    expect(await run(`${keep} --dry-run`)).not.toContain(ips[2]);
+  });
+
   test.for([
     [`${keep} ${addresses}`, 'the DNS provider or its credentials are missing'],
     [`${keep} ${account} --without n1`, 'no node has a public address'],

@@ -16,8 +16,9 @@ type Choice = Pick<DnsNameRequest, 'addresses' | 'without'> & {
 const addressesMax = 100;
 
 /**
- * The public addresses of a kept name after a command. A node that the command doesn't name keeps its addresses. An
- * address that the name has, and that one node is known by, belongs to that node. Errors: DAEMON_BAD_REQUEST.
+ * The public addresses of a kept name after a command. A node that the command doesn't name keeps its addresses,
+ * unless it was removed. An address that the name has, and that one node is known by, belongs to that node.
+ * Errors: DAEMON_BAD_REQUEST.
  */
 export function chooseAddresses(
   queries: Pick<Queries, 'all' | 'node'>,
@@ -45,7 +46,7 @@ export function chooseAddresses(
     throw badRequest(`${both} is both given an address and left out`, 'name it once');
   const named = new Set([...left, ...given.map(hostnameOf)]);
   const others = known.flatMap((one): PublicAddress[] => {
-    if (!named.has(hostnameOf(one))) return [one];
+    if (!named.has(hostnameOf(one)) && nodeOfAddress(nodes, one) !== undefined) return [one];
     return listed.includes(one.ip) ? [{ ip: one.ip, node: null }] : [];
   });
   const all = [...given, ...others].filter(

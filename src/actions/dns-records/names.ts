@@ -3,6 +3,7 @@ import { AppError } from '../../base/app-error.ts';
 import { parseIp } from '../../base/cidr.ts';
 import { decideRecords } from '../../model/dns-records/decide-records.ts';
 import {
+  isForgotten,
   type KeptName,
   keptNames,
   nodeOfAddress,
@@ -25,7 +26,8 @@ export function list({ queries }: ManagerContext): DnsName[] {
   const nodes = queries.all('node');
   return queries.records(keptNames).map(({ key: name, value }) => {
     const { provider, addresses, listed, failing, failure } = value;
-    const own = addresses.map((one) => ({
+    const shown = addresses.filter((one) => !isForgotten(nodes, one, listed));
+    const own = shown.map((one) => ({
       ip: one.ip,
       node: nodeOfAddress(nodes, one)?.hostname ?? one.node?.hostname ?? null,
       isListed: listed.includes(one.ip),

@@ -1,4 +1,4 @@
-import { keptNames, nodeOfAddress } from '../../model/dns-records/kept-name.ts';
+import { type KeptName, keptNames, nodeOfAddress } from '../../model/dns-records/kept-name.ts';
 import { isAway } from '../../model/node-availability.ts';
 import { healthPath } from '../../model/ingress/health-path.ts';
 import type { NodeObject } from '../../model/objects.ts';
@@ -25,6 +25,7 @@ export function* failingRecords({ view }: Facts): Iterable<Finding> {
           `${failure.hint ?? 'check the provider'}; ` +
           `for new credentials: flotilla ingress dns keep ${name} --credentials FILE`,
       };
+    yield* missingRecord(view, name, value);
     // If no address serves, the routes have problems of their own, or there are none.
     if (addresses.every((one) => failing.includes(one.ip))) continue;
     for (const address of addresses.filter((one) => failing.includes(one.ip))) {
@@ -43,6 +44,25 @@ export function* failingRecords({ view }: Facts): Iterable<Finding> {
       };
     }
   }
+}
+
+/** A node has left the name, and one that has joined later has no address in its place. */
+function* missingRecord(view: View, name: string, { addresses }: KeptName): Iterable<Finding> {
+  const nodes = allOf(view, 'node');
+  const removed = addresses.find((one) => one.node !== null && nodeOfAddress(nodes, one) === undefined);
+  const owners = addresses.flatMap((one) => nodeOfAddress(nodes, one) ?? []);
+  const newcomer = nodes.find((node) => owners.every((one) => one.createdMs < node.createdMs));
+  if (removed?.node == null || newcomer === undefined) return;
+  const command = `flotilla ingress dns keep ${name}`;
+  yield {
+    kind: 'dns-records',
+    key: 'missing',
+    subject: { type: 'name', name },
+    severity: 'warning',
+    title: 'Node has no record',
+    cause: `${removed.node.hostname} was removed, and the new node ${newcomer.hostname} has no record for ${name}`,
+    fix: `give it one: \`${command} --address ${newcomer.hostname}=IP\`; if it needs none: \`${command}\``,
+  };
 }
 
 /** The names from which the leader removes a lost node by itself. */

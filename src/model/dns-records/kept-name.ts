@@ -52,6 +52,15 @@ export function nodeOfAddress(
   );
 }
 
+/** The address of a removed node, once its record is gone. It only returns with a machine of that name. */
+export function isForgotten(
+  nodes: readonly NodeObject[],
+  address: PublicAddress,
+  listed: readonly string[],
+): boolean {
+  return nodeOfAddress(nodes, address) === undefined && !listed.includes(address.ip);
+}
+
 export function recordTypeOf(ip: string): 'A' | 'AAAA' {
   return ip.includes(':') ? 'AAAA' : 'A';
 }
