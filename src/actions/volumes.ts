@@ -93,8 +93,12 @@ export const volumeActions: readonly Action[] = [
     });
     return { name };
   }),
-  managerAction(removeVolume, async (context, { name }, { warn }) => {
+  managerAction(removeVolume, async (context, { name, renew }, { warn }) => {
     const { volumes } = context.engine;
+    if (renew === true) {
+      await renewVolume(context, name, warn);
+      return {};
+    }
     if (awaitsRestore(recordOf(context.queries, name))) {
       await context.resources.removeVolume({ name, nodeId: context.nodeId });
       return {};
@@ -187,7 +191,7 @@ function refuseAnonymousData(context: Context, volume: VolumeInfo): void {
 }
 
 async function remove(
-  { engine: { volumes }, resources, nodeId }: ManagerContext,
+  { engine: { volumes }, queries, resources, nodeId }: ManagerContext,
   name: string,
 ): Promise<void> {
   const users = volumes.usersOf(name);
@@ -195,10 +199,22 @@ async function remove(
     throw new AppError({
       code: 'ENGINE_VOLUME_IN_USE',
       message: `remove ${name}: volume is in use by ${users.join(', ')}`,
-      hint: 'remove these containers first',
+      hint: queries.inUseHint(name),
     });
   await resources.removeVolume({ name, nodeId });
   await volumes.remove(name);
+}
+
+async function renewVolume(context: ManagerContext, name: string, warn: Caller['warn']): Promise<void> {
+  const { queries, resources } = context;
+  const before = new Set(queries.all('volume').map((one) => one.id));
+  await resources.removeVolume({ name, nodeId: '', isRenewed: true });
+  for (const kept of queries.all('volume'))
+    if (!before.has(kept.id) && copyLabels.removedId in kept.labels)
+      warn(
+        `CLUSTER_VOLUME_KEPT: ${queries.get('node', kept.nodeId ?? '')?.hostname} keeps the former files ` +
+          `for a week, as volume ${kept.name}`,
+      );
 }
 
 const setAsideMsMax = 30_000;

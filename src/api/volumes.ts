@@ -101,7 +101,11 @@ export const removeVolume = operation({
   permission: 'change',
   runsOn: 'thisManager',
   summary: 'Remove a volume and its data, unless a container or a service uses it',
-  parameters: { name: text },
+  parameters: {
+    name: text,
+    /** The volume of a replica that does not work: the replica starts again with an empty one. */
+    renew: optional(flag),
+  },
   response: message(object({})),
 });
 

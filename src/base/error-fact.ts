@@ -27,6 +27,8 @@ type FieldsOfKind = {
   'etcd-unreachable': 'reason';
   /** This member lacks entries that it has acknowledged to the leader. */
   'log-lost': never;
+  /** No node can take a task, but this one could if it weren't down. */
+  'fits-lost-node': 'nodeId';
   'name-taken': 'name' | 'taker';
   'name-shared': 'service' | 'name';
   'container-paused': 'name';

@@ -9,7 +9,7 @@ import type { NetworkObject, ServiceObject, VolumeObject } from '../model/object
 import type { TaskObject } from '../model/task-object.ts';
 import type { Goal, Phase, ProgressEvent } from '../model/progress.ts';
 import { canaryProgress } from './canary-progress.ts';
-import { failureOf, hasSuccessor, serviceOf, type GoalScope } from '../cluster/decide/goals.ts';
+import { failureIn, hasSuccessor, serviceOf, type GoalScope } from '../cluster/decide/goals.ts';
 import type { Commit } from './store/store.ts';
 
 export type Scope = Pick<GoalScope, 'updating' | 'slot'> & {
@@ -92,7 +92,7 @@ export class ProgressReporter {
         if (task.status.startedMs !== null && !isAlive(task)) this.#last.set(idOf(task), 'Created');
         if (task.version > this.#scope.fromRevision) continue;
         if (isOutOfReach(view, task)) {
-          const failure = failureOf(view, task, this.#scope.goal);
+          const failure = failureIn(view, task, this.#scope);
           if (failure !== null) yield* this.#error(idOf(task), failure.message);
           continue;
         }
@@ -156,7 +156,7 @@ export class ProgressReporter {
         yield* this.#line(id, 'Removed');
       return;
     }
-    const failure = isLeaving(task) ? null : failureOf(view, task, this.#scope.goal);
+    const failure = isLeaving(task) ? null : failureIn(view, task, this.#scope);
     if (failure !== null) {
       yield* this.#error(id, failure.message);
       return;

@@ -8,6 +8,7 @@ import { get, servicesOfProject, type View } from '../cluster/state/view.ts';
 import type { ObjectError, TaskObject } from '../model/task-object.ts';
 import type { ChangeEvent } from '../model/progress.ts';
 import {
+  deferredIn,
   type Failure,
   isToRun,
   judgeGoal,
@@ -47,6 +48,9 @@ export async function* followProgress(
   if (isToRun(scope.goal))
     for (const message of skippedIn(parts.store.view(), scope))
       yield { kind: 'warning', code: 'CLUSTER_DEPENDENCY_FAILED', message };
+  if (isToRun(scope.goal))
+    for (const message of deferredIn(parts.store.view(), scope))
+      yield { kind: 'warning', code: 'CLUSTER_NODE_DOWN', message };
   if (scope.goal !== 'removed') return;
   for (const message of leftOnLostNodes(parts.store.view(), scope.projectName))
     yield { kind: 'warning', code: 'CLUSTER_NODE_DOWN', message };

@@ -98,6 +98,8 @@ import { isVacated } from '../model/node-availability.ts';
 import { type Remaining, remainingOn } from '../cluster/decide/departures/remaining.ts';
 import { ingressCertificates } from '../cluster/view/ingress-certificates.ts';
 import { reasonOfWait } from '../cluster/decide/updates/waiting-update.ts';
+import { type MemberVolume, memberVolumes } from '../cluster/decide/members/member-volumes.ts';
+import { inUseHint } from '../cluster/decide/members/renew-volume.ts';
 
 /**
  * Queries on the local state. The daemon may not import the functions of the room `cluster`, so it calls them
@@ -142,6 +144,9 @@ export type Queries = {
   readonly readOnlyPaths: (projectName: string) => readonly ReadOnlyPath[];
   /** Errors: those of `applicationData`. */
   readonly applicationData: (projectName: string) => ReturnType<typeof applicationData>;
+  /** For each replica of a service, its volume with this key of the compose file. */
+  readonly memberVolumes: (service: ServiceObject, key: string) => readonly MemberVolume[];
+  readonly inUseHint: (volumeName: string) => string;
   /** The volumes that get standby copies. */
   readonly standbys: (nowMs: number) => readonly StandbyStatus[];
   readonly rescues: (node: NodeObject) => readonly Rescue[];
@@ -300,6 +305,8 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
       Object.values(service.refs.volumes).some((id) => awaitsRestore(get(store.view(), 'volume', id))),
     readOnlyPaths: (projectName) => readOnlyPathsOf(store.view(), projectName),
     applicationData: (projectName) => applicationData(store.view(), projectName),
+    memberVolumes: (service, key) => memberVolumes(store.view(), service, key),
+    inUseHint: (name) => inUseHint(store.view(), name),
     standbys: (nowMs) => standbyStatuses(store.view(), nowMs),
     rescues: (node) => rescuesOf(store.view(), node),
     nodeOfRun: (run, ownId) => nodeOfRun(store.view(), run, ownId),

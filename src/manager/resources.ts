@@ -28,6 +28,7 @@ import type { NetworkObject, ResourceObject } from '../model/objects.ts';
 import type { Change } from '../model/transaction.ts';
 import type { Planner } from './planner.ts';
 import type { Ownership } from '../model/access/ownership.ts';
+import { decideVolumeRenew } from '../cluster/decide/members/renew-volume.ts';
 
 /**
  * Networks, volumes, secrets and configs that belong to no application. Each call returns once the change is
@@ -46,8 +47,12 @@ export type Resources = {
   readonly createVolume: (
     wanted: Partial<WantedVolume> & Pick<WantedVolume, 'name' | 'nodeId'>,
   ) => Promise<void>;
-  /** The caller removes the data on its node, `nodeId`. */
-  readonly removeVolume: (volume: { readonly name: string; readonly nodeId: string }) => Promise<void>;
+  /** The caller removes the data on its node, `nodeId`. `isRenewed`: see `decideVolumeRenew`. */
+  readonly removeVolume: (volume: {
+    readonly name: string;
+    readonly nodeId: string;
+    readonly isRenewed?: boolean;
+  }) => Promise<void>;
   /** Returns its id. */
   readonly createData: (wanted: WantedData) => Promise<string>;
   readonly labelData: (wanted: DataLabels) => Promise<void>;
@@ -98,6 +103,7 @@ export function createResources(planner: Planner, view: () => View): Resources {
     },
     removeVolume: async (volume) => {
       await write((now, ids) => {
+        if (volume.isRenewed === true) return decideVolumeRenew(now, volume.name, ids);
         const changes = decideVolumeRemove(now, volume);
         return [...changes, ...volumesSetAside(now, changes, ids).map(put)];
       });

@@ -26,6 +26,22 @@ export const features = {
     needs: 'managers',
     until: 'An older leader only has `compose rollback`, and deploys what the command has sent.',
   },
+  members: {
+    since: '0.6',
+    name: 'updating replicas with their own data in turn, and `volume rm --renew`',
+    page: 'replicas.md',
+    needs: 'managers',
+    until:
+      'An older leader fails a deployment while a replica is lost, may stop a sound replica, and refuses the command.',
+  },
+  replicatedDumps: {
+    since: '0.6',
+    name: '`replicated` in `x-backup`',
+    page: 'replicas.md#backups',
+    needs: 'managers',
+    until:
+      "It is refused, because an older leader would save each replica, and can't restore the one dump.",
+  },
   tagVersions: {
     since: '0.6',
     name: 'reading tags as versions',

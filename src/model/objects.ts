@@ -57,6 +57,8 @@ export type NodeObject = ObjectBase<'node'> & {
   readonly lastContactMs?: number | null;
   /** While it is down: when it has certainly still run. `lastContactMs` is later if the leader was new. */
   readonly lastHeardMs?: number;
+  /** When it was last down. */
+  readonly lastOutage?: { readonly beganMs: number; readonly endedMs: number };
   /**
    * Its last boot from an older copy of its disk. The disk is of `stateMs`, although the node ran until `ranUntilMs`.
    * `data`: what it had then, as `dataText` names it.

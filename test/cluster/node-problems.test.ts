@@ -174,8 +174,9 @@ describe('nodes', () => {
     expect(problemsOfProject(all, { name: 'shop', urls: [] }).map((one) => one.kind)).toEqual(
       expect.arrayContaining(['no-quorum', 'node-down', 'route-dead', 'waits-for-node']),
     );
-    for (const { fix } of all.filter((one) => one.projectName === 'shop'))
-      expect(fix).toMatch(/^start \S+ again; if it is lost for good: .*node rm --force/);
+    expect(all.flatMap((one) => (one.fix.includes('node rm --force') ? one.kind : []))).toEqual([
+      'node-down',
+    ]);
     const shown = statusRules[0].show({ applications: [], problems: all }, { has: () => false });
     expect(shown.problems.find((one) => one.kind === 'node-down').fix).toMatch(/^ask an admin/);
     expect(problemsOfProject(all, { name: 'blog', urls: [] }).map((one) => one.kind)).toEqual([

@@ -23,6 +23,11 @@ test('a dump runs in the service that mounts its volume', () => {
   expect(load('x-backup: false', '').diagnostics).toEqual([]);
 });
 
+test('a recipe stays replicated when it is stored', () => {
+  const { project } = load('x-backup: {recipe: postgres, replicated: true}');
+  expect(dumpOf(withStoredRecipes(project), 'data')?.isReplicated).toBe(true);
+});
+
 const projectWith = (value: unknown) => load(`x-backup: ${JSON.stringify(value)}`).project;
 
 test.for<[string, unknown, string]>([
@@ -53,6 +58,12 @@ test.for<[string, string, RegExp]>([
   ['x-backup: {recipe: postgres, load: b}', checked, /^5:.*no key `load` beside `recipe`/],
   ['x-backup: {recipe: mariadb, service: web}', checked, /^5:.*mount the volume: db/],
   ['x-backup: postgres', '', /^5:.*`healthcheck`/],
+  [
+    'x-backup: {recipe: postgres, replicated: yes}',
+    checked,
+    /^5:.*`replicated` has to be true or false/,
+  ],
+  ['x-backup: {replicated: true}', checked, /^5:.*`replicated` needs a `recipe`/],
   ['x-backup: {dump: a}', checked, /^5:.*`load` has to be a shell command/],
   ['x-backup: {dump: [a], load: b}', checked, /^5:.*`dump` has to be a shell command/],
   ['x-backup: {dump: a, lod: b}', checked, /^5:.*has no key `lod`/],

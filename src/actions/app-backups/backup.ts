@@ -10,7 +10,7 @@ import type { Queries } from '../../manager/queries.ts';
 import { isLimited, type Principal } from '../../model/access/user.ts';
 import { claimedPaths } from '../../model/backups/backup-key.ts';
 import { isSystemPath } from '../../model/data/system-paths.ts';
-import { type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
+import { anyReplica, type Manifest, type Part, partText } from '../../model/backups/manifest.ts';
 import { ownersAbove } from '../../model/backups/owners.ts';
 import type { LastBackup, Place } from '../../model/backups/records.ts';
 import { isWrittenData, pathOf } from '../../model/data/mount-kinds.ts';
@@ -132,7 +132,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
   await noteBackup(
     command,
     `${isPartial ? 'partial' : 'application'}/${project}`,
-    saved.map(([, one]) => one),
+    [...saved.map(([, one]) => one), ...replicaOrigins(data.pieces)],
     { ...command.findings(), content: contentOf([...survey.pieces, ...survey.absent], images) },
   );
   if (series !== undefined)
@@ -173,6 +173,7 @@ export async function openFor(
     command.nodeOf(one.nodeId).status === 'ready' ? 'reached' : 'down',
   );
   if (reached.length === 0) for (const { nodeId } of down) requireReady(command, nodeId, project);
+  requireSources(project, reached);
   const missing = [
     ...down.map(({ kind, name, owner, nodeId }) => {
       const what =
@@ -193,6 +194,23 @@ export async function openFor(
     data: await withCheckedPaths(command, { ...data, pieces: reached }, place),
     missing,
   };
+}
+
+function requireSources(project: string, pieces: readonly Piece[]): void {
+  for (const { dump, replicas } of pieces)
+    if (replicas !== undefined && replicas.source === undefined)
+      throw backupFailure(
+        `the dump of service ${dump?.service} needs a healthy replica`,
+        `flotilla compose -p ${project} ps -a ${dump?.service}`,
+        { isTemporary: true },
+      );
+}
+
+/** The dump of one replica saves the volumes of all. */
+function replicaOrigins(pieces: readonly Piece[]): Pick<Saved, 'place' | 'origin'>[] {
+  return pieces
+    .flatMap((one) => one.replicas?.volumes ?? [])
+    .map((name) => ({ place: { kind: 'volume', name }, origin: anyReplica }));
 }
 
 /** A path that is gone, or is a socket, counts too: it has nothing to save. */
@@ -250,14 +268,12 @@ async function saveOn(
       .map((one) => one.id),
   };
   const saved: Saved[] = [];
-  for (const [{ name }, { dump }] of placed) {
+  for (const [{ name }, { dump, name: partName }] of placed) {
     if (dump === undefined) continue;
     report({ kind: 'progress', id: `Volume ${name}`, status: 'working', text: 'Dumping' });
-    const container = containerOf(context.queries, {
-      project: wanted.project,
-      service: dump.service,
-      nodeId: node.id,
-    });
+    const container =
+      pieces.find((one) => one.name === partName)?.replicas?.source?.container ??
+      containerOf(context.queries, { project: wanted.project, service: dump.service, nodeId: node.id });
     const step = {
       kind: 'dump',
       repository: archive.variables,
@@ -287,7 +303,8 @@ async function saveOn(
   return placed.flatMap(([{ kind, name }, part]) => {
     const found = saved.find(({ place }) => place.kind === kind && place.name === name);
     if (found === undefined) return [];
-    const { snapshot, sizeBytes, origin, isFile } = found;
+    const { snapshot, sizeBytes, isFile } = found;
+    const origin = part.dump?.isReplicated === true ? anyReplica : found.origin;
     report({
       kind: 'progress',
       id: partText(part),
@@ -307,20 +324,22 @@ async function placesOf(
   pieces: readonly Piece[],
 ): Promise<(readonly [Place, Pick<Part, 'kind' | 'name' | 'owner' | 'dump' | 'key'>])[]> {
   const volumes = await node.call(listVolumes, {}, signal);
-  return pieces.flatMap(({ kind, name, owner, dump, key }): Awaited<ReturnType<typeof placesOf>> => {
-    if (key !== undefined && !volumes.some((one) => one.name === name)) return [];
-    if (kind !== 'anonymous')
-      return [
-        [
-          { kind, name },
-          { kind, name, owner, dump, key },
-        ],
-      ];
-    return volumesOfSlots(volumes, [name]).map((one) => [
-      { kind: 'volume', name: one.name },
-      { kind, name: one.labels[targetLabel] ?? '', owner },
-    ]);
-  });
+  return pieces.flatMap(
+    ({ kind, name, owner, dump, key, replicas }): Awaited<ReturnType<typeof placesOf>> => {
+      if (key !== undefined && !volumes.some((one) => one.name === name)) return [];
+      if (kind !== 'anonymous')
+        return [
+          [
+            { kind, name: replicas?.source?.volume ?? name },
+            { kind, name, owner, dump, key },
+          ],
+        ];
+      return volumesOfSlots(volumes, [name]).map((one) => [
+        { kind: 'volume', name: one.name },
+        { kind, name: one.labels[targetLabel] ?? '', owner },
+      ]);
+    },
+  );
 }
 
 /** The container that runs the commands of a dump. */

@@ -10,7 +10,7 @@ import type { TaskObject } from '../../model/task-object.ts';
 import type { Caller } from '../caller.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { type Command, requireReady } from '../data-steps/command.ts';
-import { claimedFor, type Target, targetOf } from './targets.ts';
+import { claimedFor, type Target, targetsOf } from './targets.ts';
 
 /* The checks of a restore on the nodes. A backup, a dry run and a rehearsal run them, too. */
 
@@ -53,19 +53,18 @@ export async function checkPlaces(
   const { name: project } = backup.deployment.project;
   const claimed = claimedFor(command, backup);
   for (const part of backup.parts) {
-    const target =
-      (await targetOf({ ...command, project, caller, suffix: '' }, part, false)) ??
-      (part.kind === 'path'
-        ? { nodeId: caller.nodeId, place: { kind: part.kind, name: part.name } }
-        : null);
-    if (target === null) continue;
-    requireReady(command, target.nodeId, project);
+    const targets = await targetsOf({ ...command, project, caller, suffix: '' }, part, false);
+    if (targets.length === 0 && part.kind === 'path')
+      targets.push({ nodeId: caller.nodeId, place: { kind: part.kind, name: part.name }, labels: {} });
     const question = {
       isClaimed: claimed.includes(part.name),
       ...(repository && { repository, snapshot: part.snapshot }),
     };
-    const found = await inspectPlace(command, { ...target, project }, question);
-    if (found !== null) reportConcerned(command, part, found);
+    for (const { nodeId, place } of targets) {
+      requireReady(command, nodeId, project);
+      const found = await inspectPlace(command, { nodeId, place, project }, question);
+      if (found !== null) reportConcerned(command, part, found);
+    }
   }
 }
 

@@ -34,7 +34,7 @@ import { endAfterFailure, endRestore, groupsToHold, swapAll, whileStill } from '
 import { awaitEarlier, awaitRelease, awaitRuns, requireUndoable } from './preconditions.ts';
 import { changeRecord, newSuffix } from './restore-record.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
-import { claimedFor, type Target, targetOf } from './targets.ts';
+import { claimedFor, type Target, targetsOf } from './targets.ts';
 import { absentVolumes } from '../data-steps/cluster-volumes.ts';
 
 /** Where an application and its data come from. */
@@ -166,8 +166,9 @@ async function replace(restoring: Restoring): Promise<void> {
     .all('volume')
     .filter(awaitsRestore)
     .filter(
-      ({ id, name }) =>
+      ({ id, name, key, projectName }) =>
         services.some(({ refs }) => Object.values(refs.volumes).includes(id)) ||
+        (projectName === project && services.some(({ refs }) => key in refs.volumes)) ||
         backup.parts.some((part) => part.kind === 'volume' && part.name === name),
     )
     .map((one) => one.id);
@@ -202,9 +203,14 @@ async function replace(restoring: Restoring): Promise<void> {
       sharers: fetched.find((other) => isSameTarget(one, other))?.sharers,
     })),
   }));
-  const swaps = fetched.map(({ part, ...one }) => ({ ...one, isForDump: part.dump !== undefined }));
+  const swaps = fetched.map(({ part, container: _, ...one }) => ({
+    ...one,
+    isForDump: part.dump !== undefined,
+  }));
   await swapAll(restoring, { project, suffix: restoring.suffix, isUndo: false }, swaps);
-  for (const one of fetched) await loadDump(restoring, one);
+  // One replica loads a replicated dump, and the others copy it.
+  for (const one of fetched)
+    if (one === fetched.find(({ part }) => part === one.part)) await loadDump(restoring, one);
   signal.throwIfAborted();
   await (
     await context.schedules.standbys()
@@ -293,9 +299,10 @@ async function fetchAll(
   { isDeployed, known }: { readonly isDeployed: boolean; readonly known: readonly Fetched[] },
 ): Promise<Fetched[]> {
   const fetched: Fetched[] = [];
-  for (const part of restoring.backup.parts) {
-    const target = await targetOf(restoring, part, isDeployed);
-    if (target === null) continue;
+  const wanted: (readonly [Part, Target])[] = [];
+  for (const part of restoring.backup.parts)
+    for (const target of await targetsOf(restoring, part, isDeployed)) wanted.push([part, target]);
+  for (const [part, target] of wanted) {
     if (!fetched.some((one) => isSameTarget(one, target))) {
       const had = known.find((one) => one.part === part && isSameTarget(one, target));
       const { sharers, isFixed } = await usersOfPath(restoring, target);
@@ -388,7 +395,10 @@ async function createExternal({
 }
 
 /** The service starts on an empty volume, without those that depend on it. */
-async function loadDump(restoring: Restoring, { part, place, nodeId }: Fetched): Promise<void> {
+async function loadDump(
+  restoring: Restoring,
+  { part, place, nodeId, container: replica }: Fetched,
+): Promise<void> {
   const { context, project, caller, suffix, report } = restoring;
   if (part.dump === undefined) return;
   const { service, load } = part.dump;
@@ -397,7 +407,7 @@ async function loadDump(restoring: Restoring, { part, place, nodeId }: Fetched):
   await relay(restoring, follow(context, caller, project, 'healthy', healthyMsMax, start));
   const event = { kind: 'progress', id: partText(part) } as const;
   report({ ...event, status: 'working', text: 'Loading' });
-  const container = containerOf(context.queries, { project, service, nodeId });
+  const container = replica ?? containerOf(context.queries, { project, service, nodeId });
   await ask(restoring, context.node(nodeId), {
     kind: 'load',
     place,

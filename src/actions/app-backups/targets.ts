@@ -12,12 +12,15 @@ import { type Manifest, type Part, partText } from '../../model/backups/manifest
 import type { Place } from '../../model/backups/records.ts';
 import type { Caller } from '../caller.ts';
 import type { Command } from '../data-steps/command.ts';
+import { backupFailure } from '../data-steps/container-command.ts';
 
 /** `labels`: for a volume that its node does not have yet. */
 export type Target = {
   readonly nodeId: string;
   readonly place: Place;
   readonly labels: Readonly<Record<string, string>>;
+  /** The container of a replica, which can load a replicated dump. */
+  readonly container?: string;
 };
 
 type Restoring = Command & {
@@ -27,8 +30,39 @@ type Restoring = Command & {
   readonly importId?: string;
 };
 
-/** Where the next container will look for a part. Before the deployment, null if that is still open. */
-export async function targetOf(
+/**
+ * The places that get a part: one, or the volume of each replica for a replicated dump. Before the deployment, none if
+ * that is still open.
+ */
+export async function targetsOf(
+  restoring: Restoring,
+  part: Part,
+  isDeployed: boolean,
+): Promise<Target[]> {
+  if (part.dump?.isReplicated !== true)
+    return [(await targetOf(restoring, part, isDeployed)) ?? []].flat();
+  const { queries } = restoring.context;
+  const service = queries.services(restoring.project).find((one) => one.name === part.dump?.service);
+  const [key = ''] =
+    Object.entries(service?.refs.volumes ?? {}).find(
+      ([, id]) => queries.get('volume', id)?.name === part.name,
+    ) ?? [];
+  const members = service === undefined ? [] : queries.memberVolumes(service, key);
+  const targets = members.flatMap(({ volume: { name, labels }, nodeId, task }): Target[] =>
+    nodeId === null
+      ? []
+      : [{ nodeId, place: { kind: 'volume', name }, labels, container: task.containerName }],
+  );
+  if (isDeployed && targets.length === 0)
+    throw backupFailure(
+      `service ${part.dump.service} has no replica that could load its dump`,
+      `flotilla compose -p ${restoring.project} ps -a`,
+    );
+  return [...new Map(targets.map((one) => [`${one.nodeId} ${one.place.name}`, one])).values()];
+}
+
+/** Where the next container will look for a part; null if that is still open. */
+async function targetOf(
   { context, holds, project, caller, suffix, signal, importId }: Restoring,
   part: Part,
   isDeployed: boolean,

@@ -10,6 +10,7 @@ import type { Caller } from '../caller.ts';
 import { answersOf, askNodes } from '../ask-nodes.ts';
 import type { ManagerContext } from '../context.ts';
 import { ask } from './backup-steps.ts';
+import { anyReplica } from '../../model/backups/manifest.ts';
 
 type Found = Pick<ClusterVolume, 'name' | 'labels' | 'isInUse' | 'isKept' | 'sizeBytes'> & {
   readonly nodeId: string | null;
@@ -49,6 +50,8 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
   const found = await withSizes(context, lists, caller.signal);
   const records = queries.all('volume').filter((one) => one.desired === 'present');
   const unseen = records
+    // A name with a template only defines the volumes of replicas.
+    .filter(({ name }) => !name.includes('{{'))
     .filter(
       ({ name, nodeId }) =>
         !found.some((one) => one.name === name && one.nodeId === (nodeId ?? one.nodeId)),
@@ -69,7 +72,9 @@ export async function clusterVolumes(context: ManagerContext, caller: Caller): P
     const record = records.find(({ name }) => name === one.name);
     const owner = queries.get('service', one.labels[slotLabel]?.split('/')[0] ?? '');
     const ofName = backups.filter(({ origins }) => Object.hasOwn(origins, one.name));
-    const backup = ofName.find(({ origins }) => origins[one.name] === (origin ?? origins[one.name]));
+    const backup = ofName.find(({ origins }) =>
+      [anyReplica, origin ?? origins[one.name]].includes(origins[one.name]),
+    );
     const standby = standbys.find(({ volume }) => volume === one.name && record?.nodeId === nodeId);
     return {
       ...one,

@@ -10,17 +10,19 @@ export const volumeRmCommand: Definition = defineCommand('volume rm', runVolumeR
   command
     .description('Remove one or more volumes, with their data')
     .argument('<volume...>')
-    .option('-f, --force', 'Do not error if the volume does not exist'),
+    .option('-f, --force', 'Do not error if the volume does not exist')
+    .option('--renew', 'Start the broken or lost replica that has this volume again, with an empty one'),
 );
 
 async function runVolumeRm({ args: names, options }: Parsed, context: CliContext): Promise<void> {
   const client = await context.daemon();
+  const isRenewed = options['renew'] === true;
   await eachName(context, names, async (name) => {
     const path = volumeNameOf(name, context.cwd);
     try {
-      await (isPathVolume(path)
+      await (isPathVolume(path) && !isRenewed
         ? client.call(removeKeptPath, { body: { name: path } })
-        : client.call(removeVolume, { name }));
+        : client.call(removeVolume, { name, ...(isRenewed && { renew: true }) }));
     } catch (error) {
       if (options['force'] !== true || !isAppError(error, 'DAEMON_VOLUME_NOT_FOUND')) throw error;
     }

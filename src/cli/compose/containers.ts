@@ -75,7 +75,8 @@ export function chosenFrom(
 }
 
 /**
- * The first running container of a service, or else one of `compose run`, or that with the number `index`.
+ * The first running container of a service, or else one of `compose run`, or that with the number `index`. One that is
+ * unhealthy, or whose node is down, is the last choice.
  * Errors: CLI_NO_CONTAINER.
  */
 export async function runningContainer(
@@ -87,7 +88,9 @@ export async function runningContainer(
   const running = all
     .filter((one) => one.serviceName === service)
     .sort((a, b) => (a.slot ?? 0) - (b.slot ?? 0));
-  const found = index === null ? (running[0] ?? all[0]) : running.find((one) => one.slot === index);
+  const reached = running.filter((one) => one.error?.code !== 'CLUSTER_NODE_DOWN');
+  const first = reached.find((one) => one.health !== 'unhealthy') ?? reached[0] ?? running[0] ?? all[0];
+  const found = index === null ? first : running.find((one) => one.slot === index);
   if (found !== undefined) return found;
   throw new AppError({
     code: 'CLI_NO_CONTAINER',

@@ -75,7 +75,7 @@ export function isLost(view: View, task: TaskObject): boolean {
   return isLeaving(task) && task.nodeId !== null && get(view, 'node', task.nodeId)?.status === 'down';
 }
 
-const isAnyNodeDown: (view: View) => boolean = perNodes((nodes) =>
+export const isAnyNodeDown: (view: View) => boolean = perNodes((nodes) =>
   nodes.some((one) => one.status === 'down'),
 );
 

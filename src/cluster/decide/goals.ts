@@ -16,7 +16,7 @@ import { isOutOfReach } from './relocate.ts';
 import { lenderOf } from './updates/lent-routes.ts';
 import { updateError } from './updates/update-text.ts';
 import { reasonOfClosedPort } from './updates/update-failure.ts';
-import { isHalted, isSteady, presentUpdate } from './update.ts';
+import { isHalted, presentUpdate } from './update.ts';
 import { dependencyError, healthHint, skippedDependencies, verdictOf } from './verdict.ts';
 import {
   allOf,
@@ -38,6 +38,13 @@ import { hasLeavingGuests } from './docker-clients/guests.ts';
 import { awaitedRestartsMax } from '../restart.ts';
 import { activeSlots } from './updates/active-slots.ts';
 import { slowStopText } from './updates/slow-stops.ts';
+import {
+  deferralTexts,
+  deferredSlots,
+  sparedMembers,
+  withoutDeferred,
+} from './members/deferred-slots.ts';
+import { restartFailure } from './members/restart-turns.ts';
 
 export type GoalScope = {
   readonly projectName: string;
@@ -90,25 +97,32 @@ function judgeService(
   const failures: Failure[] = [];
   // The goal is not reached during an update, and resting slots have no failures.
   const active = goal === 'stopped' || scope.slot !== undefined ? null : activeSlots(view, service);
-  const tasks = active?.inReach ?? sortedTasksInReach(view, service.id);
+  const all = active?.inReach ?? sortedTasksInReach(view, service.id);
   if (scope.slot !== undefined)
     return judgeReplica(
       view,
       service,
-      tasks.filter((one) => one.slot === scope.slot),
+      all.filter((one) => one.slot === scope.slot),
       goal,
     );
   // It goes as soon as its heir is ready.
   if (service.desired === 'removed' && service.lentRoutes !== undefined)
     return { isReached: true, failures };
   const lender = isToRun(goal) ? lenderOf(view, service) : undefined;
+  const { tasks, isSteady } = withoutDeferred(view, service, all);
   const leaving = tasks.filter(isLeaving);
-  let isReached =
-    goal === 'stopped' ? !leaving.some(isAlive) : isSteady(service, tasks) && leaving.length === 0;
+  let isReached = goal === 'stopped' ? !leaving.some(isAlive) : isSteady && leaving.length === 0;
   const update = goal === 'stopped' ? null : presentUpdate(service);
   const isUpdating = update !== null && update.endedMs === null;
-  if (isUpdating || lender !== undefined) isReached = false;
-  const [first] = tasks;
+  const isDeferred =
+    isUpdating &&
+    sparedMembers(view, service).length > 0 &&
+    tasks.every((one) => one.rollout?.readyMs !== null);
+  if ((isUpdating && !isDeferred) || lender !== undefined) isReached = false;
+  const unrestarted =
+    goal === 'restarted' ? restartFailure({ view, service, nowMs: view.timeMs }) : null;
+  if (unrestarted !== null) return { isReached: false, failures: [unrestarted] };
+  const [first] = all;
   if (update !== null && first !== undefined && isFailureOf(scope, service, update))
     return { isReached: false, failures: [{ task: first, error: updateError(view, service, update) }] };
   const blocked = isUpdating ? blockedUpdate(view, service, tasks) : null;
@@ -238,6 +252,20 @@ export function skippedIn(view: View, { projectName, services }: GoalScope): Set
       .filter((one) => isOptional(one) && services.includes(one.name))
       .flatMap((one) => skippedDependencies(projectGraph(view, projectName), one)),
   );
+}
+
+/** What a command has left for the time when lost nodes are back. */
+export function deferredIn(view: View, { projectName, services, slot }: GoalScope): string[] {
+  return servicesOfProject(view, projectName)
+    .filter((one) => slot === undefined && services.includes(one.name))
+    .flatMap((one) => deferralTexts(view, one));
+}
+
+/** Like `failureOf`, but a task that the command does not wait for has none. */
+export function failureIn(view: View, task: TaskObject, { goal, slot }: GoalScope): ObjectError | null {
+  const [failure, service] = [failureOf(view, task, goal), serviceOf(view, task)];
+  if (failure === null || service === undefined || slot !== undefined) return failure;
+  return deferredSlots(view, service).includes(task.slot) ? null : failure;
 }
 
 function isRemoved(view: View, scope: GoalScope, services: readonly ServiceObject[]): boolean {
@@ -444,8 +472,9 @@ export function obstaclesOf(view: View, scope: GoalScope): string[] {
     const service = project.services.get(name);
     if (service === undefined) continue;
     const verdict = verdictOf(project, service);
+    const deferred = deferredSlots(view, service);
     for (const task of project.tasks.get(name) ?? []) {
-      if (scope.slot !== undefined && task.slot !== scope.slot) continue;
+      if (scope.slot === undefined ? deferred.includes(task.slot) : task.slot !== scope.slot) continue;
       const failure = isToRun(scope.goal) && !isLeaving(task) ? failureOf(view, task, scope.goal) : null;
       if (failure !== null) {
         found.push(failure.message);

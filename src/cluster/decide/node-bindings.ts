@@ -35,14 +35,15 @@ function isOnLostNode(view: View, volume: VolumeObject): boolean {
 }
 
 /**
- * Nodes that have yet to remove an old volume with the name of one that the service uses. Volumes of the same name
+ * Nodes that have yet to remove an old volume with the name of one that a slot uses. Volumes of the same name
  * share a directory, so the data of the new one would be lost with the old one.
  */
 export function oldVolumesOf(
   view: View,
-  { refs }: ServiceObject,
+  { id: serviceId, projectName, name: serviceName, refs }: ServiceObject,
+  slot: number,
 ): { readonly nodeId: string; readonly name: string }[] {
-  const ids = Object.values(refs.volumes);
+  const ids = volumeIdsOf(refs, { id: '', projectName, serviceId, serviceName, slot, nodeId: null });
   const names = new Set(ids.map((id) => get(view, 'volume', id)?.name));
   return ids.length === 0
     ? []

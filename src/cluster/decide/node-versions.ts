@@ -12,6 +12,7 @@ import { clusterGap, nodesLacking, type RecentKey } from '../../model/node-versi
 import { isMacvlan } from '../lower/network-options.ts';
 import { allOf, type View } from '../state/view.ts';
 import { problem } from './stack-objects.ts';
+import { backupKey, isReplicated } from '../../model/backups/backup-key.ts';
 
 type Driven = { readonly driver?: string };
 type KeyUse = readonly [key: string, isUsed: (spec: Service, networks: readonly Driven[]) => boolean];
@@ -78,12 +79,18 @@ export function hasStricterPath(route: Route, routes: readonly Route[]): boolean
 /** Refuses a key that nodes of the cluster lack: an older leader would place its service on any node. */
 export function checkNodeVersions(
   view: View,
-  { networks = {} }: Project,
+  { networks = {}, volumes = {} }: Project,
   chosen: readonly (readonly [string, Service])[],
 ): Diagnostic[] {
   const nodes = allOf(view, 'node');
-  if (keysByFeature.every(([feature]) => nodesLacking(nodes, feature).length === 0)) return [];
-  return chosen.flatMap(([name, spec]) => {
+  const ofVolumes = Object.keys(volumes).flatMap((key) => {
+    const gap = isReplicated(volumes[key]) ? clusterGap(nodes, 'replicatedDumps') : null;
+    if (gap === null) return [];
+    const [message, path] = [`volume ${key}: ${gap.message}`, `volumes.${key}.${backupKey}`];
+    return problem({ code: 'CLUSTER_KEY_REFUSED', message, hint: gap.hint, path });
+  });
+  if (keysByFeature.every(([feature]) => nodesLacking(nodes, feature).length === 0)) return ofVolumes;
+  const ofServices = chosen.flatMap(([name, spec]) => {
     const used = Object.keys(spec.networks ?? {}).flatMap((key) => networks[key] ?? []);
     for (const { key, feature } of recentKeysOf(spec, used)) {
       const gap = clusterGap(nodes, feature, `service ${name}: ${key}`);
@@ -97,4 +104,5 @@ export function checkNodeVersions(
     }
     return [];
   });
+  return [...ofVolumes, ...ofServices];
 }

@@ -18,11 +18,13 @@ import {
   type Rescue,
   rescueHint,
   rescuesOf,
+  soleData,
 } from './locations/rescue.ts';
 import { currentData, inheritData, withoutData } from './locations/node-data.ts';
 import { ownNodeBindingOf } from './node-bindings.ts';
 import { standbyRefusalOf } from './standby/removal.ts';
 import { Draft, patch, remove } from './draft.ts';
+import { hasMembers } from './members/own-data.ts';
 
 /** The changes of a node by a command; absent fields stay unchanged. */
 export type NodeUpdate = {
@@ -251,9 +253,11 @@ export function removalCommand(view: View, node: NodeObject): Fix {
   return removalOf(view, node, { isForced: rescuesOf(view, node).length === 0 && isRefused() });
 }
 
-/** What to do if a node does not return. Its data is rescued first. `projectName`: as for `removalHint`. */
-export function lossAdvice(view: View, node: NodeObject, projectName?: string): Fix {
-  if (rescuesOf(view, node).length > 0) return fixOf(removalHint(view, node, projectName));
+/** What to do if a node does not return. Its data is rescued first. */
+export function lossAdvice(view: View, node: NodeObject): Fix {
+  if (rescuesOf(view, node).length > 0) return fixOf(removalHint(view, node));
+  if (isCopied(view, node))
+    return advice`if it is lost for good, add a node for its replicas, and run \`${removalCommand(view, node)}\``;
   const loss = useRefusalOf(view, node, false) === null ? '' : ', which gives up any data on it';
   return advice`if it is lost for good: \`${removalCommand(view, node)}\`${loss}`;
 }
@@ -275,28 +279,37 @@ export function removalHint(view: View, node: NodeObject, projectName?: string):
   const isShown = ({ users }: Rescue): boolean =>
     projectName === undefined ||
     (users.length > 0 && users.every((one) => one.projectName === projectName));
+  const own = rescues.filter(isShown);
+  // A promotion gives up nothing of other applications.
+  if (own.length > 0 && own.every((one) => one.standby !== undefined))
+    return rescueHint(view, own, forced);
   if (rescues.length > 0)
     return rescues.every(isShown)
       ? rescueHint(view, rescues, forced)
-      : `if the node is lost, this shows how to restore its data from backups: ${removalCommand(view, node).text}`;
+      : `if the node is lost, this shows how to bring its data back: ${removalCommand(view, node).text}`;
   // NOTE: after a restore, a node with the same name is usually another machine.
   if (node.isAwaited === true && returnedNode(view, node) !== null)
     return `to use the new ${node.hostname}, whose volumes are empty unless you have copied the data: ${forced}`;
   return returnedNode(view, node) === null
-    ? `to give it up, for good: ${forced}`
+    ? `to give it up, for good: ${isCopied(view, node) ? removalCommand(view, node).text : forced}`
     : `to let the new node take over its volumes: ${forced}`;
+}
+
+/** Whether working replicas on other nodes have all of its data. */
+function isCopied(view: View, node: NodeObject): boolean {
+  return currentData(view, node).length > 0 && soleData(view, node).length === 0;
 }
 
 const shownDataMax = 10;
 
 function useRefusalOf(view: View, node: NodeObject, hasLeft: boolean): Refusal | null {
-  const data = currentData(view, node).map(dataText);
+  const data = soleData(view, node).map(dataText);
   const reference = nodeReference(view, node);
   if (node.status === 'ready' && !hasLeft)
     return {
       reason: "is not down and can't be removed",
       hint:
-        data.length > 0
+        currentData(view, node).length > 0
           ? `move its data, then stop its daemon: flotilla node update --availability drain --move-data ${reference}`
           : `stop its daemon first, or: flotilla node rm --force ${reference}`,
     };
@@ -311,7 +324,9 @@ function useRefusalOf(view: View, node: NodeObject, hasLeft: boolean): Refusal |
     return (
       task.desired !== 'removed' &&
       service !== undefined &&
-      ownNodeBindingOf(view, service, task) !== null
+      ownNodeBindingOf(view, service, task) !== null &&
+      // The records above have all data of a member.
+      !hasMembers(view, service)
     );
   });
   if (bound !== undefined)

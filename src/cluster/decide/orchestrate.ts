@@ -18,6 +18,7 @@ import { isPaused, presentUpdate, stepUpdate } from './update.ts';
 import { dependenciesHold } from './verdict.ts';
 import { respectDependencies } from './wake.ts';
 import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
+import { lostSlots } from './members/deferred-slots.ts';
 
 /** Changes, and when to decide again even if nothing has happened; null: never. */
 export type Orchestration = { readonly changes: Change[]; readonly wakeAtMs: number | null };
@@ -96,7 +97,8 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
     return { changes: inTheWay.map((task) => removal(task, service)), wakeAtMs: null };
   const held = heldBack(context, slots);
   if (held !== null) return { changes: [patch<'service'>(service, { update: held })], wakeAtMs: null };
-  const updated = slots.filter((one) => !one.isMoving);
+  const lost = new Set(lostSlots(context.view, service).map((one) => one.slot));
+  const updated = slots.filter((one) => !one.isMoving && !lost.has(one.slot));
   const step =
     service.desired === 'running'
       ? stepUpdate(project, service, updated, { nowMs, revision: context.view.revision })
@@ -121,10 +123,12 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
     if (!isWantedSlot(service, task.slot) && !isLeaving(task))
       changes.push(removal(task, service, isServing(task) && slots.length > 0));
   for (const task of dependentsToPause) changes.push(patch<'task'>(task, { desired: 'prepared' }));
-  if (service.desired === 'stopped') changes.push(...stop(context));
-  else changes.push(...restart(context));
+  const more =
+    service.desired === 'stopped' ? { changes: stop(context), wakeAtMs: Infinity } : restart(context);
+  changes.push(...more.changes);
   if (changes.length === 0) changes.push(...respectDependencies(service, tasks));
-  return { changes, wakeAtMs: step?.wakeAtMs ?? null };
+  const wakeAtMs = Math.min(step?.wakeAtMs ?? Infinity, more.wakeAtMs);
+  return { changes, wakeAtMs: wakeAtMs === Infinity ? null : wakeAtMs };
 }
 
 /** Keeps the last revision informed about an update that fails, or recovers. */

@@ -19,6 +19,7 @@ import { updateOrderOf } from './update-config.ts';
 import { updatePolicyOf } from '../../model/services/update-policy.ts';
 import { failureOutlook } from './updates/update-text.ts';
 import { presentVersion, versionOf } from './versions.ts';
+import { deferredSlots } from './members/deferred-slots.ts';
 
 type Container = PlannedService['containers'][number];
 
@@ -132,12 +133,16 @@ function planService(context: Context): PlannedService {
   const newRoutes =
     old === undefined ? routesOf(service?.spec).map((one) => `x-ingress: ${routeText(one)}`) : [];
   // Its old container keeps running, but that is not what the deployment asks for.
+  const deferred = service === undefined ? [] : deferredSlots(after.view, service);
   const stuck = (after.tasks.get(name) ?? []).find(
-    (one) => !isLeaving(one) && one.status.error?.code === 'CLUSTER_NO_NODE',
+    (one) =>
+      !isLeaving(one) && one.status.error?.code === 'CLUSTER_NO_NODE' && !deferred.includes(one.slot),
   );
+  const isLater = (slot: number): boolean =>
+    deferred.includes(slot) && old?.specHash !== service?.specHash;
   const containers = pairs.flatMap(({ from, to }): Container[] => {
     const isAdjusted = adjustments.length > 0 && to !== undefined && isAlive(to);
-    const isStuck = stuck !== undefined && stuck.slot === to?.slot;
+    const isStuck = to !== undefined && (stuck?.slot === to.slot || isLater(to.slot));
     const action = actionOf(from, to) ?? (isStuck ? 'recreate' : isAdjusted ? 'adjust' : null);
     return action === null ? [] : [{ name: (to ?? from)?.containerName ?? '', action }];
   });

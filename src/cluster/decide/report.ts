@@ -149,6 +149,9 @@ export function decideHello(
   const olderDisk = known && off && olderDiskOf(view, known, { off, nowMs: timeMs });
   const node = {
     ...introduced(view, before, facts),
+    ...(known?.status === 'down' && {
+      lastOutage: { beganMs: known.lastHeardMs ?? known.lastContactMs ?? timeMs, endedMs: timeMs },
+    }),
     ...(shutdown && { shutdown }),
     ...(olderDisk && { olderDisk }),
     ...(isAhead && { aheadMs: timeMs }),

@@ -20,6 +20,7 @@ import { networkObject, problem } from './stack-objects.ts';
 import { servicesUsing, userNames } from './users.ts';
 import type { ResourceOwner } from '../../model/services/resource-owner.ts';
 import type { Ownership } from '../../model/access/ownership.ts';
+import { inUseHint } from './members/renew-volume.ts';
 
 /**
  * Networks and volumes that people create by hand. Unless they are given an owner, they belong to no
@@ -205,7 +206,7 @@ export function decideVolumeRemove(
       throw new AppError({
         code: 'CLUSTER_VOLUME_IN_USE',
         message: `remove ${volume.name}: volume is in use by ${userNames(users)}`,
-        hint: 'remove these containers first',
+        hint: inUseHint(view, name),
       });
   }
   return volumes.map((one) =>

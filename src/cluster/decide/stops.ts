@@ -7,6 +7,8 @@ import { isCurrent, isLeaving, isQuiet, isWantedSlot } from './facts.ts';
 import { isOutOfReach } from './relocate.ts';
 import type { ServiceContext } from './slots.ts';
 import { endOf } from './task-history.ts';
+import { hasMembers } from './members/own-data.ts';
+import { nextRestarts } from './members/restart-turns.ts';
 
 /** Removes a service after those that depend on it, if these are also being removed. One that lends routes stays. */
 export function leave(context: ServiceContext): Change[] {
@@ -46,13 +48,20 @@ export function stopping(task: TaskObject, command: StopFields): Change {
   });
 }
 
-/** `compose restart`: in dependency order, each service after its dependencies have been restarted. */
-export function restart(context: ServiceContext): Change[] {
-  const { service, project } = context;
+/**
+ * `compose restart`: in dependency order, each service after its dependencies have been restarted. Members take
+ * turns. `wakeAtMs`: when to decide again even if nothing has happened.
+ */
+export function restart(context: ServiceContext): {
+  readonly changes: Change[];
+  readonly wakeAtMs: number;
+} {
+  const { view, service, project } = context;
+  const idle = { changes: [], wakeAtMs: Infinity };
   const due = context.tasks.filter(
     (task) => !isLeaving(task) && task.restartCount < service.restartCount,
   );
-  if (due.length === 0) return [];
+  if (due.length === 0) return idle;
   const isBlocked = (project.graph.needs.get(service.name) ?? []).some((edge) => {
     const dependency = project.services.get(edge.to);
     if (dependency === undefined || dependency.desired !== 'running') return false;
@@ -65,10 +74,17 @@ export function restart(context: ServiceContext): Change[] {
           task.status.health === 'starting'),
     );
   });
-  if (isBlocked) return [];
-  return due.map((task) =>
-    patch<'task'>(task, { restartCount: service.restartCount, ...howToStop(task, service) }),
+  if (isBlocked) return idle;
+  const { next, wakeAtMs } = hasMembers(view, service)
+    ? nextRestarts(context, due)
+    : { ...idle, next: due };
+  // With their count, the remaining members are no longer due.
+  const restartCount =
+    next === null ? Math.min(...due.map((task) => task.restartCount)) : service.restartCount;
+  const changes = next?.map((task) =>
+    patch<'task'>(task, { restartCount, ...howToStop(task, service) }),
   );
+  return { changes: changes ?? [patch<'service'>(service, { restartCount })], wakeAtMs };
 }
 
 type StopFields = Pick<TaskObject, 'stopGraceMs' | 'stopSignal'>;

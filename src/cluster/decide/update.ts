@@ -17,6 +17,11 @@ import { updatePolicyOf, type UpdatePolicy } from '../../model/services/update-p
 import { fail, failuresOf, reasonOfFailure } from './updates/update-failure.ts';
 import { countToBegin, widensAtMs } from './updates/width.ts';
 import { presentVersion, versionOf } from './versions.ts';
+import type { View } from '../state/view.ts';
+import { lostSlots } from './members/deferred-slots.ts';
+import { hasMembers } from './members/own-data.ts';
+import { nextMembers } from './members/update-turns.ts';
+import { servesWell } from './updates/active-slots.ts';
 
 /** The containers of one slot, from the perspective of an update. */
 export type Slot = {
@@ -48,7 +53,8 @@ const idle: UpdateStep = { service: null, turns: new Set(), wakeAtMs: null };
 
 /**
  * Decides which containers an update replaces next: `parallelism` slots at a time or more (width.ts), the next ones
- * `delay` after a new container has become ready. If a new container fails, update-failure.ts decides.
+ * `delay` after a new container has become ready. Broken ones come first, and members have stricter rules (members/).
+ * If a new container fails, update-failure.ts decides. In: the slots that don't wait for a lost node.
  * Units: milliseconds of the leader's clock. Source: swarmkit, manager/orchestrator/update (idea); Compose
  * spec, `update_config`.
  */
@@ -75,7 +81,7 @@ export function stepUpdate(
     if (due.length > 0) return { ...idle, service: { update: begin(service, tasks, due, now) } };
     return { ...idle, service: undone(service, nowMs) };
   }
-  const recoveredMs = recoveryOf(service, update, slots);
+  const recoveredMs = recoveryOf(project.view, service, update, slots);
   if (recoveredMs !== null && recoveredMs <= nowMs)
     return { ...idle, service: { update: resumed(update) } };
   if (update.endedMs !== null && outdated.length === 0) return { ...idle, wakeAtMs: recoveredMs };
@@ -83,7 +89,9 @@ export function stepUpdate(
   const policy = updatePolicyOf(service.spec, isRollback);
   const begun = slots.filter(hasBegun);
   const failed = new Set(failuresOf(update).map((one) => one.slot));
-  const watch = { project, update, policy, nowMs, hasOldLeft: outdated.some((one) => !hasBegun(one)) };
+  const hasOldLeft = outdated.some((one) => !hasBegun(one));
+  const isAwaited = hasOldLeft && hasMembers(project.view, service);
+  const watch = { project, update, policy, nowMs, hasOldLeft, isAwaited };
   const failures = slots.flatMap(({ slot, successor: task, former }) => {
     const reason = task === undefined || failed.has(slot) ? null : reasonOfFailure(task, service, watch);
     return task === undefined || reason === null ? [] : [{ task, former, reason }];
@@ -161,26 +169,32 @@ export function isSteady(service: ServiceObject, tasks: readonly TaskObject[]): 
   return isHalted(service) && wantedSlots(service).every((slot) => filled.has(slot));
 }
 
-/** An update that was paused although the file does not ask for it continues if its containers were only slow. */
+/**
+ * An update that was paused although the file does not ask for it continues if its containers were only slow. That of
+ * members stops nothing more.
+ */
 export function canResume(
-  { spec }: ServiceObject,
+  view: View,
+  service: ServiceObject,
   { state, failures, kept = [] }: ServiceUpdate,
 ): boolean {
   return (
     state === 'paused' &&
     failures.length === 0 &&
     kept.length > 0 &&
-    updatePolicyOf(spec, false).failureAction === 'safe-rollback'
+    updatePolicyOf(service.spec, false).failureAction === 'safe-rollback' &&
+    !hasMembers(view, service)
   );
 }
 
 /** The moment after the last failed container has become ready; null if the update can't resume. */
 function recoveryOf(
+  view: View,
   service: ServiceObject,
   update: ServiceUpdate,
   slots: readonly Slot[],
 ): number | null {
-  if (!canResume(service, update)) return null;
+  if (!canResume(view, service, update)) return null;
   const times = failuresOf(update).map(({ slot }) => {
     const task = slots.find((one) => one.slot === slot)?.successor;
     return task !== undefined && isReady(task, service) ? (task.rollout?.readyMs ?? Infinity) : Infinity;
@@ -272,14 +286,25 @@ function advance(project: ProjectGraph, service: ServiceObject, state: UpdateSta
     (failedMs.get(slot) ?? successor?.rollout?.readyMs ?? Infinity) + policy.delayMs;
   const busy = begun.filter((one) => nextMs(one) > nowMs);
   const waiting = state.outdated.filter((one) => !hasBegun(one));
-  const ready = waiting.filter((one) => one.canBegin);
-  const next = ready.slice(
-    0,
-    countToBegin({ project, service }, state, { waiting: ready, busyCount: busy.length }),
-  );
+  const { view } = project;
+  const { next, wakeAtMs } = hasMembers(view, service)
+    ? nextMembers(
+        { view, service, nowMs },
+        {
+          slots: state.slots.filter((one) => !failedMs.has(one.slot)),
+          waiting,
+          busy,
+          lostCount: lostSlots(view, service).length,
+          parallelism: policy.parallelism,
+        },
+      )
+    : {
+        next: nextReplicas({ project, service }, state, { waiting, busy }),
+        wakeAtMs: widensAtMs(state),
+      };
   const turns = new Set([...begun, ...next].map((one) => one.slot));
   if (waiting.length > 0)
-    return { service: null, turns, wakeAtMs: earliest([...busy.map(nextMs), widensAtMs(state)], nowMs) };
+    return { service: null, turns, wakeAtMs: earliest([...busy.map(nextMs), wakeAtMs], nowMs) };
   const isReplaced = state.slots.every(({ slot, successor, hasOthers, isOutdated }) =>
     failedMs.has(slot) ? !hasOthers || isOutdated : !hasOthers && successor?.rollout?.readyMs !== null,
   );
@@ -296,6 +321,21 @@ function advance(project: ProjectGraph, service: ServiceObject, state: UpdateSta
     endedMs: nowMs,
   };
   return { service: { update: done }, turns, wakeAtMs: null };
+}
+
+/** Those that are broken come first. */
+function nextReplicas(
+  context: { readonly project: ProjectGraph; readonly service: ServiceObject },
+  state: UpdateState,
+  { waiting, busy }: Readonly<Record<'waiting' | 'busy', readonly Slot[]>>,
+): Slot[] {
+  const isBroken = ({ former }: Slot): boolean => former !== undefined && !servesWell(former);
+  const isFetching = ({ successor, canBegin }: Slot): boolean =>
+    !canBegin && successor?.status.error === null;
+  const broken = waiting.filter(isBroken);
+  const others = broken.some(isFetching) ? [] : waiting.filter((one) => !isBroken(one));
+  const ready = [...broken, ...others].filter((one) => one.canBegin);
+  return ready.slice(0, countToBegin(context, state, { waiting: ready, busyCount: busy.length }));
 }
 
 /** Its old container has stopped or is stopping, or the new one is running beside it. */

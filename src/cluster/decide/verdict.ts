@@ -16,6 +16,7 @@ import { hasHealthcheck } from './update-config.ts';
 import { isHalted, isSteady } from './update.ts';
 import { namespaceKeys, namespaceServices } from './namespaces.ts';
 import { activeSlots } from './updates/active-slots.ts';
+import { withoutDeferred } from './members/deferred-slots.ts';
 
 /** Whether a dependency meets its condition. `failed` remains until the dependency changes. */
 export type Verdict =
@@ -146,7 +147,7 @@ export function dependencyError({ reason, hint, fact }: Failed): ObjectError {
 /**
  * Source: Compose spec, depends_on. As in Compose, a dependency is ignored if it is not part of the
  * deployment (`--no-deps`), was stopped by a command, or is scaled to 0. An optional dependency is ignored
- * when it fails.
+ * when it fails. So is a replica that waits for a lost node, unless all of them do.
  */
 function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
   const dependency = project.services.get(edge.to);
@@ -155,7 +156,12 @@ function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
   // A container whose image has no health check fails the condition, even in a resting slot.
   const mayLackCheck =
     edge.condition === 'service_healthy' && !hasHealthcheck(dependency.spec, undefined);
-  const tasks = mayLackCheck ? (project.tasks.get(edge.to) ?? []) : tasksToJudge(project, dependency);
+  const all = mayLackCheck ? (project.tasks.get(edge.to) ?? []) : tasksToJudge(project, dependency);
+  // Each container of a one-off service has its own work to complete.
+  const { tasks, isSteady: isInPlace } =
+    edge.condition === 'service_completed_successfully'
+      ? { tasks: all, isSteady: isSteady(dependency, all) }
+      : withoutDeferred(project.view, dependency, all);
   const staying = isHalted(dependency)
     ? tasks.filter((task) => !isLeaving(task))
     : standingTasks(dependency, tasks);
@@ -168,7 +174,7 @@ function verdictOfEdge(project: ProjectGraph, edge: Edge): Verdict {
     const verdict = verdicts[index];
     if (verdict?.kind === 'failed') return edge.isRequired ? { ...verdict, task } : holds;
   }
-  if (!isSteady(dependency, tasks)) return { kind: 'waits', reason: `${edge.to} is being replaced` };
+  if (!isInPlace) return { kind: 'waits', reason: `${edge.to} is being replaced` };
   return verdicts.find((one) => one.kind === 'waits') ?? holds;
 }
 

@@ -5,6 +5,8 @@ import { usedServices } from '../../model/services/used-services.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../state/view.ts';
 import type { Facts } from './finding.ts';
 import { brokenPaths } from './paths.ts';
+import { lostNodeId } from './nodes.ts';
+import { outageOf } from './outages.ts';
 
 /** The problems of a service that can follow from something else. */
 const symptoms: readonly string[] = [
@@ -41,17 +43,19 @@ export function withCauses(facts: Facts, problems: readonly ClusterProblem[]): C
   const nodeProblems = problems.filter(
     (one) => one.severity === 'critical' && ofNodes.includes(one.kind),
   );
+  const lossOf = (problem: ClusterProblem): ClusterProblem | undefined => {
+    const { node } = outageOf(facts.view, problem) ?? {};
+    return node?.status === 'down'
+      ? problems.find(({ id }) => id === lostNodeId(node.hostname))
+      : undefined;
+  };
   for (const problem of problems) {
-    if (
-      problem.causedBy !== undefined ||
-      problem.projectName === null ||
-      !symptoms.includes(problem.kind)
-    )
-      continue;
+    if (problem.causedBy !== undefined || problem.projectName === null) continue;
     const related = [...nodeProblems, ...(byProject.get(problem.projectName) ?? [])];
-    const cause = candidatesOf(facts, problem, related).find(
-      (one) => problem.sinceMs - one.sinceMs < apartMsMax && !leadsTo(one, problem.id),
-    );
+    const cause =
+      (symptoms.includes(problem.kind) ? candidatesOf(facts, problem, related) : []).find(
+        (one) => problem.sinceMs - one.sinceMs < apartMsMax && !leadsTo(one, problem.id),
+      ) ?? lossOf(problem);
     if (cause !== undefined) causes.set(problem.id, cause);
   }
   const felt = new Set(

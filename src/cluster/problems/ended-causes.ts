@@ -8,13 +8,17 @@ import { dependenciesOf } from './causes.ts';
 import type { Facts } from './finding.ts';
 import { mergedSlots, requestFailureOf } from './request-failures.ts';
 import { nameOf, startMsMax } from './routes.ts';
+import { type Outage, outageOf } from './outages.ts';
 
 /** Requests that have waited for the cause fail within this time after its end. */
 const settleMs = 10_000;
+/** How long containers get to work again after the loss of a node. */
+const recoveryMsMax = 2 * 60_000;
 
 /**
  * The failures of a route are judged over minutes, so they outlast their cause. Until the requests since its end have
- * failed too, the service is not to blame. In: `before`, the last result of `findProblems`.
+ * failed too, the service is not to blame. What the loss of a node has caused also gets time to end.
+ * In: `before`, the last result of `findProblems`.
  */
 export function withEndedCauses(
   facts: Facts,
@@ -24,16 +28,31 @@ export function withEndedCauses(
   const formerById = new Map(before.map((one) => [one.id, one]));
   return problems.map((problem) => {
     const former = formerById.get(problem.id);
-    if (problem.kind !== 'route-failing' || problem.causedBy !== undefined) return problem;
+    if (problem.causedBy !== undefined) return problem;
+    const { actions: _restart, ...rest } = problem;
+    const outage = outageOf(facts.view, problem);
+    const recoveredMs = outage === undefined ? null : recoveryFrom(facts, problem, outage);
+    if (recoveredMs !== null) {
+      const fix = `wait a moment: the application is recovering from the loss of ${outage?.node.hostname}`;
+      return { ...rest, causeEndedMs: recoveredMs, fix };
+    }
+    if (problem.kind !== 'route-failing') return problem;
     const cause = formerById.get(former?.causedBy ?? '');
     const endedMs =
       cause !== undefined && isOfDependency(facts, problem, cause) ? facts.nowMs : former?.causeEndedMs;
     const causeEndedMs = endedMs === undefined ? null : holdFrom(facts, problem, endedMs);
     if (causeEndedMs === null) return problem;
-    const { actions: _restart, ...rest } = problem;
     const fix = 'wait a moment: the problem that has made these requests fail is over';
     return { ...rest, causeEndedMs, fix };
   });
+}
+
+/** When the outage ended for a problem that it has caused; null if the problem has had enough time to end, too. */
+function recoveryFrom(facts: Facts, problem: ClusterProblem, { endedMs }: Outage): number | null {
+  if (endedMs === null) return null;
+  const dueMs = endedMs + (problem.subject.type === 'volume' ? startMsMax : recoveryMsMax);
+  if (facts.nowMs < dueMs) return endedMs;
+  return problem.kind === 'route-failing' ? holdFrom(facts, problem, dueMs) : null;
 }
 
 /** Other causes, such as the full disk of one replica's node, are guesses. They must not delay the alarm. */

@@ -10,7 +10,6 @@ import { isStandalone } from '../../model/standalone.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import { displacedFromOf } from '../../model/task-move.ts';
 import { isLeaving, projectGraph } from '../decide/facts.ts';
-import { lossAdvice } from '../decide/nodes.ts';
 import { deployedMsOf, versionsOf } from '../decide/revisions.ts';
 import { isPaused, presentUpdate } from '../decide/update.ts';
 import { updateError } from '../decide/updates/update-text.ts';
@@ -28,6 +27,7 @@ import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId, reconnectAdvice, witnessOf } from './nodes.ts';
 import { releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts';
 import { shutdownOf } from '../../model/node-availability.ts';
+import { nodeWithRoomFor } from '../decide/members/deferred-slots.ts';
 
 type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' | 'causedBy'> & {
   readonly lostNode?: NodeObject;
@@ -61,7 +61,7 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
   );
   const failures = tasks.map((task) => failureOf(view, task, nowMs));
   // Whoever starts a container with `run` sees how it starts and ends.
-  const [first, ...more] = failures
+  const [first] = failures
     .flatMap((one) =>
       one === null || (isContainer && ['exited', 'not-started'].includes(one.kind)) ? [] : one,
     )
@@ -70,6 +70,7 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
   const works = tasks.some(
     (task, index) => !isBroken(failures[index] ?? null) && task.status.state === 'running',
   );
+  const failing = slotCount(tasks.filter((_, index) => failures[index] !== null));
   const name = tasks[0]?.containerName ?? service.name;
   const { lostNode: _node, isOfMemory: _memory, ownFix, ...failure } = first;
   return {
@@ -78,15 +79,18 @@ export function failureOfService(facts: Facts, service: ServiceObject): Finding 
     key: 'containers',
     severity: works || !isBroken(first) ? 'warning' : 'critical',
     cause:
-      more.length === 0
-        ? first.cause
-        : `${more.length + 1} of ${tasks.length} containers fail; ${first.cause}`,
+      failing < 2 ? first.cause : `${failing} of ${slotCount(tasks)} containers fail; ${first.cause}`,
     fix: ownFix ?? fixOfFailure(facts, service, { ...first, containerName: name }),
     ...(first.causedBy === undefined &&
       first.isOfMemory !== true &&
       ownFix === undefined &&
       asEffectOfRelease(view, service, first)),
   };
+}
+
+/** A container and its waiting successor count as one. */
+function slotCount(tasks: readonly TaskObject[]): number {
+  return new Set(tasks.map((task) => task.slot)).size;
 }
 
 /** A failure that has made an atomic deployment fail is no problem of its own, and has the same fix. */
@@ -114,7 +118,7 @@ function fixOfFailure(
   if (lostNode !== undefined && witnessOf(facts, lostNode) !== undefined)
     return reconnectAdvice(lostNode);
   if (lostNode !== undefined)
-    return `start ${lostNode.hostname} again; ${lossAdvice(view, lostNode, service.projectName).text}`;
+    return `start ${lostNode.hostname} again; its own problem in \`flotilla status\` says what to do if it is lost for good`;
   if (isOfMemory === true) return memoryFix(service);
   const [correction, restart] = isStandalone(service.projectName)
     ? [`correct what \`flotilla logs ${containerName}\` shows`, restartContainer(containerName)]
@@ -171,7 +175,7 @@ function failureOf(view: View, task: TaskObject, nowMs: number): Failure | null 
       kind: 'waits-for-node',
       title: 'Node is down',
       cause:
-        `${name} waits for ${node.id === task.nodeId ? '' : 'a dependency on '}` +
+        `${name} waits for ${[node.id, null].includes(task.nodeId) ? '' : 'a dependency on '}` +
         `node ${node.hostname}, which is down`,
       sinceMs: node.lastContactMs ?? updatedMs,
       causedBy: lostNodeId(node.hostname),
@@ -235,11 +239,12 @@ function recentKillOf(task: TaskObject, nowMs: number): Failure | null {
   };
 }
 
-/** The lost node that has this container, or the dependency whose error keeps it from starting. */
+/** The lost node that has this container or room for it, or has the dependency that keeps it from starting. */
 function awaitedNode(view: View, task: TaskObject): NodeObject | undefined {
   const chain = new Set([task]);
-  for (const { nodeId, serviceId, projectName, status } of chain) {
-    const node = get(view, 'node', nodeId ?? '');
+  for (const one of chain) {
+    const { nodeId, serviceId, projectName, status } = one;
+    const node = nodeId === null ? nodeWithRoomFor(view, one) : get(view, 'node', nodeId);
     if (node?.status === 'down') return node;
     if (status.error?.code !== 'CLUSTER_DEPENDENCY_FAILED') continue;
     const service = get(view, 'service', serviceId);

@@ -20,8 +20,11 @@ export const backupKey = 'x-backup';
 /** On a volume that was created with `x-backup: false`. A revision only declares the volumes that it mounts. */
 export const leftOutLabel = 'io.flotilla.no-backup';
 
-/** Shell commands for a container of `service`. */
-export type Dump = DumpCommands & { readonly service: string };
+/** Shell commands for a container of `service`. `isReplicated`: one of its containers runs them for all. */
+export type Dump = DumpCommands & {
+  readonly service: string;
+  readonly isReplicated?: boolean | undefined;
+};
 
 export type BackupKeyProblem = {
   readonly path: readonly (string | number)[];
@@ -31,6 +34,11 @@ export type BackupKeyProblem = {
 
 export function isLeftOut(declared: Extensions | undefined): boolean {
   return declared?.[backupKey] === false;
+}
+
+/** Whether the replicas that each have such a volume copy each other, so that one dump saves them all. */
+export function isReplicated(declared: Extensions | undefined): boolean {
+  return mappingOf(declared)?.['replicated'] === true;
 }
 
 /** The paths that these services mount with `x-backup: true`. */
@@ -48,7 +56,12 @@ export function dumpOf(project: Project, volumeKey: string): Dump | null {
   const given = mappingOf(project.volumes?.[volumeKey]);
   const commands = given === null ? null : commandsOf(given);
   const { service = usersOf(project, volumeKey)[0] } = given ?? {};
-  return commands !== null && typeof service === 'string' ? { ...commands, service } : null;
+  if (commands === null || typeof service !== 'string') return null;
+  return {
+    ...commands,
+    service,
+    ...(isReplicated(project.volumes?.[volumeKey]) && { isReplicated: true }),
+  };
 }
 
 /** What to give `--load` for the dump of this volume; null if its files are saved. Commands may contain passwords. */
@@ -150,6 +163,9 @@ function faultOf(given: Readonly<Record<string, unknown>>): string | null {
   const [unknown] = unknownKeysOf(given);
   if (unknown !== undefined)
     return `\`${backupKey}\` has no key \`${unknown}\`${'recipe' in given ? ' beside `recipe`' : ''}`;
+  if (typeof (given['replicated'] ?? false) !== 'boolean') return '`replicated` has to be true or false';
+  if (!('recipe' in given || 'dump' in given || 'load' in given) && 'replicated' in given)
+    return '`replicated` needs a `recipe`, or `dump` and `load`';
   if ('recipe' in given)
     return isRecipeName(given['recipe'])
       ? null
@@ -161,8 +177,8 @@ function faultOf(given: Readonly<Record<string, unknown>>): string | null {
 }
 
 function unknownKeysOf(given: Readonly<Record<string, unknown>>): string[] {
-  const known = 'recipe' in given ? ['recipe', 'service'] : ['dump', 'load', 'service'];
-  return Object.keys(given).filter((one) => !known.includes(one));
+  const known = 'recipe' in given ? ['recipe'] : ['dump', 'load'];
+  return Object.keys(given).filter((one) => ![...known, 'service', 'replicated'].includes(one));
 }
 
 function usersOf({ services }: Project, key: string): string[] {

@@ -24,6 +24,9 @@ import { dataNodes } from './records.ts';
  * A backup without its manifest does not count.
  */
 
+/** The origin of a dump that any replica may have made. */
+export const anyReplica = 'any-replica';
+
 const snapshot = textLike('the ID of a snapshot', /^[0-9a-f]{8,64}$/);
 
 export type Part = ValueOf<typeof part>;
@@ -43,7 +46,8 @@ const part = object({
   isFile: optional(flag),
   /** Of a path: those of the directories above it. Absent before 0.6.0. */
   owners: optional(owners),
-  dump: optional(object({ dump: text, load: text, service: text })),
+  /** `isReplicated`: it stands for the volumes of all replicas, and `name` is that in the compose file. */
+  dump: optional(object({ dump: text, load: text, service: text, isReplicated: optional(flag) })),
 });
 
 const data = listOf(object({ name: text, labels: mapOf(text), dataBase64: text }));

@@ -1,7 +1,13 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { AppError } from '../../../base/app-error.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
-import { backupKey, type Dump, dumpOf, isLeftOut } from '../../../model/backups/backup-key.ts';
+import {
+  backupKey,
+  type Dump,
+  dumpOf,
+  isLeftOut,
+  isReplicated,
+} from '../../../model/backups/backup-key.ts';
 import type { Part, SavedApplication } from '../../../model/backups/manifest.ts';
 import { awaitsRestore, isOldCopy } from '../../../model/data/data-hold.ts';
 import { plainDeploymentOptions } from '../../../model/deployment.ts';
@@ -30,12 +36,18 @@ import { readOnlyPathsOf } from './read-only-paths.ts';
 import { idlePathsOf } from './idle-paths.ts';
 import { locationsOf } from './record.ts';
 import { isVolumeLeftOut } from './rescue.ts';
+import { memberVolumes } from '../members/member-volumes.ts';
 
 /** Data on one node. `name`: of a volume, a path, or the slot whose anonymous volumes are meant. */
 export type DataPiece = Pick<Part, 'kind' | 'name' | 'owner' | 'key'> & {
   readonly nodeId: string;
   readonly volumeId?: string;
   readonly dump?: Dump | undefined;
+  /** Of a replicated dump: the names of all volumes that it saves, and the healthy replica that makes it, if any. */
+  readonly replicas?: {
+    readonly volumes: readonly string[];
+    readonly source?: { readonly volume: string; readonly container: string };
+  };
   readonly isReadOnly?: boolean;
   /** A path of a service that is not deployed. It may have been deleted. */
   readonly isIdle?: boolean;
@@ -104,6 +116,7 @@ export function applicationData(view: View, projectName: string): ApplicationDat
   const isPlain = ({ options }: VolumeObject): boolean => Object.keys(options).length === 0;
   const pieces = [
     ...volumePieces(view, project, volumes),
+    ...replicatedPieces(view, project, services),
     ...unmounted
       .filter(isPlain)
       .flatMap(({ id: volumeId, name, key, nodeId }): DataPiece[] =>
@@ -111,6 +124,8 @@ export function applicationData(view: View, projectName: string): ApplicationDat
       ),
     ...otherPieces(view, projectName, services),
   ];
+  const isDumped = ({ name }: VolumeObject): boolean =>
+    pieces.some(({ replicas }) => replicas?.source !== undefined && replicas.volumes.includes(name));
   // A deployer's files are deployed as copies.
   const readOnly = stored.isConfined ? [] : readOnlyPieces(view, projectName, pieces);
   return {
@@ -153,7 +168,9 @@ export function applicationData(view: View, projectName: string): ApplicationDat
     pieces,
     readOnly,
     lost: [
-      ...volumes.flatMap(({ volume }) => (awaitsRestore(volume) ? `volume ${volume.name}` : [])),
+      ...volumes.flatMap(({ volume }) =>
+        awaitsRestore(volume) && !isDumped(volume) ? `volume ${volume.name}` : [],
+      ),
       ...lostDataTexts(view, projectName),
     ],
     lacks: [
@@ -192,7 +209,7 @@ function volumesOf(view: View, project: Project, services: readonly ServiceObjec
 function volumePieces(view: View, project: Project, volumes: readonly Mounted[]): DataPiece[] {
   return volumes.flatMap(({ key, volume }): DataPiece[] => {
     const { id: volumeId, name, nodeId, options } = volume;
-    if (!isLocalVolume(volume)) return [];
+    if (!isLocalVolume(volume) || isReplicated(project.volumes?.[key])) return [];
     if (Object.keys(options).length > 0)
       throw refusal(
         `volume ${name} only mounts ${options['device'] ?? 'a device'}, so it can't be backed up`,
@@ -210,6 +227,29 @@ function volumePieces(view: View, project: Project, volumes: readonly Mounted[])
         owner: { serviceName, slot },
       }),
     );
+  });
+}
+
+/** One dump for each volume whose replicas copy each other. */
+function replicatedPieces(
+  view: View,
+  project: Project,
+  services: readonly ServiceObject[],
+): DataPiece[] {
+  return Object.entries(project.volumes ?? {}).flatMap(([key, { name = key }]) => {
+    const dump = dumpOf(project, key);
+    const service = services.find((one) => one.name === dump?.service);
+    if (dump?.isReplicated !== true || service === undefined) return [];
+    const members = memberVolumes(view, service, key);
+    const serving = members.find((one) => one.isServing);
+    // A service that is scaled to 0 still has its data.
+    const { nodeId = null } =
+      serving ??
+      volumesOfProject(view, project.name).find((one) => one.key === key && one.nodeId !== null) ??
+      {};
+    const source = serving && { volume: serving.volume.name, container: serving.task.containerName };
+    const replicas = { volumes: members.map((one) => one.volume.name), ...(source && { source }) };
+    return nodeId === null ? [] : { kind: 'volume', name, nodeId, dump, replicas };
   });
 }
 

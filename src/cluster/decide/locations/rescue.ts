@@ -1,4 +1,4 @@
-import { isLeftOut, leftOutLabel, loadHintOf } from '../../../model/backups/backup-key.ts';
+import { isLeftOut, isReplicated, leftOutLabel, loadHintOf } from '../../../model/backups/backup-key.ts';
 import { lastBackupRecords, restoreRecords } from '../../../model/backups/records.ts';
 import { dataText, type NodeData } from '../../../model/data/data-record.ts';
 import type { NodeObject, ServiceObject, VolumeObject } from '../../../model/objects.ts';
@@ -9,7 +9,14 @@ import { autoscaleOf } from '../../../model/services/autoscale.ts';
 import { isJobRun } from '../../../model/services/service-kinds.ts';
 import { standbyRecords } from '../../../model/standby/standby.ts';
 import { recordOf, recordsOf } from '../../state/records.ts';
-import { allOf, get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
+import {
+  allOf,
+  get,
+  revisionsOfProject,
+  servicesOfProject,
+  type View,
+  volumesOfProject,
+} from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
 import { copiedName, copyOf, standbysOf, uncopiedVolumes } from '../standby/groups.ts';
@@ -19,6 +26,10 @@ import { isLocalVolume } from './mounts.ts';
 import { currentData, dataName, serviceLabel } from './node-data.ts';
 import { locationsOf } from './record.ts';
 import { restoreObstacle } from './restoring.ts';
+import { isTemplate } from '../../lower/templates.ts';
+import { isCopiedElsewhere, memberVolumes } from '../members/member-volumes.ts';
+import { hasMembers, ownVolumeKeys } from '../members/own-data.ts';
+import { renewCommandOf } from '../members/renew-volume.ts';
 
 /** A way to get data back without its node. */
 export type Rescue = {
@@ -45,11 +56,16 @@ export function rescuesOf(view: View, node: NodeObject): Rescue[] {
     recordsOf(view, standbyRecords),
   ];
   if (sources.every((one) => one.length === 0)) return [];
-  return currentData(view, node).flatMap((data) => {
+  return soleData(view, node).flatMap((data) => {
     const copy = fromStandby(view, node.id, data);
     if (copy?.standby?.status === 'ready') return copy;
     return fromBackup(view, data) ?? fromApplication(view, node.id, data) ?? copy ?? [];
   });
+}
+
+/** The data of a node that no working replica on another node has, too. */
+export function soleData(view: View, node: NodeObject): NodeData[] {
+  return currentData(view, node).filter((data) => !isCopiedElsewhere(view, node.id, data));
 }
 
 export const recoveryAdvice =
@@ -152,10 +168,13 @@ export function scheduledRepositoryOf(
 export function rescueHint(view: View, all: readonly Rescue[], removal: string): string {
   const rescues = all.filter((one) => one.standby === undefined);
   const promotions = new Set(all.flatMap((one) => (one.standby === undefined ? [] : one.command)));
-  const paused = [...new Set(rescues.flatMap((one) => (one.needsContainer ? [] : one.users)))].filter(
-    (one) =>
-      one.replicas > 0 && one.run === undefined && !isGlobal(one) && autoscaleOf(one.spec) === null,
-  );
+  // The other members of a service keep working, and the lost one waits for its data.
+  const paused = [...new Set(rescues.flatMap((one) => (one.needsContainer ? [] : one.users)))]
+    .filter(
+      (one) =>
+        one.replicas > 0 && one.run === undefined && !isGlobal(one) && autoscaleOf(one.spec) === null,
+    )
+    .filter((one) => !hasMembers(view, one));
   const scale = (countOf: (service: ServiceObject) => number): string[] =>
     paused.length === 0
       ? []
@@ -179,7 +198,13 @@ export function rescueHint(view: View, all: readonly Rescue[], removal: string):
     ...(byHand.length === 0 ? [] : [...new Set(byHand), ...resume]),
     ...rescues.filter((one) => one.needsContainer).map((one) => one.command),
   ];
-  return [`if the node is lost, restore ${what}: ${commands.join(' && ')}`, ...later].join('; then: ');
+  const text = [`if the node is lost, restore ${what}: ${commands.join(' && ')}`, ...later].join(
+    '; then: ',
+  );
+  const renewals = rescues.flatMap(({ data }) => renewCommandOf(view, data.name) ?? []);
+  return renewals.length === 0
+    ? text
+    : `${text}; or, if the other replicas can fill an empty volume: ${renewals.join(' && ')}`;
 }
 
 function fromStandby(view: View, nodeId: string, data: NodeData): Rescue | null {
@@ -258,6 +283,7 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
   const { kind, name } = data;
   if (
     kind === 'volume' &&
+    !users.some((one) => isReplicated(declarationOf(view, one, name))) &&
     !allOf(view, 'volume').some((one) => one.name === name && hasCopies(view, one))
   ) {
     const restore = `flotilla volume restore ${name}`;
@@ -265,9 +291,11 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
     if (load === undefined) return { ...rescue, command: restore };
     // A dump needs its service on an empty volume.
     const counts = users
-      .flatMap((one) => (one.run === undefined ? `${labelOf(view, one)}=1` : []))
+      .flatMap((one) =>
+        one.run === undefined && !hasMembers(view, one) ? `${labelOf(view, one)}=1` : [],
+      )
       .join(' ');
-    const start = `flotilla volume rm ${name} && flotilla service scale ${counts}`;
+    const start = `flotilla volume rm ${name}${counts === '' ? '' : ` && flotilla service scale ${counts}`}`;
     return {
       ...rescue,
       command: `${start} && ${restore} --load ${load}`,
@@ -283,7 +311,7 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
 /** The names of the volumes that `compose restore` would replace, although they outlive this node. */
 function survivingVolumes(view: View, nodeId: string, projectName: string): string[] {
   const names = servicesOfProject(view, projectName).flatMap((service) =>
-    volumesOf(view, { volumeIds: Object.values(service.refs.volumes) }).flatMap((volume) => {
+    mountedVolumes(view, service).flatMap((volume) => {
       const data = { kind: 'volume', name: volume.name, services: [] } as const;
       if (volume.nodeId === null || !isLocalVolume(volume) || leavesOut(view, service, data)) return [];
       const holder =
@@ -294,6 +322,15 @@ function survivingVolumes(view: View, nodeId: string, projectName: string): stri
     }),
   );
   return [...new Set(names)].sort();
+}
+
+/** A volume that each replica has for itself is listed with the node of each. */
+function mountedVolumes(view: View, service: ServiceObject): VolumeObject[] {
+  const own = ownVolumeKeys(view, service).flatMap((key) => memberVolumes(view, service, key));
+  return [
+    ...volumesOf(view, { volumeIds: Object.values(service.refs.volumes) }),
+    ...own.map(({ volume, nodeId }) => ({ ...volume, nodeId })),
+  ];
 }
 
 /** The same for paths and anonymous volumes. */
@@ -329,8 +366,13 @@ function declarationOf(
   { projectName, refs }: ServiceObject,
   name: string,
 ): Volume | undefined {
+  // A volume that was made of a template has its key.
+  const isMade = (key: string): boolean =>
+    volumesOfProject(view, projectName).some((one) => one.name === name && one.key === key);
   const [key] =
-    Object.entries(refs.volumes).find(([, id]) => get(view, 'volume', id)?.name === name) ?? [];
+    Object.entries(refs.volumes).find(([one, id]) =>
+      isTemplate(id) ? isMade(one) : get(view, 'volume', id)?.name === name,
+    ) ?? [];
   return key === undefined ? undefined : revisionsOfProject(view, projectName)[0]?.volumes[key];
 }
 

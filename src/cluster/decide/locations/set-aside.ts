@@ -145,7 +145,7 @@ export function withAnonymousSetAside(
   return { changes: spared, kept };
 }
 
-function keptRecord(
+export function keptRecord(
   view: View,
   { name, labels, ...rest }: Omit<Parameters<typeof keptVolume>[0], 'id'>,
   ids: IdGenerator,

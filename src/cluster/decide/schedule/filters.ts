@@ -110,11 +110,12 @@ export const filters: readonly Filter[] = [
   },
   {
     name: 'max-replicas',
-    refusal: (demand, { tasksOfService }) =>
-      demand.replicasMaxPerNode > 0 && tasksOfService >= demand.replicasMaxPerNode
-        ? `it has ${counted(tasksOfService, 'container')} of the service, and the maximum is ` +
-          demand.replicasMaxPerNode
-        : null,
+    refusal: ({ replicasMaxPerNode: most }, { tasksOfService, outgoing }) => {
+      if (most === 0 || tasksOfService < most) return null;
+      // A container and its waiting successor are one replica.
+      const count = Math.max(most, tasksOfService - outgoing);
+      return `it has ${counted(count, 'container')} of the service, and the maximum is ${most}`;
+    },
     summary: () => 'max replicas per node limit exceed',
   },
   {

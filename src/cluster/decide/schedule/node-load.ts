@@ -15,12 +15,14 @@ type NodeLoadOptions = {
   readonly use: NodeUse;
   /** Recent failures of the service on the node. */
   readonly failures: number;
+  readonly kin: number;
 };
 
 /** The load of a node from the view of one service, kept up to date while the service's tasks are placed. */
 export class NodeLoad {
   readonly node: NodeObject;
   readonly failures: number;
+  readonly kin: number;
   readonly outgoing: number;
   readonly #replaced: ReadonlySet<TaskObject>;
   readonly #ports: PortBook;
@@ -31,6 +33,7 @@ export class NodeLoad {
   constructor(options: NodeLoadOptions) {
     this.node = options.node;
     this.failures = options.failures;
+    this.kin = options.kin;
     this.#replaced = options.replaced;
     this.outgoing = this.#outgoingAmong(options.own);
     this.#ports = options.ports;
@@ -70,6 +73,7 @@ export class NodeLoad {
       tasksOfService: this.#ownCount - predecessors.length,
       outgoing: this.outgoing - this.#outgoingAmong(predecessors),
       failures: this.failures,
+      kin: this.kin,
     };
   }
 

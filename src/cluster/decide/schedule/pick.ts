@@ -2,14 +2,21 @@ import { failuresMany } from '../failures.ts';
 import { filters, refusalOf } from './filters.ts';
 import type { Candidate, Demand, Tie } from './types.ts';
 
-export type Pick =
-  | { readonly nodeId: string }
-  | { readonly nodeId: null; readonly summary: string; readonly reasons: readonly string[] };
+export type Pick = { readonly nodeId: string } | Refusal;
+
+/** `lostNodeId`: a node that would take the task if it weren't down. */
+export type Refusal = {
+  readonly nodeId: null;
+  readonly summary: string;
+  readonly reasons: readonly string[];
+  readonly lostNodeId?: string;
+};
 
 /**
  * Picks the node for one task: among those that pass every filter and where the service doesn't keep failing, the one
  * in the emptiest branch of the spread preferences, then the one with the fewest tasks of the service, the fewest
- * tasks, the most unreserved memory, and the lowest ID. If it keeps failing on all of them, its failures are ignored.
+ * of its kin, the fewest tasks, the most unreserved memory, and the lowest ID. If it keeps failing on all of them, its
+ * failures are ignored.
  * In: candidates in any order. Bound: O(candidates × filters).
  */
 export function pickNode(demand: Demand, candidates: readonly Candidate[]): Pick {
@@ -34,8 +41,15 @@ export function pickNode(demand: Demand, candidates: readonly Candidate[]): Pick
   const parts = filters
     .filter((filter) => counts.has(filter.name))
     .map((filter) => filter.summary(counts.get(filter.name) ?? 0));
+  const [lostNodeId] = candidates
+    .filter(({ node }) => node.status === 'down' && node.availability === 'active')
+    .flatMap((one) =>
+      refusalOf({ ...demand, oldVolumes: [] }, asAvailable(one)) === null ? one.node.id : [],
+    )
+    .sort();
   return {
     nodeId: null,
+    ...(lostNodeId !== undefined && { lostNodeId }),
     summary: parts.length === 0 ? 'no suitable node' : `no suitable node (${parts.join('; ')})`,
     reasons: [...reasons].map(([reason, hostnames]) => `${hostnames.join(', ')}: ${reason}`),
   };
@@ -77,6 +91,7 @@ export function byLoad(a: Load, b: Load): number {
   return (
     failing(a) - failing(b) ||
     byReplicas(a, b) ||
+    (a.kin ?? 0) - (b.kin ?? 0) ||
     a.tasks - b.tasks ||
     b.free.memoryBytes - a.free.memoryBytes ||
     (a.node.id < b.node.id ? -1 : 1)

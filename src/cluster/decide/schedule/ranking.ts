@@ -21,6 +21,8 @@ type RankingOptions = {
   readonly ports: readonly TaskPort[];
   /** See `replacedTasks`. */
   readonly replaced: ReadonlySet<TaskObject>;
+  /** The tasks of `kinOf`. */
+  readonly kin?: readonly TaskObject[];
   readonly portBook: PortBook;
   readonly timeMs: number;
 };
@@ -60,9 +62,18 @@ export class Ranking {
     this.#bySlot = Map.groupBy(using, (task) => task.slot);
     for (const { node, use } of nodes) {
       const failures = failuresOn(failed, node.id, timeMs);
+      const kin = options.kin?.filter((task) => task.nodeId === node.id && !isLeaving(task)).length ?? 0;
       this.#loads.set(
         node.id,
-        new NodeLoad({ node, use, ports: portBook, own: byNode.get(node.id) ?? [], replaced, failures }),
+        new NodeLoad({
+          node,
+          use,
+          ports: portBook,
+          own: byNode.get(node.id) ?? [],
+          replaced,
+          failures,
+          kin,
+        }),
       );
     }
     this.#ranked = [...this.#loads.values()].sort(byLoad);
@@ -75,11 +86,12 @@ export class Ranking {
 
   /**
    * As few nodes as possible, among which `pickNode` finds the same one as among all. In: demands that only differ in
-   * their ties.
+   * their ties and their old volumes.
    */
   shortlist(demand: Demand, slot: number): Candidate[] {
     const [tie] = demand.ties;
-    if (tie === undefined && demand.spreadOver.length > 0) return this.all(slot);
+    if (demand.oldVolumes.length > 0 || (tie === undefined && demand.spreadOver.length > 0))
+      return this.all(slot);
     // A node with a task in this slot is emptier than its rank says.
     const ids = new Set(tie?.nodeIds ?? (this.#bySlot.get(slot) ?? []).map((task) => task.nodeId ?? ''));
     const named = [...ids].flatMap((id) => this.#loads.get(id) ?? []);

@@ -30,11 +30,14 @@ import { unmetConstraint } from './filters.ts';
 import { homeTieOf, staysHome } from './home-tie.ts';
 import { neighbourTieOf, tieTo } from './neighbour-tie.ts';
 import { plus, portText } from './node-load.ts';
-import { type Pick as NodePick, pickNode, pickPreferred } from './pick.ts';
+import { type Pick as NodePick, pickNode, pickPreferred, type Refusal } from './pick.ts';
 import { Ranking, replacedTasks, type UsedNode } from './ranking.ts';
 import type { Demand, Tie } from './types.ts';
 import { VolumeBook } from './volume-book.ts';
 import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
+import { stableText } from '../stable-text.ts';
+import { isTemplate } from '../../lower/templates.ts';
+import { kinOf } from './kin.ts';
 
 /**
  * Gives each task without a node one, and each of its volumes the node it will be on. A task that fits
@@ -134,6 +137,7 @@ class Pass {
     );
     const ranking = this.#ranking(service, own, ports);
     const general = this.#demandOf(service);
+    const hasTemplates = Object.values(service.refs.volumes).some(isTemplate);
     let shared = this.#newVolumeTie([service, ...neighbours]);
     const home = this.#homeTie(service);
     const occupied = new Set(own.filter((one) => one.nodeId !== null).map((one) => one.slot));
@@ -141,9 +145,17 @@ class Pass {
     const refusals = new Map<string, NodePick>();
     for (const [index, task] of sortTasks(tasksWithoutNode).entries()) {
       if (index % 100 === 0) yield;
-      const demand = { ...general, ties: this.#tiesOf(service, task.slot) };
+      const oldVolumes = hasTemplates
+        ? oldVolumesOf(this.#view, service, task.slot)
+        : general.oldVolumes;
+      const demand = { ...general, oldVolumes, ties: this.#tiesOf(service, task.slot) };
       const preferred = withTie(this.#data.tiesOf(service)(task.slot).preferred, shared);
-      const key = JSON.stringify([demand.ties, preferred, occupied.has(task.slot) && task.slot]);
+      const key = JSON.stringify([
+        demand.ties,
+        oldVolumes,
+        preferred,
+        occupied.has(task.slot) && task.slot,
+      ]);
       const isAvoided = task.avoidedNodes?.some((one) => home?.nodeIds.includes(one.nodeId)) === true;
       const pick: NodePick =
         refusals.get(key) ??
@@ -243,11 +255,16 @@ class Pass {
       this.#nodes.map((node) => [node.id, { node, use: view.nodeUse.get(node.id) ?? noUse }]),
     );
     const nodes = [...this.#used.values()];
+    const kin = kinOf(view, service).flatMap(({ id }) => [
+      ...tasksOfService(view, id),
+      ...[...this.#placed.values()].flat().filter((task) => task.serviceId === id),
+    ]);
     return new Ranking({
       nodes,
       serviceId: service.id,
       own,
       ports,
+      kin,
       replaced: replacedTasks(service, own),
       portBook: this.#ports,
       timeMs: view.timeMs,
@@ -265,11 +282,16 @@ class Pass {
     });
   }
 
-  #refuse(service: ServiceObject, task: TaskObject, { summary, reasons }: Refusal): void {
+  #refuse(service: ServiceObject, task: TaskObject, { summary, reasons, lostNodeId }: Refusal): void {
     const wayOut = this.#wayOut(service, task);
     const hint = reasons.length === 0 ? 'no node has joined yet' : [...reasons, ...wayOut].join('; ');
-    const error = { code: 'CLUSTER_NO_NODE', message: `${task.containerName}: ${summary}`, hint };
-    if (task.status.error?.message !== error.message || task.status.error.hint !== hint)
+    const error = {
+      code: 'CLUSTER_NO_NODE',
+      message: `${task.containerName}: ${summary}`,
+      hint,
+      ...(lostNodeId !== undefined && { fact: { kind: 'fits-lost-node', nodeId: lostNodeId } as const }),
+    };
+    if (stableText(task.status.error) !== stableText(error))
       this.changes.push(patch<'task'>(task, { status: { ...task.status, state: 'pending', error } }));
   }
 
@@ -327,7 +349,7 @@ class Pass {
           : networksOfService(this.#view, service).filter((one) => one.blocks !== undefined),
       ties: this.#tiesOf(service, slot),
       isOneOff: isPinnedRun(service),
-      oldVolumes: oldVolumesOf(this.#view, service),
+      oldVolumes: oldVolumesOf(this.#view, service, slot ?? 1),
       companions: [],
     };
   }
@@ -407,8 +429,6 @@ function pickRanked(ranking: Ranking, demand: Demand, { slot, preferred, home }:
     ? pick
     : pickPreferred(demand, ranking.all(slot), preferred);
 }
-
-type Refusal = { readonly summary: string; readonly reasons: readonly string[] };
 
 function reservedFor({ spec }: ServiceObject): NonNullable<TaskObject['reserved']> {
   const reservations = spec.deploy?.resources?.reservations;

@@ -42,6 +42,8 @@ export type Candidate = {
   readonly tasksOfService: number;
   /** Those of the service's tasks that are being replaced. They use the node, but don't count for the spread. */
   readonly outgoing: number;
+  /** Tasks of services that form a cluster with this one (kin.ts). */
+  readonly kin?: number;
   /** Recent failures of the service on it. */
   readonly failures: number;
 };

@@ -13,6 +13,7 @@ import { asVersionOf } from '../versions.ts';
 import { isUnproven } from './canary.ts';
 import { failuresOf } from './update-failure.ts';
 import { widthMaxOf } from './width.ts';
+import { hasMembers } from '../members/own-data.ts';
 
 /** A part of a service, in the orders of `wantedSlots`, `tasksOfService` and `sortedTasksInReach`. */
 export type ActiveSlots = {
@@ -29,7 +30,7 @@ export type ActiveSlots = {
  * Bound: O(active slots + tasks that differ from the last call). The result does not depend on earlier calls.
  */
 export function activeSlots(view: View, service: ServiceObject): ActiveSlots | null {
-  return bookOf(service)?.active(view) ?? null;
+  return hasMembers(view, service) ? null : (bookOf(service)?.active(view) ?? null);
 }
 
 /** The tasks of any slot, by ID; null if `activeSlots` is. */
@@ -38,7 +39,7 @@ export function tasksOfSlot(
   service: ServiceObject,
   slot: number,
 ): readonly TaskObject[] | null {
-  return bookOf(service)?.tasksOf(view, slot) ?? null;
+  return hasMembers(view, service) ? null : (bookOf(service)?.tasksOf(view, slot) ?? null);
 }
 
 /** The steps of an update don't write the service, so its book lasts until the update ends or fails. */
@@ -158,7 +159,7 @@ function positionOf(list: readonly Entry[], entry: Entry): number {
   return low;
 }
 
-function servesWell({ desired, status, rollout }: TaskObject): boolean {
+export function servesWell({ desired, status, rollout }: TaskObject): boolean {
   const isRunning = desired === 'running' && status.state === 'running' && status.startedMs !== null;
   return (
     isRunning &&

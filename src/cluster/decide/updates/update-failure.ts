@@ -31,6 +31,8 @@ export type Failure = {
 type Watch = Pick<Failing, 'update' | 'policy' | 'nowMs'> & {
   readonly project: ProjectGraph;
   readonly hasOldLeft: boolean;
+  /** Old members wait for the new ones to be sound, so each failure counts. */
+  readonly isAwaited: boolean;
 };
 
 /** After the time of `monitor`, only a crash counts, and only if a rollback can still spare old containers. */
@@ -57,7 +59,7 @@ function hasCrashed({ status: { state, exitCode, health }, rollout }: TaskObject
 export function reasonOfFailure(task: TaskObject, service: ServiceObject, watch: Watch): string | null {
   const { status, rollout } = task;
   const { policy } = watch;
-  if (rollout === undefined || !isWatched(task, service, watch)) return null;
+  if (!watch.isAwaited && (rollout === undefined || !isWatched(task, service, watch))) return null;
   const code = status.exitCode ?? '?';
   if (status.state === 'rejected')
     return `could not be started: ${status.error?.message ?? 'no reason was given'}`;
@@ -67,7 +69,7 @@ export function reasonOfFailure(task: TaskObject, service: ServiceObject, watch:
   const isHeld = status.state === 'restarting' && status.isDataUntouched === true;
   if (status.restarts + Number(isHeld) >= policy.restartsMax) return `keeps exiting (${code})`;
   const deafness = reasonOfClosedPort(task, service);
-  if (deafness !== null || rollout.isHealthIgnored === true) return deafness;
+  if (deafness !== null || rollout?.isHealthIgnored === true) return deafness;
   return status.state === 'running' && status.health === 'unhealthy' ? 'is unhealthy' : null;
 }
 

@@ -139,7 +139,8 @@ function adviceOf(view: View, service: ServiceObject, update: ServiceUpdate): st
   const again = isOfPush ? 'push a correction' : `correct the service and run \`${command}\` again`;
   if (!hasNewVersion(update) && update.heldBecause === undefined) return again;
   const isSlow =
-    canResume(service, update) && update.kept?.some((one) => one.reason === 'is unhealthy') === true;
+    canResume(view, service, update) &&
+    update.kept?.some((one) => one.reason === 'is unhealthy') === true;
   return [
     ...(isSlow
       ? ['if it only needs more time, wait: the update continues once it is healthy; otherwise, ']

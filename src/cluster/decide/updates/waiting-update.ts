@@ -4,6 +4,7 @@ import type { View } from '../../state/view.ts';
 import { projectGraph, sortedTasksInReach } from '../facts.ts';
 import { presentUpdate } from '../update.ts';
 import { dependencyError, verdictOf } from '../verdict.ts';
+import { sparingText, withoutDeferred } from '../members/deferred-slots.ts';
 
 /**
  * Why an open update can't go on; null if it can. Its deployment has ended then, so people see it as paused.
@@ -12,10 +13,9 @@ import { dependencyError, verdictOf } from '../verdict.ts';
 export function reasonOfWait(view: View, service: ServiceObject): string | null {
   if (presentUpdate(service)?.endedMs !== null) return null;
   if (service.desired === 'stopped') return 'the service was stopped';
-  const waiting = sortedTasksInReach(view, service.id).filter(
-    ({ desired }) => desired === 'fetched' || desired === 'prepared',
-  );
-  if (waiting.length === 0) return null;
+  const { tasks } = withoutDeferred(view, service, sortedTasksInReach(view, service.id));
+  const waiting = tasks.filter(({ desired }) => desired === 'fetched' || desired === 'prepared');
+  if (waiting.length === 0) return sparingText(view, service);
   const verdict = verdictOf(projectGraph(view, service.projectName), service);
   if (verdict.kind === 'failed') return dependencyError(verdict).message;
   // The containers of a job wait for each other's places.

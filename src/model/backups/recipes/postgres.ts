@@ -69,13 +69,37 @@ adapt_roles() {
 }
 `;
 
-export const postgresLoad: string = `${login}${dropDatabases}${adaptRoles}
+/** A standby can't be written to, so the dump goes to the server that it follows. */
+const findPrimary = `
+for _ in 1 2 3; do
+  [ "$(sql -d template1 -c 'SELECT pg_is_in_recovery()')" = t ] || break
+  sender=$(sql -d template1 -F ' ' -c 'SELECT sender_host, sender_port FROM pg_stat_wal_receiver')
+  [ -n "$sender" ] || { echo 'this server is a standby, and has no primary' >&2; exit 1; }
+  export PGHOST="\${sender% *}" PGPORT="\${sender#* }"
+done
+`;
+
+/**
+ * Defines the filter `force_drop`. What manages a primary with standbys, such as Patroni, keeps a session in the database
+ * `postgres`, which the dump drops.
+ */
+const forceDrop = String.raw`
+if [ "$(sql -d template1 -c "SELECT current_setting('server_version_num')::int >= 130000
+  AND EXISTS (SELECT 1 FROM pg_stat_replication)")" = t ]; then
+  force_drop() {
+    LC_ALL=C sed -e '/^COPY .* FROM stdin;$/,/^\\\.$/b' \
+      -e '/^-- Database "postgres" dump$/,/^CREATE DATABASE /s/^\(DROP DATABASE postgres\);$/\1 (FORCE);/'
+  }
+else force_drop() { cat; }; fi
+`;
+
+export const postgresLoad: string = `${login}${findPrimary}${forceDrop}${dropDatabases}${adaptRoles}
 read -r _ && read -r title
 [ "$title" = '-- PostgreSQL database cluster dump' ] || { echo 'this is not a dump of pg_dumpall' >&2; exit 1; }
 own=$(sql -d template1 -c 'SELECT quote_ident(current_user)')
 passwords=
 if [ -n "$keeps_logins" ]; then${keepFirstStart}else${removeFirstStart}fi
-adapt_roles | sql -d postgres >/dev/null
+adapt_roles | force_drop | sql -d postgres >/dev/null
 `;
 
 const createRole = (name: string): string =>
