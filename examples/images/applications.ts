@@ -5,7 +5,7 @@ import { machine } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ImageSettings } from './push.ts';
-import { byRoot, maintenance, path, type Recipe, under, versionTags } from './recipes.ts';
+import { byRoot, debian, maintenance, path, type Recipe, under, versionTags } from './recipes.ts';
 import { addAccounts, addScript } from './tree.ts';
 
 const run = promisify(execFile);
@@ -110,7 +110,43 @@ const pythonRecipe: Recipe = {
   tags: (version) => ['latest', ...versionTags(version, [''])],
 };
 
-export const applicationRecipes: readonly Recipe[] = [...applications.map(recipeOf), pythonRecipe];
+/** Debian 13 with the packages that the Dockerfile of examples/patroni installs. */
+const patroniRecipe: Recipe = {
+  ...debian(),
+  name: 'patroni',
+  suite: 'trixie',
+  packages: [
+    ...debian().packages,
+    ...'patroni python3-etcd postgresql-17 etcd-server etcd-client haproxy curl'.split(' '),
+  ],
+  dropped: [
+    ...debian().dropped,
+    'libllvm19',
+    'libz3-4',
+    'locales',
+    'postgresql-common',
+    'postgresql-client-common',
+  ],
+  finish: async (root, cacheDir) => {
+    await debian().finish(root, cacheDir);
+    await rm(join(root, 'usr/lib/postgresql/17/lib/bitcode'), { recursive: true, force: true });
+    await rm(join(root, 'usr/lib/postgresql/17/lib/llvmjit.so'), { force: true });
+    for (const dir of ['var/lib/postgresql', 'run/postgresql'])
+      await mkdir(join(root, dir), { recursive: true });
+    await addAccounts(root, [
+      { name: 'postgres', id: 999, home: '/var/lib/postgresql', shell: '/bin/bash' },
+    ]);
+  },
+  ownerOf: (name) => (/^(var\/lib|run)\/postgresql$/.test(name) ? { uid: 999, gid: 999 } : byRoot()),
+  version: { package: 'patroni' },
+  tags: () => ['latest'],
+};
+
+export const applicationRecipes: readonly Recipe[] = [
+  ...applications.map(recipeOf),
+  pythonRecipe,
+  patroniRecipe,
+];
 
 function recipeOf(application: Application): Recipe {
   const { name, packages, dropped = [], dataDir, user, setup = '', finish, ...settings } = application;

@@ -10,7 +10,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { applicationRecipes } from './applications.ts';
-import { closureOf, download, extract } from './debian.ts';
+import { closureOf, download, extract, openSuite } from './debian.ts';
 import type { DebianPackage } from './debian.ts';
 import { layerOf } from './layer.ts';
 import type { Layer } from './layer.ts';
@@ -94,10 +94,11 @@ async function build(recipe: Recipe, built: Map<string, Promise<Built>>): Promis
 async function make(recipe: Recipe, built: Map<string, Promise<Built>>): Promise<Built> {
   const baseRecipe = recipes.find((one) => one.name === recipe.base);
   const base = baseRecipe === undefined ? null : await build(baseRecipe, built);
-  const closure = await closureOf(recipe.packages, recipe.dropped, cacheDir);
+  const suite = recipe.suite === undefined ? [] : await openSuite(recipe.suite, cacheDir);
+  const closure = await closureOf(recipe.packages, recipe.dropped, cacheDir, suite);
   const below = new Set((base?.packages ?? []).map((one) => one.name));
   const packages = closure.filter((one) => !below.has(one.name));
-  const archives = await download(packages, cacheDir);
+  const archives = await download(packages, cacheDir, suite);
   const root = await mkdtemp(join(cacheDir, 'root-'));
   try {
     await mergedUsr(root, recipe);

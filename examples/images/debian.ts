@@ -8,18 +8,39 @@ const outputBytesMax = 64 * 1024 * 1024;
 
 export type DebianPackage = { readonly name: string; readonly version: string };
 
+/** Apt's options for another Debian release, with package lists of its own. This machine's lists stay as they are. */
+export async function openSuite(suite: string, cacheDir: string): Promise<string[]> {
+  const dir = join(cacheDir, `suite-${suite}`);
+  await mkdir(join(dir, 'lists/partial'), { recursive: true });
+  const key = 'signed-by=/usr/share/keyrings/debian-archive-keyring.gpg';
+  await writeFile(
+    join(dir, 'sources.list'),
+    `deb [${key}] http://deb.debian.org/debian ${suite} main\n`,
+  );
+  const options = [
+    `Dir::Etc::SourceList=${dir}/sources.list`,
+    'Dir::Etc::SourceParts=-',
+    `Dir::State::Lists=${dir}/lists`,
+    `Dir::Cache=${dir}`,
+  ].flatMap((one) => ['-o', one]);
+  await apt([...options, 'update']);
+  return options;
+}
+
 /**
  * What `names` need on an empty system, by apt's own solver, without `dropped`. Nothing of this machine's
- * installed packages plays a part, so the same archive gives the same list everywhere.
+ * installed packages plays a part, so the same archive gives the same list everywhere. `suite`: see `openSuite`.
  */
 export async function closureOf(
   names: readonly string[],
   dropped: readonly string[],
   cacheDir: string,
+  suite: readonly string[] = [],
 ): Promise<DebianPackage[]> {
   const status = join(cacheDir, 'empty-status');
   await writeFile(status, '');
   const { stdout } = await apt([
+    ...suite,
     '-o',
     `Dir::State::status=${status}`,
     '-o',
@@ -38,7 +59,11 @@ export async function closureOf(
 }
 
 /** Downloads what the cache does not hold yet; answers the files in the order of `packages`. */
-export async function download(packages: readonly DebianPackage[], cacheDir: string): Promise<string[]> {
+export async function download(
+  packages: readonly DebianPackage[],
+  cacheDir: string,
+  suite: readonly string[] = [],
+): Promise<string[]> {
   const archives = join(cacheDir, 'archives');
   await mkdir(archives, { recursive: true });
   const present = async (): Promise<Map<string, string>> => {
@@ -52,7 +77,7 @@ export async function download(packages: readonly DebianPackage[], cacheDir: str
   };
   const have = await present();
   const missing = packages.map((one) => `${one.name}=${one.version}`).filter((one) => !have.has(one));
-  if (missing.length > 0) await apt(['download', ...missing], archives);
+  if (missing.length > 0) await apt([...suite, 'download', ...missing], archives);
   const now = await present();
   return packages.map((one) => {
     const file = now.get(`${one.name}=${one.version}`);

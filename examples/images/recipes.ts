@@ -26,6 +26,8 @@ export type Recipe = {
   readonly name: string;
   /** The image whose layers lie below; null for none. */
   readonly base: string | null;
+  /** The Debian release of its packages, if that is not this machine's. It then has no base. */
+  readonly suite?: string;
   readonly packages: readonly string[];
   readonly dropped: readonly string[];
   readonly finish: (root: string, cacheDir: string) => Promise<void>;
@@ -142,7 +144,7 @@ function busybox(): Recipe {
   };
 }
 
-function debian(): Recipe {
+export function debian(): Recipe {
   return {
     name: 'debian',
     base: null,

@@ -77,6 +77,17 @@ export const labs: Readonly<Record<string, LabRow>> = {
     args: only,
     short: ['ONLY=source-pause,standby-seal'],
   },
+  patroni: {
+    help:
+      'Cut the power and the links of a PostgreSQL with Patroni, push, replace a server, and restore: ' +
+      '[ROUNDS=10] [ONLY=cuts,push,replace,restore] [KEEP=1]',
+    script: 'patroni/main.ts',
+    args: ({ ROUNDS, ONLY }) => [ROUNDS || '10', ONLY ?? ''],
+    needs: [curl, 'git=git'],
+    images: ['patroni'],
+    short: ['ROUNDS=1'],
+    isAlone: true,
+  },
   import: {
     help: 'Import from the real Docker, with a power cut and Ctrl-C at each step: [ONLY=name,…]',
     script: 'import/main.ts',
