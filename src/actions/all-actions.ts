@@ -33,7 +33,7 @@ import { deployActions } from './projects/deploy.ts';
 import { ownDirActions } from './own-dirs/on-node.ts';
 import { findDatabasesAction } from './projects/contested-databases.ts';
 import { listPathAction } from './projects/missing-files.ts';
-import { projectFileActions } from './projects/project-files.ts';
+import { projectFileActions } from './project-files/actions.ts';
 import { nodeTagActions } from './images/node-tags.ts';
 import { surveyAction } from './machine-survey/action.ts';
 import { checkNeedsAction } from './projects/needs.ts';

@@ -58,6 +58,17 @@ export function dutiesOf(
         [volume, network, secret, config].some((table) => [...table.values()].some(isUnsettled)),
       load: async () => [ownerRecorder(context)],
     },
+    projectFiles: {
+      isNeeded: (objects) =>
+        objects.some(
+          (one) =>
+            one.kind === 'service' && Object.keys(one.refs.configs).some((key) => key.startsWith('/')),
+        ),
+      load: async () => [
+        (await import('./project-files/place.ts')).filePlacer(context),
+        (await import('./project-files/contents.ts')).contentPruner(context),
+      ],
+    },
     spareImages: {
       isNeeded: (_, { tables }) => tables.node.size > 1 && tables.service.size > 0,
       load: async () => [(await import('./images/spare-images.ts')).spareImages(context)],

@@ -37,6 +37,7 @@ import { HostWatch } from './host-watch.ts';
 import { UnknownContainers } from './unknown-containers.ts';
 import type { WithheldTask } from '../model/problems/node-report.ts';
 import { endsWriter, LoneStart, type OwnStore } from './lone-start.ts';
+import type { RequestContents } from './project-files.ts';
 
 export type AgentOptions = {
   readonly engine: Engine;
@@ -57,6 +58,7 @@ export type AgentOptions = {
   readonly runDir: string;
   /** Asks the cluster to copy an image to this node, by ID; null without a cluster. */
   readonly requestImage: ((imageId: string, signal: AbortSignal) => Promise<void>) | null;
+  readonly requestContents?: RequestContents;
 };
 
 const confirmRetryMs = 1_000;
@@ -139,6 +141,7 @@ export class Agent {
       hostNames,
       filesDir: `${options.dataDir}/files`,
       requestImage: options.requestImage,
+      requestContents: options.requestContents,
       hasGivenUp: (taskId) => memory.task(taskId).hasGivenUp,
       isRestartPending: (taskId) => this.#drivers.get(taskId)?.isRestartPending === true,
       whenAppliedElsewhere: (msMax) =>

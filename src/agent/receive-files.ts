@@ -1,20 +1,21 @@
-import { dirname, join } from 'node:path';
-import { isWithin } from '../base/absolute-path.ts';
-import { sha256Hex } from '../base/sha256.ts';
+import { join } from 'node:path';
+import { withParents } from '../base/absolute-path.ts';
+import { type Owner, withNewOwner } from '../model/data/new-owners.ts';
 import {
   decideSending,
   digestOf,
+  isExecutable,
+  type PathOnNode,
   placeholders,
   type Receipt,
   type SendResult,
   type SentEntry,
   withoutPlaceholders,
 } from '../model/data/sent-files.ts';
-import { ensureDir, readTextIfThere, writeFileDurable } from '../os/files.ts';
-import { FilledPath } from '../os/paths/filled-path.ts';
+import { type Content, FilledPath } from '../os/paths/filled-path.ts';
 import { listEntries } from '../os/paths/project-entries.ts';
-import { readBytesSync } from '../os/sync-files.ts';
 import { awaitLaterTick } from '../os/unchanged-tree.ts';
+import { Receipts } from './receipts.ts';
 
 export type Sending = {
   readonly projectName: string;
@@ -23,16 +24,17 @@ export type Sending = {
   readonly entries: readonly SentEntry[];
   /** The project has no other entries under version control there, so those that it had earlier are removed. */
   readonly isComplete: boolean;
+  /** The lists that the data has got on other nodes, oldest first. */
+  readonly former?:
+    | readonly { readonly entries: readonly SentEntry[]; readonly placedMs: number }[]
+    | undefined;
+  /** By the name of each mounted path: the users that write to it. Absent: new entries keep their owners. */
+  readonly writers?: ReadonlyMap<string, readonly Owner[]> | undefined;
   /** Absent: nothing is changed. It returns null for a file whose content was not sent. */
-  readonly contentOf?: (entry: SentEntry) => Uint8Array | null;
+  readonly contentOf?: (entry: SentEntry) => Content | null;
 };
 
-/** By the whole path of each entry, because mounts can be nested. */
-type Receipts = Map<string, Receipt>;
-
-const earlierMax = 10;
-
-/** By the file of the receipts: the end of the last call. */
+/** By application: the end of the last call. */
 const turns = new Map<string, Promise<unknown>>();
 
 /**
@@ -40,90 +42,186 @@ const turns = new Map<string, Promise<unknown>>();
  * next call completes one that was interrupted. `dataDir`: that of the agent.
  */
 export function receiveFiles(dataDir: string, sending: Sending): Promise<SendResult> {
-  const file = `${dataDir}/receipts/${sha256Hex(sending.projectName)}.json`;
-  const result = (turns.get(file) ?? Promise.resolve()).then(() => receive(file, sending));
+  const key = `${dataDir} ${sending.projectName}`;
+  const result = (turns.get(key) ?? Promise.resolve()).then(() => receive(dataDir, sending));
   turns.set(
-    file,
+    key,
     result.catch(() => undefined),
   );
   return result;
 }
 
-/** The same for the files of a push or of the editor, which lie unpacked at `top`. */
-export async function receiveUnpacked(
+/** The same for the files that a leader of version 0.5 has assigned, which lie unpacked at `top`. */
+export function receiveUnpacked(
   dataDir: string,
   { top, ...place }: Pick<Sending, 'projectName' | 'path'> & { readonly top: string },
 ): Promise<SendResult> {
   const listed = listEntries(top, { bytesMax: Infinity, entriesMax: Infinity }) ?? [];
   const entries = withoutPlaceholders(listed).map((one) => ({ ...one, claim: 'tracked' }) as const);
-  const contentOf = ({ name }: SentEntry): Uint8Array | null => readBytesSync(join(top, name));
-  const result = await receiveFiles(dataDir, { ...place, entries, isComplete: true, contentOf });
-  // These changes must not pass for those of the container that starts next.
-  if (result.written.length + result.removed.length > 0) await awaitLaterTick();
-  return result;
+  return receiveFiles(dataDir, {
+    ...place,
+    entries,
+    isComplete: true,
+    contentOf: ({ name }) => join(top, name),
+  });
 }
 
-async function receive(file: string, sending: Sending): Promise<SendResult> {
-  const { path, entries, contentOf } = sending;
-  const stored = (await readTextIfThere(file)) ?? '[]';
-  const receipts: Receipts = new Map(JSON.parse(stored));
+async function receive(dataDir: string, sending: Sending): Promise<SendResult> {
+  const { projectName, path, entries, isComplete, former = [], contentOf } = sending;
+  const receipts = await Receipts.open(dataDir, projectName, path);
+  replay(receipts, former);
   const place = new FilledPath(path);
-  const onNode = (name: string): string | null => {
-    const found = place.entry(name);
-    return found === null ? null : digestOf(found);
-  };
-  const isEmpty = hasNothing(place, sending, receipts);
-  const own = [...receipts].filter(([whole]) => isWithin(path, whole));
-  const named = new Map(isEmpty ? [] : own.map(([whole, one]) => [whole.slice(path.length + 1), one]));
-  const planned = decideSending(
-    entries,
-    { receipts: named, digestOf: onNode, isEmpty },
-    sending.isComplete,
-  );
+  const isEmpty = hasNothing(place, entries, receipts.named);
+  if (isEmpty) receipts.named.clear();
+  const node = viewOf(place, { entries, receipts: new Map(receipts.named), isEmpty });
+  const planned = decideSending(entries, node, isComplete);
   if (contentOf === undefined) return planned;
 
-  if (isEmpty) for (const [whole] of own) receipts.delete(whole);
   const due = new Set(planned.written);
-  const note = (entry: SentEntry, isUnfinished: boolean): void => {
-    const isTracked = entry.claim === 'tracked' && sending.isComplete;
-    const digest = digestOf(entry);
-    const last = receipts.get(join(path, entry.name));
-    const earlier = [last?.digest ?? digest, ...(last?.earlier ?? [])].filter((one) => one !== digest);
-    receipts.set(join(path, entry.name), {
-      digest,
-      ...(earlier.length > 0 && { earlier: earlier.slice(0, earlierMax) }),
-      isTracked,
-      ...(isUnfinished && { isUnfinished }),
+  const isTracked = (entry: SentEntry): boolean => isComplete && isRemovable(entry, node);
+  for (const entry of entries.filter((one) => due.has(one.name)))
+    receipts.note(entry, { isTracked: isTracked(entry), isUnfinished: true });
+  await receipts.save();
+  const removed = planned.removed.filter((name) => name !== '' && place.remove(name));
+  const blocked = writeEntries(place, { ...sending, contentOf }, { node, due });
+  if (due.size > 0) await place.sync();
+
+  const names = new Set(entries.map((one) => one.name));
+  for (const [name, one] of node.receipts)
+    if (
+      isComplete &&
+      one.isTracked &&
+      one.isRemoved !== true &&
+      !names.has(name) &&
+      place.entry(name) === null
+    )
+      receipts.noteRemoval(name);
+  const times: number[] = [];
+  for (const entry of entries) {
+    const { name, claim } = entry;
+    if (blocked.has(name)) receipts.named.delete(name);
+    else if (due.has(name)) {
+      const [writtenMs = 0, sinceMs = 0] = [name, parentOf(name)].map(
+        (one) => place.entry(one)?.modifiedMs,
+      );
+      const isNew = node.entry(name) === null;
+      receipts.note(entry, { isTracked: isTracked(entry), writtenMs, ...(isNew && { sinceMs }) });
+      if (node.entry(name)?.digest !== digestOf(entry)) times.push(writtenMs);
+    } else if (claim !== 'withheld' && node.entry(name)?.digest === digestOf(entry))
+      receipts.note(entry, { isTracked: isTracked(entry) });
+  }
+  await receipts.save();
+  // These changes must not pass for those of the container that starts next.
+  if (due.size + removed.length > 0) await awaitLaterTick();
+  return {
+    ...planned,
+    written: planned.written.filter((name) => !blocked.has(name)),
+    removed,
+    differing: [...planned.differing, ...blocked],
+    ...(times.length > 0 && { writtenMs: times.reduce((a, b) => Math.min(a, b)) }),
+  };
+}
+
+/** Without version control, the files with which a path has begun may be data, so only later ones are removed again. */
+function isRemovable({ name, claim }: SentEntry, node: PathOnNode): boolean {
+  if (claim !== 'unversioned') return claim === 'tracked';
+  return !node.isEmpty && (node.receipts.get(name)?.isTracked ?? node.entry(name) === null);
+}
+
+/** Returns the names of the entries that could not be written. */
+function writeEntries(
+  place: FilledPath,
+  { entries, writers, contentOf }: Sending & Required<Pick<Sending, 'contentOf'>>,
+  { node, due }: { readonly node: PathOnNode; readonly due: ReadonlySet<string> },
+): Set<string> {
+  const named = new Map(entries.map((one) => [one.name, one]));
+  // Root owns an empty directory that a mount has made, and that says nothing about the files in it.
+  const isTopUnowned = node.isEmpty && place.entry('')?.uid === 0;
+  const owned = (entry: SentEntry): SentEntry => {
+    if (writers === undefined) return entry;
+    const parent = entry.name === '' ? undefined : parentOf(entry.name);
+    const dir = parent === undefined || (parent === '' && isTopUnowned) ? null : place.entry(parent);
+    const ofDirectory = dir && { uid: dir.uid, gid: dir.gid };
+    return withNewOwner(entry, parent === undefined ? undefined : named.get(parent), {
+      writers,
+      ofDirectory,
     });
   };
-  for (const entry of entries) if (due.has(entry.name)) note(entry, true);
-  if (due.size > 0) await save(file, receipts);
-  const removed = planned.removed.filter((name) => name !== '' && place.remove(name));
-  for (const name of removed) receipts.delete(join(path, name));
   const blocked = new Set<string>();
   for (const entry of entries.filter((one) => due.has(one.name))) {
-    const content = entry.kind === 'file' ? contentOf(entry) : new Uint8Array();
-    if (content === null || !place.write(entry, content)) blocked.add(entry.name);
+    const present = node.entry(entry.name);
+    if (present?.digest !== digestOf(entry)) {
+      const content = entry.kind === 'file' ? contentOf(entry) : new Uint8Array();
+      if (content === null || !place.write(owned(entry), content)) blocked.add(entry.name);
+    }
+    const wasExecutable = node.receipts.get(entry.name)?.isExecutable === true;
+    if (present !== null && (isExecutable(entry) || wasExecutable || entry.claim === 'forced'))
+      place.setExecutable(entry.name, isExecutable(entry));
   }
-  if (due.size > 0) await place.sync();
-  for (const entry of entries) {
-    if (blocked.has(entry.name)) receipts.delete(join(path, entry.name));
-    else if (due.has(entry.name) || onNode(entry.name) === digestOf(entry)) note(entry, false);
+  return blocked;
+}
+
+/** Takes over what another node has placed. The oldest list counts as having been there from the start. */
+function replay(receipts: Receipts, former: NonNullable<Sending['former']>): void {
+  for (const [index, { entries, placedMs }] of former.entries()) {
+    const names = new Set(entries.map((one) => one.name));
+    for (const [name, one] of [...receipts.named])
+      if (one.isTracked && !names.has(name)) receipts.noteRemoval(name);
+    for (const entry of entries) {
+      const last = receipts.named.get(entry.name);
+      const isNew = last === undefined || last.isRemoved === true;
+      receipts.note(entry, {
+        isTracked: entry.claim === 'tracked',
+        ...(index === 0 ? { sinceMs: 0 } : isNew && { sinceMs: placedMs }),
+        ...(index > 0 && last?.digest !== digestOf(entry) && { writtenMs: placedMs }),
+      });
+    }
   }
-  if (due.size > 0 || JSON.stringify([...receipts]) !== stored) await save(file, receipts);
-  const written = planned.written.filter((name) => !blocked.has(name));
-  return { ...planned, written, removed, differing: [...planned.differing, ...blocked] };
+}
+
+/** Looks at each entry once. A file that the project has not changed isn't read if it has the time of its receipt. */
+function viewOf(
+  place: FilledPath,
+  { entries, receipts, isEmpty }: Pick<PathOnNode, 'receipts' | 'isEmpty'> & Pick<Sending, 'entries'>,
+): PathOnNode {
+  const wanted = new Map(entries.map((one) => [one.name, digestOf(one)]));
+  const look = (name: string): ReturnType<PathOnNode['entry']> => {
+    const found = place.entry(name);
+    if (found === null) return null;
+    const { digest, writtenMs } = receipts.get(name) ?? {};
+    const isKnown =
+      digest !== undefined && digest === wanted.get(name) && writtenMs === found.modifiedMs;
+    return {
+      digest: isKnown ? digest : digestOf({ kind: found.kind, digest: found.digest() }),
+      isExecutable: isExecutable(found),
+    };
+  };
+  const seen = new Map<string, ReturnType<PathOnNode['entry']>>();
+  let isUntouched: boolean | undefined;
+  const hasOnlyReceived = (dir: string): boolean =>
+    (place.names(dir) ?? []).every((one) => placeholders.has(one) || receipts.has(join(dir, one)));
+  return {
+    receipts,
+    isEmpty,
+    entry: (name) => (seen.has(name) ? seen : seen.set(name, look(name))).get(name) ?? null,
+    changedMs: (name) =>
+      withParents(name).reduce((above, one) => place.entry(one)?.modifiedMs ?? above, Infinity),
+    isUntouched: () => (isUntouched ??= ['', ...receipts.keys()].every(hasOnlyReceived)),
+  };
 }
 
 /** A directory that containers have emptied is not filled again. One in place of a file was made by a mount. */
-function hasNothing(place: FilledPath, { path, entries }: Sending, receipts: Receipts): boolean {
+function hasNothing(
+  place: FilledPath,
+  entries: Sending['entries'],
+  receipts: ReadonlyMap<string, Receipt>,
+): boolean {
   const names = place.names();
   if (names === null) return place.entry('') === null;
-  const wasFilled = receipts.keys().some((one) => one !== path && isWithin(path, one));
+  const wasFilled = receipts.entries().some(([name, one]) => name !== '' && one.isRemoved !== true);
   return names.every((one) => placeholders.has(one)) && (!wasFilled || entries[0]?.kind === 'file');
 }
 
-async function save(file: string, receipts: Receipts): Promise<void> {
-  await ensureDir(dirname(file));
-  await writeFileDurable(file, JSON.stringify([...receipts]));
+function parentOf(name: string): string {
+  return name.slice(0, Math.max(0, name.lastIndexOf('/')));
 }

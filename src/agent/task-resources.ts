@@ -26,7 +26,7 @@ import { fetchImages, withImageIds } from './fetch-images.ts';
 import { noObjects } from './held.ts';
 import { containerSpecOf, isNameFile, namespaceOwner } from './lowering.ts';
 import { MacvlanLinks } from './macvlan-links.ts';
-import { ProjectFiles } from './project-files.ts';
+import { ProjectFiles, type RequestContents } from './project-files.ts';
 import { isPartialError, NodeNetwork } from './network.ts';
 import { SharedImages } from './shared-images.ts';
 import type { Traffic } from './traffic.ts';
@@ -46,6 +46,7 @@ export type ResourceOptions = {
   readonly hostNames: () => HostNames;
   /** For the files of projects. */
   readonly filesDir: string;
+  readonly requestContents?: RequestContents | undefined;
   /** Asks the cluster to copy an image to this node, by ID; null without a cluster. */
   readonly requestImage: ((imageId: string, signal: AbortSignal) => Promise<void>) | null;
   /** Resolves when it is this task's turn to create its container. */
@@ -87,7 +88,12 @@ export class TaskResources {
   constructor(options: ResourceOptions) {
     this.#options = options;
     const { containers } = options.engine;
-    this.#files = new ProjectFiles({ dir: options.filesDir, containers, log: options.log });
+    this.#files = new ProjectFiles({
+      dir: options.filesDir,
+      containers,
+      log: options.log,
+      requestContents: options.requestContents,
+    });
     const shared = new SharedImages(options.engine.images, options.requestImage);
     this.#imageSources = { engine: options.engine, shared };
     this.#macvlan = new MacvlanLinks(options.net);
@@ -222,7 +228,7 @@ export class TaskResources {
   async connect(assigned: AssignedTask): Promise<void> {
     // Tasks that are being prepared go first: one run then applies the network for all of them.
     await this.#options.yieldTurn();
-    await this.#files.fill(assigned);
+    await this.#files.fillForOlderLeader(assigned);
     await this.#refreshNames(assigned);
     const owner = namespaceOwner(assigned, this.#objects);
     if (owner === null) return;

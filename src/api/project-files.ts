@@ -1,6 +1,6 @@
-import { flag, listOf, nullable, object, optional, text } from '../base/shape.ts';
+import { flag, integer, listOf, mapOf, nullable, object, optional, text } from '../base/shape.ts';
 import { sendResult, sentEntry } from '../model/data/sent-files.ts';
-import { message, operation } from './operation.ts';
+import { bytes, message, operation } from './operation.ts';
 
 const sending = {
   path: text,
@@ -22,8 +22,14 @@ const offered = {
       projectDir: text,
       /** The deployment is limited as a deployer's is, whoever sends it. */
       isConfined: optional(flag),
+      /** These let the path be found if the project is on another machine: see `Deployment.isRemote`. */
+      workingDir: optional(text),
+      target: optional(text),
+      isRemote: optional(flag),
       /** A global service mounts it. */
       isGlobal: optional(flag),
+      /** If no node has the path, any node may get it. */
+      hasConstraints: optional(flag),
       /** The node of the caller has these very files, so it is left out. */
       isLocal: optional(flag),
     }),
@@ -54,7 +60,18 @@ export const receiveProjectFiles = operation({
   callers: 'managers',
   runsOn: 'here',
   summary: 'Give a writable path of a project on the node the files that it lacks',
-  body: message(object({ ...sending, project: text, ownDir: optional(text), dryRun: flag })),
+  body: message(
+    object({
+      ...sending,
+      project: text,
+      ownDir: optional(text),
+      dryRun: flag,
+      /** The lists that the data has got on other nodes, oldest first. */
+      former: optional(listOf(object({ entries: listOf(sentEntry), placedMs: integer }))),
+      /** The containers that write to the path or below it. New entries get their owners from these. */
+      writers: optional(listOf(object({ name: text, containerId: text, user: optional(text) }))),
+    }),
+  ),
   response: message(sendResult),
 });
 
@@ -68,4 +85,99 @@ export const digestPathOnNode = operation({
     "The digest that a deployed copy of a path on the node would have; null if it can't be copied",
   body: message(object({ path: text })),
   response: message(object({ digest: nullable(text) })),
+});
+
+export const digestFilesOnNode = operation({
+  method: 'POST',
+  path: '/v1/node/file-digests',
+  permission: 'admin',
+  callers: 'managers',
+  runsOn: 'here',
+  summary: "The SHA-256 of each of these files on the node; null for one that can't be read",
+  body: message(object({ paths: listOf(text) })),
+  response: message(object({ digests: listOf(nullable(text)) })),
+});
+
+export const inspectFilePlacing = operation({
+  method: 'GET',
+  path: '/v1/projects/{project}/files/placing',
+  permission: 'read',
+  runsOn: 'leader',
+  summary: "Show whether all nodes are new enough for a laptop's files to be kept with their revision",
+  parameters: { project: text },
+  response: message(object({ isSupported: flag })),
+});
+
+const digests = message(object({ digests: listOf(text) }));
+const contents = bytes('application/octet-stream');
+const nothing = message(object({}));
+const ofProject = { method: 'POST', parameters: { project: text } } as const;
+const onNode = { ...ofProject, permission: 'admin', callers: 'managers', runsOn: 'here' } as const;
+
+export const findMissingFileContents = operation({
+  ...ofProject,
+  path: '/v1/projects/{project}/files/missing-contents',
+  permission: 'change',
+  runsOn: 'leader',
+  summary:
+    "List those of these SHA-256 digests whose contents the leader lacks for the application's files",
+  body: digests,
+  response: digests,
+});
+
+export const uploadFileContents = operation({
+  ...ofProject,
+  path: '/v1/projects/{project}/files/contents',
+  permission: 'change',
+  runsOn: 'leader',
+  summary:
+    'Upload the contents of files that are too large for the store. Each is 64 hex digits of its SHA-256, 16 decimal ' +
+    'digits of its size, and its bytes',
+  body: contents,
+  response: nothing,
+});
+
+export const provideFileContents = operation({
+  ...ofProject,
+  path: '/v1/cluster/file-contents/{project}',
+  permission: 'read',
+  callers: 'nodes',
+  runsOn: 'leader',
+  summary:
+    'Copy contents of files to the calling node, which has to have a container of that application',
+  body: digests,
+  response: nothing,
+});
+
+export const missingContentsOnNode = operation({
+  ...onNode,
+  path: '/v1/node/file-contents/{project}/missing',
+  summary: 'List those of these digests whose contents the node lacks',
+  body: digests,
+  response: digests,
+});
+
+export const readContentsOnNode = operation({
+  ...onNode,
+  path: '/v1/node/file-contents/{project}/reading',
+  summary: 'Read contents of files on the node',
+  body: digests,
+  response: contents,
+});
+
+export const writeContentsOnNode = operation({
+  ...onNode,
+  path: '/v1/node/file-contents/{project}',
+  summary: 'Store contents of files on the node',
+  body: contents,
+  response: nothing,
+});
+
+export const pruneContentsOnNode = operation({
+  ...onNode,
+  parameters: {},
+  path: '/v1/node/file-contents',
+  summary: 'Remove all contents of files on the node but these, which are given by application',
+  body: message(object({ kept: mapOf(listOf(text)) })),
+  response: nothing,
 });

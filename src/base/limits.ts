@@ -65,6 +65,8 @@ export const limits = {
   deployedPartBytesMax: 1_000_000,
   /** The files and directories that one writable path of a project can get from another machine. */
   sentEntriesMax: 20_000,
+  /** All files of a project that travel outside the store, because they exceed the limits above. */
+  listedFilesBytesMax: 1024 * 1024 * 1024,
   /** YAML tokens in one compose file, which determine the time that parsing takes. */
   composeFileLexemesMax: 400_000,
   /** Documents in one compose file. */

@@ -43,6 +43,7 @@ import { roleParts } from './role-parts.ts';
 import { type Web, webOnDemand } from './web.ts';
 import { type Git, gitOnDemand } from './git.ts';
 import { vacateNode } from './shutdown.ts';
+import { provideFileContents } from '../api/project-files.ts';
 
 /**
  * It no longer answers commands when it is closed: see `LocalListener`. `withContainers`: also stops the
@@ -169,6 +170,10 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     hostNames: readHostNames,
     dataDir: `${config.rootDir}/agent`,
     runDir: `${config.runDir}/agent`,
+    requestContents: async (project, digests): Promise<void> => {
+      const { signal } = new AbortController();
+      await dispatch.context.leader().call(provideFileContents, { project, body: { digests } }, signal);
+    },
     requestImage:
       membership === null
         ? null

@@ -70,7 +70,7 @@ export async function* deployLoaded(
       { ...options, deployment: { ...deployment, scale } },
       { ...options, client },
     );
-    const kept = yield* withSource(prepared.deployment, loaded, options.isStack === true);
+    const kept = yield* withSource(prepared, loaded, options.isStack === true);
     yield* send({ ...prepared, deployment: kept }, options, client);
   } catch (error) {
     throw locatedError(error, loaded.files);

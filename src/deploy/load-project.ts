@@ -63,6 +63,8 @@ export type LoadedProject = {
   readonly files: LoadedFiles;
   /** The paths that `env_file` and `--env-file` name. */
   readonly envFiles: readonly string[];
+  /** The services whose profiles are not active. They may run at any time, and write to the project's paths. */
+  readonly inactiveServices: Project['services'];
   /** What else a revision keeps of the loading. */
   readonly found: ProjectFiles & Pick<Loaded, 'profiles'>;
 };
@@ -163,6 +165,7 @@ export async function* loadProject(
       project: chosen,
       workingDir: loaded.workingDir,
       ...(checkoutDir === undefined || checkoutDir === loaded.workingDir ? {} : { checkoutDir }),
+      ...(source.revision?.source.isRemote === true && { isRemote: true }),
       configFiles: loaded.files.filter((one) => one !== overridePath),
       serviceHashes: Object.fromEntries(
         Object.entries(chosen.services).map(([name, service]) => [name, serviceHash(service)]),
@@ -182,6 +185,7 @@ export async function* loadProject(
         env_file.map((one) => one.path),
       ),
     ],
+    inactiveServices: loaded.disabledServices,
     found: { ...found, profiles: loaded.profiles },
   };
 }

@@ -33,7 +33,8 @@ export type Prepared = {
   readonly sharedImages: readonly string[];
   readonly logins: () => Promise<readonly RegistryLogin[] | undefined>;
   readonly travelling: Delivery['travelling'];
-  /** Gives writable paths on other machines the files that they lack. This changes the application. */
+  readonly notes: Delivery['notes'];
+  /** Uploads large files. With an older node in the cluster, it sends those of writable paths, which changes them. */
   readonly sendFiles: () => Reporting;
 };
 
@@ -69,7 +70,16 @@ export async function* prepare(
       (await isDeployer(client)))
       ? await import('./mounts/delivery.ts')
       : null;
-  const deploying = { ...loaded, deployment: { ...loaded.deployment, isConfined } };
+  const isFromDisk = revision === undefined && texts === undefined;
+  const isPlaced =
+    delivery !== null &&
+    (isFromDisk || texts !== undefined) &&
+    (await delivery.placesFiles(project.name, access));
+  const located =
+    delivery !== null && isFromDisk && isPlaced && way === 'remote'
+      ? await delivery.asRemote(loaded)
+      : loaded;
+  const deploying = { ...located, deployment: { ...located.deployment, isConfined } };
   const isLaptop = delivery !== null && (await isLaptopWay(way, client));
   const delivering = {
     loaded: deploying,
@@ -77,10 +87,13 @@ export async function* prepare(
     names: selected.map(([name]) => name),
     access,
     isLaptop,
+    isPlaced,
   } as const;
-  const isFromDisk = revision === undefined && texts === undefined;
   const {
+    deployment: { isConfined: _, ...delivered } = loaded.deployment,
     files = {},
+    contents = new Map<string, string>(),
+    notes = {},
     offers = [],
     travelling = [],
     kept = [],
@@ -100,8 +113,8 @@ export async function* prepare(
   if (texts !== undefined && delivery !== null)
     yield* delivery.checkTypedFiles({ ...delivering, way: 'checkout' }, files);
   const whole: Deployment = {
-    ...loaded.deployment,
-    project: withStoredRecipes(withBuiltNames(project)),
+    ...delivered,
+    project: withStoredRecipes(withBuiltNames(delivered.project)),
     ...(Object.keys(files).length === 0 ? {} : { files }),
     ...(revision === undefined || loaded.source.isLeaderOlder === true
       ? {}
@@ -141,7 +154,7 @@ export async function* prepare(
   ];
   const logins: Prepared['logins'] = async () =>
     access.logins?.(images, (await isCluster()) ? 'cluster' : 'pull');
-  const isSending = mode === 'change' && offers.length > 0;
+  const isSending = mode === 'change' && offers.length + contents.size > 0;
   // Builds can take minutes, and sent files stay: what the daemon would reject after them is rejected before.
   if (names.length > 0 || isSending) {
     const { withoutFileContents } = await import('./mounts/copies.ts');
@@ -158,9 +171,12 @@ export async function* prepare(
     sharedImages: isShared ? buildable.map(([name]) => imageNameOf(project, name)) : [],
     logins,
     travelling,
+    notes,
     async *sendFiles() {
-      if (isSending && delivery !== null)
-        yield* delivery.sendOffers(deploying.deployment, offers, access);
+      if (!isSending) return;
+      const { sendOffers, uploadContents } = await import('./mounts/sending.ts');
+      await uploadContents(project.name, contents, access);
+      yield* sendOffers(deploying.deployment, offers, access);
     },
   };
 }

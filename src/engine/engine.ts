@@ -277,6 +277,8 @@ export type Containers = {
   readonly files: (id: string) => Promise<ContainerFiles>;
   /** All its files as a tar archive, without those of its mounts. */
   readonly pack: (id: string) => AsyncIterable<Uint8Array>;
+  /** The IDs of its user. This mounts none of its paths. Errors: ENGINE_USER_UNKNOWN. */
+  readonly user: (id: string) => Promise<{ readonly uid: number; readonly gid: number }>;
   /**
    * A listener that attaches during the event `starting` misses no output. Errors:
    * ENGINE_CONTAINER_NOT_RUNNING.

@@ -26,6 +26,7 @@ import { WorkWarnings } from './work-warnings.ts';
 import { ProgressReporter, type Scope } from './progress-reporter.ts';
 import { withOutput } from '../cluster/decide/revisions/failure-output.ts';
 import { causeAndDetails } from '../model/revisions/deployment-record.ts';
+import { placingEvents } from './placing-progress.ts';
 
 type Parts = {
   readonly store: Pick<ClusterStore, 'view' | 'watch'>;
@@ -100,6 +101,7 @@ async function* followGoal(parts: Parts, scope: Scope): AsyncGenerator<ChangeEve
     yield* warningsOf(store.view(), []);
     if (store.view().revision <= scope.fromRevision && isOver(store.view())) return;
     for await (const commit of commitsFrom(store, scope.fromRevision, end.signal)) {
+      yield* placingEvents(commit, projectName);
       yield* await pace(() => [...reporter.linesOf(commit)]);
       yield* warningsOf(commit.view, commit.events);
       for (const { projectName: of, message } of stopFailuresIn(commit.events))

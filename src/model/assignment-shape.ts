@@ -307,6 +307,7 @@ const taskFields = {
     projectName: text,
     workingDir: text,
     ownDir: optional(text),
+    hasPlacedFiles: optional(flag),
     configFiles: texts,
     run: optional(serviceRunShape),
     keepsTemplates: optional(flag),

@@ -189,6 +189,8 @@ export type AssignedTask = {
     readonly workingDir: string;
     /** See `ProjectObject`. */
     readonly ownDir?: string;
+    /** The leader places the files of writable paths. One of version 0.5 leaves that to the agent. */
+    readonly hasPlacedFiles?: boolean;
     readonly configFiles: readonly string[];
     readonly run?: ServiceRun;
     readonly keepsTemplates?: boolean;

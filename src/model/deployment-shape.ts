@@ -67,6 +67,7 @@ export const deploymentShape: Shape<Deployment> = named(
     project: projectShape,
     workingDir: text,
     checkoutDir: optional(text),
+    isRemote: optional(flag),
     configFiles: listOf(text),
     serviceHashes: mapOf(text, nameShape),
     secretData: data,

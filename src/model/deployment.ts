@@ -8,8 +8,10 @@ import type { KeptSource, RevisionSource } from './revisions/revision-source.ts'
 export type Deployment = {
   readonly project: Project;
   readonly workingDir: string;
-  /** The top of a pushed commit, if the compose file lies below it. */
+  /** The top of its repository, if the compose file lies below it. */
   readonly checkoutDir?: string;
+  /** The project is on another machine, so its paths get the application's places on the nodes. */
+  readonly isRemote?: boolean;
   readonly configFiles: readonly string[];
   /** Service name → the hash that `compose config --hash` prints. */
   readonly serviceHashes: Readonly<Record<string, string>>;
@@ -17,8 +19,8 @@ export type Deployment = {
   readonly secretData: Readonly<Record<string, string>>;
   readonly configData: Readonly<Record<string, string>>;
   /**
-   * Files of the project that travel with it: path → a compressed archive in base64, in parts. Services mount a copy
-   * of them, unless the key is a `fillKey`. Absent: services mount them on the node that has them.
+   * Files of the project that travel with it, by the keys of data/file-keys.ts: a compressed archive in base64, in
+   * parts. Absent: services mount them on the node that has them.
    */
   readonly files?: Readonly<
     Record<string, { readonly digest: string; readonly parts: readonly string[] }>

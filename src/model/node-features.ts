@@ -42,6 +42,15 @@ export const features = {
     until:
       "It is refused, because an older leader would save each replica, and can't restore the one dump.",
   },
+  placedFiles: {
+    since: '0.6',
+    name: "keeping a laptop's files with their revision, or deploying more than 8 MiB of files",
+    page: 'data.md#writable-paths-of-the-project',
+    needs: 'all',
+    until:
+      'A laptop sends its files before the deployment, to the path that they have on the laptop, and a rollback ' +
+      "doesn't bring them back.",
+  },
   tagVersions: {
     since: '0.6',
     name: 'reading tags as versions',

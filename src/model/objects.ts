@@ -16,6 +16,7 @@ import type { KeptSource } from './revisions/revision-source.ts';
 import type { Release } from './revisions/release.ts';
 import type { KeptHostname } from './data/hostnames.ts';
 import type { Ownership } from './access/ownership.ts';
+import type { PlacedFiles } from './data/placed-files.ts';
 
 export type ClusterObject = ObjectBase<'cluster'> & {
   readonly name: string;
@@ -139,6 +140,8 @@ export type ProjectObject = ObjectBase<'project'> & {
   readonly configFiles: readonly string[];
   /** `removed`: it is deleted when nothing is left except volumes that are kept. */
   readonly desired: 'present' | 'removed';
+  /** Absent if no service has files for a writable path. */
+  readonly placedFiles?: PlacedFiles;
   /** Its last atomic deployment. */
   readonly release?: Release;
 };

@@ -1,13 +1,16 @@
 import { createHash } from 'node:crypto';
-import { realpathSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { gunzip, gunzipSync, gzipSync } from 'node:zlib';
-import { fileFacts, pathExists, removeTree } from './files.ts';
+import { constants, gunzip, gunzipSync, gzipSync } from 'node:zlib';
+import { withParents } from '../base/absolute-path.ts';
+import { ensureDir, fileFacts, pathExists, removeTree } from './files.ts';
 import { packNamed } from './pack-folder.ts';
 import { entriesOfTar } from './tar-entries.ts';
-import { encodeTarHeader, tarBlockBytes, tarEnd, tarPadding } from './tar-header.ts';
+import { encodeTarHeader, tarBlockBytes, tarEnd, type TarEntry, tarPadding } from './tar-header.ts';
 import { unpackInto } from './unpack-into.ts';
+import { type ProjectEntry, sha256Of } from './paths/project-entries.ts';
 
 /** A file or directory as a compressed archive. */
 export type PackedFiles = {
@@ -18,15 +21,18 @@ export type PackedFiles = {
 
 /** The name of the file or directory in its archive. */
 const entryName = 'files';
+/** The name of a list that stands for files whose contents travel by themselves. It is the first entry. */
+const listName = 'list';
 
 /**
  * Packs a file or directory, with its owners, and without the names that `isWanted` rejects. null: it is larger than
- * `bytesMax`, uncompressed. Errors: those of the system, for unreadable files.
+ * `bytesMax`, or than `packedBytesMax` once it is compressed. Errors: those of the system, for unreadable files.
  */
 export function packFiles(
   path: string,
   bytesMax: number,
   isWanted?: (name: string) => boolean,
+  packedBytesMax: number = bytesMax + 1024,
 ): PackedFiles | null {
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
@@ -35,15 +41,111 @@ export function packFiles(
     if (sizeBytes > bytesMax) return null;
     chunks.push(chunk);
   }
-  const tar = Buffer.concat(chunks);
-  return { archive: gzipSync(tar), digest: digestOf(tar) };
+  return compressed(Buffer.concat(chunks), packedBytesMax);
 }
 
 /**
- * The same for files that only exist in memory, by their names in a directory; the empty name is a single file. They
- * belong to root, and everybody may read them. `base`: an archive of the directory, whose other files stay.
+ * Packs these entries of a path as a checkout of Git has them: they belong to root, and a file's only mode is its x bit.
+ * So the same files have one digest on every machine. null: the archive is larger than `packedBytesMax`.
  */
-export function packTexts(texts: ReadonlyMap<string, Uint8Array>, base?: Uint8Array): PackedFiles {
+export function packAsCommitted(
+  path: string,
+  entries: readonly ProjectEntry[],
+  packedBytesMax: number,
+): PackedFiles | null {
+  const blocks = entries.map(asCommitted).flatMap(({ name, kind, mode, digest }) => {
+    if (kind === 'dir') return headerOf(name, null);
+    const content = kind === 'link' ? new Uint8Array() : readFileSync(join(path, name));
+    const link = { kind: 'symlink', linkTarget: Buffer.from(digest) } as const;
+    return [
+      headerOf(name, content, { mode, ...(kind === 'link' && link) }),
+      content,
+      tarPadding(content.length),
+    ];
+  });
+  return compressed(Buffer.concat([...blocks, tarEnd]), packedBytesMax);
+}
+
+export function asCommitted<Entry extends ProjectEntry>(entry: Entry): Entry {
+  const isPlain = entry.kind === 'file' && (entry.mode & 0o100) === 0;
+  return { ...entry, uid: 0, gid: 0, mode: entry.kind === 'link' ? 0o777 : isPlain ? 0o644 : 0o755 };
+}
+
+/** Packs the text of a list. `isOptional`: a node that knows no lists takes the archive for an empty directory. */
+export function packList(text: string, { isOptional = false } = {}): PackedFiles {
+  const content = Buffer.from(text);
+  const header = headerOf('', content, { path: Buffer.from(listName) });
+  const rest = isOptional ? [headerOf('', null), tarEnd] : [tarEnd];
+  const tar = Buffer.concat([header, content, tarPadding(content.length), ...rest]);
+  return { archive: gzipSync(tar), digest: digestOf(tar) };
+}
+
+/** Whether an archive has a list. In: its beginning, in base64. */
+export function hasList(beginning: string): boolean {
+  try {
+    const start = gunzipSync(Buffer.from(beginning.slice(0, 1024), 'base64'), {
+      finishFlush: constants.Z_SYNC_FLUSH,
+    });
+    return start.toString('latin1', 0, listName.length + 1) === `${listName}\0`;
+  } catch {
+    return false;
+  }
+}
+
+export function joinParts(parts: readonly string[]): Buffer {
+  return Buffer.concat(parts.map((one) => Buffer.from(one, 'base64')));
+}
+
+export type OpenedEntry = ProjectEntry & { readonly content: Uint8Array };
+
+/** Reads an archive in memory: the text of its list, or else its entries, parents first. Errors: those of zlib. */
+export async function openArchive(
+  archive: Uint8Array,
+  bytesMax: number,
+): Promise<string | OpenedEntry[]> {
+  const tar = await promisify(gunzip)(archive, { maxOutputLength: bytesMax });
+  const entries = new Map<string, OpenedEntry>();
+  for (const { path, isFolder, linkTarget, offset, sizeBytes, mode, uid, gid } of entriesOfTar(tar)) {
+    const content = tar.subarray(offset, offset + sizeBytes);
+    if (path.toString() === listName) return content.toString();
+    const name = path.toString().slice(entryName.length + 1);
+    // The editor adds files to an archive without their parents.
+    for (const parent of withParents(name).filter((one) => one !== name && !entries.has(one)))
+      entries.set(parent, {
+        name: parent,
+        kind: 'dir',
+        digest: '',
+        mode: 0o755,
+        uid,
+        gid,
+        content: new Uint8Array(),
+      });
+    const kind = isFolder ? 'dir' : linkTarget === null ? 'file' : 'link';
+    const digest = kind === 'file' ? sha256Of(content) : (linkTarget?.toString() ?? '');
+    entries.set(name, { name, kind, digest, mode, uid, gid, content });
+  }
+  return [...entries.values()];
+}
+
+/** Stops as soon as the result is too large. */
+function compressed(tar: Buffer, bytesMax: number): PackedFiles | null {
+  try {
+    return { archive: gzipSync(tar, { maxOutputLength: Math.max(1, bytesMax) }), digest: digestOf(tar) };
+  } catch (error) {
+    if (error instanceof RangeError) return null;
+    throw error;
+  }
+}
+
+/**
+ * The same for files that only exist in memory, by their names in a directory; the empty name is a single file, and
+ * null is an empty directory. They belong to root, and everybody may read them. `base`: an archive of the directory, whose
+ * other files stay.
+ */
+export function packTexts(
+  texts: ReadonlyMap<string, Uint8Array | null>,
+  base?: Uint8Array,
+): PackedFiles {
   const names = [...texts.keys()].sort();
   const parents = (name: string): string[] =>
     name === '' ? [] : [...parents(parentOf(name)), parentOf(name)];
@@ -53,18 +155,14 @@ export function packTexts(texts: ReadonlyMap<string, Uint8Array>, base?: Uint8Ar
     ...(base === undefined ? [] : [gunzipSync(base).subarray(0, -tarEnd.length)]),
     ...dirs.map((name) => headerOf(name, null)),
     ...names.flatMap((name) => {
-      const content = texts.get(name) ?? new Uint8Array();
-      return [headerOf(name, content), content, tarPadding(content.length)];
+      const content = texts.get(name) ?? null;
+      return content === null
+        ? headerOf(name, null)
+        : [headerOf(name, content), content, tarPadding(content.length)];
     }),
     tarEnd,
   ]);
   return { archive: gzipSync(tar), digest: digestOf(tar) };
-}
-
-/** Returns the sizes of the entries of an archive, by their names in its directory. */
-export function packedSizes(archive: Uint8Array, bytesMax: number): Map<string, number> {
-  const entries = entriesOfTar(gunzipSync(archive, { maxOutputLength: bytesMax }));
-  return new Map(entries.map((one) => [one.path.toString().slice(entryName.length + 1), one.sizeBytes]));
 }
 
 function parentOf(name: string): string {
@@ -72,7 +170,7 @@ function parentOf(name: string): string {
 }
 
 /** A directory has no content. */
-function headerOf(name: string, content: Uint8Array | null): Buffer {
+function headerOf(name: string, content: Uint8Array | null, fields: Partial<TarEntry> = {}): Buffer {
   const path = name === '' ? entryName : `${entryName}/${name}`;
   return encodeTarHeader({
     kind: content === null ? 'dir' : 'file',
@@ -85,6 +183,7 @@ function headerOf(name: string, content: Uint8Array | null): Buffer {
     modified: { seconds: 0, nanoseconds: 0 },
     device: { major: 0, minor: 0 },
     xattrs: new Map(),
+    ...fields,
   });
 }
 
@@ -99,11 +198,14 @@ export async function unpackFiles(
     archive,
     bytesMax,
     hasOwners = true,
+    fromList,
   }: {
     readonly digest: string;
     readonly archive: () => Uint8Array;
     readonly bytesMax: number;
     readonly hasOwners?: boolean;
+    /** Creates the files of a list at a path. Without it, such an archive is an error. */
+    readonly fromList?: (text: string, path: string) => Promise<void>;
   },
 ): Promise<void> {
   if (await pathExists(dir)) return;
@@ -112,8 +214,19 @@ export async function unpackFiles(
   const tar = await promisify(gunzip)(archive(), { maxOutputLength: bytesMax });
   // NOTE: other applications get what was unpacked for this digest.
   if (digestOf(tar) !== digest) throw new Error(`the files don't have the digest ${digest}`);
-  const problem = await unpackInto(partial, [tar], { hasOwners });
-  if (problem !== null) throw new Error(problem);
+  const [first] = entriesOfTar(tar.subarray(0, tarBlockBytes));
+  if (first?.path.toString() === listName) {
+    if (fromList === undefined)
+      throw new Error('the files are too large to be kept with their revision');
+    await ensureDir(partial);
+    await fromList(
+      tar.toString('utf8', first.offset, first.offset + first.sizeBytes),
+      unpackedPath(partial),
+    );
+  } else {
+    const problem = await unpackInto(partial, [tar], { hasOwners });
+    if (problem !== null) throw new Error(problem);
+  }
   // It becomes the source of a bind mount, which would follow a link to anywhere on the host.
   const kind = (await fileFacts(unpackedPath(partial)))?.kind;
   if (kind !== 'file' && kind !== 'dir') throw new Error('the files are neither a file nor a directory');

@@ -5,10 +5,18 @@ export type ListedEntry = {
   readonly path: Buffer;
   readonly isFolder: boolean;
   readonly sizeBytes: number;
+  /** The target of a symbolic link; null for any other entry. */
+  readonly linkTarget: Buffer | null;
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  /** Where its content begins in the archive. */
+  readonly offset: number;
 };
 
 const nameBytesMax = 100;
 const slash = 0x2f;
+const symlink = '2';
 const folder = '5';
 const paxRecords = 'x';
 
@@ -41,6 +49,7 @@ function entryLister(onEntry: (entry: ListedEntry) => void): (piece: Uint8Array)
   let skippedBytes = 0;
   let records: ReadonlyMap<string, Buffer> | null = null;
   let recordsBytes = 0;
+  let passedBytes = 0;
   const take = (): void => {
     if (recordsBytes > 0) {
       records = readRecords(block.subarray(0, recordsBytes));
@@ -58,11 +67,22 @@ function entryLister(onEntry: (entry: ListedEntry) => void): (piece: Uint8Array)
       return;
     }
     const path = records?.get('path') ?? nameIn(block);
-    const contentBytes = Number(records?.get('size') ?? sizeBytes);
+    // NOTE: with a negative size, this would never end.
+    const contentBytes = Math.max(0, Number(records?.get('size') ?? sizeBytes) || 0);
     skippedBytes = padded(contentBytes);
-    records = null;
+    const numberAt = (at: number): number => Number.parseInt(block.toString('latin1', at, at + 7), 8);
     const end = path.findLastIndex((byte) => byte !== slash) + 1;
-    onEntry({ path: path.subarray(0, end), isFolder: type === folder, sizeBytes: contentBytes });
+    onEntry({
+      path: path.subarray(0, end),
+      isFolder: type === folder,
+      sizeBytes: contentBytes,
+      linkTarget: type === symlink ? (records?.get('linkpath') ?? nameIn(block.subarray(157))) : null,
+      mode: numberAt(100),
+      uid: Number(records?.get('uid') ?? numberAt(108)),
+      gid: Number(records?.get('gid') ?? numberAt(116)),
+      offset: passedBytes,
+    });
+    records = null;
   };
   return (piece) => {
     for (let at = 0; at < piece.length;) {
@@ -72,6 +92,7 @@ function entryLister(onEntry: (entry: ListedEntry) => void): (piece: Uint8Array)
       const part = piece.subarray(at, at + wantedBytes - block.length);
       block = Buffer.concat([block, part]);
       at += part.length;
+      passedBytes += skipped + part.length;
       if (block.length < wantedBytes) continue;
       take();
       block = Buffer.alloc(0);

@@ -16,7 +16,7 @@ import { receiveFiles, receiveUnpacked } from '../../src/agent/receive-files.ts'
 import { randomBelow } from '../../src/base/random.ts';
 import { parseStrict } from '../../src/base/shape.ts';
 import { entriesAt } from '../../src/deploy/mounts/sending.ts';
-import { sentEntry } from '../../src/model/data/sent-files.ts';
+import { sentEntry, withoutPlaceholders } from '../../src/model/data/sent-files.ts';
 import { guardOwnDir, resolveHostPath } from '../../src/os/paths/own-dir.ts';
 import { seededRandom } from '../fakes/seeded-random.ts';
 
@@ -34,7 +34,9 @@ function site() {
     receiveFiles(dir, {
       projectName: 'shop',
       path,
-      entries: entriesAt(top, (name) => (isTracked(name) ? 'tracked' : 'untracked')),
+      entries: withoutPlaceholders(
+        entriesAt(top, (name) => (isTracked(name) ? 'tracked' : 'untracked')),
+      ),
       isComplete: true,
       contentOf,
     });

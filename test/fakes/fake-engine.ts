@@ -289,6 +289,10 @@ export function fakeEngine(options: {
     pack: async function* () {
       // It has no files.
     },
+    user: async (id) => {
+      const [uid, gid = 0] = (row(id).spec.user ?? '0').split(':').map((one) => Number(one) || 0);
+      return { uid, gid };
+    },
     files: async (id) => {
       row(id);
       return {

@@ -35,6 +35,7 @@ import { removeOld } from './retention.ts';
 import { saveImages } from './save-images.ts';
 import { surveyNodes } from './survey.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
+import { saveContents } from './file-contents.ts';
 
 type Wanted = ValueOf<typeof backUpProject.body.shape> & {
   readonly project: string;
@@ -81,6 +82,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
   const survey = await surveyNodes(command, project, data.pieces);
   command.noteGaps(survey.gaps);
   const images = await saveImages(saving, data, wanted.hasAllImages === true);
+  const contents = await saveContents(saving, data.deployment);
   const saved: (readonly [Part, Saved])[] = [];
   for (const [nodeId, pieces] of Map.groupBy(survey.pieces, (one) => one.nodeId))
     saved.push(...(await saveOn(saving, context.node(nodeId), pieces)));
@@ -104,6 +106,7 @@ async function save(command: NotingCommand, wanted: Wanted): Promise<string> {
     hostnames: command.holds.hostnames(project),
     dataNodes: dataNodesOf(command, project, data.pieces),
     images,
+    ...contents,
     variables,
     override: overrideOf(context.queries, project),
     parts,

@@ -85,7 +85,9 @@ export async function chooseBackup(
   for (const one of saved.missing ?? []) warn(command, `the backup is partial: it lacks ${one}`);
   // NOTE: only snapshots of this application are read, whatever the manifest says.
   const own = all.filter((one) => factOf(one, 'set') === saved.id);
-  const needed = [...saved.parts, ...Object.values(saved.images)].flatMap((one) => one.snapshot ?? []);
+  const needed = [...saved.parts, ...Object.values(saved.images), { snapshot: saved.contents }].flatMap(
+    (one) => one.snapshot ?? [],
+  );
   const missing = needed.find((one) => !own.some((other) => other.id.startsWith(one)));
   if (missing !== undefined || saved.deployment.project.name !== from)
     throw backupFailure(

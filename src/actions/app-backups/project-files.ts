@@ -1,17 +1,18 @@
 import { isWithin } from '../../base/absolute-path.ts';
-import { base64FromBytes, bytesFromBase64 } from '../../base/base64.ts';
+import { base64FromBytes } from '../../base/base64.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { counted } from '../../base/units.ts';
 import type { Manifest } from '../../model/backups/manifest.ts';
 import type { Owners } from '../../model/backups/owners.ts';
 import { projectDirOf, readMounts, sourcesOf } from '../../model/data/mount-kinds.ts';
-import { filledPathOf } from '../../model/data/sent-files.ts';
+import { filledPathOf } from '../../model/data/file-keys.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import { supports } from '../../model/node-version.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import type { Command } from '../data-steps/command.ts';
 import { isAppError } from '../../base/app-error.ts';
 import { ownersFor, ownersOn } from './owners.ts';
+import { hasList, joinParts } from '../../os/packed-files.ts';
 
 type Wanted = {
   readonly loadedFrom?: Deployment['loadedFrom'] | null;
@@ -27,14 +28,15 @@ type Wanted = {
 
 /**
  * Writes the compose files and the copies of read-only files that a revision has, where its directory has lost them.
- * A push has no such directory, and a deployer must not choose where root writes. Returns the written paths.
+ * A push and a laptop have no such directory, and a deployer must not choose where root writes. Returns the written paths.
  */
 export async function writeProjectFiles(
   command: Command,
   { loadedFrom: source, files: mounted = {}, isConfined, commit, nodeId, restored = [], owners }: Wanted,
 ): Promise<readonly string[]> {
   const { context, report } = command;
-  if (source == null || isConfined === true || commit !== undefined) return [];
+  if (source == null || isConfined === true || commit !== undefined || source.isRemote === true)
+    return [];
   if (!supports(context.queries.get('node', nodeId), 'restoredProjectFiles')) return [];
   const dir = projectDirOf(source);
   const isWanted = (path: string): boolean =>
@@ -48,8 +50,8 @@ export async function writeProjectFiles(
   const copies = [
     ...Object.entries(source.copies).filter(([path]) => isWanted(path)),
     ...Object.entries(mounted).flatMap(([path, { digest, parts }]) =>
-      isWanted(path) && filledPathOf(path) === null
-        ? [[path, { digest, archive: joined(parts) }] as const]
+      isWanted(path) && filledPathOf(path) === null && !hasList(parts[0] ?? '')
+        ? [[path, { digest, archive: base64FromBytes(joinParts(parts)) }] as const]
         : [],
     ),
   ];
@@ -72,10 +74,6 @@ export async function writeProjectFiles(
     warn(command, `the files of the project could not be written to ${dir}: ${error.message}`);
     return [];
   }
-}
-
-function joined(parts: readonly string[]): string {
-  return base64FromBytes(Buffer.concat(parts.map((one) => bytesFromBase64(one))));
 }
 
 /** The owners that `writeProjectFiles` will need, as the project's node has them now. */

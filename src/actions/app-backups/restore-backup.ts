@@ -28,6 +28,7 @@ import { fetchEntry } from '../data-steps/restore-steps.ts';
 import { restoreFrom, type RestoreSource, type Restoring, tryDeployment } from './restore.ts';
 import { ask, warn } from '../data-steps/backup-steps.ts';
 import { claimedFor } from './targets.ts';
+import { loadContents } from './file-contents.ts';
 
 type Wanted = ValueOf<typeof restoreProject.body.shape> & { readonly project: string };
 
@@ -194,15 +195,22 @@ function claimOn(
 }
 
 /** An image only gets its name if that is free, so that `up` finds it. Other nodes copy it from the leader. */
-async function loadImages(
-  { context, backup, backupMs, caller, suffix, signal, report }: Restoring,
-  archive: Archive,
-): Promise<void> {
+async function loadImages(restoring: Restoring, archive: Archive): Promise<void> {
+  const { context, backup, backupMs, caller, suffix, signal, report } = restoring;
   // A copy would leave its names behind, and a deployer may not choose any.
   const isNamed =
     backupMs !== undefined && !isLimited(caller.user) && backup.deployment.isConfined !== true;
   const here = imagesOn(context.node(null));
   const transfers = await context.engine.volumes.transfers();
+  const read: Parameters<typeof loadContents>[2] = async (snapshot, use) => {
+    const incoming = { name: `image.${suffix}`, id: suffix };
+    const load = async (dir: string): Promise<void> => {
+      const path = await fetchEntry(context, { snapshot, content: 'file', dir }, archive.repository);
+      await use(readPieces(path, { offset: 0, sizeBytes: (await fileFacts(path))?.sizeBytes ?? 0 }));
+    };
+    await transfers.receiveBy(incoming, load, signal).finally(() => transfers.discard(incoming));
+  };
+  await loadContents(restoring, backup, read);
   for (const [serviceName, { id, snapshot }] of Object.entries(backup.images)) {
     // A deployer has to show that the backup has the image, and not only its ID.
     if (
@@ -215,13 +223,9 @@ async function loadImages(
     const { image: name } = backup.deployment.project.services[serviceName] ?? {};
     const isFree = name !== undefined && isNamed && (await here.find(name, [], signal)).id === null;
     const names = isFree && !name.includes('@') ? [name] : [];
-    const incoming = { name: `image.${suffix}`, id: suffix };
-    const load = async (dir: string): Promise<void> => {
-      const path = await fetchEntry(context, { snapshot, content: 'file', dir }, archive.repository);
-      const pieces = readPieces(path, { offset: 0, sizeBytes: (await fileFacts(path))?.sizeBytes ?? 0 });
+    await read(snapshot, async (pieces) => {
       for await (const _ of here.load(pieces, { id, names }, signal));
-    };
-    await transfers.receiveBy(incoming, load, signal).finally(() => transfers.discard(incoming));
+    });
     report({ ...event, status: 'done', text: 'Loaded' });
   }
 }

@@ -2,9 +2,9 @@ import type { RegistryLogin } from '../../api/image-transfers.ts';
 import { isWithin } from '../../base/absolute-path.ts';
 import { selectedServices } from '../../graph/selection.ts';
 import { type Need, needsOf, usedKeys } from '../../model/confine/needs.ts';
-import { inOwnDir, isOwnPath } from '../../model/confine/own-paths.ts';
+import { isOwnPath, withPlaces } from '../../model/confine/own-paths.ts';
 import { projectDirOf } from '../../model/data/mount-kinds.ts';
-import { filledPathOf } from '../../model/data/sent-files.ts';
+import { filledPathOf } from '../../model/data/file-keys.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Project } from '../../model/project.ts';
 import { pullPolicyOf, refreshMsOf } from '../../model/services/pull-policy.ts';
@@ -29,10 +29,10 @@ export async function confineDeployment<Given extends Deployment & Pick<Prepared
   call: Call,
 ): Promise<Given> {
   const ownDir = ownDirFor(parts, given.project.name);
-  // The versions of a rollback keep their paths.
+  // The versions of a rollback keep their paths. Only a restore may still have to be moved here.
   const isMovable = ownDir !== undefined && given.versions === undefined;
   const deployment = isMovable
-    ? inOwnDir(given, ownDir, staysInPlace(parts, given.project.name))
+    ? withPlaces(given, { ownDir, dirs: [], used: [], stays: staysInPlace(parts, given.project.name) })
     : given;
   const { project, options, files = {}, versions = {} } = deployment;
   const reach = new Reach(parts, project.name, ownDir);

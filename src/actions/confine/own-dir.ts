@@ -16,7 +16,7 @@ export function ownDirFor(parts: Parts, projectName: string): string | undefined
   return parts.queries.get('project', projectName)?.ownDir ?? defaultDirOf(parts, projectName);
 }
 
-/** Whether a path of a deployer's project keeps its place on the node: it has a permit, or the application's data. */
+/** Whether a path of a deployer's project keeps its place on the node: it has a permit, or the application uses it. */
 export function staysInPlace(holdings: Holdings, projectName: string): (path: string) => boolean {
   const permits = permitsOf(holdings, projectName);
   const withData = new Set(
@@ -26,5 +26,7 @@ export function staysInPlace(holdings: Holdings, projectName: string): (path: st
         data.flatMap((one) => (one.projectName === projectName ? one.source : [])),
       ),
   );
-  return (value) => withData.has(value) || isPermitted(permits, { kind: 'path-ro', value });
+  const mounted = holdings.queries.pathsInPlace(projectName);
+  return (value) =>
+    withData.has(value) || mounted.includes(value) || isPermitted(permits, { kind: 'path-ro', value });
 }

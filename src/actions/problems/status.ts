@@ -12,6 +12,7 @@ import { imageRisks } from '../images/spare-images.ts';
 import { countedServices } from '../projects/counted-services.ts';
 import { survey } from './survey.ts';
 import { isUp } from '../../model/container.ts';
+import { outdatedCopies } from '../project-files/in-place.ts';
 
 /** `flotilla status`. URLs have the ports of the caller's node. Errors: CLUSTER_PROJECT_NOT_FOUND. */
 export async function describeStatus(
@@ -19,13 +20,15 @@ export async function describeStatus(
   { project, nodeId }: { readonly project: string | undefined; readonly nodeId: string },
 ): Promise<ClusterStatus> {
   const { queries, clock } = context;
-  const { problems, reports, proxies } = await survey(context);
+  const { problems: surveyed, reports, proxies } = await survey(context);
   const names = queries
     .all('project')
     .filter(
       ({ name, desired }) => desired === 'present' && !isStandalone(name) && (project ?? name) === name,
     )
     .map((one) => one.name);
+  const outdated = await Promise.all(names.map((name) => outdatedCopies(context, name)));
+  const problems = [...surveyed, ...outdated.flat()];
   // A repository whose first run has failed has no application yet.
   if (
     project !== undefined &&

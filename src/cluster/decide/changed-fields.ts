@@ -7,7 +7,13 @@ import type { Mount, Port, Service } from '../../model/project.ts';
 import { routesOf, routeText } from '../../model/ingress/routes.ts';
 import { changeText, type FieldChange, type Reader } from '../../model/services/field-change.ts';
 import { isLoginKey } from '../lower/logins.ts';
-import { isDeployedMount, isPartKey, mountedPathOf, withPathsOf } from '../lower/project-files.ts';
+import {
+  isDeployedMount,
+  isPartKey,
+  mountedPathOf,
+  withoutSeeds,
+  withPathsOf,
+} from '../lower/project-files.ts';
 import { stableText } from './stable-text.ts';
 
 /** Keys that don't affect containers. */
@@ -72,7 +78,7 @@ export function versionChanges(
 export function versionDifferences(former: ServiceVersion, after: ServiceVersion): FieldChange[] {
   const before: ServiceVersion = { ...former, ...withPathsOf(former, after) };
   const moved = (kind: keyof ServiceVersion['refs']): string[] =>
-    Object.keys(after.refs[kind]).filter(
+    Object.keys(withoutSeeds(after.refs)[kind]).filter(
       (key) => before.refs[kind][key] !== undefined && before.refs[kind][key] !== after.refs[kind][key],
     );
   const images = [before, after].map(({ image }) => image?.id.replace(/^sha256:/, '').slice(0, 12));

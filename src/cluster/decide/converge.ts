@@ -21,6 +21,7 @@ import { allOf, get, type View } from '../state/view.ts';
 import { stepRelease } from './releases/step-release.ts';
 import { recordResults } from './revisions/deployment-result.ts';
 import { noneResting, type Resting, RestingServices } from './updates/resting.ts';
+import { trackPlacedFiles } from './locations/placed-files.ts';
 
 /**
  * Each round moves every task by at most one step; more rounds than this mean that the decisions form a loop.
@@ -74,6 +75,7 @@ function* convergeProjects(
       // NOTE: a new task needs its mark before the gate can start it.
       const writers = markSoleWriters(draft.view, projectName, draft.nowMs, resting);
       isChanged = draft.apply(writers.changes) || isChanged;
+      isChanged = draft.apply(trackPlacedFiles(draft.view, projectName)) || isChanged;
       isChanged = draft.apply(gate(draft.view, projectName, resting)) || isChanged;
       const release: Orchestration | null = isChanged
         ? null

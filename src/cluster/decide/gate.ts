@@ -16,12 +16,14 @@ import { isHalted } from './update.ts';
 import { dependencyError, verdictOf, type Verdict } from './verdict.ts';
 import { preStartTurns } from './updates/pre-start.ts';
 import { activeTasksInReach, noneResting, type Resting } from './updates/resting.ts';
+import { filesAwaitedBy } from './locations/placed-files.ts';
 
 /**
  * Lets tasks pass their two gates. fetched → prepared: nothing of the replaced container is left, addresses
  * and ports are allocated, and the containers whose namespaces it joins exist. prepared → running: every
- * condition of `depends_on` is met, and no departing container writes to its data. A failed condition is reported
- * in the task's status, and checked again when the dependency changes. All of this is driven by events, without polling.
+ * condition of `depends_on` is met, its paths have their files, and no departing container writes to its data. A failed
+ * condition is reported in the task's status, and checked again when the dependency changes. All of this is driven by
+ * events, without polling.
  */
 export function gate(view: View, projectName: string, resting: Resting = noneResting): Change[] {
   const project = projectGraph(view, projectName);
@@ -89,6 +91,7 @@ function passOne(context: Context): Change[] {
     !hasLostPort(ports, next) &&
     holdOn(view, next) === undefined &&
     writersAwaitedBy(view, service, next).length === 0 &&
+    filesAwaitedBy(view, service, next) === undefined &&
     (next.isSoleWriter !== true || formerWriter(view, service.id) === undefined)
   )
     next = context.inTurn({ ...next, desired: 'running' }) ?? next;

@@ -45,6 +45,7 @@ import {
   withoutDeferred,
 } from './members/deferred-slots.ts';
 import { restartFailure } from './members/restart-turns.ts';
+import { duePlacings, placingError } from './locations/placed-files.ts';
 
 export type GoalScope = {
   readonly projectName: string;
@@ -67,6 +68,19 @@ export type Failure = { readonly task: TaskObject; readonly error: ObjectError }
 
 /** Whether the goal of a command has been reached, is still possible, or has failed. */
 export function judgeGoal(view: View, scope: GoalScope): GoalVerdict {
+  if (scope.goal === 'stopped' || scope.goal === 'removed') return judgeContainers(view, scope);
+  const placings = duePlacings(view, scope.projectName);
+  // A failure, too, only counts once the paths have the files of what runs then.
+  if (placings.some((one) => one.error === undefined)) return { kind: 'open' };
+  const failures = placings.flatMap((one): Failure[] => {
+    const task = one.tasks.find(({ serviceName }) => scope.services.includes(serviceName));
+    const error = placingError(view, one);
+    return task === undefined || error === null ? [] : [{ task, error }];
+  });
+  return failures.length > 0 ? { kind: 'failed', failures } : judgeContainers(view, scope);
+}
+
+function judgeContainers(view: View, scope: GoalScope): GoalVerdict {
   const services = servicesOfProject(view, scope.projectName).filter((one) =>
     scope.services.includes(one.name),
   );

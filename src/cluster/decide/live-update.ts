@@ -1,8 +1,16 @@
 import type { Service } from '../../model/project.ts';
 import type { ServiceVersion } from '../../model/objects.ts';
-import { isPartKey, withPathsOf } from '../lower/project-files.ts';
+import {
+  filledPathsOf,
+  isPartKey,
+  mountedPathOf,
+  pathOfPart,
+  withoutSeeds,
+  withPathsOf,
+} from '../lower/project-files.ts';
 import { reloadSignal } from '../lower/reload-signal.ts';
 import { stableText } from './stable-text.ts';
+import { filledPathOf } from '../../model/data/file-keys.ts';
 
 /** Keys that don't affect a container itself, only when and where it runs. */
 const aboutContainers: readonly (keyof Service)[] = [
@@ -41,10 +49,16 @@ export function canUpdateInPlace(
   before: Pick<ServiceVersion, 'spec' | 'refs'>,
   after: Pick<ServiceVersion, 'spec' | 'refs'>,
 ): boolean {
-  return textOf(withPathsOf(before, after), after.spec) === textOf(after, after.spec);
+  // A command of version 0.5 sends a laptop's files by themselves. A container that runs on those files can stay.
+  const listed = new Set(filledPathsOf(before.refs)).intersection(new Set(filledPathsOf(after.refs)));
+  return textOf(withPathsOf(before, after), after.spec, listed) === textOf(after, after.spec, listed);
 }
 
-function textOf({ spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>, now: Service): string {
+function textOf(
+  { spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>,
+  now: Service,
+  listed: ReadonlySet<string>,
+): string {
   const { deploy, ...rest } = spec;
   const fields = Object.entries(rest).filter(
     ([key]) => !updatableKeys.has(key) && !key.startsWith('x-'),
@@ -54,7 +68,10 @@ function textOf({ spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>, now: Serv
   const configs = (spec.configs ?? []).map(({ source = '' }) => refs.configs[source] ?? null);
   const secrets = (spec.secrets ?? []).map(({ source = '' }) => refs.secrets[source] ?? null);
   // NOTE: the files of the project are mounted, and can't be replaced in a running container.
-  const files = Object.entries(refs.configs).filter(([key]) => isPartKey(key));
+  const files = Object.entries(withoutSeeds(refs).configs).filter(
+    ([key]) =>
+      isPartKey(key) && (filledPathOf(pathOfPart(key)) === null || listed.has(mountedPathOf(key))),
+  );
   const contents = reloadSignal(now) === null ? [secrets, configs, files] : files;
   return stableText([
     Object.fromEntries(fields),

@@ -4,9 +4,14 @@ import type { TaskObject } from '../../model/task-object.ts';
 import { volumeIdsOf } from '../lower/templates.ts';
 import { allOf, get, tasksOfService, type View } from '../state/view.ts';
 import { isLeaving, mayHaveRun } from './facts.ts';
-import { boundPaths, hasAnonymousVolumes, isLocalVolume, isOverlapping } from './locations/mounts.ts';
+import {
+  boundPaths,
+  hasAnonymousVolumes,
+  isLocalVolume,
+  isOverlapping,
+  isProjectPath,
+} from './locations/mounts.ts';
 import { hasLeftNothing, recordsOf } from './locations/record.ts';
-import { isProjectFile } from './locations/ties.ts';
 import { neighboursOf } from './neighbours.ts';
 import { asVersionOf } from './versions.ts';
 
@@ -89,7 +94,7 @@ export function ownNodeBindingOf(view: View, service: ServiceObject, task: TaskO
   const bind = boundPaths({ spec, refs }).find(
     ({ source, isWritable }) =>
       isWritable ||
-      isProjectFile(view, service, source) ||
+      isProjectPath(view, service.projectName, source) ||
       records.some((one) => one.kind === 'path' && isOverlapping(one.source, source)),
   );
   if (bind !== undefined) return `its files in ${bind.source} are there`;

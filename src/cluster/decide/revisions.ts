@@ -20,7 +20,7 @@ import {
   type View,
 } from '../state/view.ts';
 import { withoutLogins } from '../lower/logins.ts';
-import { withPathsOf } from '../lower/project-files.ts';
+import { withoutSeeds, withPathsOf } from '../lower/project-files.ts';
 import { patch, put, remove, unstored, type IdGenerator } from './draft.ts';
 import { stableText } from './stable-text.ts';
 import type { KeptSource } from '../../model/revisions/revision-source.ts';
@@ -116,7 +116,7 @@ export function recordRevision(
 /** `origin`: the revision whose commit the new one keeps, unless the deployment has a commit. */
 function newRecord(
   view: View,
-  { project, options, request, commit, restores, restoredFrom }: PreparedDeployment,
+  { project, options, request, commit, restores, restoredFrom, loadedFrom }: PreparedDeployment,
   {
     deployed,
     origin,
@@ -135,6 +135,7 @@ function newRecord(
     ...(run === undefined ? {} : { run: run.number }),
     ...(restores === undefined ? {} : { restores }),
     ...(restoredFrom === undefined ? {} : { restoredFrom }),
+    ...(loadedFrom?.undelivered && { undelivered: loadedFrom.undelivered }),
     ...(options.isAtomic === true
       ? {}
       : { awaited: { goal, services: deployed, fromRevision: view.revision } }),
@@ -208,7 +209,7 @@ export function checkSource(
 /** Without the keys that only name files on the machine that deployed it. */
 function definitionText({ spec, refs }: Pick<ServiceVersion, 'spec' | 'refs'>): string {
   const { build: _build, develop: _develop, env_file: _env, label_file: _labels, ...rest } = spec;
-  return stableText([rest, withoutLogins(refs)]);
+  return stableText([rest, withoutSeeds(withoutLogins(refs))]);
 }
 
 /** Notes that the last deployment has failed. */

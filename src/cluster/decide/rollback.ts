@@ -191,7 +191,7 @@ export function revisionProject(view: View, projectName: string, number: number)
   };
 }
 
-type ShownRecord = Omit<DeploymentRecord, 'awaited' | 'startedMs' | 'log' | 'error'>;
+type ShownRecord = Omit<DeploymentRecord, 'awaited' | 'startedMs' | 'log' | 'error' | 'undelivered'>;
 
 export type RevisionSummary = ShownRecord & {
   readonly number: number;
@@ -264,6 +264,7 @@ function shownRecord(revision: RevisionObject): ShownRecord {
     awaited: _awaited,
     startedMs: _startedMs,
     log: _log,
+    undelivered: _undelivered,
     error: _error,
     ...shown
   } = revision.deployment ?? {};

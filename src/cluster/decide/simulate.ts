@@ -12,6 +12,7 @@ import { Draft, type IdGenerator } from './draft.ts';
 import { decideReport } from './report.ts';
 import { hasHealthcheck } from './update-config.ts';
 import { versionOf } from './versions.ts';
+import { decidePlaced, duePlacings } from './locations/placed-files.ts';
 
 /** An entry that would be committed. */
 export type SimulatedCommit = {
@@ -62,6 +63,9 @@ export function* simulate(
       if (report.tasks.length + report.removedVolumes.length > 0)
         yield* commit((now) => decideReport(now, report), []);
     }
+    for (const { name } of allOf(view, 'project'))
+      for (const placing of duePlacings(view, name))
+        yield* commit((now) => decidePlaced(now, placing, { placedMs: nowMs }), []);
     if (view !== before) continue;
     const trials = allOf(view, 'service').filter(isOnTrial);
     if (trials.length > 0) {

@@ -1,5 +1,5 @@
 import { pathOf } from '../../model/data/mount-kinds.ts';
-import { fillKey } from '../../model/data/sent-files.ts';
+import { keysOfPath } from '../../model/data/file-keys.ts';
 import { furtherImagesOf } from '../../model/services/borrowed.ts';
 import type { ServiceRefs } from '../../model/objects.ts';
 import type { Service } from '../../model/project.ts';
@@ -55,7 +55,7 @@ export function volumeKeysOf(spec: Service): string[] {
 /** The keys under which a deployment can have files for this service. */
 export function fileKeysOf(spec: Service): string[] {
   return (spec.volumes ?? []).flatMap((one) =>
-    pathOf(one) === null ? [] : [one.source ?? '', fillKey(one.source ?? '')],
+    pathOf(one) === null ? [] : keysOfPath(one.source ?? ''),
   );
 }
 

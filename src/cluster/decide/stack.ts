@@ -70,6 +70,7 @@ import { completeWithoutRunning } from './releases/one-offs.ts';
 import { withoutOverrides } from './container-update.ts';
 import { keptCopies } from './docker-clients/kept-copies.ts';
 import { skippedWarnings, staysSkipped } from './releases/skipped-one-offs.ts';
+import { placedAfter } from './locations/placed-files.ts';
 
 /** Rejected: nothing changes, and `diagnostics` has all errors. Accepted: `diagnostics` only has warnings. */
 export type StackDecision = {
@@ -275,6 +276,7 @@ function projectChanges(view: View, deployment: PreparedDeployment): Change[] {
     ...(ownDir === undefined ? {} : { ownDir }),
     ...(deployment.nodeId === undefined ? {} : { nodeId: deployment.nodeId }),
     configFiles: deployment.configFiles,
+    ...placedAfter(existing?.placedFiles, deployment),
     desired: 'present' as const,
   };
   if (existing !== undefined && isSame({ ...kept, ...fields }, existing)) return [];

@@ -1,6 +1,6 @@
 import type { AssignedTask } from '../../model/assignment.ts';
 import { pathOf } from '../../model/data/mount-kinds.ts';
-import { filledPathOf } from '../../model/data/sent-files.ts';
+import { filledPathOf, fillKey, isSeedKey } from '../../model/data/file-keys.ts';
 import type { ConfigObject, ServiceRefs, ServiceVersion } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
 
@@ -25,6 +25,20 @@ export function pathOfPart(key: string): string {
 /** The path that gets the files with this part, as a copy in its place or by being filled. */
 export function mountedPathOf(key: string): string {
   return filledPathOf(pathOfPart(key)) ?? pathOfPart(key);
+}
+
+/** The writable paths for which a version has files. */
+export function filledPathsOf(refs: Pick<ServiceRefs, 'configs'> | undefined): string[] {
+  return Object.keys(refs?.configs ?? {}).flatMap((key) =>
+    isPartKey(key) && key === partKey(fillKey(mountedPathOf(key)), 0) ? mountedPathOf(key) : [],
+  );
+}
+
+/** The refs that make up a version of a service. */
+export function withoutSeeds(refs: ServiceRefs): ServiceRefs {
+  const all = Object.entries(refs.configs);
+  const kept = all.filter(([key]) => !isPartKey(key) || !isSeedKey(pathOfPart(key)));
+  return kept.length === all.length ? refs : { ...refs, configs: Object.fromEntries(kept) };
 }
 
 /** The paths that a service mounts where they are on its node. */
@@ -84,12 +98,13 @@ export function deployedFiles(
   return first === undefined ? null : { digest: first.digest, parts };
 }
 
-/** Everything of this kind that a task has, by its key in `Deployment.files`. */
+/** The copies and the files for writable paths that a task has, by their keys in `Deployment.files`. */
 export function deployedFilesOf(assigned: AssignedTask): (DeployedFiles & { readonly key: string })[] {
   const keys = new Set(
     Object.keys(assigned.refs?.configs ?? {})
       .filter(isPartKey)
-      .map(pathOfPart),
+      .map(pathOfPart)
+      .filter((key) => !isSeedKey(key)),
   );
   return [...keys].sort().flatMap((key) => {
     const files = deployedFiles(assigned, key);

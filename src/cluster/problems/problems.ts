@@ -35,6 +35,7 @@ import { withReboots } from './reboots.ts';
 import { failovers, withheldContainers } from './one-writer.ts';
 import { awayFromHome } from './away-from-home.ts';
 import { machineConflicts } from './conflicts.ts';
+import { outdatedFiles } from './project-files.ts';
 
 const finders: readonly Finder[] = [
   lostQuorum,
@@ -59,6 +60,7 @@ const finders: readonly Finder[] = [
   emptyServices,
   lostNetworks,
   awayFromHome,
+  outdatedFiles,
   failedUpdates,
   failedReleases,
   unappliedSettings,

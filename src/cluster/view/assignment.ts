@@ -13,6 +13,7 @@ import { leftPathsOf } from '../decide/locations/left-paths.ts';
 import { versionOf } from '../decide/versions.ts';
 import { allOf, get, tasksOfNode, type View } from '../state/view.ts';
 import { isTemplate, volumeIdsOf } from '../lower/templates.ts';
+import { filledPathsOf } from '../lower/project-files.ts';
 
 /** Without what changes with each address that the manager allocates. */
 export function sentNetwork({ blockCursors: _, ...network }: NetworkObject): NetworkObject {
@@ -31,6 +32,7 @@ export function assignedTask(view: View, task: TaskObject): AssignedTask {
       projectName: task.projectName,
       workingDir: project?.workingDir ?? '',
       ...(project?.ownDir === undefined ? {} : { ownDir: project.ownDir }),
+      ...(filledPathsOf(version?.refs).length > 0 ? { hasPlacedFiles: true } : {}),
       configFiles: project?.configFiles ?? [],
       ...(service?.run === undefined ? {} : { run: service.run }),
       ...(service?.keepsTemplates === true ? { keepsTemplates: true } : {}),

@@ -1,44 +1,155 @@
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
+import { withParents } from '../../base/absolute-path.ts';
+import { messageOf } from '../../base/app-error.ts';
 import { base64FromBytes } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
 import { bytesSize } from '../../base/units.ts';
-import { filledPathOf } from '../../model/data/sent-files.ts';
+import type { FileList } from '../../model/data/file-list.ts';
+import type { SentEntry } from '../../model/data/sent-files.ts';
 import type { Deployment } from '../../model/deployment.ts';
-import { type PackedFiles, packFiles, packTexts } from '../../os/packed-files.ts';
-import { pathExistsSync, statFileSync } from '../../os/sync-files.ts';
-import { type Withheld, without } from './withheld.ts';
+import {
+  asCommitted,
+  hasList,
+  packAsCommitted,
+  type PackedFiles,
+  packFiles,
+  packList,
+  packTexts,
+} from '../../os/packed-files.ts';
+import {
+  emptyDigest,
+  fitsLimits,
+  listEntries,
+  type ListLimits,
+} from '../../os/paths/project-entries.ts';
+import { statFileSync } from '../../os/sync-files.ts';
 
 export type Files = NonNullable<Deployment['files']>;
 
-export const tooLarge: string =
-  `the files of a project that travel with it can have ${bytesSize(limits.deployedFilesBytesMax)} in total, ` +
-  'compressed';
+/** What a copy leaves out, by name. Each of `mountPoints` is there as an empty file or directory. */
+export type LeftOut = {
+  readonly isWanted?: (name: string) => boolean;
+  readonly mountPoints?: readonly string[];
+};
 
-/**
- * Packs paths of a project, so that they travel with its deployment. In: keys of `Deployment.files`. A missing path is
- * left out, and so is what is `withheld` from a path. `unsent`: why a path can't travel.
- */
-export function packPaths(
-  keys: readonly string[],
-  withheld: ReadonlyMap<string, readonly Withheld[]> = new Map(),
-): {
-  readonly files: Files;
-  readonly unsent: Map<string, string>;
-} {
-  const files: Record<string, Files[string]> = {};
-  const unsent = new Map<string, string>();
-  let leftBytes = limits.deployedFilesBytesMax;
-  for (const key of keys) {
-    const path = filledPathOf(key) ?? key;
-    if (!pathExistsSync(path)) continue;
-    const packed = pack(path, leftBytes, withheld.get(path) ?? []);
-    if (typeof packed === 'string') unsent.set(path, packed);
-    else {
-      leftBytes -= packed.archive.length;
-      files[key] = inParts(packed);
+const inStoreLimits: ListLimits = { bytesMax: limits.deployedFilesUnpackedMax, entriesMax: Infinity };
+
+/** Packs the files that travel with one deployment, within its limits. */
+export class Packer {
+  readonly files: Record<string, Files[string]> = {};
+  /** Digest → path, for the contents that the managers have to get before the deployment. */
+  readonly contents: Map<string, string> = new Map();
+  /** Whether files that are too large for the store are listed there instead. */
+  readonly #mayList: boolean;
+  #leftBytes = limits.deployedFilesBytesMax;
+  #leftListedBytes = limits.listedFilesBytesMax;
+
+  constructor({ mayList }: { readonly mayList: boolean }) {
+    this.#mayList = mayList;
+  }
+
+  /** What one path can have. */
+  get limits(): ListLimits {
+    const bytesMax = this.#mayList ? this.#leftListedBytes : limits.deployedFilesUnpackedMax;
+    return { bytesMax, entriesMax: limits.sentEntriesMax };
+  }
+
+  get tooLarge(): string {
+    return tooLarge(this.#mayList);
+  }
+
+  /** Adds the copy of a read-only path. Returns the reason if it can't travel. */
+  addCopy(path: string, { isWanted = () => true, mountPoints = [] }: LeftOut = {}): string | undefined {
+    const isCopied = (name: string): boolean => isWanted(name) && !mountPoints.includes(name);
+    const empties = new Map(
+      mountPoints.map((name) => [
+        name,
+        statFileSync(join(path, name))?.isFile === true ? new Uint8Array() : null,
+      ]),
+    );
+    try {
+      const packed = fitsLimits(path, inStoreLimits, isCopied)
+        ? packFiles(path, inStoreLimits.bytesMax, isCopied, this.#leftBytes)
+        : null;
+      if (packed !== null)
+        return this.#add(path, empties.size === 0 ? packed : packTexts(empties, packed.archive));
+      const listed = this.#mayList ? listEntries(path, this.limits, isCopied) : null;
+      if (listed === null) return this.tooLarge;
+      const entries = listed.map((one) => ({ ...one, claim: 'tracked' }) as const);
+      this.#noteContents(path, entries);
+      return this.#add(path, packList(JSON.stringify({ entries: this.#withEmpties(entries, empties) })));
+    } catch (error) {
+      return messageOf(error);
     }
   }
-  return { files, unsent };
+
+  /** Adds the files of a writable path that belong to the revision. Returns the reason if they can't travel. */
+  addFill(key: string, path: string, entries: readonly SentEntry[]): string | undefined {
+    const names = new Set(entries.map((one) => one.name));
+    const isSmall = fitsLimits(path, inStoreLimits, (name) => names.has(name));
+    const packed = isSmall ? packAsCommitted(path, entries, this.#leftBytes) : null;
+    if (packed !== null) return this.#add(key, packed);
+    if (!this.#mayList) return this.tooLarge;
+    this.#noteContents(path, entries);
+    const committed = entries.map((one) => ({ ...asCommitted(one), claim: 'tracked' }));
+    return this.#add(key, packList(JSON.stringify({ entries: committed })));
+  }
+
+  /** Adds a seed. The entries that `addFill` has got lose their digests. */
+  addSeed(key: string, path: string, { entries, isLocal }: FileList): string | undefined {
+    this.#noteContents(
+      path,
+      entries.filter((one) => one.claim === 'untracked'),
+    );
+    const short = entries.map(({ content: _, ...one }) =>
+      one.claim === 'untracked' ? one : { ...one, digest: '' },
+    );
+    return this.#add(key, packList(JSON.stringify({ entries: short, isLocal }), { isOptional: true }));
+  }
+
+  #add(key: string, packed: PackedFiles): string | undefined {
+    const files = inParts(packed);
+    // A list is bounded by the number of its entries, so it has room beside any archives.
+    if (!hasList(files.parts[0] ?? '')) this.#leftBytes -= packed.archive.length;
+    if (this.#leftListedBytes < 0) return this.tooLarge;
+    this.files[key] = files;
+    return undefined;
+  }
+
+  #noteContents(path: string, entries: readonly SentEntry[]): void {
+    for (const { kind, name, digest } of entries) {
+      if (kind !== 'file' || this.contents.has(digest)) continue;
+      const file = digest === emptyDigest ? '/dev/null' : join(path, name);
+      this.contents.set(digest, file);
+      this.#leftListedBytes -= statFileSync(file)?.sizeBytes ?? 0;
+    }
+  }
+
+  #withEmpties(
+    entries: readonly SentEntry[],
+    empties: ReadonlyMap<string, Uint8Array | null>,
+  ): SentEntry[] {
+    const named = new Map(entries.map((one) => [one.name, one]));
+    const dir = { kind: 'dir', digest: '', mode: 0o755, uid: 0, gid: 0, claim: 'tracked' } as const;
+    for (const [point, content] of empties)
+      for (const name of withParents(point).filter((one) => !named.has(one))) {
+        const isFile = name === point && content !== null;
+        named.set(name, {
+          ...dir,
+          name,
+          ...(isFile && { kind: 'file', digest: emptyDigest, mode: 0o644 }),
+        });
+        if (isFile) this.contents.set(emptyDigest, '/dev/null');
+      }
+    return [...named.values()];
+  }
+}
+
+export function tooLarge(mayList: boolean): string {
+  return mayList
+    ? `the files of a project that travel with it can have ${bytesSize(limits.listedFilesBytesMax)} in total, ` +
+        `and a path can have ${limits.sentEntriesMax} of them`
+    : `the files of a project that travel with it can have ${bytesSize(limits.deployedFilesBytesMax)} in total, compressed`;
 }
 
 /** For a check, which only has to know which files travel with the project. */
@@ -56,28 +167,4 @@ export function inParts({ digest, archive }: PackedFiles): Files[string] {
     base64FromBytes(archive.subarray(index * size, (index + 1) * size)),
   );
   return { digest, parts };
-}
-
-/** The reason if it can't be packed. */
-function pack(path: string, leftBytes: number, withheld: readonly Withheld[]): PackedFiles | string {
-  try {
-    const packed = packWithout(path, withheld);
-    return packed !== null && packed.archive.length <= leftBytes ? packed : tooLarge;
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
-}
-
-function packWithout(path: string, withheld: readonly Withheld[]): PackedFiles | null {
-  const isWanted = without(withheld, path);
-  const points = withheld.flatMap((one) => (one.isMountPoint === true ? relative(path, one.path) : []));
-  const dirs = points.filter((name) => statFileSync(join(path, name))?.isDirectory === true);
-  const files = points.filter((name) => !dirs.includes(name));
-  const packed = packFiles(
-    path,
-    limits.deployedFilesUnpackedMax,
-    (name) => isWanted(name) || dirs.includes(name),
-  );
-  if (packed === null || files.length === 0) return packed;
-  return packTexts(new Map(files.map((name) => [name, new Uint8Array()])), packed.archive);
 }

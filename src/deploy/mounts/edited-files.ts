@@ -17,10 +17,11 @@ import { loadProject } from '../load-project.ts';
 import { isLaptopWay } from '../other-nodes.ts';
 import { fromRevision } from '../revisions/from-revision.ts';
 import { tooLarge } from './copies.ts';
-import { prepareDelivery, sendOffers } from './delivery.ts';
+import { placesFiles, prepareDelivery } from './delivery.ts';
 import { type Mounting, mountsOf } from './project-mounts.ts';
-import { type Answer, compare, entriesAt, withContents } from './sending.ts';
+import { type Answer, compare, entriesAt, sendOffers, withContents } from './sending.ts';
 import { databaseDirsOf, screen, without } from './withheld.ts';
+import { filledPathOf } from '../../model/data/file-keys.ts';
 
 /** Files that were edited after their application was deployed. */
 
@@ -65,11 +66,12 @@ export async function* bringEditedFiles(
     names,
     access,
     isLaptop,
+    isPlaced: await placesFiles(projectName, access),
     isLenient: true,
   });
   if (!caller.isDryRun) yield* sendOffers(deployment, offers, access);
   const mounts = mountsOf(deployment).filter((one) => names.includes(one.serviceName));
-  const stale = sourcesOf(mounts, 'source').filter((path) => {
+  const stale = sourcesOf(mounts, 'source', 'project-data').filter((path) => {
     const deployed = revision.mounted[path];
     return deployed !== undefined && deployed.digest !== files[path]?.digest;
   });
@@ -92,8 +94,7 @@ export async function* sendNamedFiles(
   paths: readonly string[],
   access: Access,
 ): Reporting {
-  const deployed = await deployedProject(caller.projectName, access);
-  const writable = sourcesOf(mountsOf(deployed), 'project-data');
+  const { deployed, writable } = await deployedProject(caller.projectName, access);
   const offers = [];
   const refusals: AppError[] = [];
   for (const given of paths) {
@@ -119,7 +120,7 @@ export async function* sendNamedFiles(
     const offer = { path: mount, from, entries, isComplete: false, isGlobal: false, isLocal: false };
     const answers = await compare(deployed, offer, access);
     const { sizeBytes, ...filled } = withContents(offer, answers);
-    if (sizeBytes > limits.deployedFilesBytesMax) throw unreadable(local, tooLarge);
+    if (sizeBytes > limits.deployedFilesBytesMax) throw unreadable(local, tooLarge(false));
     const kept = answers.flatMap(({ result }) => result?.differing ?? []);
     const shown = firstOf(kept.map((one) => mountName(join(mount, one), deployed.workingDir)));
     if (kept.length > 0 && inner.length < withheld.length) {
@@ -143,17 +144,31 @@ export async function* sendNamedFiles(
   if (refusals[0] !== undefined) throw refusals[0];
 }
 
-async function deployedProject(name: string, { client }: Access): Promise<Mounting> {
+/** For an application from another machine, the paths are those of that machine, and the daemon finds their places. */
+async function deployedProject(
+  name: string,
+  { client }: Access,
+): Promise<{ deployed: Mounting; writable: string[] }> {
   const { revision } = await client.call(readRevision, { project: name });
   const { project } = await client.call(inspectRevision, {
     project: name,
     revision: revision?.number ?? 1,
   });
-  const checkoutDir = revision?.source?.checkoutDir;
+  const { checkoutDir, isRemote, packed = {}, workingDir: remoteDir = '' } = revision?.source ?? {};
   const { workingDir = '' } =
-    (await client.call(listProjects, {})).find((one) => one.name === name) ?? {};
+    isRemote === true
+      ? { workingDir: remoteDir }
+      : ((await client.call(listProjects, {})).find((one) => one.name === name) ?? {});
   // NOTE: the daemon has checked it when it was deployed.
-  return { project: project as Project, workingDir, ...(checkoutDir && { checkoutDir }) };
+  const deployed = {
+    project: project as Project,
+    workingDir,
+    ...(checkoutDir && { checkoutDir }),
+    ...(isRemote && { isRemote }),
+  };
+  const filled = Object.keys(packed).flatMap((key) => filledPathOf(key) ?? []);
+  const inPlace = sourcesOf(mountsOf(deployed), 'project-data').filter((one) => !(one in packed));
+  return { deployed, writable: [...new Set([...filled, ...inPlace])].sort() };
 }
 
 /** The entries of `local`, which has this name in its mounted path. */
@@ -164,8 +179,8 @@ function entriesWithParents(
 ): SentEntry[] {
   const isFile = statFileSync(local)?.isFile;
   if (isFile === undefined) throw unreadable(local, 'it does not exist');
-  const own = entriesAt(local, () => (isFile ? 'forced' : 'tracked'), isWanted);
-  if (own === null) throw unreadable(local, `it is too large, or can't be read; ${tooLarge}`);
+  const own = entriesAt(local, () => (isFile ? 'forced' : 'tracked'), { isWanted });
+  if (own === null) throw unreadable(local, `it is too large, or can't be read; ${tooLarge(false)}`);
   const parentsOf = (below: string): string[] =>
     below === '.' ? [''] : [...parentsOf(dirname(below)), below];
   const dir = {

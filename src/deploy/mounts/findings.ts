@@ -26,6 +26,8 @@ type Reporter = {
   readonly mounts: readonly ReadMount[];
   readonly access: Access;
   readonly isLenient?: boolean;
+  /** The revision has the files, so the leader names those that a node keeps. */
+  readonly isInRevision: boolean;
 };
 
 type Remark = Pick<Diagnostic, 'severity' | 'message' | 'hint'> & { readonly path: string };
@@ -52,7 +54,7 @@ export async function* reportFindings(findings: readonly Finding[], reporter: Re
 
 async function unsentRemarks(
   { offer: { path, entries }, answers, unsent }: Finding,
-  { loaded, way, isLenient = false }: Reporter,
+  { loaded, way, isLenient = false, isInRevision }: Reporter,
   isOnNode: (path: string) => Promise<boolean>,
 ): Promise<Remark[]> {
   const shown = mountName(path, loaded.deployment.workingDir);
@@ -69,8 +71,8 @@ async function unsentRemarks(
     ];
   const isThere = answers.some(({ result }) => result?.wasEmpty === false) || (await isOnNode(path));
   const nodes = answers.map((one) => one.hostname).join(', ');
-  // A push has its files in the revision, so a node that has not answered gets them later.
-  if (isThere || isLenient || way === 'here' || (way === 'checkout' && unsent === undefined))
+  // A node that has not answered gets the files of the revision later.
+  if (isThere || isLenient || way === 'here' || (isInRevision && unsent === undefined))
     return [
       {
         path,
@@ -100,21 +102,31 @@ function missingFiles(findings: readonly Finding[], { loaded, way }: Reporter): 
     const hint =
       way === 'checkout' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
-        : 'add the file to the project, or remove the mount';
+        : way === 'checkout'
+          ? 'commit the file; for one that must not be committed, see "Files that must not be committed" in docs/override.md'
+          : 'add the file to the project, or remove the mount';
     return [{ path, severity: 'warning', message, hint }];
   });
 }
 
-function differing(findings: readonly Finding[], { loaded: { deployment }, way }: Reporter): Remark[] {
-  const kept = findings.flatMap(({ offer: { path }, answers }) =>
-    answers.flatMap(({ hostname, result }) =>
-      (result?.differing ?? []).map((name) => ({
-        path,
-        hostname,
-        shown: mountName(join(path, name), deployment.workingDir),
-      })),
-    ),
-  );
+function differing(
+  findings: readonly Finding[],
+  { loaded: { deployment }, isInRevision }: Reporter,
+): Remark[] {
+  const kept = findings.flatMap(({ offer: { path, entries }, answers }) => {
+    const named = new Set(
+      entries.flatMap((one) => (!isInRevision || one.claim === 'untracked' ? one.name : [])),
+    );
+    return answers.flatMap(({ hostname, result }) =>
+      (result?.differing ?? [])
+        .filter((name) => named.has(name))
+        .map((name) => ({
+          path,
+          hostname,
+          shown: mountName(join(path, name), deployment.workingDir),
+        })),
+    );
+  });
   if (kept[0] === undefined) return [];
   const names = [...new Set(kept.map((one) => one.shown))];
   const nodes = [...new Set(kept.map((one) => one.hostname))].join(', ');
@@ -127,9 +139,7 @@ function differing(findings: readonly Finding[], { loaded: { deployment }, way }
       message:
         `${firstOf(names)} ${names.length === 1 ? 'is' : 'are'} not sent to ${nodes}: a file is only sent if it is ` +
         "under version control (`git add`), and if the node's copy is still the one that it got last",
-      hint:
-        'to send a file all the same' +
-        `${way === 'checkout' ? ', run this beside a copy of the compose file' : ''}: ${command}`,
+      hint: `to send a file all the same: ${command}`,
     },
   ];
 }

@@ -2,14 +2,13 @@ import { join, relative } from 'node:path';
 import { readRevision } from '../../api/revisions.ts';
 import { isWithin, withParents } from '../../base/absolute-path.ts';
 import { isAppError } from '../../base/app-error.ts';
-import { bytesFromBase64 } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { firstOf } from '../../base/units.ts';
 import { mountName } from '../../model/data/mount-table.ts';
 import type { PlannedFiles } from '../../model/plan.ts';
-import { packedSizes } from '../../os/packed-files.ts';
-import { ignoredNames, trackedNames } from '../../os/paths/project-entries.ts';
+import { joinParts, openArchive } from '../../os/packed-files.ts';
+import { emptyDigest, ignoredNames, trackedNames } from '../../os/paths/project-entries.ts';
 import { statFileSync } from '../../os/sync-files.ts';
 import type { Access } from '../access.ts';
 import type { Reporting } from '../events.ts';
@@ -17,6 +16,9 @@ import type { LoadedProject } from '../load-project.ts';
 import { mountsOf } from './project-mounts.ts';
 import { compare, entriesAt } from './sending.ts';
 import { databaseDirsOf, screen, type Screened, type Withheld } from './withheld.ts';
+import { parseFileList } from '../../model/data/file-list.ts';
+import type { SentEntry } from '../../model/data/sent-files.ts';
+import type { StoredRevision } from '../../model/revisions/stored-revision.ts';
 
 /* Decides what the mounts of a laptop's project leave out, and tells the user what stays and what travels. */
 
@@ -39,15 +41,18 @@ export function screenWritable(
 
 /**
  * Screens a path that services only read. A database there is sent if it is the mount itself, or if Git tracks it. What
- * the deployed copy has is sent again, because the application may need it.
+ * the deployed copy has is sent again, because the application may need it. `written`: paths that the copy lacks.
  */
 export async function screenCopy(
   loaded: LoadedProject,
-  path: string,
+  { path, written }: { readonly path: string; readonly written: readonly string[] },
   access: Access,
 ): Promise<ScreenedCopy> {
   const { deployment, source, envFiles } = loaded;
-  const { withheld, names } = screen(path, { envFiles });
+  const screened = screen(path, { envFiles });
+  const isCopied = (file: string): boolean => written.every((one) => !isWithin(one, file));
+  const withheld = screened.withheld.filter((one) => isCopied(one.path));
+  const names = screened.names.filter((name) => isCopied(join(path, name)));
   const tracked = withheld.length === 0 ? new Set() : await trackedNames(path, source.env);
   const isSent = (one: Withheld): boolean =>
     one.kind === 'database' && (one.path === path || tracked.has(relative(path, one.path)));
@@ -62,13 +67,13 @@ export async function screenCopy(
   const others = withheld.flatMap((one) =>
     isSent(one) ? [] : { ...one, isMountPoint: isCovered(one.path) },
   );
-  const sizes =
-    others.length === 0 ? new Map<string, number>() : await deployedSizes(loaded, path, access);
+  const deployed = others.length === 0 ? [] : await deployedEntries(loaded, path, access);
   // An empty entry may only stand in for a withheld file, so it doesn't let a full one through.
+  const filled = deployed.filter(({ kind, digest }) => kind === 'file' && digest !== emptyDigest);
   const isDeployed = (one: Withheld): boolean =>
-    sizes.entries().some(([name, sizeBytes]) => sizeBytes > 0 && isWithin(one.path, join(path, name))) ||
+    filled.some(({ name }) => isWithin(one.path, join(path, name))) ||
     (one.isMountPoint !== true &&
-      sizes.has(relative(path, one.path)) &&
+      deployed.some(({ name }) => name === relative(path, one.path)) &&
       statFileSync(one.path)?.sizeBytes === 0);
   const stillSent = others.filter(isDeployed);
   return {
@@ -81,22 +86,30 @@ export async function screenCopy(
   };
 }
 
-/** The sizes of the files in the deployed copy of a path, which may have come from another directory. */
-async function deployedSizes(
+/** The entries of the deployed copy of a path, which may have come from another directory. */
+async function deployedEntries(
   { deployment: { project, workingDir } }: LoadedProject,
   path: string,
-  { client, signal }: Access,
-): Promise<Map<string, number>> {
-  const { revision } = await client
-    .call(readRevision, { project: project.name }, signal)
-    .catch((error: unknown) => {
-      if (!isAppError(error) || signal?.aborted === true) throw error;
-      return { revision: null };
-    });
+  access: Access,
+): Promise<readonly Pick<SentEntry, 'name' | 'kind' | 'digest'>[]> {
+  const revision = await runningRevision(project.name, access);
   const formerPath = join(revision?.source?.workingDir ?? workingDir, relative(workingDir, path));
   const { parts = [] } = revision?.mounted[path] ?? revision?.mounted[formerPath] ?? {};
-  const archive = Buffer.concat(parts.map((one) => bytesFromBase64(one)));
-  return archive.length === 0 ? new Map() : packedSizes(archive, limits.deployedFilesUnpackedMax);
+  const opened =
+    parts.length === 0 ? [] : await openArchive(joinParts(parts), limits.deployedFilesUnpackedMax);
+  return typeof opened === 'string' ? parseFileList(opened).entries : opened;
+}
+
+export async function runningRevision(
+  project: string,
+  { client, signal }: Access,
+): Promise<StoredRevision | null> {
+  try {
+    return (await client.call(readRevision, { project }, signal)).revision;
+  } catch (error) {
+    if (!isAppError(error) || signal?.aborted === true) throw error;
+    return null;
+  }
 }
 
 /**

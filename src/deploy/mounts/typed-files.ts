@@ -1,10 +1,11 @@
 import { isWithin } from '../../base/absolute-path.ts';
 import { base64FromBytes, bytesFromBase64 } from '../../base/base64.ts';
 import type { SentEntry } from '../../model/data/sent-files.ts';
-import { packTexts } from '../../os/packed-files.ts';
+import { hasList, joinParts, packTexts } from '../../os/packed-files.ts';
 import { sha256Of } from '../../os/paths/project-entries.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { type Files, inParts } from './copies.ts';
+import { AppError } from '../../base/app-error.ts';
 
 type Texts = Map<string, Uint8Array>;
 
@@ -52,7 +53,13 @@ export function withTyped(
     ),
   );
   if (changed.size === 0) return before;
-  const base = changed.has('') ? undefined : Buffer.concat(before.parts.map(bytesFromBase64));
+  if (hasList(before.parts[0] ?? '') && !changed.has(''))
+    throw new AppError({
+      code: 'CLI_REMOTE_MOUNT',
+      message: `${path} is too large for the editor to change a file in it`,
+      hint: "make this change in the project's directory or in its repository",
+    });
+  const base = changed.has('') ? undefined : joinParts(before.parts);
   return inParts(packTexts(changed, base));
 }
 

@@ -2,7 +2,7 @@ import { isWithin } from '../../base/absolute-path.ts';
 import { base64FromBytes } from '../../base/base64.ts';
 import { limits } from '../../base/limits.ts';
 import { pathsOf } from '../../model/data/mount-kinds.ts';
-import { filledPathOf } from '../../model/data/sent-files.ts';
+import { filledPathOf } from '../../model/data/file-keys.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { Project } from '../../model/project.ts';
 import {
@@ -15,10 +15,11 @@ import { replicasIn } from '../../model/services/service-kinds.ts';
 import type { Provided } from '../../spec/input.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
+import type { Prepared } from '../prepare.ts';
 
 /** Adds what the project was loaded from to its deployment, so that the revision is complete. */
 export async function* withSource(
-  deployment: Deployment,
+  { deployment, notes }: Pick<Prepared, 'deployment' | 'notes'>,
   loaded: LoadedProject,
   isStack: boolean,
 ): Reporting<Deployment> {
@@ -36,6 +37,8 @@ export async function* withSource(
   const loadedFrom: RevisionSource = {
     workingDir,
     ...(checkoutDir === undefined ? {} : { checkoutDir }),
+    ...(deployment.isRemote === true && { isRemote: true }),
+    ...notes,
     configFiles,
     profiles: [...new Set(found.profiles)].filter((one) => one !== ''),
     isStack,
@@ -66,10 +69,17 @@ export async function* withSource(
     };
     return deployment;
   }
-  const copies = hasPaths(files.project)
-    ? (await import('./mounted-copies.ts')).copiesOf(deployment, source.revision, leftChars)
-    : {};
-  return { ...deployment, loadedFrom: { ...loadedFrom, files: kept, copies } };
+  if (!hasPaths(files.project)) return { ...deployment, loadedFrom: { ...loadedFrom, files: kept } };
+  const { copiesOf, digestsInPlace } = await import('./mounted-copies.ts');
+  const copies = copiesOf(deployment, source.revision, leftChars);
+  const inPlace =
+    source.revision === undefined
+      ? await digestsInPlace(deployment, source.env)
+      : source.revision.source.inPlace;
+  return {
+    ...deployment,
+    loadedFrom: { ...loadedFrom, files: kept, copies, ...(inPlace && { inPlace }) },
+  };
 }
 
 /** Projects that only have volumes don't load the code for paths. */

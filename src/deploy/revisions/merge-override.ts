@@ -13,6 +13,7 @@ import { mountsOf } from '../mounts/project-mounts.ts';
 import { fromRevision } from './from-revision.ts';
 import { loadGenerating } from './generated-variables.ts';
 import { withSource } from './keep-source.ts';
+import { deliveredAgain } from '../mounts/shared-below.ts';
 
 export type MergeJob = {
   readonly projectName: string;
@@ -35,9 +36,12 @@ export async function withOverride(job: MergeJob, client: Client<unknown>): Prom
   const loading = { ...options, isStack, contents: { withDependencies: !options.noDeps } };
   const loaded = await lastOf(loadGenerating(source, loading, { client, isTrial: isDryRun }));
   requireComplete(sent, loaded.deployment);
-  const { project } = isStack ? asStack(loaded.deployment.project) : loaded.deployment;
-  const merged = { ...sent, ...loaded.deployment, project: withStoredRecipes(withBuiltNames(project)) };
-  return lastOf(withSource(await withBuiltImageIds(merged, { client }), loaded, isStack));
+  const { deployment, notes } = deliveredAgain(loaded, sent.files ?? {});
+  const { project } = isStack ? asStack(deployment.project) : deployment;
+  const merged = { ...sent, ...deployment, project: withStoredRecipes(withBuiltNames(project)) };
+  return lastOf(
+    withSource({ deployment: await withBuiltImageIds(merged, { client }), notes }, loaded, isStack),
+  );
 }
 
 function asRevision({

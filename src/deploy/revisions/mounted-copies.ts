@@ -2,9 +2,13 @@ import { base64FromBytes } from '../../base/base64.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { RevisionSource } from '../../model/revisions/revision-source.ts';
 import { packFiles } from '../../os/packed-files.ts';
-import { mountsOf } from '../mounts/project-mounts.ts';
-import { sourcesOf } from '../../model/data/mount-kinds.ts';
+import { isOfProject, mountsOf } from '../mounts/project-mounts.ts';
+import { isNameOfFile, sourcesOf } from '../../model/data/mount-kinds.ts';
 import type { OpenedRevision } from '../../model/revisions/stored-revision.ts';
+import { join } from 'node:path';
+import { keysOfPath } from '../../model/data/file-keys.ts';
+import { trackedNames } from '../../os/paths/project-entries.ts';
+import { entriesAt } from '../mounts/sending.ts';
 
 /** All copies together, uncompressed. More would slow down every `up` on a laptop. */
 const bytesMax = 512 * 1024;
@@ -39,4 +43,34 @@ function copyOf(path: string, leftBytes: number): RevisionSource['copies'][strin
     // The container may be able to read what the caller can't.
     return undefined;
   }
+}
+
+/** A larger directory is left out, for the same reason. */
+const inPlaceLimits = { bytesMax: 2 * 1024 * 1024, entriesMax: 200 };
+
+/** Path → digest, for the code that containers mount where it is, so that a rollback can name what differs. */
+export async function digestsInPlace(
+  deployment: Deployment,
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<Record<string, string> | undefined> {
+  const { files = {}, isRemote } = deployment;
+  const mounts = isRemote === true ? [] : mountsOf(deployment).filter(isOfProject);
+  const digests = new Map<string, string>();
+  for (const path of sourcesOf(mounts, 'source', 'project-data').filter((one) =>
+    keysOfPath(one).every((key) => !(key in files)),
+  )) {
+    const isCode =
+      mounts.some((one) => one.source === path && one.kind === 'source') || isNameOfFile(path);
+    const tracked = isCode ? null : await trackedNames(path, env);
+    if (tracked?.size === 0) continue;
+    const entries = entriesAt(path, () => 'tracked', {
+      isWanted: (name) => tracked?.has(name) !== false,
+      most: inPlaceLimits,
+    });
+    for (const { kind, name, digest } of entries ?? [])
+      if (kind === 'file') digests.set(join(path, name), digest);
+  }
+  return digests.size === 0
+    ? undefined
+    : Object.fromEntries([...digests].slice(0, inPlaceLimits.entriesMax));
 }

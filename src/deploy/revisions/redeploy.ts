@@ -3,7 +3,7 @@ import type { Client } from '../../api/client.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { sourceKind } from '../../dockerfile/source-kind.ts';
 import { sourcesOf } from '../../model/data/mount-kinds.ts';
-import { fillKey } from '../../model/data/sent-files.ts';
+import { fillKey, seedKey } from '../../model/data/file-keys.ts';
 import type { DeploymentOptions } from '../../model/deployment.ts';
 import type { Build, Service } from '../../model/project.ts';
 import { imageNameOf } from '../../model/services/names.ts';
@@ -13,13 +13,14 @@ import { isToBuild } from '../images.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { isDeployer } from '../other-nodes.ts';
 import { hasError, invalidProject, withSources } from '../project-error.ts';
-import { type Files, packPaths } from '../mounts/copies.ts';
-import { mountsOf } from '../mounts/project-mounts.ts';
+import { type Files, Packer } from '../mounts/copies.ts';
+import { allMountsOf, mountsOf, partlyWritten } from '../mounts/project-mounts.ts';
 import { isEdited, withTyped } from '../mounts/typed-files.ts';
 import { buildsOf } from './keep-source.ts';
+import type { Delivery } from '../mounts/delivery.ts';
+import { deliveredAgain } from '../mounts/shared-below.ts';
 
-export type Redeployed = {
-  readonly files: Files;
+export type Redeployed = Pick<Delivery, 'deployment' | 'files' | 'notes'> & {
   /** The services that keep the image that they have. */
   readonly kept: readonly string[];
   /** Those whose `build` has changed. */
@@ -51,15 +52,16 @@ export async function* redeployed(loaded: LoadedProject, options: Options): Repo
   ];
   if (hasError(all)) throw invalidProject(all, loaded.files.reader);
   if (all.length > 0) yield { kind: 'diagnostics', ...withSources(all, loaded.files.reader) };
-  const fromDisk = packPaths(
-    hasDirectory && unknown.length > 0 && (await options.isPacked()) ? unknown : [],
-  );
-  for (const [path, reason] of fromDisk.unsent)
-    yield {
-      kind: 'warning',
-      message: `${path} stays on this node, with the services that mount it: ${reason}`,
-    };
-  return { files: { ...known, ...fromDisk.files }, changed, kept };
+  const fromDisk = new Packer({ mayList: false });
+  for (const path of hasDirectory && unknown.length > 0 && (await options.isPacked()) ? unknown : []) {
+    const reason = pathExistsSync(path) ? fromDisk.addCopy(path) : undefined;
+    if (reason !== undefined)
+      yield {
+        kind: 'warning',
+        message: `${path} stays on this node, with the services that mount it: ${reason}`,
+      };
+  }
+  return { ...deliveredAgain(loaded, known), files: { ...known, ...fromDisk.files }, changed, kept };
 }
 
 /** `unknown`: the paths that are only read, and that neither the revision nor the editor has. */
@@ -68,13 +70,16 @@ async function knownFiles(
   { client, isConfined }: Options,
 ): Promise<{ readonly files: Files; readonly unknown: readonly string[] }> {
   const { revision } = loaded.source;
-  const mounts = mountsOf(loaded.deployment);
+  const { services } = loaded.deployment.project;
+  const all = allMountsOf(loaded);
+  const mounts = all.filter((one) => Object.hasOwn(services, one.serviceName));
   const sources = sourcesOf(mounts, 'source');
+  const shared = revision?.source.sharesWrites === true ? [...partlyWritten(all).values()].flat() : [];
   const files: Record<string, Files[string]> = {};
   const unknown: string[] = [];
-  for (const path of sourcesOf(mounts, 'source', 'project-data')) {
+  for (const path of new Set([...sourcesOf(mounts, 'source', 'project-data'), ...shared])) {
     const [mounted, copy] = [revision?.mounted[path], revision?.source.copies[path]];
-    // Up to version 0.4.0, a path got a copy although a service wrote to a directory above or below it.
+    // A read-only path keeps its copy, although a service writes to a directory above or below it.
     const isCopied =
       sources.includes(path) ||
       (mounted !== undefined && mounts.every((one) => one.source !== path || !one.isWritable));
@@ -90,6 +95,9 @@ async function knownFiles(
         : null;
     const after =
       onDisk === 'unedited' ? undefined : withTyped(loaded, path, before ?? onDisk ?? undefined);
+    // A seed describes the very files that it came with.
+    const seed = after === before && !isCopied ? revision?.mounted[seedKey(path)] : undefined;
+    if (seed !== undefined) files[seedKey(path)] = seed;
     if (after !== undefined) files[isCopied ? path : fillKey(path)] = after;
     else if (isCopied && revision?.inPlace.includes(path) !== true) unknown.push(path);
   }
@@ -105,7 +113,9 @@ function filesOnDisk(
   const found = statFileSync(path);
   if (found === null || (found.isDirectory && listDirSync(path).length === 0)) return null;
   if (!isEdited(loaded, path)) return 'unedited';
-  return isCopied ? (packPaths([path]).files[path] ?? null) : null;
+  const packer = new Packer({ mayList: false });
+  if (isCopied) packer.addCopy(path);
+  return packer.files[path] ?? null;
 }
 
 function missingMounts(

@@ -6,7 +6,7 @@ import { limits } from '../../base/limits.ts';
 import { decodeSaved } from '../../base/saved-text.ts';
 import { overridePath } from '../../model/revisions/override.ts';
 import type { OpenedRevision, StoredRevision } from '../../model/revisions/stored-revision.ts';
-import { filledPathOf } from '../../model/data/sent-files.ts';
+import { filledPathOf, isSeedKey } from '../../model/data/file-keys.ts';
 import { dotenvText } from '../../model/revisions/variables.ts';
 import {
   ensureDir,
@@ -17,7 +17,7 @@ import {
   setMode,
   writeFileWhole,
 } from '../../os/files.ts';
-import { unpackedPath, unpackFiles } from '../../os/packed-files.ts';
+import { hasList, unpackedPath, unpackFiles } from '../../os/packed-files.ts';
 import { opened } from './from-revision.ts';
 
 export type WrittenProject = {
@@ -100,12 +100,16 @@ function layOut(
     (path) =>
       isWithin(workingDir, path) && !Object.hasOwn(source.copies, path) && !Object.hasOwn(mounted, path),
   );
+  const large = Object.entries(source.packed).filter(
+    ([key]) => !isSeedKey(key) && hasList(mounted[key]?.parts[0] ?? ''),
+  );
   return {
     files,
     flags: isApart ? ['--env-file', 'revision.env', '--project-directory', '.'] : [],
     warnings: [
       ...lacks.map((one) => `the revision lacks ${one}`),
       ...absent.map((path) => `the revision has no copy of ${path}, which stays where it is`),
+      ...large.map(([key]) => `${filledPathOf(key) ?? key} is too large to be written out`),
       ...Object.keys(source.builds).map(
         (name) =>
           `the revision has no build context for service ${name}; you only need that to build its image again`,
@@ -124,10 +128,9 @@ async function unpackMounted({ source, mounted }: OpenedRevision, dir: string): 
     ([path, { digest, archive }]) => [path, { digest, parts: [archive] }] as const,
   );
   const all = new Map(
-    [...copies, ...Object.entries(mounted)].map(([key, one]) => [
-      resolve('/', filledPathOf(key) ?? key),
-      one,
-    ]),
+    [...copies, ...Object.entries(mounted).filter(([, one]) => !hasList(one.parts[0] ?? ''))].map(
+      ([key, one]) => [resolve('/', filledPathOf(key) ?? key), one],
+    ),
   );
   const paths = [...all.keys()].filter((path) => isWithin(source.workingDir, path));
   for (const [path, { digest, parts }] of all) {

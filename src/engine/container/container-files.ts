@@ -85,6 +85,21 @@ export async function* packContainer(
   }
 }
 
+export async function userOfContainer(
+  context: EngineContext,
+  container: ManagedContainer,
+): Promise<{ readonly uid: number; readonly gid: number }> {
+  if ((container.spec.user ?? container.state.image.config.user) === '') return { uid: 0, gid: 0 };
+  const path = await context.rootfs.mount(container.id, rootfsOf(container));
+  const fd = fdFiles.openDir(path);
+  try {
+    const [uid = 0, gid = 0] = userOf(container, { fd, path }).split(':').map(Number);
+    return { uid, gid };
+  } finally {
+    closeFd(fd);
+  }
+}
+
 function kindOf(kind: string): PathFacts['kind'] {
   return kind === 'dir' || kind === 'file' || kind === 'symlink' ? kind : 'other';
 }

@@ -12,7 +12,7 @@ import { ownRecords } from '../logs/log-format.ts';
 import { readLogs } from '../logs/log-reader.ts';
 import { adopt } from './adopt.ts';
 import { attachToContainer } from './attach.ts';
-import { openContainerFiles, packContainer } from './container-files.ts';
+import { openContainerFiles, packContainer, userOfContainer } from './container-files.ts';
 import { ContainerRuns } from './container-runs.ts';
 import { checkContainerName, createContainer, restoreSecrets } from './create.ts';
 import type { EngineContext } from './engine-context.ts';
@@ -200,6 +200,9 @@ export class NodeContainers implements Containers {
     );
 
   readonly pack: Containers['pack'] = (id) => packContainer(this.#context, this.#need(id));
+
+  readonly user: Containers['user'] = (id) =>
+    this.#locked(id, () => userOfContainer(this.#context, this.#need(id)));
 
   readonly attach: Containers['attach'] = (id) =>
     attachToContainer(this.#context, this.#need(id), (done) => this.#runs.onEnd(id, done));

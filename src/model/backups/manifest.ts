@@ -67,6 +67,8 @@ export const manifest = object({
       snapshot: optional(snapshot),
     }),
   ),
+  /** The contents of the project's files that are too large for the store. */
+  contents: optional(snapshot),
   /** By set. */
   variables: mapOf(variables),
   /** The text of the application's override file. */

@@ -43,7 +43,7 @@ export type LoneKind = Extract<MountKind, 'volume' | 'host' | 'everywhere' | 'te
 
 export type ProjectDirs = {
   readonly workingDir: string;
-  /** The top of a pushed commit, if the compose file lies below it. */
+  /** The top of its repository, if the compose file lies below it. */
   readonly checkoutDir?: string | undefined;
 };
 
@@ -58,16 +58,20 @@ const volatileTrees: readonly string[] = ['/run', '/var/run', '/dev'];
 const removableDisks = '/run/media';
 
 /**
- * The mounts of all services, in the order of the file. `projectDir`: see `projectDirOf`; empty if there is none.
+ * The mounts of all services, in the order of the file. `projectDir`: see `projectDirOf` and `projectDirsOf`.
  * Bound: O(mounts × the depth of their paths).
  */
-export function readMounts({ services }: Pick<Project, 'services'>, projectDir: string): ReadMount[] {
-  const isInProject = (path: string): boolean => projectDir !== '' && isWithin(projectDir, path);
+export function readMounts(
+  { services }: Pick<Project, 'services'>,
+  projectDir: string | readonly string[],
+): ReadMount[] {
+  const dirs = [projectDir].flat().filter((one) => one !== '');
+  const isInProject = (path: string): boolean => dirs.some((one) => isWithin(one, path));
   const mounts = Object.entries(services).flatMap(([serviceName, { volumes = [] }]) =>
     volumes.map((mount, index) => {
       const read = readAlone(mount);
       // A project may itself lie in a directory of the system, such as /etc/docker/shop or /run/shop.
-      const isOwn = read.kind === 'host' && read.source !== projectDir && isInProject(read.source);
+      const isOwn = read.kind === 'host' && !dirs.includes(read.source) && isInProject(read.source);
       return { serviceName, index, ...read, kind: isOwn ? 'path' : read.kind } as const;
     }),
   );
@@ -88,6 +92,11 @@ export function readMounts({ services }: Pick<Project, 'services'>, projectDir: 
 /** In: a deployment, a revision or an application. */
 export function projectDirOf({ workingDir, checkoutDir }: ProjectDirs): string {
   return checkoutDir ?? workingDir;
+}
+
+/** Adds the own directory, which has the new paths of an application that began in another directory. */
+export function projectDirsOf(dirs: ProjectDirs & { readonly ownDir?: string | undefined }): string[] {
+  return [projectDirOf(dirs), dirs.ownDir ?? ''].filter((one) => one !== '');
 }
 
 /** The distinct sources of the mounts of these kinds, sorted. */

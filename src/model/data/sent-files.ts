@@ -1,3 +1,4 @@
+import { withParents } from '../../base/absolute-path.ts';
 import {
   flag,
   integer,
@@ -31,8 +32,12 @@ export const sentEntry = named(
     mode: integer,
     uid: integer,
     gid: integer,
-    /** tracked: it is under version control. forced: the user has named it. */
-    claim: oneOf('untracked', 'tracked', 'forced'),
+    /**
+     * tracked: it is under version control. unversioned: the project has no version control. untracked: only a path
+     * that has nothing gets it. withheld: it is never sent, and what the node has there stays. forced: the user has
+     * named it.
+     */
+    claim: oneOf('untracked', 'tracked', 'forced', 'unversioned', 'withheld'),
     content: optional(text),
   }),
 );
@@ -41,20 +46,44 @@ export type SendResult = ValueOf<typeof sendResult>;
 export const sendResult = named(
   'SendResult',
   'What sending does to a path of a node, by the names of its entries. `differing`: the node keeps its own version.',
-  object({ wasEmpty: flag, written: listOf(text), removed: listOf(text), differing: listOf(text) }),
+  object({
+    wasEmpty: flag,
+    written: listOf(text),
+    removed: listOf(text),
+    differing: listOf(text),
+    /** The time of the first write, by the clock of the node's file system. */
+    writtenMs: optional(integer),
+  }),
 );
 
-/** What a node remembers of an entry that it got. `isUnfinished`: writing it has begun. */
+/** What a node remembers of an entry that it got. Times are those of its file system. */
 export type Receipt = {
   readonly digest: string;
+  /** It is removed from the node when the project no longer has it. */
   readonly isTracked: boolean;
+  /** Writing it has begun. */
   readonly isUnfinished?: boolean;
-  /** What it got before, newest first. `volume put-back` can bring such a file back, which is no container's work. */
+  /** The project no longer has it. Older data may bring it back, and it is removed again then. */
+  readonly isRemoved?: boolean;
+  /** What it got before, newest first. Older data can bring such a file back, which is no container's work. */
   readonly earlier?: readonly string[];
+  readonly isExecutable?: boolean;
+  /** When it first got an entry of this name, and when it got this content. */
+  readonly sinceMs?: number;
+  readonly writtenMs?: number;
 };
 
-/** The digest of an entry on the node, as `digestOf` makes it; null if it has none of that name. */
-export type DigestOnNode = (name: string) => string | null;
+/** What a path on a node has. Names are relative to that path. */
+export type PathOnNode = {
+  readonly receipts: ReadonlyMap<string, Receipt>;
+  /** The digest is that of `digestOf`. null: there is no entry of that name. */
+  readonly entry: (name: string) => { readonly digest: string; readonly isExecutable: boolean } | null;
+  /** When an entry was last changed; if it is missing, when the nearest directory above it was. */
+  readonly changedMs: (name: string) => number;
+  readonly isEmpty: boolean;
+  /** Whether containers have added no entry. */
+  readonly isUntouched: () => boolean;
+};
 
 /** Files that keep an empty directory in Git, and what an empty file system has. */
 export const placeholders: ReadonlySet<string> = new Set([
@@ -64,12 +93,30 @@ export const placeholders: ReadonlySet<string> = new Set([
   'lost+found',
 ]);
 
-/** A database refuses a new directory that has a `.gitkeep`. */
+/** Leaves out the placeholders of mounted directories that have nothing else: a database refuses a `.gitkeep`. */
 export function withoutPlaceholders<Entry extends Pick<SentEntry, 'name'>>(
   entries: readonly Entry[],
+  mounted: readonly string[] = [''],
 ): readonly Entry[] {
-  const isPlain = entries.every(({ name }) => name === '' || placeholders.has(name));
-  return isPlain ? entries.slice(0, 1) : entries;
+  return mounted.reduce((left, dir) => {
+    const prefix = dir === '' ? '' : `${dir}/`;
+    const isInside = ({ name }: Entry): boolean => name !== dir && name.startsWith(prefix);
+    const isPlain = left
+      .filter(isInside)
+      .every(({ name }) => placeholders.has(name.slice(prefix.length)));
+    return isPlain ? left.filter((one) => !isInside(one)) : left;
+  }, entries);
+}
+
+export function isExecutable({ kind, mode }: Pick<SentEntry, 'kind' | 'mode'>): boolean {
+  return kind === 'file' && (mode & 0o100) !== 0;
+}
+
+/** Whether the entries are more than an empty directory. */
+export function hasFiles(entries: readonly SentEntry[]): boolean {
+  return entries.some(
+    ({ kind, name, claim }) => claim !== 'withheld' && (kind !== 'dir' || name !== ''),
+  );
 }
 
 export function digestOf({ kind, digest }: Pick<SentEntry, 'kind' | 'digest'>): string {
@@ -77,47 +124,68 @@ export function digestOf({ kind, digest }: Pick<SentEntry, 'kind' | 'digest'>): 
 }
 
 /**
- * In: the project's entries, parents first; the node's receipts for the same path, by name; and whether the node has
- * nothing there. `isComplete`: the project has no other entries under version control.
+ * Decides which entries a node gets and loses. In: the project's entries, parents first. `isComplete`: the project has
+ * no other entries under version control.
  */
 export function decideSending(
   entries: readonly SentEntry[],
-  node: {
-    readonly receipts: ReadonlyMap<string, Receipt>;
-    readonly digestOf: DigestOnNode;
-    readonly isEmpty: boolean;
-  },
+  node: PathOnNode,
   isComplete: boolean,
 ): SendResult {
-  const written: string[] = [];
-  const differing: string[] = [];
-  for (const entry of entries) {
-    const wanted = digestOf(entry);
-    const present = node.digestOf(entry.name);
-    const receipt = node.receipts.get(entry.name);
-    if (present === wanted) continue;
-    const isOutdated = receipt?.digest !== wanted && receipt?.earlier?.includes(present ?? '') === true;
-    const isAsSent = present === (receipt?.digest ?? null) || isOutdated;
-    const isDue = node.isEmpty || receipt?.isUnfinished === true || entry.claim === 'forced';
-    if (isDue || (entry.claim === 'tracked' && isAsSent)) written.push(entry.name);
-    // What only a container has changed is no news.
-    else if (receipt?.digest !== wanted && entry.kind !== 'dir') differing.push(entry.name);
-  }
+  const verdicts = Map.groupBy(entries, (one) => verdictOn(one, node));
+  const namesOf = (verdict: Verdict): string[] => (verdicts.get(verdict) ?? []).map((one) => one.name);
   const names = new Set(entries.map((one) => one.name));
+  const withheld = new Set(entries.flatMap((one) => (one.claim === 'withheld' ? one.name : [])));
   const removed = [...(isComplete ? node.receipts : [])]
-    .filter(([name, one]) => one.isTracked && !names.has(name) && node.digestOf(name) === one.digest)
+    .filter(([name, one]) => one.isTracked && !names.has(name))
+    .filter(([name]) => !withParents(name).some((one) => withheld.has(one)))
+    .filter(([name, one]) => node.entry(name) !== null && isAsSent(name, one, node))
     .map(([name]) => name);
-  return { wasEmpty: node.isEmpty, written, removed: removed.sort().reverse(), differing };
+  return {
+    wasEmpty: node.isEmpty,
+    written: namesOf('write'),
+    removed: removed.sort().reverse(),
+    differing: namesOf('differs'),
+  };
 }
 
-const fillSuffix = '#fill';
+type Verdict = 'write' | 'differs' | 'leave';
 
-/** The key in `Deployment.files` of the files that fill a path, instead of being mounted in its place. */
-export function fillKey(path: string): string {
-  return `${path}${fillSuffix}`;
+function verdictOn(entry: SentEntry, node: PathOnNode): Verdict {
+  const { name, kind, claim } = entry;
+  if (claim === 'withheld') return 'leave';
+  const [wanted, present, receipt] = [digestOf(entry), node.entry(name), node.receipts.get(name)];
+  if (present?.digest === wanted)
+    return needsMode(entry, present.isExecutable, receipt) ? 'write' : 'leave';
+  if (node.isEmpty || receipt?.isUnfinished === true || claim === 'forced') return 'write';
+  // A project that lacks a mounted file lists a directory in its place.
+  if (name === '' && kind === 'dir') return 'leave';
+  const isNew = receipt === undefined || (receipt.isRemoved === true && present === null);
+  const isFollowed = claim === 'tracked' || (claim === 'unversioned' && (!isNew || node.isUntouched()));
+  const isOutdated =
+    receipt?.digest !== wanted && receipt?.earlier?.includes(present?.digest ?? '') === true;
+  if (isFollowed && (isNew ? present === null : isOutdated || isAsSent(name, receipt, node)))
+    return 'write';
+  // What only a container has changed is no news.
+  return kind !== 'dir' && (isNew || receipt.digest !== wanted) ? 'differs' : 'leave';
 }
 
-/** null: the files with this key are mounted. */
-export function filledPathOf(key: string): string | null {
-  return key.endsWith(fillSuffix) ? key.slice(0, -fillSuffix.length) : null;
+/**
+ * Whether no container has changed or deleted an entry since the node got it. A promotion or a restore may have brought
+ * back older data, whose times are from before the entry was written.
+ */
+function isAsSent(name: string, receipt: Receipt, node: PathOnNode): boolean {
+  const present = node.entry(name);
+  if (present === null) return node.changedMs(name) < (receipt.sinceMs ?? 0);
+  if (present.digest === receipt.digest) return true;
+  return (
+    receipt.earlier?.includes(present.digest) === true &&
+    node.changedMs(name) < (receipt.writtenMs ?? Infinity)
+  );
+}
+
+/** A changed x bit is a change. One that a container or an admin has set stays. */
+function needsMode(entry: SentEntry, isSet: boolean, receipt: Receipt | undefined): boolean {
+  if (isExecutable(entry) === isSet || entry.claim === 'untracked') return false;
+  return entry.claim === 'forced' || (receipt?.isExecutable ?? false) === isSet;
 }

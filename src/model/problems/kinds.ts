@@ -50,6 +50,7 @@ export const problemKinds = [
   'volume-emptied',
   'release-failed',
   'settings-not-applied',
+  'files-outdated',
   'git-paused',
   'git-unreachable',
   'git-run-failed',

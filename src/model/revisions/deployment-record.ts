@@ -22,6 +22,8 @@ export type DeploymentRecord = {
   readonly restores?: number;
   /** A restore or an import has deployed it: `snapshot 4f2a9c01 of 2026-03-01T02:30:00Z`, or `Docker`. */
   readonly restoredFrom?: string;
+  /** See `RevisionSource`. */
+  readonly undelivered?: readonly string[];
   /** Nobody has deployed it: the store was behind these nodes, and has adopted what they ran. By hostname. */
   readonly adoptedFrom?: readonly string[];
   readonly failedService?: string;

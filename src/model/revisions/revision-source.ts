@@ -23,6 +23,8 @@ export const revisionSource = named(
   object({
     workingDir: text,
     checkoutDir: optional(text),
+    /** The directory is on another machine. */
+    isRemote: optional(flag),
     configFiles: listOf(text),
     profiles: listOf(text),
     isStack: flag,
@@ -38,6 +40,12 @@ export const revisionSource = named(
     packed: texts,
     /** Small files that a single node mounts where they are, each as a compressed archive in base64. */
     copies: mapOf(object({ digest: text, archive: text })),
+    /** Path → digest, for the files under version control in writable paths that a shell on the server mounts. */
+    inPlace: optional(texts),
+    /** The written paths below a copy are mounted into it. */
+    sharesWrites: optional(flag),
+    /** The mounted paths whose files could not be delivered, so that the nodes have kept older ones. */
+    undelivered: optional(listOf(text)),
     given: texts,
     /** What the application's variables with these names were then. A variable that is set later replaces `given`. */
     shadowed: texts,

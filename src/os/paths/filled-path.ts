@@ -1,4 +1,5 @@
 import {
+  chmodSync,
   closeSync,
   fchmodSync,
   fchownSync,
@@ -6,11 +7,13 @@ import {
   lstatSync,
   openSync,
   readdirSync,
-  readFileSync,
   readlinkSync,
+  readSync,
+  type Stats,
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { limits } from '../../base/limits.ts';
 import {
   makeDirAt,
   makeSymlinkAt,
@@ -23,10 +26,16 @@ import {
 } from '../fd-ops.ts';
 import { errorName } from '../libc.ts';
 import { openHostPath } from './own-dir.ts';
-import { type ProjectEntry, sha256Of } from './project-entries.ts';
+import { type ProjectEntry, sha256OfFile } from './project-entries.ts';
 
-/** Larger files can't have been sent, so they are not read. */
-const readBytesMax = 64 * 1024 * 1024;
+/** `digest` reads a file. A socket, a device and a file that is too large to have been sent have none. */
+export type FoundEntry = Pick<ProjectEntry, 'kind' | 'mode' | 'uid' | 'gid'> & {
+  readonly modifiedMs: number;
+  readonly digest: () => string;
+};
+
+/** The bytes of a file, or the path of a file that has them. */
+export type Content = Uint8Array | string;
 
 /**
  * A mounted path of the host that gets files of a project while containers may change it. No link in it is followed.
@@ -39,35 +48,43 @@ export class FilledPath {
     this.#path = path;
   }
 
-  /** null: there is no such entry. A socket, a device and a large file have no digest. */
-  entry(name: string): Pick<ProjectEntry, 'kind' | 'digest'> | null {
-    return this.#using(name, (fd) => {
-      const facts = fstatSync(fd);
-      if (facts.isDirectory()) return { kind: 'dir', digest: '' };
-      if (facts.isSymbolicLink())
-        return {
-          kind: 'link',
-          digest: this.#inParent(name, (dir, own) => readlinkSync(at(dir, own))) ?? '',
-        };
-      const isRead = facts.isFile() && facts.size <= readBytesMax;
-      return { kind: 'file', digest: isRead ? sha256Of(readFileSync(at(fd))) : '' };
-    });
+  /** null: there is no such entry. */
+  entry(name: string): FoundEntry | null {
+    const facts = this.#using(name, (fd) => fstatSync(fd));
+    if (facts === null) return null;
+    const kind = facts.isDirectory() ? 'dir' : facts.isSymbolicLink() ? 'link' : 'file';
+    const digest = (): string | null =>
+      kind === 'link'
+        ? this.#inParent(name, (dir, own) => readlinkSync(at(dir, own)))
+        : this.#using(name, (fd) => (isReadable(fstatSync(fd)) ? sha256OfFile(at(fd)) : ''));
+    const { mode, uid, gid, mtimeMs } = facts;
+    return { kind, mode, uid, gid, modifiedMs: Math.floor(mtimeMs), digest: () => digest() ?? '' };
   }
 
-  /** The names in the path itself; null unless it is a directory. */
-  names(): string[] | null {
-    return this.#using('', (fd) => (fstatSync(fd).isDirectory() ? readdirSync(at(fd)) : null));
+  /** The names in a directory; null for anything else. */
+  names(name: string = ''): string[] | null {
+    return this.#using(name, (fd) => (fstatSync(fd).isDirectory() ? readdirSync(at(fd)) : null));
+  }
+
+  /** Sets the x bits of a file for those who may read it, or clears them. */
+  setExecutable(name: string, isExecutable: boolean): void {
+    this.#using(name, (fd) => {
+      const facts = fstatSync(fd);
+      const mode = facts.mode & 0o777;
+      if (facts.isFile())
+        chmodSync(at(fd), isExecutable ? mode | 0o100 | ((mode & 0o044) >> 2) : mode & 0o666);
+    });
   }
 
   /**
    * A file that exists keeps its owner and its inode, because containers may mount that. Returns false if something
    * is in the way: a directory with entries, or a link or a file in place of a parent.
    */
-  write(entry: ProjectEntry, content: Uint8Array): boolean {
+  write(entry: ProjectEntry, content: Content): boolean {
     const isRewritten = this.#using(entry.name, (fd) => {
       const facts = fstatSync(fd);
       if (entry.kind !== 'file' || !facts.isFile()) return entry.kind === 'dir' && facts.isDirectory();
-      writeFileSync(at(fd), content);
+      using(openSync(at(fd), 'w'), (file) => writeContent(file, content));
       return true;
     });
     if (isRewritten === true) return true;
@@ -127,7 +144,7 @@ function openBelow(top: number, name: string): number | null {
   }
 }
 
-function create(dir: number, name: Buffer, entry: ProjectEntry, content: Uint8Array): true {
+function create(dir: number, name: Buffer, entry: ProjectEntry, content: Content): true {
   if (entry.kind === 'link') {
     makeSymlinkAt(Buffer.from(entry.digest), dir, name);
     return true;
@@ -138,16 +155,29 @@ function create(dir: number, name: Buffer, entry: ProjectEntry, content: Uint8Ar
       ? openFlags.readOnly | openFlags.directory
       : openFlags.writeOnly | openFlags.create | openFlags.exclusive;
   using(openAt(dir, name, flags, 0o600), (fd) => {
-    if (entry.kind === 'file') writeFileSync(fd, content);
+    if (entry.kind === 'file') writeContent(fd, content);
     try {
       fchownSync(fd, entry.uid, entry.gid);
     } catch (error) {
       // A daemon without root only has some IDs.
       if (!['EINVAL', 'EPERM'].includes(errorName(error) ?? '')) throw error;
     }
-    fchmodSync(fd, entry.mode & 0o777);
+    fchmodSync(fd, entry.mode & (entry.kind === 'dir' ? 0o3777 : 0o777));
   });
   return true;
+}
+
+function writeContent(fd: number, content: Content): void {
+  if (typeof content !== 'string') return writeFileSync(fd, content);
+  const piece = Buffer.allocUnsafe(256 * 1024);
+  using(openSync(content, 'r'), (source) => {
+    for (let count = 1; count > 0;)
+      writeFileSync(fd, piece.subarray(0, (count = readSync(source, piece))));
+  });
+}
+
+function isReadable(facts: Stats): boolean {
+  return facts.isFile() && facts.size <= limits.listedFilesBytesMax;
 }
 
 function at(fd: number, name: string = ''): string {

@@ -1,6 +1,15 @@
 import { createHash } from 'node:crypto';
-import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import {
+  closeSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readlinkSync,
+  readSync,
+  realpathSync,
+  statSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { withParents } from '../../base/absolute-path.ts';
 import { run } from '../spawn.ts';
 import { pathExistsSync, statFileSync } from '../sync-files.ts';
@@ -21,10 +30,32 @@ export type ProjectEntry = {
 export type ListLimits = { readonly bytesMax: number; readonly entriesMax: number };
 
 /**
- * A file, or a directory with all that is in it, parents first. Git's own files, sockets and devices are left out, and
- * so is what `isWanted` rejects. null: it exceeds the limits. Errors: those of the system, for unreadable files.
+ * A file, or a directory with all that is in it, in the order of an archive. Git's own files, sockets and devices are
+ * left out, and so is what `isWanted` rejects. null: it exceeds the limits, which is known before a file is read.
+ * Errors: those of the system, for unreadable files.
  */
 export function listEntries(
+  path: string,
+  most: ListLimits,
+  isWanted?: (name: string) => boolean,
+): ProjectEntry[] | null {
+  const entries = listWithoutReading(path, most, isWanted);
+  return (
+    entries?.map((one) =>
+      one.kind === 'file' ? { ...one, digest: sha256OfFile(join(path, one.name)) } : one,
+    ) ?? null
+  );
+}
+
+export function fitsLimits(
+  path: string,
+  most: ListLimits,
+  isWanted?: (name: string) => boolean,
+): boolean {
+  return listWithoutReading(path, most, isWanted) !== null;
+}
+
+function listWithoutReading(
   path: string,
   { bytesMax, entriesMax }: ListLimits,
   isWanted: (name: string) => boolean = () => true,
@@ -34,20 +65,39 @@ export function listEntries(
   const entries: ProjectEntry[] = [];
   let leftBytes = bytesMax;
   const names = [''];
-  for (const name of names) {
+  for (let name = names.pop(); name !== undefined; name = names.pop()) {
     const whole = join(top, name);
     const facts = lstatSync(whole);
-    const common = { name, mode: facts.mode & 0o777, uid: facts.uid, gid: facts.gid };
+    const common = {
+      name,
+      mode: facts.mode & (facts.isDirectory() ? 0o3777 : 0o777),
+      uid: facts.uid,
+      gid: facts.gid,
+    };
     leftBytes -= facts.isFile() ? facts.size : 0;
-    if (leftBytes < 0 || names.length > entriesMax) return null;
-    if (facts.isFile()) entries.push({ ...common, kind: 'file', digest: sha256Of(readFileSync(whole)) });
+    if (leftBytes < 0 || entries.length + names.length >= entriesMax) return null;
+    if (facts.isFile()) entries.push({ ...common, kind: 'file', digest: '' });
     if (facts.isSymbolicLink()) entries.push({ ...common, kind: 'link', digest: readlinkSync(whole) });
     if (!facts.isDirectory()) continue;
     entries.push({ ...common, kind: 'dir', digest: '' });
-    for (const one of readdirSync(whole).sort())
+    for (const one of readdirSync(whole).sort().reverse())
       if (one !== '.git' && isWanted(join(name, one))) names.push(join(name, one));
   }
   return entries;
+}
+
+const readBuffer = Buffer.allocUnsafeSlow(1024 * 1024);
+
+export function sha256OfFile(path: string): string {
+  const hash = createHash('sha256');
+  const fd = openSync(path, 'r');
+  try {
+    for (let count = 1; count > 0;)
+      hash.update(readBuffer.subarray(0, (count = readSync(fd, readBuffer))));
+  } finally {
+    closeSync(fd);
+  }
+  return hash.digest('hex');
 }
 
 /** The owner and the mode of a file; null if the path is anything else. */
@@ -59,6 +109,8 @@ export function fileOwnership(path: string): Pick<ProjectEntry, 'mode' | 'uid' |
 export function sha256Of(content: Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');
 }
+
+export const emptyDigest: string = sha256Of(new Uint8Array());
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -72,16 +124,31 @@ export async function ignoredNames(path: string, env: Environment): Promise<Set<
   return new Set(await listWithGit(path, ['--others', '--ignored', '--exclude-standard'], env));
 }
 
+/** The top of the Git checkout that has this directory, as the caller spells it; null without one. */
+export async function checkoutOf(dir: string, env: Environment): Promise<string | null> {
+  const up = await askGit(dir, ['rev-parse', '--show-cdup'], env);
+  if (up === null) return null;
+  const top = resolve(dir, up.trim());
+  // Behind a link, `..` leads elsewhere for Git.
+  return realpathSync(top) === resolve(realpathSync(dir), up.trim()) ? top : dir;
+}
+
 /** Runs `git ls-files` for a path. If the path is a file, its name is empty. */
 async function listWithGit(path: string, flags: readonly string[], env: Environment): Promise<string[]> {
   if (statFileSync(path) === null) return [];
   const real = realpathSync(path);
   const isDir = statFileSync(real)?.isDirectory === true;
-  const { PATH = '/usr/bin:/bin', HOME = '' } = env;
-  const listed = await run(
-    ['git', '-c', 'core.fsmonitor=', '--literal-pathspecs', 'ls-files', '-z', ...flags, '--', real],
-    { cwd: isDir ? real : dirname(real), environment: { PATH, HOME }, outputBytesMax: 16 * 1024 * 1024 },
-  ).catch(() => null);
-  const files = listed?.code === 0 ? listed.stdout.split('\0').filter(Boolean) : [];
+  const args = ['--literal-pathspecs', 'ls-files', '-z', ...flags, '--', real];
+  const files = ((await askGit(isDir ? real : dirname(real), args, env)) ?? '')
+    .split('\0')
+    .filter(Boolean);
   return isDir ? files : files.map(() => '');
+}
+
+/** Returns the output; null if Git is missing or fails. */
+async function askGit(cwd: string, args: readonly string[], env: Environment): Promise<string | null> {
+  const { PATH = '/usr/bin:/bin', HOME = '' } = env;
+  const options = { cwd, environment: { PATH, HOME }, outputBytesMax: 16 * 1024 * 1024 };
+  const ran = await run(['git', '-c', 'core.fsmonitor=', ...args], options).catch(() => null);
+  return ran?.code === 0 ? ran.stdout : null;
 }

@@ -1,5 +1,11 @@
 import { planProject, updateService, upProject } from '../../../api/deploy.ts';
-import { compareProjectFiles, sendProjectFiles } from '../../../api/project-files.ts';
+import {
+  compareProjectFiles,
+  findMissingFileContents,
+  inspectFilePlacing,
+  sendProjectFiles,
+  uploadFileContents,
+} from '../../../api/project-files.ts';
 import * as projects from '../../../api/projects.ts';
 import * as revisions from '../../../api/revisions.ts';
 import { runService } from '../../../api/runs.ts';
@@ -39,6 +45,9 @@ export const projectRules: readonly Rule[] = [
   rule(runService, { check: checkDeployment }),
   ofProject(sendProjectFiles),
   ofProject(compareProjectFiles),
+  ofProject(inspectFilePlacing),
+  ofProject(findMissingFileContents),
+  ofProject(uploadFileContents),
   ofProject(updateService),
   ofProject(putService),
   ofProject(deleteService),

@@ -8,6 +8,7 @@ import type { Caller } from '../../caller.ts';
 import { defaultDirOf } from '../../confine/own-dir.ts';
 import type { ManagerContext } from '../../context.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
+import { pathsOf } from '../../../model/data/mount-kinds.ts';
 
 export type DeployingCaller = Caller & Pick<CheckOptions, 'logins'>;
 export type GivenDeployment = Deployment &
@@ -36,7 +37,7 @@ export async function accept(request: DeploymentRequest): Promise<DeploymentRequ
     request: { user: caller.user?.name, goal },
     ...(deployment.options.isAtomic === true && timeoutMs !== null && { releaseMsMax: timeoutMs }),
   };
-  const accepted = await confined(context, wanted, caller);
+  const accepted = await confined(context, await placed(context, wanted, caller), caller);
   // Only a new network needs a subnet.
   if (Object.values(deployment.project.networks ?? {}).some((one) => one.external !== true))
     await context.refreshHost();
@@ -56,6 +57,19 @@ export async function guardRestoredCopies({
     await (await import('../../app-backups/copies.ts')).keepCopyApart(context, deployment, isDryRun);
   if (asideSuffix.test(deployment.workingDir))
     (await import('../../app-backups/copies.ts')).refuseFormerDirectory(context, deployment);
+}
+
+/** Gives the paths of a project that is not in a directory of the server their places. Those of a backup have theirs. */
+export async function placed<Given extends GivenDeployment>(
+  context: ManagerContext,
+  deployment: Given,
+  caller: Caller,
+): Promise<Given> {
+  const { project, isRemote, isConfined, restoredFrom } = deployment;
+  const isFromElsewhere = isRemote === true || isConfined === true || isLimited(caller.user);
+  const hasPaths = Object.values(project.services).some((one) => pathsOf(one).length > 0);
+  if (!isFromElsewhere || !hasPaths || restoredFrom !== undefined) return deployment;
+  return (await import('../../project-files/places.ts')).onItsPlaces(context, deployment, caller);
 }
 
 /** Every way to deploy passes here. Errors: DAEMON_NOT_PERMITTED if it is more than a deployer may have. */

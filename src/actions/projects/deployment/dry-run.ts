@@ -10,6 +10,7 @@ import { follow } from '../follow-change.ts';
 import {
   accept,
   confined,
+  placed,
   type DeployingCaller,
   type GivenDeployment,
   type DeploymentRequest,
@@ -61,7 +62,8 @@ export async function describePlan(
   caller: DeployingCaller,
   given: Deployment,
 ): Promise<Plan> {
-  const deployment = await confined(context, withoutRelease(given), { ...caller, isPlan: true }).catch(
+  const wanted = await placed(context, withoutRelease(given), caller);
+  const deployment = await confined(context, wanted, { ...caller, isPlan: true }).catch(
     (error: unknown) => refuseAll(context, given, error),
   );
   await context.refreshHost();

@@ -12,11 +12,12 @@ import { admitStart, imageGateOf } from '../../policy/admit.ts';
 import { abandonedWarnings, movedVolumeWarnings } from '../anonymous-data.ts';
 import type { CheckOptions } from '../check-on-nodes.ts';
 import { findContestedDatabases } from '../contested-databases.ts';
-import { sameInPlaceOf } from '../files-in-place.ts';
+import { sameInPlaceOf } from '../../project-files/in-place.ts';
 import { ImageChoice } from '../image-choice.ts';
 import { missingFilesOf } from '../missing-files.ts';
 import { preflight, startedServices } from '../preflight.ts';
 import type { DeploymentRequest } from './accept.ts';
+import { hasList } from '../../../os/packed-files.ts';
 
 /** A checked deployment, and the manager's decision about it. Nothing of it is stored yet. */
 export type DeploymentPlan = Omit<DeploymentRequest, 'deployment'> & {
@@ -42,6 +43,7 @@ export const allChecks: readonly Check[] = [
   checkNeeds,
   checkImageVolumes,
   checkLeftDir,
+  checkContents,
 ];
 
 /** For a deployment that brings its own data, or has none. */
@@ -138,6 +140,22 @@ async function* checkLeftDir({
   const { name: projectName, services } = deployment.project;
   const paths = Object.values(services).flatMap((one) => pathsOf(one));
   yield* takeBackLeftDir(context, { projectName, paths, isDryRun });
+}
+
+/** The managers need the contents of the files that are too large for the store. */
+async function* checkContents({
+  context,
+  caller,
+  deployment,
+  isDryRun,
+}: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {
+  if (isDryRun || !Object.values(deployment.files ?? {}).some(({ parts }) => hasList(parts[0] ?? '')))
+    return;
+  yield* (await import('../../project-files/contents.ts')).shareContents(
+    context,
+    deployment,
+    caller.signal,
+  );
 }
 
 function checkNeeds(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, void> {

@@ -8,6 +8,7 @@ import { pausedIn, pausedWarnings } from '../paused-containers.ts';
 import { startedServices } from '../preflight.ts';
 import { leftOnNewVersion } from '../releases.ts';
 import type { Admitted, Applied } from './apply.ts';
+import { differingFileWarnings } from '../../project-files/in-place.ts';
 
 type Events = Iterable<ChangeEvent> | AsyncIterable<ChangeEvent>;
 
@@ -17,9 +18,17 @@ type Remark = (applied: Applied) => Events | Promise<Events>;
 export type Remarks = { readonly onSuccess: readonly Remark[]; readonly onFailure: readonly Remark[] };
 
 export const deploymentRemarks: Remarks = {
-  onSuccess: [keptImages, blockedTraffic, pausedContainers, failoverRisks, routes, routedPorts],
+  onSuccess: [
+    differingFiles,
+    keptImages,
+    blockedTraffic,
+    pausedContainers,
+    failoverRisks,
+    routes,
+    routedPorts,
+  ],
   // A firewall may be the reason why a service has not become healthy.
-  onFailure: [blockedTraffic, partlyDeployed],
+  onFailure: [differingFiles, blockedTraffic, partlyDeployed],
 };
 
 export const restoreRemarks: Remarks = {
@@ -59,6 +68,12 @@ export async function* followDeployment(
 export function pausedContainers({ context, deployment }: Admitted): Events {
   const services = startedServices(deployment).map(([name]) => name);
   return pausedWarnings(pausedIn(context, { projectName: deployment.project.name, services }));
+}
+
+function differingFiles({ context, caller: { signal }, deployment }: Applied): Events {
+  const { project, loadedFrom: source, redeploy } = deployment;
+  if (redeploy?.restores === undefined || signal.aborted) return [];
+  return differingFileWarnings(context, { projectName: project.name, source, signal });
 }
 
 async function keptImages({ keepImages }: Applied): Promise<Events> {

@@ -10,6 +10,7 @@ import { missingFilesOf } from '../missing-files.ts';
 import { startedServices } from '../preflight.ts';
 import { confined } from './accept.ts';
 import { isLimited } from '../../../model/access/user.ts';
+import { differingFileWarnings } from '../../project-files/in-place.ts';
 
 type RollbackRequest = {
   readonly revision?: number | undefined;
@@ -53,6 +54,8 @@ export async function* rollback(
     request: { user: caller.user?.name, goal },
   });
   const id = `Revision ${result.restored}`;
+  const { source } = context.queries.storedRevision(projectName, result.restored) ?? {};
+  yield* differingFileWarnings(context, { projectName, source, signal: caller.signal });
   yield { kind: 'progress', id, status: 'working', text: 'Restoring' };
   for await (const event of follow(
     { ...context, control },

@@ -66,12 +66,12 @@ export async function* loadApplication(
     ...loaded,
     deployment: { ...loaded.deployment, project: isStack ? asStack(project).project : project },
   };
-  const { deployment } = yield* prepare(
+  const prepared = yield* prepare(
     meant,
     { deployment: options, mode: 'plan' },
     { client: await context.daemon() },
   );
-  return { ...application, deployment: yield* withSource(deployment, loaded, isStack) };
+  return { ...application, deployment: yield* withSource(prepared, loaded, isStack) };
 }
 
 function load(source: ProjectSource, application: Application): Reporting<LoadedProject> {

@@ -37,6 +37,7 @@ import { idlePathsOf } from './idle-paths.ts';
 import { locationsOf } from './record.ts';
 import { isVolumeLeftOut } from './rescue.ts';
 import { memberVolumes } from '../members/member-volumes.ts';
+import { fileKeysOf } from '../stack-refs.ts';
 
 /** Data on one node. `name`: of a volume, a path, or the slot whose anonymous volumes are meant. */
 export type DataPiece = Pick<Part, 'kind' | 'name' | 'owner' | 'key'> & {
@@ -93,7 +94,11 @@ export function applicationData(view: View, projectName: string): ApplicationDat
   const copies = Object.entries(stored.source?.copies ?? {}).map(
     ([path, { digest, archive }]) => [path, { digest, parts: [archive] }] as const,
   );
-  const files = { ...Object.fromEntries(copies), ...stored.mounted };
+  // The revision also has its archives under the paths of the laptop that it came from.
+  const keys = Object.values(versionsOf(view, revision)).flatMap((one) => fileKeysOf(one.spec));
+  const mounted = Object.entries(stored.mounted).filter(([key]) => keys.includes(key));
+  const files = { ...Object.fromEntries(copies), ...Object.fromEntries(mounted) };
+  const { checkoutDir } = get(view, 'project', projectName) ?? {};
   const versions = withRunningImages(view, projectName, Object.entries(versionsOf(view, revision)));
   const present = services.filter((one) => Object.hasOwn(project.services, one.name));
   const external = (kind: 'secret' | 'config'): SavedApplication['external']['secret'] =>
@@ -133,7 +138,7 @@ export function applicationData(view: View, projectName: string): ApplicationDat
     deployment: {
       project,
       workingDir: revision.workingDir,
-      ...(stored.source?.checkoutDir !== undefined && { checkoutDir: stored.source.checkoutDir }),
+      ...(checkoutDir !== undefined && isWithin(checkoutDir, revision.workingDir) && { checkoutDir }),
       configFiles: revision.configFiles,
       serviceHashes: Object.fromEntries(
         present.flatMap(({ name, composeHash, specHash }) =>

@@ -7,11 +7,10 @@ import { volumeIdsOf } from '../../lower/templates.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
 import { failoversOf } from '../standby/groups.ts';
 import { holdOn } from './holds.ts';
-import { boundPaths, isLocalVolume, isOverlapping } from './mounts.ts';
+import { boundPaths, isLocalVolume, isOverlapping, isProjectPath } from './mounts.ts';
 import { dataName } from './node-data.ts';
 import { type Location, locationsOf, ownerName } from './record.ts';
 import { formerWriter } from './sole-writers.ts';
-import { isProjectFile } from './ties.ts';
 
 /** A path or volume of a service, and a node that has it. `name`: as commands name it. */
 type Whereabouts = Pick<NodeData, 'kind' | 'name'> & {
@@ -47,7 +46,7 @@ export function waysOut(view: View, service: ServiceObject): string[] {
   if (first === undefined) return [];
   const path = all.find((one) => one.kind === 'path');
   const file = boundPaths(service).find(
-    (one) => !one.isWritable && isProjectFile(view, service, one.source),
+    (one) => !one.isWritable && isProjectPath(view, service.projectName, one.source),
   );
   if (path === undefined && file !== undefined)
     return [

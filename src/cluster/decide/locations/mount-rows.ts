@@ -1,5 +1,5 @@
 import { compareText } from '../../../base/compare-text.ts';
-import { projectDirOf, readMounts } from '../../../model/data/mount-kinds.ts';
+import { projectDirsOf, readMounts } from '../../../model/data/mount-kinds.ts';
 import { mountName, type MountRow } from '../../../model/data/mount-table.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
@@ -44,7 +44,7 @@ function usesOf(view: View, projectName: string): Use[] {
   const specs = Object.fromEntries([...services].map(([name, one]) => [name, one.spec]));
   const locations = Map.groupBy(locationsOf(view, projectName), (one) => one.source);
   const recorded = (source: string): string[] => (locations.get(source) ?? []).map((one) => one.nodeId);
-  const named = readMounts({ services: specs }, projectDirOf(project)).flatMap(
+  const named = readMounts({ services: specs }, projectDirsOf(project)).flatMap(
     ({ serviceName, kind, source }): Use[] => {
       const service = services.get(serviceName);
       if (service === undefined || kind === 'temporary' || source === '') return [];

@@ -6,7 +6,8 @@ import type { ServiceVersion, VolumeObject } from '../../../model/objects.ts';
 import type { Extensions, Mount, Service } from '../../../model/project.ts';
 import type { TaskImage } from '../../../model/task-object.ts';
 import { isDeployedMount } from '../../lower/project-files.ts';
-import { isVolatile, readAlone } from '../../../model/data/mount-kinds.ts';
+import { isVolatile, projectDirsOf, readAlone } from '../../../model/data/mount-kinds.ts';
+import { get, type View } from '../../state/view.ts';
 
 /** Which mounts of a service can have data that only one node has. */
 
@@ -72,4 +73,10 @@ export function hasAnonymousVolumes(spec: Service, image: TaskImage | undefined)
 /** Whether a container that mounts one of these paths sees files of the other. */
 export function isOverlapping(a: string, b: string): boolean {
   return isWithin(a, b) || isWithin(b, a);
+}
+
+/** Whether a path lies in the directory from which an application was deployed, or in its own directory. */
+export function isProjectPath(view: View, projectName: string, path: string): boolean {
+  const dirs = projectDirsOf(get(view, 'project', projectName) ?? { workingDir: '' });
+  return dirs.some((dir) => isWithin(dir, path));
 }

@@ -1,6 +1,5 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { derived } from '../../../base/derived.ts';
-import { projectDirOf } from '../../../model/data/mount-kinds.ts';
 import { sha256Hex } from '../../../base/sha256.ts';
 import { isSystemPath } from '../../../model/data/system-paths.ts';
 import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
@@ -8,7 +7,7 @@ import { labelOf, pathStandbyProblem, standbyKey, standbyLabel } from '../../../
 import { perProject } from '../../state/per-project.ts';
 import { allOf, get, servicesOfProject, type View } from '../../state/view.ts';
 import { unstored } from '../draft.ts';
-import { boundPaths, isOverlapping, writtenPaths } from './mounts.ts';
+import { boundPaths, isOverlapping, writtenPaths, isProjectPath } from './mounts.ts';
 import { locationsOf } from './record.ts';
 
 /**
@@ -71,7 +70,7 @@ export function projectPathsOf(view: View, service: ServiceObject): VolumeObject
   return pathVolumesOf(view, service.projectName).filter(
     ({ name }) =>
       written.includes(name) &&
-      isInProject(view, service.projectName, name) &&
+      isProjectPath(view, service.projectName, name) &&
       own.some(({ source }) => isOverlapping(source, name)),
   );
 }
@@ -104,15 +103,10 @@ export function declaredPaths(view: View, projectName?: string): VolumeObject[] 
 }
 
 function standbyLabelOf(view: View, projectName: string, path: string): string | undefined {
-  if (!isInProject(view, projectName, path) || !writtenByProject(view, projectName).includes(path))
+  if (!isProjectPath(view, projectName, path) || !writtenByProject(view, projectName).includes(path))
     return undefined;
   const specs = servicesWithPath(view, projectName, path).map((one) => one.spec);
   return specs.flatMap((spec) => (pathStandbyProblem(spec) === null ? (labelOf(spec) ?? []) : []))[0];
-}
-
-function isInProject(view: View, projectName: string, path: string): boolean {
-  const dir = projectDirOf(get(view, 'project', projectName) ?? { workingDir: '' });
-  return dir !== '' && isWithin(dir, path);
 }
 
 const writtenByProject = perProject((view, projectName) =>

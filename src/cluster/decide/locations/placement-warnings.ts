@@ -2,7 +2,7 @@ import { firstOf } from '../../../base/units.ts';
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import {
   isNameOfFile,
-  projectDirOf,
+  projectDirsOf,
   readMounts,
   readsApiSocket,
 } from '../../../model/data/mount-kinds.ts';
@@ -40,7 +40,7 @@ function dataInProject(
   deployment: PreparedDeployment,
   services: readonly ServiceObject[],
 ): Diagnostic[] {
-  const dir = projectDirOf(deployment);
+  const dir = projectDirsOf(deployment);
   const specs = Object.fromEntries(services.map((one) => [one.name, one.spec]));
   const data = readMounts({ services: specs }, dir).filter((one) => one.kind === 'project-data');
   const known = new Set(
@@ -52,8 +52,13 @@ function dataInProject(
   const nodeIds = new Map(
     locationsOf(view, deployment.project.name).map((one) => [one.source, one.nodeId]),
   );
-  const byNode = Map.groupBy(data, (one) =>
-    get(view, 'node', nodeIds.get(one.source) ?? deployment.nodeId ?? ''),
+  // The constraints decide where a new path is going to be.
+  const isPlaced = (path: string): boolean =>
+    data.some(
+      (one) => one.source === path && specs[one.serviceName]?.deploy?.placement?.constraints?.length,
+    );
+  const byNode = Map.groupBy(data, ({ source }) =>
+    get(view, 'node', nodeIds.get(source) ?? (isPlaced(source) ? '' : (deployment.nodeId ?? ''))),
   );
   const parts = [...byNode].flatMap(([node, mounts]) => {
     const names = [...new Set(mounts.map((one) => one.serviceName))];

@@ -3,7 +3,7 @@ import { backupKey, isLeftOut } from '../../../model/backups/backup-key.ts';
 import {
   type MountKind,
   pathOf,
-  projectDirOf,
+  projectDirsOf,
   readAlone,
   readMounts,
 } from '../../../model/data/mount-kinds.ts';
@@ -38,7 +38,7 @@ export function readOnlyPathsOf(view: View, projectName: string): ReadOnlyPath[]
   );
   const mounts = readMounts(
     { services: Object.fromEntries(services.map((one) => [one.name, one.spec])) },
-    projectDirOf(get(view, 'project', projectName) ?? { workingDir: '' }),
+    projectDirsOf(get(view, 'project', projectName) ?? { workingDir: '' }),
   ).filter((one) => kindsWithFiles.includes(one.kind) && !isTemplate(one.source));
   const written = mounts.filter((one) => one.isWritable);
   const leftOut = services.flatMap(({ spec }) =>

@@ -1,12 +1,13 @@
-import { isWithin } from '../../../base/absolute-path.ts';
-import { projectDirOf } from '../../../model/data/mount-kinds.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
-import { get, type View } from '../../state/view.ts';
+import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
-import { type BoundPath, boundPaths, isOverlapping } from './mounts.ts';
+import { type BoundPath, boundPaths, isOverlapping, isProjectPath } from './mounts.ts';
 import { type Location, ownerName } from './record.ts';
 import { importNodeOf, projectNodeOf, savedNodesOf } from './restoring.ts';
+import { filledPathsOf } from '../../lower/project-files.ts';
+import { isLeaving } from '../facts.ts';
+import { unmetConstraint } from '../schedule/filters.ts';
 
 /**
  * `required`: the container doesn't start anywhere else. `preferred`: it only starts elsewhere if its own requirements
@@ -84,10 +85,11 @@ function newcomerTies(
     locations.filter((one) => one.serviceName !== name),
   );
   const nodeId = projectNodeOf(view, service.projectName);
-  if (nodeId !== undefined && isProjectFile(view, service, path.source)) {
-    // Only the node that has deployed it has the files of the project.
-    const found = own.length > 0 ? own : others.length > 0 ? others : [{ nodeId }];
-    return { required: [pathTie(view, path.source, found)], preferred: [] };
+  if (nodeId !== undefined && isProjectPath(view, service.projectName, path.source)) {
+    const found = own.length > 0 ? own : others;
+    const tie =
+      found.length > 0 ? pathTie(view, path.source, found) : newPathTie(view, service, path, nodeId);
+    return { required: [tie], preferred: [] };
   }
   // A one-off container is often bound to the node that got the command, which must not overrule the data.
   if (service.run !== undefined && others.length > 0)
@@ -98,6 +100,36 @@ function newcomerTies(
     return { required: [], preferred: [pathTie(view, path.source, holders)] };
   const isFree = others.length === 0 || own.length > 0 || isSpread;
   return { required: [], preferred: isFree ? [] : [pathTie(view, path.source, others)] };
+}
+
+/**
+ * Chooses the node for a path of the project that has no data yet. That is the node that has deployed it, unless the
+ * revision has the files and the constraints of the services that share the path ask for another one.
+ */
+function newPathTie(
+  view: View,
+  service: ServiceObject,
+  { source }: BoundPath,
+  projectNodeId: string,
+): Tie {
+  if (!filledPathsOf(service.refs).includes(source))
+    return pathTie(view, source, [{ nodeId: projectNodeId }]);
+  const sharers = servicesOfProject(view, service.projectName).filter(
+    (one) =>
+      one.desired !== 'removed' && boundPaths(one).some((other) => isOverlapping(other.source, source)),
+  );
+  const constraints = sharers.flatMap(({ spec }) => spec.deploy?.placement?.constraints ?? []);
+  const fitting = allOf(view, 'node').filter((one) => unmetConstraint(constraints, one) === undefined);
+  const placed = sharers.flatMap(({ id }) => tasksOfService(view, id).filter((one) => !isLeaving(one)));
+  const [first] = available(
+    view,
+    fitting.map((one) => one.id),
+  );
+  const chosen =
+    fitting.find(({ id }) => id === projectNodeId) ??
+    fitting.find(({ id }) => placed.some((one) => one.nodeId === id));
+  const nodeId = chosen?.id ?? first?.nodeId ?? projectNodeId;
+  return tieOf(view, `its path ${source} is going to be`, [{ nodeId }]);
 }
 
 /** Those of these nodes that take containers now. */
@@ -122,11 +154,6 @@ function seenThrough({ source }: BoundPath, locations: readonly Location[]): Loc
   const related = locations.filter((one) => one.kind === 'path' && isOverlapping(one.source, source));
   const same = related.filter((one) => one.source === source);
   return same.length > 0 ? same : related;
-}
-
-export function isProjectFile(view: View, { projectName }: ServiceObject, path: string): boolean {
-  const dir = projectDirOf(get(view, 'project', projectName) ?? { workingDir: '' });
-  return dir !== '' && isWithin(dir, path);
 }
 
 function pathTie(view: View, path: string, found: readonly Pick<Location, 'nodeId'>[]): Tie {

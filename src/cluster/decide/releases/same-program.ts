@@ -2,7 +2,7 @@ import { isNameOfSettings } from '../../../model/data/mount-kinds.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
 import type { RevisionSource } from '../../../model/revisions/revision-source.ts';
 import { isSamePin } from '../../../model/supply-chain/pinned-image.ts';
-import { isPartKey, mountedPathOf } from '../../lower/project-files.ts';
+import { isPartKey, mountedPathOf, withoutSeeds } from '../../lower/project-files.ts';
 import { revisionsOfProject, type View } from '../../state/view.ts';
 import { versionsOf } from '../revisions.ts';
 import { sourceOfRevision } from '../revisions/kept-source.ts';
@@ -43,7 +43,7 @@ function commandOf({ spec }: ServiceVersion): string {
 
 function mountedFilesOf({ refs }: ServiceVersion): string {
   return stableText(
-    Object.entries(refs.configs).filter(
+    Object.entries(withoutSeeds(refs).configs).filter(
       ([key]) => isPartKey(key) && !isNameOfSettings(mountedPathOf(key)),
     ),
   );

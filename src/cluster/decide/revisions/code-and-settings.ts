@@ -1,6 +1,6 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { bytesFromBase64 } from '../../../base/base64.ts';
-import { filledPathOf } from '../../../model/data/sent-files.ts';
+import { filledPathOf, isSeedKey } from '../../../model/data/file-keys.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
 import { restoreRevision, rollBack } from '../../../model/problems/fix-actions.ts';
 import type { FixAction } from '../../../model/problems/fix.ts';
@@ -115,9 +115,9 @@ function otherFilesOf({ files, packed, workingDir }: RevisionSource): Map<string
   );
   return new Map([
     ...read.map(([path, content]) => [`file ${nameOf(path)}`, content] as const),
-    ...Object.entries(packed).map(
-      ([key, digest]) => [`mount ${nameOf(filledPathOf(key) ?? key)}`, digest] as const,
-    ),
+    ...Object.entries(packed)
+      .filter(([key]) => !isSeedKey(key))
+      .map(([key, digest]) => [`mount ${nameOf(filledPathOf(key) ?? key)}`, digest] as const),
   ]);
 }
 

@@ -17,6 +17,7 @@ import { sourceOfRevision } from './kept-source.ts';
 import type { RevisionSource } from '../../../model/revisions/revision-source.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { isLeaving } from '../facts.ts';
+import { filledPathOf, isSeedKey, seedKey } from '../../../model/data/file-keys.ts';
 
 /**
  * A revision with everything that is needed to deploy it again; by default, the one that runs.
@@ -38,11 +39,7 @@ export function storedRevision(
   const source = sourceOfRevision(view, revision);
   const versions = Object.entries(versionsOf(view, revision));
   const deployed = new Map(versions.flatMap(([, one]) => filesOf(view, one)));
-  // A definition that has not changed has the paths of the directory that it first came from.
-  const moved = Object.entries(source?.packed ?? {}).flatMap(([path, digest]) => {
-    const same = deployed.values().find((one) => one.digest === digest);
-    return same === undefined ? [] : [[path, same] as const];
-  });
+  const moved = Object.entries(source?.packed ?? {}).flatMap((one) => underSourceKey(one, deployed));
   const inPlace = versions.flatMap(([, one]) => pathsInPlace(one));
   return {
     number: revision.number,
@@ -86,6 +83,32 @@ export function sourcesLeftRunning(view: View, projectName: string): RevisionSou
   return [...new Set(running)].flatMap((one) =>
     one === all[0] ? [] : (sourceOfRevision(view, one) ?? []),
   );
+}
+
+type Mounted = StoredRevision['mounted'][string];
+
+/**
+ * Finds the archives for a key of the revision's source. A definition has them under the application's place on the
+ * nodes, or under the directory that it first came from.
+ */
+function underSourceKey(
+  [key, digest]: [string, string],
+  deployed: ReadonlyMap<string, Mounted>,
+): [string, Mounted][] {
+  const commonEnd = (other: string): number =>
+    [...key].findLastIndex((one, at) => one !== other.at(at - key.length));
+  const [found] = [...deployed]
+    .filter(([, one]) => one.digest === digest && !isSeedKey(key))
+    .sort(([a], [b]) => commonEnd(a) - commonEnd(b));
+  if (found === undefined) return [];
+  const [path, foundPath] = [filledPathOf(key), filledPathOf(found[0])];
+  const seed = foundPath === null ? undefined : deployed.get(seedKey(foundPath));
+  return path === null || seed === undefined
+    ? [[key, found[1]]]
+    : [
+        [key, found[1]],
+        [seedKey(path), seed],
+      ];
 }
 
 function lacksOf(revision: RevisionObject, source: StoredRevision['source']): string[] {

@@ -16,7 +16,7 @@ import type { Change } from '../../../model/transaction.ts';
 import { allOf, get, servicesOfProject, type View } from '../../state/view.ts';
 import { put } from '../draft.ts';
 import { problem } from '../stack-objects.ts';
-import { pathsOf, projectDirOf, readMounts } from '../../../model/data/mount-kinds.ts';
+import { pathsOf, projectDirsOf, readMounts } from '../../../model/data/mount-kinds.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 
 type Volumes = {
@@ -71,7 +71,7 @@ export function checkPathStandby(view: View, deployment: PreparedDeployment): Di
   const declaring = Object.entries(deployment.project.services).filter(
     ([, spec]) => spec[standbyKey] !== undefined && pathsOf(spec).length > 0,
   );
-  const mounts = declaring.length === 0 ? [] : readMounts(deployment.project, projectDirOf(deployment));
+  const mounts = declaring.length === 0 ? [] : readMounts(deployment.project, projectDirsOf(deployment));
   return declaring.flatMap(([name, spec]) => {
     const hasData = mounts.some((one) => one.serviceName === name && one.kind === 'project-data');
     const { message = '', hint = '' } = hasData

@@ -7,7 +7,7 @@ import { withoutLogins } from '../../lower/logins.ts';
 import { canUpdateInPlace } from '../live-update.ts';
 import { stableText } from '../stable-text.ts';
 import { knownVersions, onPresentObjects } from '../versions.ts';
-import { isPartKey, pathOfPart, pathsInPlace } from '../../lower/project-files.ts';
+import { isPartKey, pathOfPart, pathsInPlace, withoutSeeds } from '../../lower/project-files.ts';
 import { isAlive } from '../../state/node-use.ts';
 
 type Wanted = Pick<ServiceVersion, 'spec' | 'refs'> & {
@@ -46,7 +46,7 @@ export function versionFor(
   );
   if (same !== undefined)
     return { spec, refs, image: image ?? same.image ?? null, specHash: same.specHash };
-  const content = [serviceHashes[name] ?? spec, withoutLogins(refs), image?.id ?? null];
+  const content = [serviceHashes[name] ?? spec, withoutSeeds(withoutLogins(refs)), image?.id ?? null];
   return { spec, refs, image, specHash: sha256Hex(stableText(content)) };
 }
 

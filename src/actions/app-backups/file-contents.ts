@@ -1,0 +1,47 @@
+import { limits } from '../../base/limits.ts';
+import type { Manifest } from '../../model/backups/manifest.ts';
+import type { Deployment } from '../../model/deployment.ts';
+import { backUp } from '../../os/programs/restic.ts';
+import type { Command } from '../data-steps/command.ts';
+import {
+  contentsHere,
+  contentsOfDeployment,
+  reserveContents,
+  supplyContents,
+} from '../project-files/contents.ts';
+import type { Archive } from './repository.ts';
+
+/** Saves the contents of the files that a revision only lists. */
+export async function saveContents(
+  {
+    context,
+    archive,
+    tags,
+    signal,
+  }: Command & { readonly archive: Archive; readonly tags: readonly string[] },
+  deployment: Deployment,
+): Promise<Pick<Manifest, 'contents'>> {
+  const project = deployment.project.name;
+  const digests = await contentsOfDeployment(deployment);
+  if (digests.length === 0) return {};
+  await supplyContents(context, { project, nodeId: context.nodeId, digests, signal });
+  const input = contentsHere(context, project).read(digests);
+  return { contents: (await backUp(archive.repository, { name: 'contents', input }, tags)).id };
+}
+
+/** Gives the leader those contents again. `read` fetches a snapshot. */
+export async function loadContents(
+  { context }: Command,
+  { deployment, contents }: Manifest,
+  read: (
+    snapshot: string,
+    use: (pieces: AsyncIterable<Uint8Array>) => Promise<unknown>,
+  ) => Promise<void>,
+): Promise<void> {
+  if (contents === undefined) return;
+  const project = deployment.project.name;
+  const [stored, digests] = [contentsHere(context, project), await contentsOfDeployment(deployment)];
+  reserveContents(context, project, digests);
+  if (stored.missing(digests).length > 0)
+    await read(contents, (pieces) => stored.receive(pieces, limits.listedFilesBytesMax));
+}

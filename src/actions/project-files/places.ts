@@ -1,0 +1,90 @@
+import { listPathOnNode } from '../../api/nodes.ts';
+import { isWithin } from '../../base/absolute-path.ts';
+import { isLimited } from '../../model/access/user.ts';
+import { isOwnPath, type Places, withPlaces } from '../../model/confine/own-paths.ts';
+import { fillKey } from '../../model/data/file-keys.ts';
+import { pathsOf, projectDirOf, readAlone } from '../../model/data/mount-kinds.ts';
+import { placeholders } from '../../model/data/sent-files.ts';
+import type { Deployment } from '../../model/deployment.ts';
+import type { Caller } from '../caller.ts';
+import { ownDirFor, staysInPlace } from '../confine/own-dir.ts';
+import type { ManagerContext } from '../context.ts';
+
+type Asked = {
+  readonly project: string;
+  readonly paths: readonly string[];
+  readonly isConfined: boolean;
+};
+
+/** Gives the paths of a project from another machine, from a push or from a deployer their places on the nodes. */
+export async function onItsPlaces<Given extends Deployment>(
+  context: ManagerContext,
+  deployment: Given,
+  caller: Caller,
+): Promise<Given & { readonly ownDir?: string }> {
+  const { project, files = {} } = deployment;
+  const isConfined = isLimited(caller.user) || deployment.isConfined === true;
+  const paths = [...new Set(Object.values(project.services).flatMap(pathsOf))].filter(
+    (one) => isWithin(projectDirOf(deployment), one) && files[one] === undefined,
+  );
+  const places =
+    paths.length > 0 && (await placesOf(context, { project: project.name, paths, isConfined }, caller));
+  if (!places) return deployment;
+  const placed = withPlaces(deployment, places);
+  const hasOwn = Object.values(placed.project.services)
+    .flatMap(pathsOf)
+    .some((one) => isOwnPath(one, places.ownDir));
+  return hasOwn ? { ...placed, ownDir: places.ownDir } : placed;
+}
+
+/** `paths`: as the caller has them. null: a node is too old for own directories. */
+export async function placesOf(
+  context: ManagerContext,
+  asked: Asked,
+  caller: Caller,
+): Promise<Places | null> {
+  const { queries } = context;
+  const { project, paths, isConfined } = asked;
+  const ownDir = ownDirFor(context, project);
+  if (ownDir === undefined) return null;
+  const services = queries.services(project).filter((one) => one.desired !== 'removed');
+  const mounted = services.flatMap(({ spec, refs }) =>
+    (spec.volumes ?? []).map(readAlone).flatMap(({ kind, source, target }) => {
+      const has = (key: string): boolean => Object.hasOwn(refs.configs, `${key}#0`);
+      return kind === 'path' && !has(source)
+        ? { source, target, isOfProject: has(fillKey(source)) }
+        : [];
+    }),
+  );
+  const recorded = queries
+    .all('node')
+    .flatMap(({ data = [] }) => data.filter((one) => one.projectName === project && one.kind === 'path'))
+    // After `down`, a directory that has the data itself keeps it.
+    .sort(
+      (a, b) =>
+        Number(paths.includes(b.source)) - Number(paths.includes(a.source)) || b.sinceMs - a.sinceMs,
+    )
+    .map(({ source, target }) => ({ source, target, isOfProject: services.length === 0 }));
+  const revisions = queries.all('revision').filter((one) => one.projectName === project);
+  const dirs = [queries.get('project', project), ...revisions].flatMap((one) => one?.workingDir || []);
+  const used = [...mounted, ...recorded];
+  const unused = paths.filter((path) => used.every((one) => one.source !== path));
+  const stays = isConfined
+    ? staysInPlace(context, project)
+    : await withFilesOnNode(context, unused, caller);
+  return { ownDir, dirs: [...new Set(dirs)], used, stays };
+}
+
+/** An admin may have put the data on the server first, at the path that it has on the admin's machine. */
+async function withFilesOnNode(
+  { node }: ManagerContext,
+  paths: readonly string[],
+  { nodeId, signal }: Caller,
+): Promise<(path: string) => boolean> {
+  const found: string[] = [];
+  for (const path of paths) {
+    const entries = await node(nodeId).call(listPathOnNode, { body: { path } }, signal);
+    if (entries.some((one) => !placeholders.has(one.name))) found.push(path);
+  }
+  return (path) => found.some((one) => isWithin(one, path));
+}

@@ -1,0 +1,168 @@
+import { join, relative } from 'node:path';
+import { isWithin } from '../../base/absolute-path.ts';
+import { fillKey, seedKey } from '../../model/data/file-keys.ts';
+import { type ReadMount, sourcesOf } from '../../model/data/mount-kinds.ts';
+import { hasFiles, type SentEntry } from '../../model/data/sent-files.ts';
+import { checkoutOf, trackedNames } from '../../os/paths/project-entries.ts';
+import type { Packer } from './copies.ts';
+import type { Delivering } from './delivery.ts';
+import type { Finding } from './findings.ts';
+import { screenWritable } from './laptop-files.ts';
+import { allMountsOf } from './project-mounts.ts';
+import { compare, emptyFileAt, entriesAt, type Offer } from './sending.ts';
+import { type Withheld, without } from './withheld.ts';
+
+/* Lists the writable paths of a project, compares them with the nodes, and packs them for the revision. */
+
+/** `isListed`: the entries are all that the revision needs of the path. */
+export type Listing = Finding & { readonly withheld: readonly Withheld[]; readonly isListed: boolean };
+
+const emptyDir = {
+  name: '',
+  kind: 'dir',
+  digest: '',
+  mode: 0o755,
+  uid: 0,
+  gid: 0,
+  claim: 'tracked',
+} as const;
+
+/** An offer without files. */
+export function offerOf(
+  { loaded, way, isPlaced }: Delivering,
+  mounts: readonly ReadMount[],
+  path: string,
+): Offer {
+  const own = mounts.filter((one) => one.source === path);
+  const specs = own.flatMap((one) => loaded.deployment.project.services[one.serviceName]?.deploy ?? []);
+  const isGlobal = specs.some((one) => one.mode?.startsWith('global') === true);
+  const hasConstraints =
+    way === 'here' && specs.some((one) => (one.placement?.constraints ?? []).length > 0);
+  const mount = isPlaced ? { target: own[0]?.target ?? '', hasConstraints } : undefined;
+  return { path, entries: [], isComplete: false, isGlobal, isLocal: way === 'here', mount };
+}
+
+/** null: the containers mount the caller's own files. */
+export async function listWritable(
+  delivering: Delivering,
+  path: string,
+  packer: Packer,
+): Promise<Listing | null> {
+  const { loaded, way, access, isLaptop } = delivering;
+  const empty = offerOf(delivering, allMountsOf(loaded), path);
+  const ask = (offer: Offer): ReturnType<typeof compare> => compare(loaded.deployment, offer, access);
+  let asked: ReturnType<typeof compare> | undefined;
+  const isLacking = async (): Promise<boolean> =>
+    (await (asked ??= ask(empty))).some((one) => one.result?.wasEmpty);
+  // Usually this node has the path itself, and reading its files would take long.
+  if (way === 'here' && (await (asked ??= ask(empty))).length === 0) return null;
+  const screened = way === 'checkout' ? [] : screenWritable(loaded, path);
+  // A database in the directory of a shell keeps its service on this node, whatever the constraints say.
+  if (
+    !isLaptop &&
+    !empty.isGlobal &&
+    screened.some((one) => one.kind === 'database') &&
+    (await isLacking())
+  )
+    return null;
+  const withheld = isLaptop ? screened : [];
+  const { entries, unsent } = withheld.some((one) => one.path === path)
+    ? { entries: await asWithheldWhole(path, isLacking), unsent: undefined }
+    : await listFiles(delivering, { path, withheld, packer, isLacking });
+  // An older daemon can't be told which entries are withheld, and would take them for removed ones.
+  const isComplete =
+    entries !== null &&
+    (delivering.isPlaced || (withheld.length === 0 && entries.some((one) => one.claim === 'tracked')));
+  const known = (entries ?? []).filter((one) => delivering.isPlaced || one.claim !== 'withheld');
+  const offer = { ...empty, entries: known, isComplete };
+  return { offer, answers: await ask(offer), unsent, withheld, isListed: entries !== null };
+}
+
+/** For a path that is a database itself. One that is a single file starts empty on a node that lacks it. */
+async function asWithheldWhole(path: string, isLacking: () => Promise<boolean>): Promise<SentEntry[]> {
+  const file = emptyFileAt(path);
+  if (!(await isLacking())) return [{ ...emptyDir, claim: 'withheld' }];
+  return file.length > 0 ? file : (entriesAt(path, () => 'untracked', { isWanted: () => false }) ?? []);
+}
+
+async function listFiles(
+  { loaded, way, isPlaced }: Delivering,
+  listing: {
+    path: string;
+    withheld: readonly Withheld[];
+    packer: Packer;
+    isLacking: () => Promise<boolean>;
+  },
+): Promise<{ readonly entries: SentEntry[] | null; readonly unsent: string | undefined }> {
+  const { path, withheld, packer } = listing;
+  const { env } = loaded.source;
+  const tracked = way === 'checkout' ? null : await trackedNames(path, env);
+  const hasNoGit =
+    isPlaced && tracked?.size === 0 && (await checkoutOf(loaded.deployment.workingDir, env)) === null;
+  const written = sourcesOf(
+    allMountsOf(loaded).filter((one) => one.isWritable),
+    'project-data',
+  );
+  // In the directory of a shell, a read-only path can lie above a written one. What no container writes is code.
+  const isTracked = (name: string): boolean =>
+    tracked === null || tracked.has(name) || !written.some((one) => isWithin(one, join(path, name)));
+  const claimOf = (name: string): SentEntry['claim'] =>
+    isTracked(name) ? 'tracked' : hasNoGit ? 'unversioned' : 'untracked';
+  const isWanted = without(withheld, path);
+  const most = packer.limits;
+  // Large files outside version control are only read for a node that is going to get them.
+  const whole =
+    entriesAt(path, claimOf, { isWanted }) ??
+    (tracked === null || hasNoGit || (await listing.isLacking())
+      ? entriesAt(path, claimOf, { isWanted, most })
+      : undefined);
+  const entries =
+    whole ??
+    (tracked?.size || whole === undefined
+      ? entriesAt(path, claimOf, { isWanted: (name) => isTracked(name) && isWanted(name), most })
+      : null);
+  const kept = withheld.map(
+    (one) => ({ ...emptyDir, name: relative(path, one.path), claim: 'withheld' }) as const,
+  );
+  return {
+    entries: entries && [...entries, ...kept],
+    unsent:
+      whole === null || entries === null
+        ? `it is too large, or can't be read; ${packer.tooLarge}`
+        : undefined,
+  };
+}
+
+/** Adds a path to the files of the revision. Returns the reason if it can't travel. */
+export function packWritable(
+  delivering: Delivering,
+  { offer, answers }: Listing,
+  packer: Packer,
+): string | undefined {
+  const { loaded, way, isLaptop } = delivering;
+  const { path, entries } = offer;
+  if (!hasFiles(entries) && !isCreated(delivering, path)) return undefined;
+  const code = entries.filter(({ claim }) => claim === 'tracked' || claim === 'unversioned');
+  const unsent = packer.addFill(fillKey(path), path, code.length > 0 ? code : [emptyDir]);
+  if (unsent !== undefined || way === 'checkout' || entries.length === 0) return unsent;
+  // A path that has files never gets those outside version control. It only has to know that they aren't removed.
+  const isLacking = answers.some((one) => one.result?.wasEmpty !== false);
+  const names = new Set(code.map((one) => one.name));
+  const seeded = entries.flatMap((one): SentEntry[] => {
+    if (isLacking || one.claim !== 'untracked' || (one.name === '' && one.kind === 'dir')) return [one];
+    const isOutermost =
+      !one.name.includes('/') || names.has(one.name.slice(0, one.name.lastIndexOf('/')));
+    return isOutermost ? [{ ...emptyDir, name: one.name, claim: 'withheld' }] : [];
+  });
+  const isLocal = way === 'here' && !isLaptop && loaded.deployment.isConfined !== true;
+  return packer.addSeed(seedKey(path), path, { entries: seeded, ...(isLocal && { isLocal }) });
+}
+
+/** Whether a missing path becomes a directory of this very name. */
+function isCreated({ loaded }: Delivering, path: string): boolean {
+  const mounts = Object.values(loaded.deployment.project.services).flatMap((one) => one.volumes ?? []);
+  return (
+    !path.includes('{{') &&
+    mounts.every((one) => one.source !== path || one.bind?.create_host_path !== false)
+  );
+}
