@@ -88,6 +88,7 @@ export async function* prepare(
     access,
     isLaptop,
     isPlaced,
+    isStarted: mode === 'change' && !options.deployment.noStart,
   } as const;
   const {
     deployment: { isConfined: _, ...delivered } = loaded.deployment,

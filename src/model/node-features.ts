@@ -45,7 +45,7 @@ export const features = {
   placedFiles: {
     since: '0.6',
     name: "keeping a laptop's files with their revision, or deploying more than 8 MiB of files",
-    page: 'data.md#writable-paths-of-the-project',
+    page: 'project-files.md#writable-paths',
     needs: 'all',
     until:
       'A laptop sends its files before the deployment, to the path that they have on the laptop, and a rollback ' +
@@ -191,7 +191,7 @@ export const features = {
   ownDirectories: {
     since: '0.5',
     name: 'a writable path of the project without a permit',
-    page: 'data.md#writable-paths-of-the-project',
+    page: 'project-files.md#writable-paths',
     needs: 'all',
     until: 'A deployer or a push needs a permit for such a path.',
   },

@@ -1,4 +1,5 @@
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -7,6 +8,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -181,3 +183,53 @@ test('the name of an entry never leaves its path', () => {
   const bad = ['.', '..', '/a', 'a/', 'a//b', 'a/../b', 'a/.', 'a\0', '..\n/..'];
   expect([...good, ...bad].filter(isValid)).toEqual(good);
 });
+
+/** The same path on a second node, which has got the data but no receipts. */
+function secondNode({ dir, path }) {
+  const moved = join(dir, 'moved');
+  cpSync(path, moved, { recursive: true, preserveTimestamps: true });
+  // A directory gets its time last, as with rsync.
+  for (const name of ['', 'sub'])
+    if (existsSync(join(path, name))) {
+      const { mtime } = statSync(join(path, name));
+      utimesSync(join(moved, name), mtime, mtime);
+    }
+  return moved;
+}
+
+test.for(['the latest data', 'an older copy'])(
+  'another node that gets %s knows what containers have done',
+  async (age) => {
+    const here = site();
+    const { dir, top, path, write, send } = here;
+    const listNow = () => entriesAt(top, () => 'tracked');
+    for (const name of ['changed', 'gone', 'install', 'own']) write(top, name, 'first');
+    const former = [{ entries: listNow(), placedMs: (await send()).writtenMs }];
+    rmSync(join(path, 'install'));
+    write(path, 'own', 'container');
+    await new Promise((resolve) => setTimeout(resolve, 20));
+    const older = age === 'an older copy' ? secondNode(here) : null;
+    rmSync(join(top, 'gone'));
+    for (const name of ['changed', 'sub/added', 'install', 'own']) write(top, name, 'second');
+    former.push({ entries: listNow(), placedMs: (await send()).writtenMs });
+    const moved = older ?? secondNode(here);
+
+    const contentOf = ({ name }) => join(top, name);
+    await receiveFiles(join(dir, 'other'), {
+      projectName: 'shop',
+      path: moved,
+      entries: listNow(),
+      isComplete: true,
+      former,
+      contentOf,
+    });
+    const names = readdirSync(moved, { recursive: true }).filter((one) => one !== 'sub');
+    expect(
+      Object.fromEntries(names.map((one) => [one, readFileSync(join(moved, one), 'utf8')])),
+    ).toEqual({
+      changed: 'second',
+      own: 'container',
+      'sub/added': 'second',
+    });
+  },
+);

@@ -13,6 +13,7 @@ const byDefault = [
   'compose/',
   'down10',
   'image-copy',
+  'mounted-files',
   'noop',
   'push-unread',
   'scale/routed-update',

@@ -103,6 +103,7 @@ export async function outdatedCopies(context: Context, projectName: string): Pro
       kind: 'files-outdated',
       severity: 'warning',
       title: 'Old files',
+      isPlanned: true,
       subject: { type: 'application', name: projectName },
       projectName,
       sinceMs: clock.nowMs(),

@@ -5,6 +5,7 @@ import { type CliContext, ExitWith } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 import { historyText } from '../print/history-text.ts';
 import { statusText } from '../print/status-text.ts';
+import { awaitsDeployment } from '../../model/problems/problem.ts';
 
 export const statusCommand: Definition = defineCommand('status', runStatus, (command) =>
   command
@@ -50,5 +51,5 @@ export async function printStatus(
       ? `${JSON.stringify({ ...status, history })}\n`
       : `${past}${statusText(status, context.nowMs())}`,
   );
-  if (status.problems.length > 0) throw new ExitWith(1);
+  if (!status.problems.every(awaitsDeployment)) throw new ExitWith(1);
 }

@@ -49,6 +49,8 @@ export type Delivering = {
   readonly isLaptop: boolean;
   /** The cluster keeps files with their revision, wherever they come from. */
   readonly isPlaced: boolean;
+  /** The containers start right after the deployment. */
+  readonly isStarted?: boolean;
   /** Nothing is deployed, so nothing is refused. */
   readonly isLenient?: boolean;
 };
@@ -135,7 +137,7 @@ export async function* prepareDelivery(delivering: Delivering): Reporting<Delive
   yield* reportWithheld(
     loaded,
     listings.flatMap((one) => one.withheld),
-    { access, isOnlyEdits: isLenient },
+    { access, isOnlyEdits: isLenient, isStarted: delivering.isStarted === true },
   );
   if (isLaptop && !isLenient) {
     yield* reportWithheldFromCopies(

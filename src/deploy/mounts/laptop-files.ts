@@ -119,7 +119,11 @@ export async function runningRevision(
 export async function* reportWithheld(
   { deployment, source }: LoadedProject,
   withheld: readonly Withheld[],
-  { access, isOnlyEdits }: { readonly access: Access; readonly isOnlyEdits: boolean },
+  {
+    access,
+    isOnlyEdits,
+    isStarted,
+  }: { readonly access: Access; readonly isOnlyEdits: boolean; readonly isStarted: boolean },
 ): Reporting {
   const lacking: string[] = [];
   for (const [index, [path, kind]] of [
@@ -134,17 +138,21 @@ export async function* reportWithheld(
   }
   if (lacking.length === 0) return;
   const { workingDir, project } = deployment;
-  const words = lacking.map((path) =>
+  // Once the server has made a database of its own, the directory of another one can't be sent.
+  const sendable = lacking.filter((path) => !isStarted || statFileSync(path)?.isDirectory !== true);
+  const words = sendable.map((path) =>
     shellWord(mountName(path, source.cwd === workingDir ? workingDir : '')),
   );
-  const hasDirectory = lacking.some((path) => statFileSync(path)?.isDirectory === true);
-  const when = hasDirectory ? ' while the server has no database of its own there' : '';
-  yield {
-    kind: 'warning',
-    message:
-      `${staysText(lacking, workingDir)}. To send ${lacking.length === 1 ? 'it' : 'them'}${when}: ` +
-      `flotilla compose -p ${project.name} send ${words.join(' ')}`,
-  };
+  const what = sendable.length < lacking.length ? 'the files' : sendable.length === 1 ? 'it' : 'them';
+  const advice = [
+    ...(words.length === 0
+      ? []
+      : [`To send ${what}: flotilla compose -p ${project.name} send ${words.join(' ')}`]),
+    ...(sendable.length < lacking.length
+      ? ["To bring a database's rows, load a dump into the server's database"]
+      : []),
+  ];
+  yield { kind: 'warning', message: [staysText(lacking, workingDir), ...advice.reverse()].join('. ') };
 }
 
 /** Names what is withheld from copies, and what they still have. `compose send` can't change a copy. */

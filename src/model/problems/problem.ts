@@ -66,3 +66,8 @@ export function problemsOfProject(
     (one) => one.projectName === projectName || causes.has(one.id) || shared.includes(one.kind),
   );
 }
+
+/** Whether a problem only says that somebody's change has not been deployed yet. `status` then still exits with 0. */
+export function awaitsDeployment({ kind, isPlanned }: ClusterProblem): boolean {
+  return isPlanned === true && (kind === 'settings-not-applied' || kind === 'files-outdated');
+}

@@ -56,7 +56,7 @@ test("the server's PostgreSQL has neither the rows nor the password of the lapto
   expect(await run('compose up -d --wait')).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(
-      /not sent, because .*: \.\/pgdata\. .*compose -p shop send \.\/pgdata\n/,
+      /not sent, because .*: \.\/pgdata\. .*load a dump into the server's database\n/,
     ),
   });
   const tables = `PGPASSWORD=production psql -h app -tAc "select count(*) from pg_tables where tablename = 'mine'"`;

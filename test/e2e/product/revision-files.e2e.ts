@@ -1,4 +1,3 @@
-import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
@@ -9,13 +8,13 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runProcess } from '../../run-process.ts';
 import { type GitServer, startGitServer } from '../git-server.ts';
 import { needDebian } from '../programs.ts';
 import { useWorld } from './use-world.ts';
-import { home, type World } from './world.ts';
+import { laptopOf } from './laptop.ts';
+import type { World } from './world.ts';
 
 // The files under version control belong to the revision, whether they come from a laptop or from a push.
 let world: World;
@@ -33,7 +32,6 @@ afterAll(async () => {
     await world.run(['compose', '-p', name, 'down', '-v', '-t', '0']);
 }, 60_000);
 
-const flotilla = join(home, 'bin/flotilla');
 const ok = async (line: string, options = {}) => {
   const { stdout, stderr } = await world.ok(line.split(' '), { timeoutMs: 120_000, ...options });
   return stdout + stderr;
@@ -49,47 +47,13 @@ const idle = (volumes: string[], more = {}) => ({
 });
 const fileOf = (name: string, services: object) => JSON.stringify({ name, services });
 
-/** A checkout in /mnt/NAME that only the laptop sees. Its `ssh` enters the daemon, and sends no packets. */
-function laptop(
-  name: string,
-  files: Record<string, string | Buffer>,
-  { hasGit = true, subdir = '' } = {},
-) {
-  const top = world.project({ ssh: `#!/bin/sh\nexec ${flotilla} system serve-stdio\n` });
-  chmodSync(join(top, 'ssh'), 0o755);
-  const dir = join(top, name);
-  const write = (more: Record<string, string | Buffer | null>) => {
-    for (const [path, text] of Object.entries(more)) {
-      mkdirSync(dirname(join(dir, path)), { recursive: true });
-      if (text === null) rmSync(join(dir, path));
-      else writeFileSync(join(dir, path), text);
-    }
-    if (hasGit) execFileSync('sh', ['-c', 'git init -q && git add -A'], { cwd: dir });
-  };
-  write(files);
-  const script = `mount --bind ${top} /mnt && cd /mnt/${name}/${subdir} && exec ${flotilla} --host ssh://server "$@"`;
-  const env = { ...world.env, PATH: `/mnt:${process.env['PATH']}` };
-  const run = async (line: string) => {
-    const start = () =>
-      spawn('unshare', ['--mount', 'sh', '-c', script, 'sh', ...line.split(' ')], { env });
-    const { code, stdout, stderr } = await runProcess(start, { timeoutMs: 120_000 });
-    return { code, output: stdout + stderr };
-  };
-  const succeed = async (line: string) => {
-    const { code, output } = await run(line);
-    expect(code, output).toBe(0);
-    return output;
-  };
-  return { dir, write, run, ok: succeed };
-}
-
 test("a failed deployment and both rollbacks bring back a laptop's files, and leave what containers have done", async () => {
   const app = idle(['./app.conf:/app.conf', './conf:/conf'], {
     healthcheck: { test: '! grep bad /app.conf', interval: '200ms', retries: 2 },
     deploy: { update_config: { failure_action: 'rollback' } },
   });
   const files = { 'app.conf': 'one ', 'conf/a': 'one ', 'conf/install': '', 'conf/mine': 'one ' };
-  const ann = laptop('ann', { 'compose.yaml': fileOf('conf', { app }), ...files });
+  const ann = laptopOf(world, 'ann', { 'compose.yaml': fileOf('conf', { app }), ...files });
   const seen = () => inside('conf-app', 'cat /app.conf /conf/*; ls /conf | xargs');
   expect(await ann.ok('compose up --atomic')).toContain('3 files to');
   await inside('conf-app', 'rm /conf/install; echo -n "own " >/conf/mine');
@@ -126,7 +90,7 @@ test('two laptops and a push share one place, and replace no container', async (
     'deploy/n.conf': 'n ',
     'common/a.xml': 'a ',
   };
-  const [ann, bob] = ['ann', 'bob'].map((name) => laptop(name, files, { subdir: 'deploy' }));
+  const [ann, bob] = ['ann', 'bob'].map((name) => laptopOf(world, name, files, { subdir: 'deploy' }));
   chownSync(join(bob.dir, 'deploy/n.conf'), 1000, 1000);
   await ann.ok('compose up -d');
   const id = await inside('wiki-app', 'echo page >/data/page; cut -d" " -f22 /proc/1/stat');
@@ -182,7 +146,7 @@ test('a failed push or migration leaves visitors with the former files', async (
     expect(await seen(), stdout).toBe('good upload\nnew\nv1');
   }
   // Without --atomic, the services that wait for the migration stay as they are.
-  const ann = laptop('ann', {
+  const ann = laptopOf(world, 'ann', {
     'compose.yaml': fileOf('site', services),
     ...files,
     'src/migrate.sh': 'exit 2',
@@ -198,7 +162,7 @@ test('a new path is writable for its container, and owners, modes and x bits arr
     app: idle(volumes, { user: '991:991' }),
     named: idle(['./named:/named'], { user: 'nobody' }),
   };
-  const ann = laptop('ann', {
+  const ann = laptopOf(world, 'ann', {
     'compose.yaml': fileOf('pics', services),
     'run.sh': 'echo ran',
     'new/.gitkeep': '',
@@ -222,13 +186,14 @@ test('files outside version control only begin a path, unless the project has no
     'compose.yaml': fileOf('seeds', { app: idle(['./data:/data']) }),
     'data/seed': 'one ',
   };
-  const ann = laptop('ann', { ...files, '.gitignore': 'data' });
+  const ann = laptopOf(world, 'ann', { ...files, '.gitignore': 'data' });
   await ann.ok('compose up -d');
   ann.write({ 'data/seed': 'two ' });
   expect(await ann.ok('compose up -d')).toContain('./data/seed is not sent');
-  await laptop('pipeline', { 'compose.yaml': files['compose.yaml'] }).ok('compose up -d');
+  await laptopOf(world, 'pipeline', { 'compose.yaml': files['compose.yaml'] }).ok('compose up -d');
   expect(await inside('seeds-app', 'cat /data/*')).toBe('one ');
-  const archive = laptop(
+  const archive = laptopOf(
+    world,
     'archive',
     { ...files, 'data/seed': 'three ', 'data/more': 'more ' },
     { hasGit: false },
@@ -247,7 +212,7 @@ test('large files are deployed, rolled back and restored, and too many bytes are
     'site/index': 'one ',
     'media/index': 'one ',
   };
-  const ann = laptop('ann', {
+  const ann = laptopOf(world, 'ann', {
     'compose.yaml': fileOf('big', { app: idle(['./site:/site:ro', './media:/media']) }),
     ...pictures,
   });

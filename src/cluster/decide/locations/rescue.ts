@@ -22,7 +22,7 @@ import type { Tie } from '../schedule/types.ts';
 import { copiedName, copyOf, standbysOf, uncopiedVolumes } from '../standby/groups.ts';
 import { servicesUsing } from '../users.ts';
 import { dataOfGroup, hasCopies, volumesOf } from './groups.ts';
-import { isLocalVolume } from './mounts.ts';
+import { isLocalVolume, writtenPaths } from './mounts.ts';
 import { currentData, dataName, serviceLabel } from './node-data.ts';
 import { locationsOf } from './record.ts';
 import { restoreObstacle } from './restoring.ts';
@@ -281,13 +281,15 @@ function fromApplication(view: View, nodeId: string, data: NodeData): Rescue | n
   if (newer.length === 0 || recordOf(view, restoreRecords, projectName) !== null)
     return { ...rescue, command: `flotilla compose -p ${projectName} restore` };
   const { kind, name } = data;
+  const [load] = users.flatMap((one) => loadHintOf(declarationOf(view, one, name)) ?? []);
   if (
     kind === 'volume' &&
+    // A dump is loaded into a running service, which can't start without its lost paths.
+    (load === undefined || users.every((one) => writtenPaths(one.spec).length === 0)) &&
     !users.some((one) => isReplicated(declarationOf(view, one, name))) &&
     !allOf(view, 'volume').some((one) => one.name === name && hasCopies(view, one))
   ) {
     const restore = `flotilla volume restore ${name}`;
-    const [load] = users.flatMap((one) => loadHintOf(declarationOf(view, one, name)) ?? []);
     if (load === undefined) return { ...rescue, command: restore };
     // A dump needs its service on an empty volume.
     const counts = users

@@ -112,8 +112,14 @@ function newPathTie(
   { source }: BoundPath,
   projectNodeId: string,
 ): Tie {
-  if (!filledPathsOf(service.refs).includes(source))
-    return pathTie(view, source, [{ nodeId: projectNodeId }]);
+  if (!filledPathsOf(service.refs).includes(source)) {
+    if (get(view, 'node', projectNodeId) !== undefined)
+      return pathTie(view, source, [{ nodeId: projectNodeId }]);
+    const reason =
+      `its files in ${source} were in the project's directory on a removed node; deploy the project again, ` +
+      `or restore it: flotilla compose -p ${service.projectName} restore`;
+    return { nodeIds: [], reason };
+  }
   const sharers = servicesOfProject(view, service.projectName).filter(
     (one) =>
       one.desired !== 'removed' && boundPaths(one).some((other) => isOverlapping(other.source, source)),
