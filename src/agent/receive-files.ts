@@ -165,7 +165,7 @@ function writeEntries(
 function replay(receipts: Receipts, former: NonNullable<Sending['former']>): void {
   for (const [index, { entries, placedMs }] of former.entries()) {
     const names = new Set(entries.map((one) => one.name));
-    for (const [name, one] of [...receipts.named])
+    for (const [name, one] of new Map(receipts.named))
       if (one.isTracked && !names.has(name)) receipts.noteRemoval(name);
     for (const entry of entries) {
       const last = receipts.named.get(entry.name);

@@ -18,3 +18,14 @@ export function withParents(path: string): string[] {
   const parts = path.split('/');
   return [...new Set(['', ...parts.map((_, index) => parts.slice(0, index + 1).join('/'))])];
 }
+
+/** The way from a directory to a path: `data`, `../common`, or the empty text for the directory itself. */
+export function relativePath(dir: string, path: string): string {
+  const common = withParents(dir).findLast((one) => one === '' || isWithin(one, path)) ?? '';
+  const ups = dir
+    .slice(common.length)
+    .split('/')
+    .filter(Boolean)
+    .map(() => '..');
+  return [...ups, ...path.slice(common.length).split('/').filter(Boolean)].join('/');
+}

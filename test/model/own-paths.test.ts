@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { randomBelow } from '../../src/base/random.ts';
 import { placeOf, withPlaces } from '../../src/model/confine/own-paths.ts';
@@ -92,7 +93,7 @@ test.for([1, 2, 3, 4, 5, 6, 7, 8])(
       }
       dirs = [result.workingDir];
       if (placed.has(names[0]) && placed.has(names[1]))
-        expect(placed.get(names[1])).toBe(`${placed.get(names[0])}/db`);
+        expect(placed.get(names[1])).toBe(join(placed.get(names[0]), 'db'));
     }
   },
 );

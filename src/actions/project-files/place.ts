@@ -113,7 +113,7 @@ async function open(parts: readonly string[]): Promise<Opened> {
   const opened = await openArchive(joinParts(parts), limits.deployedFilesUnpackedMax);
   if (typeof opened === 'string') return { ...parseFileList(opened), contents: new Map() };
   return {
-    entries: opened.map(({ content: _, ...one }) => ({ ...one, claim: 'tracked' })),
+    entries: opened.map(({ content: _content, ...one }) => ({ ...one, claim: 'tracked' })),
     contents: new Map(opened.flatMap((one) => (one.kind === 'file' ? [[one.digest, one.content]] : []))),
   };
 }

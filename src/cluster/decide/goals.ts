@@ -45,7 +45,7 @@ import {
   withoutDeferred,
 } from './members/deferred-slots.ts';
 import { restartFailure } from './members/restart-turns.ts';
-import { duePlacings, placingError } from './locations/placed-files.ts';
+import { awaitedPlacings, placingError } from './locations/placed-files.ts';
 
 export type GoalScope = {
   readonly projectName: string;
@@ -69,7 +69,7 @@ export type Failure = { readonly task: TaskObject; readonly error: ObjectError }
 /** Whether the goal of a command has been reached, is still possible, or has failed. */
 export function judgeGoal(view: View, scope: GoalScope): GoalVerdict {
   if (scope.goal === 'stopped' || scope.goal === 'removed') return judgeContainers(view, scope);
-  const placings = duePlacings(view, scope.projectName);
+  const placings = awaitedPlacings(view, scope.projectName);
   // A failure, too, only counts once the paths have the files of what runs then.
   if (placings.some((one) => one.error === undefined)) return { kind: 'open' };
   const failures = placings.flatMap((one): Failure[] => {

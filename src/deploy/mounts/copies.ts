@@ -101,7 +101,7 @@ export class Packer {
       path,
       entries.filter((one) => one.claim === 'untracked'),
     );
-    const short = entries.map(({ content: _, ...one }) =>
+    const short = entries.map(({ content: _content, ...one }) =>
       one.claim === 'untracked' ? one : { ...one, digest: '' },
     );
     return this.#add(key, packList(JSON.stringify({ entries: short, isLocal }), { isOptional: true }));

@@ -1,7 +1,14 @@
 import { isWithin } from '../../base/absolute-path.ts';
-import { projectDirOf, readMounts, type ReadMount, sourcesOf } from '../../model/data/mount-kinds.ts';
+import {
+  pathOf,
+  projectDirOf,
+  readMounts,
+  type ReadMount,
+  sourcesOf,
+} from '../../model/data/mount-kinds.ts';
 import type { Deployment } from '../../model/deployment.ts';
 import type { LoadedProject } from '../load-project.ts';
+import type { Mount } from '../../model/project.ts';
 
 export type Mounting = Pick<
   Deployment,
@@ -20,13 +27,20 @@ export function mountsOf(deployment: Mounting): ReadMount[] {
   return readMounts(deployment.project, projectDirOf(deployment));
 }
 
-/** The same, but a path also counts as written if a service writes to it whose profile is not active. */
+/**
+ * The same, but with the services whose profiles are not active, because they may write to a path at any time. A tool
+ * or a test that mounts the whole project doesn't turn all of it into data.
+ */
 export function allMountsOf({
   deployment,
   inactiveServices,
 }: Pick<LoadedProject, 'deployment' | 'inactiveServices'>): ReadMount[] {
-  const { services } = deployment.project;
-  return readMounts({ services: { ...inactiveServices, ...services } }, projectDirOf(deployment));
+  const isPart = (mount: Mount): boolean => !isWithin(pathOf(mount) ?? '/', deployment.workingDir);
+  const inactive = Object.entries(inactiveServices).map(
+    ([name, one]) => [name, { volumes: (one.volumes ?? []).filter(isPart) }] as const,
+  );
+  const services = { ...Object.fromEntries(inactive), ...deployment.project.services };
+  return readMounts({ services }, projectDirOf(deployment));
 }
 
 export function isOfProject({ kind }: ReadMount): boolean {

@@ -147,13 +147,11 @@ export function packWritable(
   if (unsent !== undefined || way === 'checkout' || entries.length === 0) return unsent;
   // A path that has files never gets those outside version control. It only has to know that they aren't removed.
   const isLacking = answers.some((one) => one.result?.wasEmpty !== false);
-  const names = new Set(code.map((one) => one.name));
-  const seeded = entries.flatMap((one): SentEntry[] => {
-    if (isLacking || one.claim !== 'untracked' || (one.name === '' && one.kind === 'dir')) return [one];
-    const isOutermost =
-      !one.name.includes('/') || names.has(one.name.slice(0, one.name.lastIndexOf('/')));
-    return isOutermost ? [{ ...emptyDir, name: one.name, claim: 'withheld' }] : [];
-  });
+  const seeded = entries.map((one): SentEntry =>
+    isLacking || one.claim !== 'untracked' || one.kind === 'dir'
+      ? one
+      : { ...emptyDir, name: one.name, claim: 'withheld' },
+  );
   const isLocal = way === 'here' && !isLaptop && loaded.deployment.isConfined !== true;
   return packer.addSeed(seedKey(path), path, { entries: seeded, ...(isLocal && { isLocal }) });
 }

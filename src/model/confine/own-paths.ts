@@ -1,4 +1,4 @@
-import { isWithin, withParents } from '../../base/absolute-path.ts';
+import { isWithin, relativePath } from '../../base/absolute-path.ts';
 import { cleanPath } from '../../base/clean-path.ts';
 import { type ProjectDirs, projectDirOf, readMounts } from '../data/mount-kinds.ts';
 import { filledPathOf } from '../data/file-keys.ts';
@@ -135,15 +135,4 @@ function refuseMerged(placed: ReadonlyMap<string, { readonly path: string }>, wo
       hint: 'give the new one another name',
     });
   }
-}
-
-/** `data`, `../common`, or the empty text for the directory itself. */
-function relativePath(dir: string, path: string): string {
-  const common = withParents(dir).findLast((one) => one === '' || isWithin(one, path)) ?? '';
-  const ups = dir
-    .slice(common.length)
-    .split('/')
-    .filter(Boolean)
-    .map(() => '..');
-  return [...ups, ...path.slice(common.length).split('/').filter(Boolean)].join('/');
 }

@@ -89,7 +89,7 @@ test('a writable directory arrives without databases and env files, until the na
   });
   addToGit(cwd);
   const run = from(cwd);
-  expect((await run('compose up --plan')).stdout).toContain('./www: .env.example, index, dist/app.js\n');
+  expect((await run('compose up --plan')).stdout).toContain('./www: .env.example, dist/app.js, index\n');
   const { stderr } = await run('compose up -d');
   expect(stderr).toContain('sending files that Git ignores: ./www/dist\n');
   const files = 'cd /www; find . -type f | sort | xargs; cat /own.env /one.db';

@@ -7,12 +7,13 @@ import type { ProjectObject, ServiceObject } from '../../../model/objects.ts';
 import type { ObjectError, TaskObject, TaskState } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { recordOf } from '../../state/records.ts';
-import { get, servicesOfProject, type View } from '../../state/view.ts';
+import { allOf, get, servicesOfProject, type View } from '../../state/view.ts';
 import { patch } from '../draft.ts';
 import { mayHaveRun } from '../facts.ts';
 import { holdOn } from './holds.ts';
 import { isOverlapping } from './mounts.ts';
 import { type WantedFiles, wantedFilesOf } from './wanted-files.ts';
+import { supports } from '../../../model/node-version.ts';
 
 /*
  * Placing is the one step that writes a revision's files into writable paths. The application's object says what each
@@ -33,7 +34,9 @@ export type Placing = WantedFiles & {
 
 /** The wanted files that are not in place. */
 export function openPlacings(view: View, projectName: string): Placing[] {
-  const { round = 0, paths = [] } = get(view, 'project', projectName)?.placedFiles ?? {};
+  const placed = get(view, 'project', projectName)?.placedFiles;
+  if (placed === undefined) return [];
+  const { round, paths } = placed;
   return wantedFilesOf(view, projectName).flatMap((wanted) => {
     const last = paths.find((one) => isSamePlace(one, wanted));
     const isTried = last?.digest === wanted.digest && last.round === round;
@@ -49,6 +52,22 @@ export function duePlacings(view: View, projectName: string): Placing[] {
       get(view, 'node', one.nodeId)?.status === 'ready' &&
       !isBeingReplaced(view, one) &&
       hasContainers(one),
+  );
+}
+
+/** Those that a command waits for. A leader of version 0.5 changes the wanted files, but never places them. */
+export function awaitedPlacings(view: View, projectName: string): Placing[] {
+  const due = duePlacings(view, projectName);
+  if (
+    due.length === 0 ||
+    allOf(view, 'node').every((one) => one.role === 'worker' || supports(one, 'placedFiles'))
+  )
+    return due;
+  const { paths = [] } = get(view, 'project', projectName)?.placedFiles ?? {};
+  return due.filter(
+    (one) =>
+      one.error !== undefined ||
+      paths.some((last) => isSamePlace(last, one) && last.round !== one.round),
   );
 }
 

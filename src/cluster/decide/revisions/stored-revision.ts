@@ -18,6 +18,8 @@ import type { RevisionSource } from '../../../model/revisions/revision-source.ts
 import { isAlive } from '../../state/node-use.ts';
 import { isLeaving } from '../facts.ts';
 import { filledPathOf, isSeedKey, seedKey } from '../../../model/data/file-keys.ts';
+import { relativePath } from '../../../base/absolute-path.ts';
+import { cleanPath } from '../../../base/clean-path.ts';
 
 /**
  * A revision with everything that is needed to deploy it again; by default, the one that runs.
@@ -40,6 +42,11 @@ export function storedRevision(
   const versions = Object.entries(versionsOf(view, revision));
   const deployed = new Map(versions.flatMap(([, one]) => filesOf(view, one)));
   const moved = Object.entries(source?.packed ?? {}).flatMap((one) => underSourceKey(one, deployed));
+  // After a deployment of some services, the others have files that the source doesn't know.
+  const relocated = [...(source?.isRemote === true ? deployed : [])].map(
+    ([key, one]) =>
+      [cleanPath(`${source?.workingDir}/${relativePath(revision.workingDir, key)}`), one] as const,
+  );
   const inPlace = versions.flatMap(([, one]) => pathsInPlace(one));
   return {
     number: revision.number,
@@ -50,7 +57,7 @@ export function storedRevision(
     partlyReturnedTo: (release?.state === 'failed' ? release.failure?.returnedTo : null) ?? undefined,
     source,
     definition: source === null ? definitionOf(view, revision) : undefined,
-    mounted: Object.fromEntries([...deployed, ...moved]),
+    mounted: Object.fromEntries([...deployed, ...relocated, ...moved]),
     inPlace: [...new Set(inPlace)],
     images: Object.fromEntries(
       versions.flatMap(([name, { image }]) => (image ? [[name, image.digest ?? image.id]] : [])),
@@ -96,7 +103,7 @@ function underSourceKey(
   deployed: ReadonlyMap<string, Mounted>,
 ): [string, Mounted][] {
   const commonEnd = (other: string): number =>
-    [...key].findLastIndex((one, at) => one !== other.at(at - key.length));
+    key.split('').findLastIndex((one, at) => one !== other.at(at - key.length));
   const [found] = [...deployed]
     .filter(([, one]) => one.digest === digest && !isSeedKey(key))
     .sort(([a], [b]) => commonEnd(a) - commonEnd(b));
