@@ -37,7 +37,7 @@ export function allMountsOf({
 }: Pick<LoadedProject, 'deployment' | 'inactiveServices'>): ReadMount[] {
   const isPart = (mount: Mount): boolean => !isWithin(pathOf(mount) ?? '/', deployment.workingDir);
   const inactive = Object.entries(inactiveServices).map(
-    ([name, one]) => [name, { volumes: (one.volumes ?? []).filter(isPart) }] as const,
+    ([name, one]) => [name, { ...one, volumes: (one.volumes ?? []).filter(isPart) }] as const,
   );
   const services = { ...Object.fromEntries(inactive), ...deployment.project.services };
   return readMounts({ services }, projectDirOf(deployment));
