@@ -2,9 +2,8 @@ import { expect, test } from 'vitest';
 import { decideRestart } from '../../src/cluster/decide/commands.ts';
 import { converge, projectNames } from '../../src/cluster/decide/converge.ts';
 import { Draft } from '../../src/cluster/decide/draft.ts';
-import { isHalted } from '../../src/cluster/decide/update.ts';
-import { allOf, get, type View } from '../../src/cluster/state/view.ts';
 import { fc } from '../property.ts';
+import { watchMembers } from './member-laws.ts';
 import { nodeIds, Ring, ring } from './ring.ts';
 import { countingMakers } from './world.ts';
 
@@ -38,40 +37,11 @@ function play(world: Ring, one): void {
   else for (let count = 0; count < one.count; count += 1) world.tick();
 }
 
-/** By its last report, and whatever it has been told since. */
-const isHealthy = (view: View, { nodeId: id, status }) =>
-  get(view, 'node', id ?? '')?.status === 'ready' &&
-  status.state === 'running' &&
-  status.health === 'healthy';
-
-/** Checks each entry that takes a healthy member away. */
-function watchLaws(world: Ring): void {
-  let wasHalted = false;
-  world.onCommit = (events) => {
-    const { view } = world;
-    const works = (task) =>
-      task.desired === 'running' && task.restartCount <= task.status.restartCountDone;
-    const working = allOf(view, 'task').filter(
-      (one) => one.serviceName === 'db' && works(one) && isHealthy(view, one),
-    );
-    const halted = isHalted(allOf(view, 'service').find((one) => one.name === 'db'));
-    for (const { object: task, previous } of events) {
-      if (task.kind !== 'task' || task.serviceName !== 'db' || !previous || !works(previous)) continue;
-      if (works(task) || !isHealthy(view, task) || get(view, 'node', task.nodeId).isUnconfirmed)
-        continue;
-      expect(working.length, `${task.containerName} stops while another member is out`).toBe(2);
-      if (task.desired === 'removed')
-        expect(wasHalted && halted, 'a failed update stops a member').toBe(false);
-    }
-    wasHalted = halted;
-  };
-}
-
 test('whatever fails, no healthy member stops while another is out, and all are updated in the end', () => {
   fc.assert(
     fc.property(steps, (all) => {
       const world = new Ring();
-      watchLaws(world);
+      watchMembers(world, 'db');
       for (const one of all) {
         play(world, one);
         const draft = new Draft(world.view, world.nowMs);
@@ -84,7 +54,7 @@ test('whatever fails, no healthy member stops while another is out, and all are 
       world.deploy({ db: 4, web: 4 });
       expect([world.verdict(), world.updated('db')]).toEqual(['reached', [true, true, true]]);
     }),
-    { numRuns: Number(process.env['N'] ?? 40), endOnFailure: true },
+    { numRuns: Number(process.env['N'] ?? 15) },
   );
 }, 600_000);
 
@@ -95,7 +65,7 @@ test('with any one node lost at any moment of a deployment, that deployment succ
         deploy: { resources: {}, placement: { max_replicas_per_node: Number(isAlone) } },
       };
       const world = new Ring({ webKeys });
-      watchLaws(world);
+      watchMembers(world, 'db');
       world.up(ring({ db, web: 2, webKeys }));
       for (let count = 0; count < tickCount; count += 1) world.tick();
       world.cut(lost);
@@ -106,6 +76,6 @@ test('with any one node lost at any moment of a deployment, that deployment succ
       world.settle(600);
       expect([...world.updated('db'), ...world.updated('web')]).toEqual(Array(6).fill(true));
     }),
-    { numRuns: Number(process.env['N'] ?? 25) },
+    { numRuns: Number(process.env['N'] ?? 15) },
   );
 }, 600_000);

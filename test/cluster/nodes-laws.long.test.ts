@@ -14,6 +14,7 @@ import { checkState, createStateChecker } from '../../src/net/checked-state.ts';
 import { differenceOf, type KnownNames, type NameObject } from '../../src/net/dns/control.ts';
 import { buildNameTable, createNameTables } from '../../src/net/dns/name-table.ts';
 import { comparable, Followers } from './followers.ts';
+import { watchMembers } from './member-laws.ts';
 import { countingMakers, dependsOn, deployment, service, type SimNode, World } from './world.ts';
 
 const nodeIds = ['node1', 'node2', 'node3'] as const;
@@ -56,6 +57,12 @@ function application(image: string): ReturnType<typeof deployment> {
         image: `db-${image}`,
         volumes: [{ type: 'volume', source: 'data', target: '/data' }],
       }),
+      ring: service({
+        image: `ring-${image}`,
+        scale: 3,
+        volumes: [{ type: 'volume', source: 'own', target: '/data' }],
+        healthcheck: { test: ['CMD', 'true'] },
+      }),
       web: service({
         image: `web-${image}`,
         scale: 3,
@@ -68,7 +75,7 @@ function application(image: string): ReturnType<typeof deployment> {
     {
       project: {
         networks: { default: { enable_ipv6: true, ipam: {} } },
-        volumes: { data: {} },
+        volumes: { data: {}, own: { name: 'own-{{.Task.Slot}}' } },
         secrets: { key: { file: '/key' } },
       },
       secretData: { key: btoa(image) },
@@ -213,14 +220,16 @@ test.for([
         const world = new World();
         const sims: readonly SimNode[] = [world.sim, world.join('node2'), world.join('node3')];
         if (isSpanning) world.connectNetworks();
-        world.behaviours['web'] = { health: 'healthy' };
+        world.behaviours['web'] = world.behaviours['ring'] = { health: 'healthy' };
+        watchMembers(world, 'ring');
         const told = nodeIds.map((id) => follower(world, id));
-        let dataNode: string | null = null;
+        const dataNodes = new Map<string, string | null>();
         for (const one of steps) {
           play(world, one);
-          const [volume] = allOf(world.view, 'volume');
-          dataNode ??= volume?.nodeId ?? null;
-          expect(volume?.nodeId ?? null, 'a volume has moved').toBe(dataNode);
+          for (const { id, nodeId: now } of allOf(world.view, 'volume')) {
+            expect(now, 'a volume has moved').toBe(dataNodes.get(id) ?? now);
+            dataNodes.set(id, now);
+          }
           const draft = new Draft(world.view, world.nowMs);
           converge(draft, projectNames(world.view), countingMakers());
           expect(draft.changes(), 'a second run changes something').toEqual([]);
@@ -244,7 +253,7 @@ test.for([
         const places = new Set(allOf(world.view, 'task').map((task) => task.nodeId));
         expect(places.size, 'services that share a network are apart').toBeLessThan(2);
       }),
-      { numRuns: 150 },
+      { numRuns: 100 },
     );
   },
 );

@@ -116,13 +116,14 @@ describe('the command', () => {
   });
 
   test('forgets the address of a removed node', async () => {
-    const { run, listed, world } = await kept();
-    await run('node demote n3');
-    await run('node rm --force n3');
+    const { run, join, world } = await kept();
+    await join('worker');
+    await run(`${keep} --address n4=192.0.2.4 --yes`);
+    expect(await run('ingress dns ls')).toContain('192.0.2.4');
+    await run('node rm --force n4');
     await world.pass(5_000);
-    expect(listed()).toEqual(ips.slice(0, 2));
-    expect(await run('ingress dns ls')).not.toContain(ips[2]);
-    expect(await run(`${keep} --dry-run`)).not.toContain(ips[2]);
+    for (const line of ['ingress dns ls', `${keep} --dry-run`])
+      expect(await run(line)).not.toContain('192.0.2.4');
   });
 
   test.for([
