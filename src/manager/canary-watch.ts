@@ -7,7 +7,6 @@ import {
   type Observation,
 } from '../cluster/decide/updates/canary-verdict.ts';
 import { isCurrent } from '../cluster/decide/facts.ts';
-import { isReady } from '../cluster/decide/update.ts';
 import { ratesBetween, type TaskRates } from '../cluster/samples.ts';
 import { allOf, get, tasksOfService } from '../cluster/state/view.ts';
 import { canaryOf } from '../model/services/canary.ts';
@@ -17,6 +16,7 @@ import type { TaskObject } from '../model/task-object.ts';
 import type { Planner } from './planner.ts';
 import type { Controller, Duty } from './runner.ts';
 import type { ClusterStore } from './store/store.ts';
+import { isReady } from '../cluster/decide/updates/readiness.ts';
 
 const periodMs = 1_000;
 

@@ -98,8 +98,11 @@ import { isVacated } from '../model/node-availability.ts';
 import { type Remaining, remainingOn } from '../cluster/decide/departures/remaining.ts';
 import { ingressCertificates } from '../cluster/view/ingress-certificates.ts';
 import { reasonOfWait } from '../cluster/decide/updates/waiting-update.ts';
-import { type MemberVolume, memberVolumes } from '../cluster/decide/members/member-volumes.ts';
-import { inUseHint } from '../cluster/decide/members/renew-volume.ts';
+import {
+  type MemberVolume,
+  memberVolumes,
+  inUseHint,
+} from '../cluster/decide/members/member-volumes.ts';
 
 /**
  * Queries on the local state. The daemon may not import the functions of the room `cluster`, so it calls them

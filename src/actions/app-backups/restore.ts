@@ -203,8 +203,12 @@ async function replace(restoring: Restoring): Promise<void> {
       sharers: fetched.find((other) => isSameTarget(one, other))?.sharers,
     })),
   }));
-  const swaps = fetched.map(({ part, container: _, ...one }) => ({
-    ...one,
+  const swaps = fetched.map(({ part, nodeId: id, place, labels, inode, sharers }) => ({
+    nodeId: id,
+    place,
+    labels,
+    inode,
+    sharers,
     isForDump: part.dump !== undefined,
   }));
   await swapAll(restoring, { project, suffix: restoring.suffix, isUndo: false }, swaps);

@@ -8,12 +8,13 @@ import type { ServiceObject } from '../../model/objects.ts';
 import type { TaskObject } from '../../model/task-object.ts';
 import type { Change } from '../../model/transaction.ts';
 import { patch } from '../decide/draft.ts';
-import { isReady, presentUpdate } from '../decide/update.ts';
+import { presentUpdate } from '../decide/update.ts';
 import { asVersionOf, scaled } from '../decide/versions.ts';
 import { lowerResources } from '../lower/resources.ts';
 import type { TaskRates } from '../samples.ts';
 import { tasksOfService, type View } from '../state/view.ts';
 import type { Observation, Reading } from './decide.ts';
+import { isReady } from '../decide/updates/readiness.ts';
 
 export const scalingsMax = 10;
 

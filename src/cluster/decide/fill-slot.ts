@@ -20,11 +20,12 @@ import {
 import { isWaitedFor, startsOf } from './run-once.ts';
 import { removal } from './stops.ts';
 import { type UpdateOrder, updateOrderOf } from './update-config.ts';
-import { isPaused, isReady, presentUpdate } from './update.ts';
+import { isPaused, presentUpdate } from './update.ts';
 import { requestOf } from '../../model/services/docker-request.ts';
 import { isAway } from '../../model/node-availability.ts';
 import { get } from '../state/view.ts';
 import { inheritedHostname } from './locations/hostnames.ts';
+import { isReady } from './updates/readiness.ts';
 
 /**
  * Creates the container of a slot, or replaces it step by step. `dependentsToPause`: gets the containers that have to

@@ -101,7 +101,11 @@ function keep(context: ServiceContext, wanted: readonly number[]): Orchestration
   const updated = slots.filter((one) => !one.isMoving && !lost.has(one.slot));
   const step =
     service.desired === 'running'
-      ? stepUpdate(project, service, updated, { nowMs, revision: context.view.revision })
+      ? stepUpdate(project, service, updated, {
+          nowMs,
+          revision: context.view.revision,
+          lostCount: lost.size,
+        })
       : null;
   // If the update changes the service, the content of its slots may change: that is decided in the next
   // round.

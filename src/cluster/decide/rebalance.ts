@@ -11,8 +11,8 @@ import { rebalanceOrderOf } from './relocate.ts';
 import { homeBindingOf } from './schedule/home-tie.ts';
 import { spreadLabelOf } from './schedule/pick.ts';
 import { otherNodeFor } from './schedule/schedule.ts';
-import { isReady } from './update.ts';
 import { isAvailable } from '../../model/node-availability.ts';
+import { isReady } from './updates/readiness.ts';
 
 /** The next step in spreading a service over the nodes. `reason`: why a container stays on a node that is too full. */
 export type RebalanceStep =

@@ -20,7 +20,7 @@ import { networkObject, problem } from './stack-objects.ts';
 import { servicesUsing, userNames } from './users.ts';
 import type { ResourceOwner } from '../../model/services/resource-owner.ts';
 import type { Ownership } from '../../model/access/ownership.ts';
-import { inUseHint } from './members/renew-volume.ts';
+import { inUseHint } from './members/member-volumes.ts';
 
 /**
  * Networks and volumes that people create by hand. Unless they are given an owner, they belong to no

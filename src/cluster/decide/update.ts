@@ -12,16 +12,14 @@ import { versionDifferences } from './changed-fields.ts';
 import { isCurrent, isLeaving, isSettled, type ProjectGraph, wantedSlots } from './facts.ts';
 import { isMovedForCrashes } from './failures.ts';
 import { isAlive } from '../state/node-use.ts';
-import { hasHealthcheck } from './update-config.ts';
 import { updatePolicyOf, type UpdatePolicy } from '../../model/services/update-policy.ts';
 import { fail, failuresOf, reasonOfFailure } from './updates/update-failure.ts';
 import { countToBegin, widensAtMs } from './updates/width.ts';
 import { presentVersion, versionOf } from './versions.ts';
 import type { View } from '../state/view.ts';
-import { lostSlots } from './members/deferred-slots.ts';
 import { hasMembers } from './members/own-data.ts';
 import { nextMembers } from './members/update-turns.ts';
-import { servesWell } from './updates/active-slots.ts';
+import { isReady, servesWell } from './updates/readiness.ts';
 
 /** The containers of one slot, from the perspective of an update. */
 export type Slot = {
@@ -47,7 +45,8 @@ export type UpdateStep = {
   readonly wakeAtMs: number | null;
 };
 
-type Moment = { readonly nowMs: number; readonly revision: number };
+/** `lostCount`: the slots that wait for a lost node. */
+type Moment = { readonly nowMs: number; readonly revision: number; readonly lostCount: number };
 
 const idle: UpdateStep = { service: null, turns: new Set(), wakeAtMs: null };
 
@@ -101,7 +100,7 @@ export function stepUpdate(
   // A paused update starts no further replacements, but finishes those in progress.
   if (update.endedMs !== null)
     return { ...idle, turns: new Set(begun.map((one) => one.slot)), wakeAtMs: recoveredMs };
-  const state = { update, policy, slots, begun, outdated, nowMs };
+  const state = { update, policy, slots, begun, outdated, nowMs, lostCount: now.lostCount };
   const tried = stepTrial(project, service, state);
   return tried === null ? advance(project, service, state) : { ...idle, service: tried };
 }
@@ -272,6 +271,7 @@ type UpdateState = {
   readonly slots: readonly Slot[];
   readonly begun: readonly Slot[];
   readonly outdated: readonly Slot[];
+  readonly lostCount: number;
   readonly nowMs: number;
 };
 
@@ -294,7 +294,7 @@ function advance(project: ProjectGraph, service: ServiceObject, state: UpdateSta
           slots: state.slots.filter((one) => !failedMs.has(one.slot)),
           waiting,
           busy,
-          lostCount: lostSlots(view, service).length,
+          lostCount: state.lostCount,
           parallelism: policy.parallelism,
         },
       )
@@ -346,20 +346,4 @@ function hasBegun({ successor, isOutdated }: Slot): boolean {
 function earliest(times: readonly number[], nowMs: number): number | null {
   const later = times.filter((one) => one > nowMs && one !== Infinity);
   return later.length === 0 ? null : Math.min(...later);
-}
-
-/**
- * Whether a container accepts requests: it runs, listens on the ports of its routes, and has passed its health check.
- */
-export function isReady(task: TaskObject, service: ServiceObject): boolean {
-  const { status } = task;
-  if (task.isDone) return true;
-  if (task.desired !== 'running' || status.desired !== 'running' || status.state !== 'running')
-    return false;
-  if (status.closedPort !== undefined) return false;
-  return (
-    task.rollout?.isHealthIgnored === true ||
-    status.health === 'healthy' ||
-    (status.health === 'none' && !hasHealthcheck(service.spec, status.image))
-  );
 }

@@ -27,7 +27,7 @@ import { type Facts, type Finding, idOf } from './finding.ts';
 import { lostNodeId, reconnectAdvice, witnessOf } from './nodes.ts';
 import { releaseAdvice, releaseOf } from '../decide/releases/release-outcome.ts';
 import { shutdownOf } from '../../model/node-availability.ts';
-import { nodeWithRoomFor } from '../decide/members/deferred-slots.ts';
+import { nodeWithRoomFor } from '../decide/members/lost-nodes.ts';
 
 type Failure = Pick<Finding, 'kind' | 'title' | 'cause' | 'detail' | 'sinceMs' | 'causedBy'> & {
   readonly lostNode?: NodeObject;

@@ -12,8 +12,8 @@ import { isToMove, rebalanceOrderOf } from '../relocate.ts';
 import { unmetConstraint } from '../schedule/filters.ts';
 import { nameOf } from '../slots.ts';
 import { removal } from '../stops.ts';
-import { isReady } from '../update.ts';
 import { steadyMs } from './respread.ts';
+import { isReady } from '../updates/readiness.ts';
 
 /**
  * A node that was down is back. Its healthy containers serve again, unless their replacements are ready.

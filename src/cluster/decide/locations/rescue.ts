@@ -27,9 +27,8 @@ import { currentData, dataName, serviceLabel } from './node-data.ts';
 import { locationsOf } from './record.ts';
 import { restoreObstacle } from './restoring.ts';
 import { isTemplate } from '../../lower/templates.ts';
-import { isCopiedElsewhere, memberVolumes } from '../members/member-volumes.ts';
+import { isCopiedElsewhere, memberVolumes, renewCommandOf } from '../members/member-volumes.ts';
 import { hasMembers, ownVolumeKeys } from '../members/own-data.ts';
-import { renewCommandOf } from '../members/renew-volume.ts';
 
 /** A way to get data back without its node. */
 export type Rescue = {

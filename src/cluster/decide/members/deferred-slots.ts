@@ -2,13 +2,14 @@ import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
 import { isJob } from '../../../model/services/service-kinds.ts';
 import { updatePolicyOf } from '../../../model/services/update-policy.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
-import { get, tasksOfService, type View } from '../../state/view.ts';
+import { tasksOfService, type View } from '../../state/view.ts';
 import { isAnyNodeDown, isCurrent, isLeaving, isWantedSlot, sortedTasksInReach } from '../facts.ts';
 import { isToMove } from '../relocate.ts';
 import { isSteady, presentUpdate } from '../update.ts';
 import { activeSlots } from '../updates/active-slots.ts';
 import { hasMembers } from './own-data.ts';
 import { isOut } from './soundness.ts';
+import { downNode, nodeWithRoomFor } from './lost-nodes.ts';
 
 /* The slots that follow when a lost node is back. Neither a dependent nor a command waits for them. */
 
@@ -49,17 +50,6 @@ function nodeAwaitedBy(
   const refused = tasks.find((task) => task.nodeId === null && task.status.error !== null);
   if (refused !== undefined) return nodeWithRoomFor(view, refused);
   return downNode(view, placed.find((task) => !isToMove(view, service, task))?.nodeId ?? null);
-}
-
-/** For a task that fits on no node: the node that is down, and would take it. */
-export function nodeWithRoomFor(view: View, { status }: TaskObject): NodeObject | undefined {
-  const fact = status.error?.fact;
-  return fact?.kind === 'fits-lost-node' ? downNode(view, fact.nodeId) : undefined;
-}
-
-function downNode(view: View, nodeId: string | null): NodeObject | undefined {
-  const node = get(view, 'node', nodeId ?? '');
-  return node?.status === 'down' ? node : undefined;
 }
 
 /** The members that an update spares, because as many others as it may stop are lost. Their successors are fetched. */

@@ -4,9 +4,9 @@ import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { isTemplate, volumeIdOf } from '../../lower/templates.ts';
 import { allOf, get, revisionsOfProject, type View } from '../../state/view.ts';
-import { nodeWithRoomFor } from './deferred-slots.ts';
 import { hasMembers, membersOf, ownVolumeKeys } from './own-data.ts';
 import { isOut } from './soundness.ts';
+import { nodeWithRoomFor } from './lost-nodes.ts';
 
 /** The volume that one replica mounts, and the node that has its files. */
 export type MemberVolume = {
@@ -33,7 +33,7 @@ export function memberVolumes(view: View, service: ServiceObject, key: string): 
 }
 
 /** The members that have a volume of this name for themselves. Several nodes can have one with the same name. */
-export function membersWith(view: View, name: string): MemberVolume[] {
+function membersWith(view: View, name: string): MemberVolume[] {
   return allOf(view, 'service')
     .filter((service) => service.desired !== 'removed' && hasMembers(view, service))
     .flatMap((service) =>
@@ -42,7 +42,7 @@ export function membersWith(view: View, name: string): MemberVolume[] {
     .filter((one) => one.volume.name === name);
 }
 
-export function isOfReplicated(view: View, { service, key }: MemberVolume): boolean {
+function isOfReplicated(view: View, { service, key }: MemberVolume): boolean {
   return isReplicated(revisionsOfProject(view, service.projectName)[0]?.volumes[key]);
 }
 
@@ -52,5 +52,23 @@ export function isCopiedElsewhere(view: View, nodeId: string, { kind, name }: No
   if (member === undefined || !isOfReplicated(view, member)) return false;
   return memberVolumes(view, member.service, member.key).some(
     (one) => one.isServing && one.nodeId !== nodeId,
+  );
+}
+
+/** The command that gives a member an empty volume; null if the volume is not that of one replica. */
+export function renewCommandOf(view: View, name: string): string | null {
+  return renewableMember(view, name) === undefined ? null : `flotilla volume rm --renew ${name}`;
+}
+
+/** What to do about a volume that can't be removed because it is in use. */
+export function inUseHint(view: View, name: string): string {
+  const renew = renewCommandOf(view, name);
+  return `remove these containers first${renew === null ? '' : `; or, to give its replica an empty volume: ${renew}`}`;
+}
+
+/** Without a template, all replicas have the same name and the same record for their volumes. */
+export function renewableMember(view: View, name: string): MemberVolume | undefined {
+  return membersWith(view, name).find(({ service, key }) =>
+    service.refs.volumes[key]?.includes('{{.Task.'),
   );
 }

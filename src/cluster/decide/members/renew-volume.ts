@@ -10,7 +10,7 @@ import { holdOn } from '../locations/holds.ts';
 import { restoreObstacle } from '../locations/restoring.ts';
 import { keptRecord } from '../locations/set-aside.ts';
 import { removal } from '../stops.ts';
-import { type MemberVolume, memberVolumes, membersWith } from './member-volumes.ts';
+import { type MemberVolume, memberVolumes, renewableMember } from './member-volumes.ts';
 import { ownVolumeKeys } from './own-data.ts';
 
 /**
@@ -40,24 +40,6 @@ export function decideVolumeRenew(view: View, name: string, ids: IdGenerator): C
     ]),
     ...tasks.map((one) => removal(one, service)),
   ];
-}
-
-/** The command that gives a member an empty volume; null if the volume is not that of one replica. */
-export function renewCommandOf(view: View, name: string): string | null {
-  return renewableMember(view, name) === undefined ? null : `flotilla volume rm --renew ${name}`;
-}
-
-/** What to do about a volume that can't be removed because it is in use. */
-export function inUseHint(view: View, name: string): string {
-  const renew = renewCommandOf(view, name);
-  return `remove these containers first${renew === null ? '' : `; or, to give its replica an empty volume: ${renew}`}`;
-}
-
-/** Without a template, all replicas have the same name and the same record for their volumes. */
-function renewableMember(view: View, name: string): MemberVolume | undefined {
-  return membersWith(view, name).find(({ service, key }) =>
-    service.refs.volumes[key]?.includes('{{.Task.'),
-  );
 }
 
 function memberToRenew(view: View, name: string): MemberVolume {

@@ -3,8 +3,8 @@ import type { ServiceObject } from '../../../model/objects.ts';
 import { isCrashing } from '../../../model/problems/crashing.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import { get, type View } from '../../state/view.ts';
-import { isReady } from '../update.ts';
 import { asVersionOf } from '../versions.ts';
+import { isReady } from '../updates/readiness.ts';
 
 /** How long a member without a health check has to run before the next one may stop. */
 const provingMs = 5_000;

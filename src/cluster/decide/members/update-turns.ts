@@ -1,6 +1,14 @@
 import { isCrashing } from '../../../model/problems/crashing.ts';
-import type { Slot } from '../update.ts';
+import type { TaskObject } from '../../../model/task-object.ts';
 import { isOut, isSound, type Moment, nextSoundMs } from './soundness.ts';
+
+/** A part of `Slot` in update.ts. */
+type Slot = {
+  readonly slot: number;
+  readonly successor: TaskObject | undefined;
+  readonly former: TaskObject | undefined;
+  readonly canBegin: boolean;
+};
 
 type Progress = {
   /** Without those in which the update has failed, and those of lost nodes. */

@@ -12,7 +12,7 @@ import { isCurrent, projectGraph, type ProjectGraph } from '../facts.ts';
 import { type GoalScope, judgeGoal, obstaclesOf, provenAtMs } from '../goals.ts';
 import type { Orchestration } from '../orchestrate.ts';
 import { updatePolicyOf } from '../../../model/services/update-policy.ts';
-import { isReady, presentUpdate } from '../update.ts';
+import { presentUpdate } from '../update.ts';
 import { activeSlots } from '../updates/active-slots.ts';
 import { isOnTrial } from '../updates/canary.ts';
 import { evidenceText } from '../updates/update-text.ts';
@@ -21,6 +21,7 @@ import { routesCheckedAtMs } from './checked-routes.ts';
 import { failRelease } from './fail-release.ts';
 import { mainFailure } from '../revisions/failure-output.ts';
 import { slowStopMsOf } from '../updates/slow-stops.ts';
+import { isReady } from '../updates/readiness.ts';
 
 const obstaclesMax = 5;
 const crashCheckMs = 2_000;

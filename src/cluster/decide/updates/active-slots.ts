@@ -14,6 +14,7 @@ import { isUnproven } from './canary.ts';
 import { failuresOf } from './update-failure.ts';
 import { widthMaxOf } from './width.ts';
 import { hasMembers } from '../members/own-data.ts';
+import { servesWell } from './readiness.ts';
 
 /** A part of a service, in the orders of `wantedSlots`, `tasksOfService` and `sortedTasksInReach`. */
 export type ActiveSlots = {
@@ -157,16 +158,6 @@ function positionOf(list: readonly Entry[], entry: Entry): number {
     else high = middle;
   }
   return low;
-}
-
-export function servesWell({ desired, status, rollout }: TaskObject): boolean {
-  const isRunning = desired === 'running' && status.state === 'running' && status.startedMs !== null;
-  return (
-    isRunning &&
-    status.health !== 'unhealthy' &&
-    status.closedPort === undefined &&
-    rollout?.readyMs !== null
-  );
 }
 
 function awaitsTurn({ desired, status, rollout, isAllocated }: TaskObject): boolean {
