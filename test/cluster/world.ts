@@ -17,6 +17,8 @@ import {
 import type { Change, Outcome, StoreEvent } from '../../src/model/transaction.ts';
 import type { TaskDesired, TaskObject, TaskStatus } from '../../src/model/task-object.ts';
 import type { Service } from '../../src/model/project.ts';
+import { decidePlaced } from '../../src/cluster/decide/locations/placed-files.ts';
+import { allDuePlacings } from '../../src/manager/placed-files.ts';
 
 export const node = {
   nodeId: 'node1',
@@ -253,7 +255,10 @@ export class World {
       .map(([name]) => name);
     if (due.length > 0) this.decide(() => [], due);
     const hasChanged = [...this.#nodes.values()].map((one) => !one.isCut && this.#report(one, isLate));
-    return hasChanged.includes(true) || due.length > 0 || this.#isWaiting();
+    // The leader places the files of writable paths.
+    const placings = allDuePlacings(this.view);
+    for (const one of placings) this.decide((view) => decidePlaced(view, one, { placedMs: this.nowMs }));
+    return hasChanged.includes(true) || due.length + placings.length > 0 || this.#isWaiting();
   }
 
   /** Returns whether there was anything to report. */

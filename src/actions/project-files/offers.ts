@@ -26,7 +26,8 @@ export async function offer(
   caller: Caller,
 ): Promise<Answer[]> {
   const { entries, isComplete, dryRun } = body;
-  checkPath(body);
+  checkPath(body.path, body.projectDir);
+  if (body.workingDir !== undefined) checkPath(body.workingDir, body.projectDir);
   const { path, ownDir } = await placeOfOffer(context, project, body, caller);
   const having = nodesWith(context, project, path);
   const isForAll = body.isGlobal === true || (body.hasConstraints === true && having.length === 0);
@@ -58,7 +59,7 @@ export async function offer(
   return Promise.all(others.map(send));
 }
 
-function checkPath({ path, projectDir }: Offered): void {
+function checkPath(path: string, projectDir: string): void {
   if (path.startsWith('/') && path === cleanPath(path) && isWithin(projectDir, path)) return;
   throw new AppError({
     code: 'DAEMON_BAD_REQUEST',

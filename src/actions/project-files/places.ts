@@ -49,9 +49,9 @@ export async function placesOf(
   if (ownDir === undefined) return null;
   const services = queries.services(project).filter((one) => one.desired !== 'removed');
   const mounted = services.flatMap(({ spec, refs }) =>
-    (spec.volumes ?? []).map(readAlone).flatMap(({ kind, source, target }) => {
+    (spec.volumes ?? []).map(readAlone).flatMap(({ kind, source, target, isWritable }) => {
       const has = (key: string): boolean => Object.hasOwn(refs.configs, `${key}#0`);
-      return kind === 'path' && !has(source)
+      return kind === 'path' && (isWritable || has(fillKey(source)))
         ? { source, target, isOfProject: has(fillKey(source)) }
         : [];
     }),

@@ -57,8 +57,9 @@ export class FileContents {
   /** Stores the contents of a stream. Each gets its name once it is checked and on the disk. Returns their digests. */
   async receive(stream: AsyncIterable<Uint8Array>, bytesMax: number): Promise<string[]> {
     const incoming = join(this.#dir, `incoming-${randomUUID()}`);
-    await ensureDir(incoming);
     const reader = new PieceReader(stream);
+    if (await reader.isAtEnd()) return [];
+    await ensureDir(incoming);
     const digests = new Set<string>();
     try {
       for (let leftBytes = bytesMax; !(await reader.isAtEnd());) {

@@ -405,6 +405,8 @@ describe('a push', () => {
     expect(warnings.map((one) => one.message)).toEqual([
       expect.stringContaining('has no file ./gone.conf'),
     ]);
-    expect(Object.keys(state.sent.at(-1).files)).toEqual([`${dir}/html`, `${dir}/app.ini#fill`]);
+    expect(Object.keys(state.sent.at(-1).files)).toEqual(
+      ['html', 'app.ini#fill', 'data#fill', 'gone.conf#fill'].map((one) => `${dir}/${one}`),
+    );
   });
 });

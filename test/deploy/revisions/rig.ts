@@ -89,6 +89,7 @@ export function rig({ isCluster = true, isOlder = false } = {}) {
       return [{ kind: 'built', image: 'sha256:1' }];
     },
     shareImages: () => [],
+    inspectFilePlacing: () => (isOlder ? fail('DAEMON_NODE_OUTDATED') : { isSupported: true }),
     compareProjectFiles: () => [],
     planProject: ({ body }) => plan(body.deployment),
     upProject: ({ body: { deployment } }) => {

@@ -97,16 +97,14 @@ test('a project is built and deployed on a single server, with its files', async
   expect(await server.ok(['ps', '--format', '{{.Names}}'])).toBe('shop-web-1\n');
 });
 
-test("a writable path gets the laptop's files, and later ones are named with the command that sends them", async () => {
+test("a writable path gets the laptop's files, also those that were edited before a restart", async () => {
   const compose = 'DATA=./plugins flotilla compose -p other -f writable.yaml';
   await user(`mkdir plugins; ${compose} up -d; echo one >plugins/a`);
   expect((await attempt(`${compose} up -d`)).stderr).toMatch(/Path \.\/plugins +Sent.*1 file to node1/);
-  const { stderr } = await attempt(`echo two >plugins/a; ${compose} restart`);
-  expect(await user(`${compose} exec -T db cat /data/a`)).toBe('one');
-  await user(/plugins\/a is not sent[^]*: (flotilla [^)]*)/.exec(stderr)?.[1] ?? 'false');
+  await user(`echo two >plugins/a; ${compose} restart`);
   expect(await user(`${compose} exec -T db cat /data/a`)).toBe('two');
   const refused = await attempt(
-    `mkdir big; head -c 9000000 /dev/urandom >big/a; DATA=./big flotilla compose -p big -f writable.yaml up -d`,
+    `mkdir big; truncate -s 2G big/a; DATA=./big flotilla compose -p big -f writable.yaml up -d`,
   );
   expect(refused.stderr).toMatch(/writable\.yaml:4.*node1 would not get the files in \.\/big/s);
   await user(`rm -r big; ${compose} down`);

@@ -282,8 +282,8 @@ function ownInput(name: string, operation: Operation) {
     : (byName[name] ?? byPath[operation.path.split('/')[2]] ?? 'web:latest');
   const more = {
     inspectNode: { node: 'n1' },
-    sendProjectFiles: { path: '/shop/data', projectDir: '/shop', entries: [] },
-    compareProjectFiles: { path: '/shop/data', projectDir: '/shop', entries: [] },
+    sendProjectFiles: { path: '/shop/data', projectDir: '/shop', workingDir: '/shop', entries: [] },
+    compareProjectFiles: { path: '/shop/data', projectDir: '/shop', workingDir: '/shop', entries: [] },
     deploySource: { files: { path: '/n1/projects/shop/compose.yaml', text: 'services: {}' } },
     putService: { service: 'extra' },
     generateVariables: { names: 'NEW_PASSWORD', volumes: 'shop_new' },
