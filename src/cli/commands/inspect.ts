@@ -7,7 +7,7 @@ import { noSuch } from '../../base/error-fact.ts';
 import type { Shape } from '../../base/shape.ts';
 import { versionMax } from '../../docker/versions.ts';
 import { text, wordOf } from '../compose/options.ts';
-import { volumeNameOf } from '../../model/data/path-volume.ts';
+import { volumeNameIn } from '../volume-name.ts';
 import { type ApiClient, type CliContext, ExitWith } from '../context.ts';
 import type { swarmKinds } from '../inspect-swarm.ts';
 import { needPlatform, platformFlag } from '../image-platform.ts';
@@ -106,9 +106,10 @@ export const networkInspectCommand: Definition = inspectOf('network');
 export const volumeInspectCommand: Definition = inspectOf('volume');
 
 function inspectOf(kind: 'container' | 'network' | 'volume'): Definition {
-  const run = ({ args: names, options }: Parsed, context: CliContext): Promise<void> => {
+  const run = async ({ args: names, options }: Parsed, context: CliContext): Promise<void> => {
     const hasSize = options['size'] === true;
-    const given = kind === 'volume' ? names.map((one) => volumeNameOf(one, context.cwd)) : names;
+    const given =
+      kind === 'volume' ? await Promise.all(names.map((one) => volumeNameIn(context, one))) : names;
     return inspectAll(given, { wanted: [kind], format: text(options['format']), hasSize }, context);
   };
   return defineCommand(`${kind} inspect`, run, (command) =>

@@ -1,5 +1,5 @@
 import { acceptVolumeLoss } from '../../api/standby.ts';
-import { volumeNameOf } from '../../model/data/path-volume.ts';
+import { volumeNameIn } from '../volume-name.ts';
 import type { CliContext } from '../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
 
@@ -12,6 +12,6 @@ export const volumeAcceptLossCommand: Definition = defineCommand('volume accept-
 );
 
 async function run({ args: [name = ''] }: Parsed, context: CliContext): Promise<void> {
-  await (await context.daemon()).call(acceptVolumeLoss, { name: volumeNameOf(name, context.cwd) });
+  await (await context.daemon()).call(acceptVolumeLoss, { name: await volumeNameIn(context, name) });
   await context.out.write(`${name}\n`);
 }

@@ -1,4 +1,4 @@
-import { volumeNameOf } from '../../model/data/path-volume.ts';
+import { volumeNameIn } from '../volume-name.ts';
 import { planPromotion, promoteVolume } from '../../api/standby.ts';
 import { AppError } from '../../base/app-error.ts';
 import { ageText, silentWriterText, type StandbyStatus } from '../../model/standby/standby.ts';
@@ -17,7 +17,7 @@ export const volumePromoteCommand: Definition = defineCommand('volume promote', 
 );
 
 async function runPromote({ args: [given = ''], options }: Parsed, context: CliContext): Promise<void> {
-  const name = volumeNameOf(given, context.cwd);
+  const name = await volumeNameIn(context, given);
   const daemon = await context.daemon();
   const { standby, nowMs, warning } = await daemon.call(planPromotion, { name });
   await context.err.write(`${consequences(standby, nowMs, warning).join('\n')}\n`);

@@ -1,7 +1,8 @@
 import { removeKeptPath } from '../../api/app-backups.ts';
 import { removeVolume } from '../../api/volumes.ts';
 import { isAppError } from '../../base/app-error.ts';
-import { isPathVolume, volumeNameOf } from '../../model/data/path-volume.ts';
+import { isPathVolume } from '../../model/data/path-volume.ts';
+import { volumeNameIn } from '../volume-name.ts';
 import type { CliContext } from '../context.ts';
 import { eachName } from '../each-name.ts';
 import { defineCommand, type Definition, type Parsed } from '../define-command.ts';
@@ -18,7 +19,7 @@ async function runVolumeRm({ args: names, options }: Parsed, context: CliContext
   const client = await context.daemon();
   const isRenewed = options['renew'] === true;
   await eachName(context, names, async (name) => {
-    const path = volumeNameOf(name, context.cwd);
+    const path = await volumeNameIn(context, name);
     try {
       await (isPathVolume(path) && !isRenewed
         ? client.call(removeKeptPath, { body: { name: path } })

@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { volumeNameOf } from '../../../model/data/path-volume.ts';
 import { backUpVolume, moveVolume, putVolumeBack, restoreVolume } from '../../../api/volume-data.ts';
 import { nanosToMs, parseDuration } from '../../../base/duration.ts';
 import type { ChangeEvent } from '../../../model/progress.ts';
@@ -11,6 +10,7 @@ import type { ApiClient, CliContext } from '../../context.ts';
 import { defineCommand, type Definition, type Parsed } from '../../define-command.ts';
 import { printModes, progressPrinter } from '../../print/modes.ts';
 import { runChange } from '../../run-change.ts';
+import { volumeNameIn } from '../../volume-name.ts';
 import { followRestore } from './follow-restore.ts';
 import { backupFlags, repositoryFlags } from './flags.ts';
 
@@ -23,9 +23,10 @@ export const volumeMoveCommand: Definition = defineCommand('volume move', runMov
     .argument('<node>'),
 );
 
-function runMove({ args: [name = '', node = ''] }: Parsed, context: CliContext): Promise<void> {
-  return followData(context, 'move', (client, signal) =>
-    client.events(moveVolume, { name: volumeNameOf(name, context.cwd), body: { node } }, signal),
+async function runMove({ args: [given = '', node = ''] }: Parsed, context: CliContext): Promise<void> {
+  const name = await volumeNameIn(context, given);
+  await followData(context, 'move', (client, signal) =>
+    client.events(moveVolume, { name, body: { node } }, signal),
   );
 }
 
@@ -36,10 +37,12 @@ export const volumePutBackCommand: Definition = defineCommand('volume put-back',
 );
 
 async function runPutBack({ args }: Parsed, context: CliContext): Promise<void> {
-  for (const name of args)
+  for (const given of args) {
+    const name = await volumeNameIn(context, given);
     await followData(context, 'put-back', (client, signal) =>
-      client.events(putVolumeBack, { name: volumeNameOf(name, context.cwd) }, signal),
+      client.events(putVolumeBack, { name }, signal),
     );
+  }
 }
 
 export function resticFlags(command: Command): Command {
