@@ -107,6 +107,7 @@ export async function* prepare(
         selected,
         isPacked: async () => way !== 'here' || isConfined || (await isCluster()) || isDeployer(client),
         isConfined,
+        isPlaced,
         build,
         pull,
         client,

@@ -42,10 +42,11 @@ export function withTyped(
       : [[one, bytesFromBase64(content)] as const],
   );
   const former = within(path, kept);
-  // If all of it was typed, a file that is gone from the editor is gone from the path.
-  const isAllTyped = before === undefined || packTexts(former).digest === before.digest;
-  if (isAllTyped)
-    return typed.size === 0 ? (former.has('') ? before : undefined) : inParts(packTexts(typed));
+  if (typed.size === 0) return before;
+  if (before === undefined) return inParts(packTexts(typed));
+  // The editor only sends the files that were edited. A directory may take the place of a file, or the other way round.
+  if (packTexts(former).digest === before.digest)
+    return inParts(packTexts(typed.has('') || former.has('') ? typed : new Map([...former, ...typed])));
   const changed = new Map(
     [...typed].filter(
       ([name, bytes]) =>

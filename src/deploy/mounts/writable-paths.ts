@@ -4,6 +4,7 @@ import { fillKey, seedKey } from '../../model/data/file-keys.ts';
 import { type ReadMount, sourcesOf } from '../../model/data/mount-kinds.ts';
 import { hasFiles, type SentEntry } from '../../model/data/sent-files.ts';
 import { checkoutOf, trackedNames } from '../../os/paths/project-entries.ts';
+import type { LoadedProject } from '../load-project.ts';
 import type { Packer } from './copies.ts';
 import type { Delivering } from './delivery.ts';
 import type { Finding } from './findings.ts';
@@ -141,7 +142,7 @@ export function packWritable(
 ): string | undefined {
   const { loaded, way, isLaptop } = delivering;
   const { path, entries } = offer;
-  if (!hasFiles(entries) && !isCreated(delivering, path)) return undefined;
+  if (!hasFiles(entries) && !isCreated(loaded, path)) return undefined;
   const code = entries.filter(({ claim }) => claim === 'tracked' || claim === 'unversioned');
   const unsent = packer.addFill(fillKey(path), path, code.length > 0 ? code : [emptyDir]);
   if (unsent !== undefined || way === 'checkout' || entries.length === 0) return unsent;
@@ -157,7 +158,7 @@ export function packWritable(
 }
 
 /** Whether a missing path becomes a directory of this very name. */
-function isCreated({ loaded }: Delivering, path: string): boolean {
+export function isCreated(loaded: LoadedProject, path: string): boolean {
   const mounts = Object.values(loaded.deployment.project.services).flatMap((one) => one.volumes ?? []);
   return (
     !path.includes('{{') &&

@@ -130,9 +130,7 @@ function filesOf({ source, files: { reader } }: LoadedProject): {
   const { packed = {}, files: former = {} } = source.revision?.source ?? {};
   const paths = Object.keys(packed).map((key) => filledPathOf(key) ?? key);
   const mounted = Object.keys(former).filter(
-    (file) =>
-      former[file] !== null &&
-      paths.some((path) => path === file || (source.texts === undefined && isWithin(path, file))),
+    (file) => former[file] !== null && paths.some((path) => isWithin(path, file)),
   );
   for (const path of [...(source.texts?.keys() ?? []), ...mounted])
     if (!reader.provided.has(path)) reader.readData(path);

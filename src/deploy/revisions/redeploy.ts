@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import type { Client } from '../../api/client.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { sourceKind } from '../../dockerfile/source-kind.ts';
@@ -7,15 +7,17 @@ import { fillKey, seedKey } from '../../model/data/file-keys.ts';
 import type { DeploymentOptions } from '../../model/deployment.ts';
 import type { Build, Service } from '../../model/project.ts';
 import { imageNameOf } from '../../model/services/names.ts';
+import { packTexts } from '../../os/packed-files.ts';
 import { listDirSync, pathExistsSync, statFileSync } from '../../os/sync-files.ts';
 import type { Reporting } from '../events.ts';
 import { isToBuild } from '../images.ts';
 import type { LoadedProject } from '../load-project.ts';
 import { isDeployer } from '../other-nodes.ts';
 import { hasError, invalidProject, withSources } from '../project-error.ts';
-import { type Files, Packer } from '../mounts/copies.ts';
+import { type Files, inParts, Packer } from '../mounts/copies.ts';
 import { allMountsOf, mountsOf, partlyWritten } from '../mounts/project-mounts.ts';
 import { isEdited, withTyped } from '../mounts/typed-files.ts';
+import { isCreated } from '../mounts/writable-paths.ts';
 import { buildsOf } from './keep-source.ts';
 import type { Delivery } from '../mounts/delivery.ts';
 import { deliveredAgain } from '../mounts/shared-below.ts';
@@ -33,6 +35,8 @@ type Options = Pick<DeploymentOptions, 'pull'> & {
   readonly isPacked: () => Promise<boolean>;
   /** A deployer's limits apply, whoever deploys it. */
   readonly isConfined: boolean;
+  /** The files come from the editor, and the cluster places them. */
+  readonly isPlaced: boolean;
   readonly build: boolean | null | undefined;
   readonly client: Client<unknown>;
 };
@@ -67,7 +71,7 @@ export async function* redeployed(loaded: LoadedProject, options: Options): Repo
 /** `unknown`: the paths that are only read, and that neither the revision nor the editor has. */
 async function knownFiles(
   loaded: LoadedProject,
-  { client, isConfined }: Options,
+  { client, isConfined, isPlaced }: Options,
 ): Promise<{ readonly files: Files; readonly unknown: readonly string[] }> {
   const { revision } = loaded.source;
   const { services } = loaded.deployment.project;
@@ -93,15 +97,29 @@ async function knownFiles(
       before === undefined && revision?.hasDirectory !== false
         ? filesOnDisk(loaded, path, isCopied)
         : null;
+    const isInPlace = before === undefined && wasInPlace(loaded, path);
+    // Placing creates a new path, so that it is writable for its containers.
+    const empty =
+      isPlaced && !isCopied && !isInPlace && isCreated(loaded, path)
+        ? inParts(packTexts(new Map()))
+        : undefined;
     const after =
-      onDisk === 'unedited' ? undefined : withTyped(loaded, path, before ?? onDisk ?? undefined);
+      onDisk === 'unedited'
+        ? undefined
+        : (withTyped(loaded, path, before ?? onDisk ?? undefined) ?? empty);
     // A seed describes the very files that it came with.
     const seed = after === before && !isCopied ? revision?.mounted[seedKey(path)] : undefined;
     if (seed !== undefined) files[seedKey(path)] = seed;
     if (after !== undefined) files[isCopied ? path : fillKey(path)] = after;
-    else if (isCopied && revision?.inPlace.includes(path) !== true) unknown.push(path);
+    else if (isCopied && !isInPlace) unknown.push(path);
   }
   return { files, unknown };
+}
+
+/** Whether the revision mounts a path without having files for it. On the nodes, it may lie in another directory. */
+function wasInPlace({ source, deployment }: LoadedProject, path: string): boolean {
+  const ending = `/${relative(deployment.workingDir, path).replace(/^(?:\.\.\/)*/, '')}`;
+  return source.revision?.inPlace.some((one) => one === path || one.endsWith(ending)) === true;
 }
 
 /** What a copy has besides the files of the editor. A path that has files stays in place until one is edited. */

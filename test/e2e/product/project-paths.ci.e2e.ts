@@ -131,6 +131,10 @@ test('the editor fills a file without `:ro`, also one that is added later, and a
     expect(await deploy({ 'site.conf': text, 'html/a/index': text })).not.toContain('warning');
     expect(await inside('typed', 'cat /site.conf /html/a/index')).toBe(text + text);
   }
+  // The editor only sends what was edited.
+  await deploy({ 'html/b': 'new' });
+  await deploy({});
+  expect(await inside('typed', 'cat /html/a/index /html/b')).toBe('two new');
 }, 120_000);
 
 test("a deployer's paths lie in the application's directory, and no link or `..` leads out of it", async () => {
