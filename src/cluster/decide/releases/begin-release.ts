@@ -87,9 +87,11 @@ function newRelease(
   const existing = deployedServices(view, projectName);
   const changed = previous === null ? next.services : changedSince(next.after, previous);
   // A service that was broken before, and that the release does not change, must not make every release fail.
-  const isBroken = ({ id, name, desired }: ServiceObject): boolean =>
+  const isBroken = ({ id, name, desired, specHash }: ServiceObject): boolean =>
     desired === 'running' &&
     !changed.includes(name) &&
+    // After a failure, going back to the revision that has worked is a change, too.
+    get(next.after, 'service', id)?.specHash === specHash &&
     (judgeGoal(view, { projectName, services: [name], goal: 'healthy' }).kind !== 'reached' ||
       tasksOfService(view, id).some((task) => isCrashing(task, view.timeMs)));
   const broken = new Set(existing.filter(isBroken).map((one) => one.name));
