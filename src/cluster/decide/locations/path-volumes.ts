@@ -109,8 +109,16 @@ function standbyLabelOf(view: View, projectName: string, path: string): string |
   return specs.flatMap((spec) => (pathStandbyProblem(spec) === null ? (labelOf(spec) ?? []) : []))[0];
 }
 
-const writtenByProject = perProject((view, projectName) =>
-  servicesOfProject(view, projectName).flatMap(({ spec, desired }) =>
-    desired === 'removed' ? [] : writtenPaths(spec).map((one) => one.source),
-  ),
-);
+/** Includes the paths that the services only read, but that `compose run` has written to, as certbot does. */
+const writtenByProject = perProject((view, projectName) => {
+  const services = servicesOfProject(view, projectName).filter((one) => one.desired !== 'removed');
+  const written = services.flatMap(({ spec }) => writtenPaths(spec).map((one) => one.source));
+  const read = services.flatMap(boundPaths).filter((one) => !one.isWritable);
+  const earlier = (read.length === 0 ? [] : locationsOf(view, projectName)).filter(
+    ({ kind, source }) =>
+      kind === 'path' &&
+      isProjectPath(view, projectName, source) &&
+      read.some((one) => isOverlapping(one.source, source)),
+  );
+  return [...new Set([...written, ...earlier.map((one) => one.source)])];
+});

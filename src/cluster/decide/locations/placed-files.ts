@@ -1,3 +1,4 @@
+import { isWithin } from '../../../base/absolute-path.ts';
 import { restoreRecords } from '../../../model/backups/records.ts';
 import { filledPathOf, isSeedKey } from '../../../model/data/file-keys.ts';
 import { pathsOf } from '../../../model/data/mount-kinds.ts';
@@ -12,6 +13,7 @@ import { patch } from '../draft.ts';
 import { mayHaveRun } from '../facts.ts';
 import { holdOn } from './holds.ts';
 import { isOverlapping } from './mounts.ts';
+import { locationsOf } from './record.ts';
 import { type WantedFiles, wantedFilesOf } from './wanted-files.ts';
 import { supports } from '../../../model/node-version.ts';
 
@@ -47,11 +49,18 @@ export function openPlacings(view: View, projectName: string): Placing[] {
 
 /** Those that can be placed now. */
 export function duePlacings(view: View, projectName: string): Placing[] {
-  return openPlacings(view, projectName).filter(
+  const open = openPlacings(view, projectName);
+  // An inner path must not create the outer one, so paths that lie in each other are due together.
+  const tasksAround = ({ path, nodeId }: Placing): TaskObject[] => {
+    const own = open.filter((one) => one.nodeId === nodeId);
+    const top = own.find((one) => isWithin(one.path, path))?.path ?? path;
+    return own.flatMap((one) => (isWithin(top, one.path) ? one.tasks : []));
+  };
+  return open.filter(
     (one) =>
       get(view, 'node', one.nodeId)?.status === 'ready' &&
       !isBeingReplaced(view, one) &&
-      hasContainers(one),
+      hasContainers(tasksAround(one)),
   );
 }
 
@@ -72,7 +81,7 @@ export function awaitedPlacings(view: View, projectName: string): Placing[] {
 }
 
 /** The owner of a new path is the user of its containers, so it waits for those that are being created. */
-function hasContainers({ tasks }: WantedFiles): boolean {
+function hasContainers(tasks: readonly TaskObject[]): boolean {
   const wanted = tasks.filter(
     ({ desired, status }) => desired !== 'fetched' && status.state !== 'rejected',
   );
@@ -171,10 +180,14 @@ export function trackPlacedFiles(view: View, projectName: string): Change[] {
 export function inheritedLists(view: View, placing: Placing): PlacedPath['lists'] {
   const paths = get(view, 'project', placing.projectName)?.placedFiles?.paths ?? [];
   if (paths.some((one) => isSamePlace(one, placing) && one.lists.length > 0)) return [];
-  return (
-    paths.findLast((one) => one.path === placing.path && !isInUse(view, placing.projectName, one))
-      ?.lists ?? []
+  const former = paths.findLast(
+    (one) => one.path === placing.path && !isInUse(view, placing.projectName, one),
   );
+  // A path that containers only read stays behind when the data within it moves.
+  const hasCome = locationsOf(view, placing.projectName).some(
+    (one) => one.kind === 'path' && isWithin(one.source, placing.path),
+  );
+  return former !== undefined && (hasCome || former.nodeId === '') ? former.lists : [];
 }
 
 export type Placed =

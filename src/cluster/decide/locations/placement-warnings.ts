@@ -18,6 +18,7 @@ import { isPlacedByRule } from './home.ts';
 import { asksForReplicas, hostNeedsOf } from './host-needs.ts';
 import { writtenPaths } from './mounts.ts';
 import { locationsOf } from './record.ts';
+import { linkedServices } from './ties.ts';
 
 const namesMax = 3;
 
@@ -32,13 +33,16 @@ export function placementWarnings(
   const services = servicesOfProject(next, deployment.project.name)
     .filter((one) => one.desired !== 'removed' && one.run === undefined && !isGlobal(one))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  return [...dataInProject(view, deployment, services), ...spreadReplicas(view, next, services)];
+  return [
+    ...dataInProject(view, deployment, { next, services }),
+    ...spreadReplicas(view, next, services),
+  ];
 }
 
 function dataInProject(
   view: View,
   deployment: PreparedDeployment,
-  services: readonly ServiceObject[],
+  { next, services }: { readonly next: View; readonly services: readonly ServiceObject[] },
 ): Diagnostic[] {
   const dir = projectDirsOf(deployment);
   const specs = Object.fromEntries(services.map((one) => [one.name, one.spec]));
@@ -53,10 +57,15 @@ function dataInProject(
     locationsOf(view, deployment.project.name).map((one) => [one.source, one.nodeId]),
   );
   // The constraints decide where a new path is going to be.
+  const constrained = new Set(
+    services.flatMap((service) =>
+      service.spec.deploy?.placement?.constraints?.length
+        ? linkedServices(next, service).map((one) => one.name)
+        : [],
+    ),
+  );
   const isPlaced = (path: string): boolean =>
-    data.some(
-      (one) => one.source === path && specs[one.serviceName]?.deploy?.placement?.constraints?.length,
-    );
+    data.some((one) => one.source === path && constrained.has(one.serviceName));
   const byNode = Map.groupBy(data, ({ source }) =>
     get(view, 'node', nodeIds.get(source) ?? (isPlaced(source) ? '' : (deployment.nodeId ?? ''))),
   );

@@ -1,8 +1,8 @@
-import type { ServiceObject } from '../../../model/objects.ts';
+import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
 import { allOf, get, servicesOfProject, tasksOfService, type View } from '../../state/view.ts';
 import { isGlobal } from '../neighbours.ts';
 import type { Tie } from '../schedule/types.ts';
-import { type BoundPath, boundPaths, isOverlapping, isProjectPath } from './mounts.ts';
+import { type BoundPath, boundPaths, isLocalVolume, isOverlapping, isProjectPath } from './mounts.ts';
 import { type Location, ownerName } from './record.ts';
 import { importNodeOf, projectNodeOf, savedNodesOf } from './restoring.ts';
 import { filledPathsOf } from '../../lower/project-files.ts';
@@ -88,7 +88,9 @@ function newcomerTies(
   if (nodeId !== undefined && isProjectPath(view, service.projectName, path.source)) {
     const found = own.length > 0 ? own : others;
     const tie =
-      found.length > 0 ? pathTie(view, path.source, found) : newPathTie(view, service, path, nodeId);
+      found.length > 0
+        ? pathTie(view, path.source, found)
+        : newPathTie(view, service, path, { projectNodeId: nodeId, locations });
     return { required: [tie], preferred: [] };
   }
   // A one-off container is often bound to the node that got the command, which must not overrule the data.
@@ -104,13 +106,17 @@ function newcomerTies(
 
 /**
  * Chooses the node for a path of the project that has no data yet. That is the node that has deployed it, unless the
- * revision has the files and the constraints of the services that share the path ask for another one.
+ * revision has the files, and the services that have to run beside this one have their data on another node, or ask for
+ * another one.
  */
 function newPathTie(
   view: View,
   service: ServiceObject,
   { source }: BoundPath,
-  projectNodeId: string,
+  {
+    projectNodeId,
+    locations,
+  }: { readonly projectNodeId: string; readonly locations: readonly Location[] },
 ): Tie {
   if (!filledPathsOf(service.refs).includes(source)) {
     if (get(view, 'node', projectNodeId) !== undefined)
@@ -120,10 +126,7 @@ function newPathTie(
       `or restore it: flotilla compose -p ${service.projectName} restore`;
     return { nodeIds: [], reason };
   }
-  const sharers = servicesOfProject(view, service.projectName).filter(
-    (one) =>
-      one.desired !== 'removed' && boundPaths(one).some((other) => isOverlapping(other.source, source)),
-  );
+  const sharers = linkedServices(view, service);
   const constraints = sharers.flatMap(({ spec }) => spec.deploy?.placement?.constraints ?? []);
   const fitting = allOf(view, 'node').filter((one) => unmetConstraint(constraints, one) === undefined);
   const placed = sharers.flatMap(({ id }) => tasksOfService(view, id).filter((one) => !isLeaving(one)));
@@ -131,11 +134,41 @@ function newPathTie(
     view,
     fitting.map((one) => one.id),
   );
+  const names = new Set(sharers.map(ownerName));
+  const withData = new Set([
+    ...locations.flatMap((one) => (names.has(one.serviceName) ? one.nodeId : [])),
+    ...sharers.flatMap((one) => localVolumesOf(view, one).map(({ nodeId }) => nodeId)),
+  ]);
   const chosen =
+    (withData.has(projectNodeId) ? undefined : fitting.find(({ id }) => withData.has(id))) ??
     fitting.find(({ id }) => id === projectNodeId) ??
     fitting.find(({ id }) => placed.some((one) => one.nodeId === id));
   const nodeId = chosen?.id ?? first?.nodeId ?? projectNodeId;
   return tieOf(view, `its path ${source} is going to be`, [{ nodeId }]);
+}
+
+/** The service, and all that share a volume or a path of the project with it, also by way of others. */
+export function linkedServices(view: View, service: ServiceObject): ServiceObject[] {
+  const { projectName } = service;
+  const all = servicesOfProject(view, projectName).filter(
+    (one) => one.desired !== 'removed' && !isGlobal(one),
+  );
+  const linked = new Map([[service.id, service]]);
+  for (const one of linked.values()) {
+    const paths = boundPaths(one).filter(({ source }) => isProjectPath(view, projectName, source));
+    const volumeIds = localVolumesOf(view, one).map(({ id }) => id);
+    const isSharing = (other: ServiceObject): boolean =>
+      boundPaths(other).some(({ source }) => paths.some((path) => isOverlapping(path.source, source))) ||
+      Object.values(other.refs.volumes).some((id) => volumeIds.includes(id));
+    for (const other of all) if (!linked.has(other.id) && isSharing(other)) linked.set(other.id, other);
+  }
+  return [...linked.values()];
+}
+
+function localVolumesOf(view: View, { refs }: ServiceObject): VolumeObject[] {
+  return Object.values(refs.volumes)
+    .flatMap((id) => get(view, 'volume', id) ?? [])
+    .filter(isLocalVolume);
 }
 
 /** Those of these nodes that take containers now. */
