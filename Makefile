@@ -119,7 +119,7 @@ sim-operators: build  ## Simulate what operators do to a cluster: SEEDS=n [SEED=
 mounts-options = --seeds="$(if $(filter file,$(origin SEEDS)),1,$(SEEDS))" --seed="$(SEED)" --only="$(ONLY)" --steps="$(STEPS)" --files="$(FILES)"
 
 .PHONY: sim-mounts
-sim-mounts: build  ## Play the stories of lab-mounts without containers: [SEEDS=1] [SEED=1] [ONLY=shell,laptop,push,editor] [STEPS=deploy,…] [FILES=dir]
+sim-mounts: build  ## Play the stories of lab-mounts without containers: [SEEDS=1] [SEED=1] [ONLY=way,…] [STEPS=step,…] [FILES=dir]
 	@node --single-threaded-gc --min-semi-space-size=64 --max-semi-space-size=64 --heap-growing-percent=300 test/operators/mounts/main.ts $(mounts-options)
 
 .PHONY: sim-deployments

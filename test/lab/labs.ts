@@ -97,11 +97,19 @@ export const labs: Readonly<Record<string, LabRow>> = {
   },
   mounts: {
     help:
-      'Deploy random mounts in four ways, and compare what containers see with one machine: ' +
-      '[SEEDS=1] [SEED=1] [ONLY=shell,laptop,push,editor] [STEPS=deploy,…] [FILES=dir] [RELEASE=commit]',
+      'Play random stories of deployments, and check the files, variables and routes after each step: ' +
+      '[SEEDS=1] [SEED=1] [ONLY=way,…] [STEPS=step,…] [FILES=dir] [FROM=commit] [RELEASE=commit]',
     script: 'mounts/main.ts',
     args: (given) =>
-      flags('seeds', 'seed', 'only', 'steps', 'files', 'release')({ SEEDS: '1', SEED: '1', ...given }),
+      flags(
+        'seeds',
+        'seed',
+        'only',
+        'steps',
+        'files',
+        'from',
+        'release',
+      )({ SEEDS: '1', SEED: '1', ...given }),
     needs: ['git=git'],
     short: ['SEEDS=2'],
   },

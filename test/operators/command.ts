@@ -4,6 +4,7 @@ import { allActions } from '../../src/actions/all-actions.ts';
 import { createDispatch, type Dispatch } from '../../src/actions/dispatch.ts';
 import { createClient } from '../../src/api/client.ts';
 import { AppError } from '../../src/base/app-error.ts';
+import { Secret } from '../../src/base/secret.ts';
 import { type CliContext, ExitWith, type Output } from '../../src/cli/context.ts';
 import { program } from '../../src/cli/program.ts';
 import { nativeRoutes } from '../../src/server/native-routes.ts';
@@ -24,6 +25,7 @@ type Command = {
   readonly msMax: number;
   /** The command runs on a laptop, which knows the machine by this name. */
   readonly remoteHost?: string;
+  readonly token?: string;
   readonly onLine: (line: string) => void;
   readonly onInterrupt?: CliContext['onInterrupt'];
   readonly onError?: (error: AppError) => void;
@@ -44,6 +46,7 @@ export async function runCommand(
     line,
     msMax,
     remoteHost,
+    token,
     onLine,
     onError,
     onInterrupt = () => () => undefined,
@@ -69,10 +72,15 @@ export async function runCommand(
     // `backup run` pauses between these calls, but time only passes during a call.
     await leaderProcess.clock.sleep(request.target === '/v1/backup-schedules' ? 200 : 1);
     const response = await respond(
-      { ...request, signal: AbortSignal.any([ended.signal, request.signal ?? ended.signal]) },
+      {
+        ...request,
+        authorization: token === undefined ? null : new Secret(token),
+        signal: AbortSignal.any([ended.signal, request.signal ?? ended.signal]),
+      },
       {
         routes,
         log: leader.daemon.log,
+        connect: () => machine.process.connect(leaderProcess),
         onEnd: () => void (openCalls -= 1),
       },
     );
@@ -113,6 +121,7 @@ export async function runCommand(
     .then(
       () => (outcome = 'ok'),
       (error: unknown) => {
+        if (error instanceof ExitWith && error.exitCode === 0) return void (outcome = 'ok');
         const reason = error instanceof ExitWith ? error.reason : error;
         if (reason instanceof AppError && reason.code !== 'CLI_USAGE') {
           onError?.(reason);

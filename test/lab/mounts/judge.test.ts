@@ -3,21 +3,30 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { filesToSend, permitsIn, warnedOf } from './hints.ts';
 import { layoutOf, type Mount } from './layout.ts';
-import { lookScript, OneMachine, writeScript } from './one-machine.ts';
+import { Model } from './model.ts';
+import { lookScript, type Write, writeScript } from './probe.ts';
+import { permitsIn } from './site.ts';
 
 const mount = (more: Partial<Mount>): Mount => ({
-  ...layoutOf(1, 'shell').mounts[0],
+  ...layoutOf(1).mounts[0],
   place: 'project',
   isFile: false,
   isShallow: false,
   ...more,
 });
 
+const codeOf = (files: Record<string, string>) => ({
+  version: 1,
+  isRenamed: false,
+  files: new Map(
+    Object.entries(files).map(([path, word]) => [path, { words: [word], isExecutable: false }]),
+  ),
+});
+
 test('the layouts have each kind of mount, in each form', () => {
-  const layouts = Array.from({ length: 300 }, (_, seed) => layoutOf(seed, 'shell').mounts);
-  const all = layouts.flat();
+  const layouts = Array.from({ length: 600 }, (_, seed) => layoutOf(seed));
+  const all = layouts.flatMap((one) => one.mounts);
   const forms = (place: string) =>
     new Set(
       all
@@ -30,12 +39,14 @@ test('the layouts have each kind of mount, in each form', () => {
     expect(forms(place).size, place).toBeGreaterThan(0);
   expect(all.some((one) => one.isLink)).toBe(true);
   expect(all.some((one) => one.users.length > 1)).toBe(true);
+  expect(all.some((one) => one.users.includes('tool'))).toBe(true);
   expect(all.some((one) => /m\d\/m\d/.test(one.source))).toBe(true);
   expect(all.some((one) => one.source === '.')).toBe(true);
-  expect(layouts.some((mounts) => new Set(mounts.map((one) => one.path)).size < 6)).toBe(true);
+  for (const trait of ['onWorker', 'hasStandby', 'hasGeneratedPassword', 'hasGit'])
+    expect(new Set(layouts.map((one) => Boolean(one[trait]))).size, trait).toBe(2);
 });
 
-test('the model of one machine shows what the scripts show on a real disk', () => {
+test('the model shows what the scripts show on a real disk', () => {
   const dir = mkdtempSync(join(tmpdir(), 'flotilla-mounts-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const run = (script: string): string =>
@@ -46,28 +57,38 @@ test('the model of one machine shows what the scripts show on a real disk', () =
     mount({ target: `${dir}/m1/m2`, path: '/p/m1/m2' }),
     mount({ target: `${dir}/m1/m3`, path: '/p/m1/m3', isFile: true }),
   ];
-  const model = new OneMachine();
+  const model = new Model();
   mkdirSync(join(dir, 'm1/m2'), { recursive: true });
-  writeFileSync(join(dir, 'm1/m3'), '');
-  model.set('/p/m1/m3', []);
-  for (const [index, written] of [...mounts, mounts[0]].entries()) {
+  writeFileSync(join(dir, 'm1/m3'), '', { mode: 0o755 });
+  model.data.set('/p/m1/m3', { words: [], isExecutable: true });
+  const writes: [number, string, Write['action']][] = [
+    [0, 'by-a', 'append'],
+    [1, 'by-a', 'append'],
+    [2, 'given', 'append'],
+    [3, '', 'open'],
+    [3, '', 'append'],
+    [0, 'm2/given', 'delete'],
+  ];
+  for (const [step, [index, name, action]] of writes.entries()) {
+    const write = { mount: mounts[index], name, action, word: `word${step}`, isAsUser: false };
+    expect(run(writeScript(write))).toBe('true');
+    model.write(write);
     expect(run(mounts.map(lookScript).join('\n')).split('\n')).toEqual(
       mounts.map((one) => model.look(one)),
     );
-    expect(run(writeScript(written, `word${index}`))).toBe('true');
-    model.write(written, `word${index}`);
   }
 });
 
-test('the user only follows what a warning or a refusal names', () => {
-  const mounts = [mount({ path: '/srv/m1' }), mount({ path: '/srv/m1/m2' })];
-  expect(warnedOf('WARN the backup lacks /srv/m1/m2.\nPath /srv/m1 Fetched', mounts)).toEqual([
-    mounts[1],
-  ]);
-  expect(filesToSend('a.yml:1:1: warning X: ./m1, ./m2/given are not sent to n1')).toEqual([
-    './m1',
-    './m2/given',
-  ]);
+test('what a container has changed or deleted outlasts every version of the code', () => {
+  const [model, dir] = [new Model(), mount({ path: '/p' })];
+  model.code = codeOf({ '/p/a': 'one', '/p/b': 'one', '/p/c': 'one', '/p/d': 'one' });
+  model.write({ mount: dir, name: 'a', action: 'append', word: 'own', isAsUser: false });
+  model.write({ mount: dir, name: 'b', action: 'delete', word: '', isAsUser: false });
+  model.code = codeOf({ '/p/a': 'two', '/p/b': 'two', '/p/c': 'two' });
+  expect(model.look(dir)).toBe('directory ./a: one own ./c: two');
+});
+
+test('the admin grants the permits that a refusal names', () => {
   expect(permitsIn("hint: flotilla permit add app path=/a 'port=*' && flotilla git sync app")).toEqual([
     'path=/a',
     'port=*',

@@ -1,10 +1,14 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Layout, layoutOf, type Way, ways } from './layout.ts';
+import { type Layout, layoutOf, ways, waysOf } from './layout.ts';
+import type { Machines } from './machines.ts';
+import { stepNames, unfold } from './plot.ts';
 import { publicLayoutOf } from './public-layout.ts';
-import { type Machines, Site } from './site.ts';
-import { Story, type Verdict } from './story.ts';
+import { Fault, Story } from './story.ts';
+
+/** `log`: the steps, of which the last one has the fault. */
+export type Verdict = { readonly log: readonly string[]; readonly fault: string | null };
 
 /** The options of `make lab-mounts` and `make sim-mounts`. An empty one has its default. */
 export function readOptions() {
@@ -18,6 +22,7 @@ export function readOptions() {
       steps: option,
       files: option,
       release: option,
+      from: option,
     },
   });
 }
@@ -25,54 +30,69 @@ export function readOptions() {
 export async function play(
   machines: Machines,
   {
-    way,
+    seed,
     layout,
     steps,
-  }: { readonly way: Way; readonly layout: Layout; readonly steps?: readonly string[] },
+  }: { readonly seed: number; readonly layout: Layout; readonly steps?: readonly string[] },
 ): Promise<Verdict> {
+  const story = new Story(machines, layout, seed);
   try {
-    return await new Story(new Site(machines, way), layout).play(steps);
+    await unfold(story, steps);
+    return { log: story.log, fault: null };
   } catch (error) {
-    return { faults: [error instanceof Error ? String(error.stack) : String(error)], warnings: [] };
+    return {
+      log: story.log,
+      fault: error instanceof Fault ? error.message : String(error?.stack ?? error),
+    };
   } finally {
     await machines.close();
   }
 }
 
-/** Plays each seed in one of the ways, or each project in a directory in all. The last line is `N passed, N failed`. */
-export async function judgeAll(open: (way: Way, seed: number) => Promise<Machines>): Promise<never> {
+/**
+ * Plays each seed with a layout of its own, or with each project in a directory. The last line is `N passed, N failed`.
+ * `from`: the version of the release on which the stories begin.
+ */
+export async function judgeAll(
+  open: (layout: Layout, seed: number) => Promise<Machines>,
+  from?: string,
+): Promise<never> {
   const { values } = readOptions();
   const first = Number(values.seed || 1);
   const count = Number(values.seeds || 1);
   if (!Number.isInteger(first) || !Number.isInteger(count) || count < 1)
     throw new Error('SEED and SEEDS must be whole numbers');
-  const named = ways.filter((way) => values.only.split(',').includes(way));
-  if (values.only !== '' && named.length === 0)
-    throw new Error(`ONLY must name some of: ${ways.join(', ')}`);
-  const steps = values.steps === '' ? undefined : values.steps.split(',');
+  const [only, steps] = [listed('ONLY', values.only, ways), listed('STEPS', values.steps, stepNames)];
   const results: boolean[] = [];
-  const judge = async (title: string, seed: number, way: Way, layout: Layout): Promise<void> => {
-    const { faults, warnings } = await play(await open(way, seed), { way, layout, steps });
-    results.push(faults.length === 0);
-    console.log(`${faults.length > 0 ? 'FAILED' : 'ok'} ${title} ONLY=${way}`);
-    for (const one of faults) console.log(`  fault: ${one}`);
-    for (const one of layout.publicDir === undefined ? [] : warnings)
-      console.log(`  warned: ${one.trim()}`);
+  const judge = async (title: string, seed: number, layout: Layout): Promise<void> => {
+    const { log, fault } = await play(await open(layout, seed), { seed, layout, steps });
+    results.push(fault === null);
+    console.log(`${fault === null ? 'ok' : 'FAILED'} ${title}: ${log.join('; ')}`);
+    if (fault !== null) console.log(fault.replaceAll(/^/gm, '    '));
   };
   for (let seed = first; seed < first + count; seed += 1) {
-    const inTurn = values.files === '' ? [ways[seed % ways.length]] : ways;
-    const chosen = named.length > 0 ? named : inTurn;
-    if (values.files === '')
-      for (const way of chosen) await judge(`SEED=${seed}`, seed, way, layoutOf(seed, way));
-    else
-      for (const name of readdirSync(values.files)) {
-        const layout = await publicLayoutOf(join(values.files, name), seed % 2 === 1);
-        // Nobody types the files of such a project into the editor.
-        for (const way of chosen)
-          if (way !== 'editor') await judge(`${name} SEED=${seed}`, seed, way, layout);
-      }
+    if (values.files === '') await judge(`SEED=${seed}`, seed, layoutOf(seed, { only, from }));
+    for (const name of values.files === '' ? [] : readdirSync(values.files)) {
+      const layout = await publicLayoutOf(
+        join(values.files, name),
+        waysOf(seed % 3 === 0, only),
+        seed % 2 === 1,
+      );
+      await judge(`${name} SEED=${seed}`, seed, layout);
+    }
   }
   const failed = results.filter((isOk) => !isOk).length;
   console.log(`${results.length - failed} passed, ${failed} failed`);
   process.exit(failed === 0 ? 0 : 1);
+}
+
+function listed<Name extends string>(
+  option: string,
+  text: string,
+  known: readonly Name[],
+): Name[] | undefined {
+  if (text === '') return undefined;
+  const names = text.split(',').map((name) => known.find((one) => one === name));
+  if (names.includes(undefined)) throw new Error(`${option} must name some of: ${known.join(', ')}`);
+  return names;
 }

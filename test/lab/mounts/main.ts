@@ -1,4 +1,4 @@
-// `make lab-mounts`: judges with real containers whether a compose file means what it means on one machine.
+// `make lab-mounts`: judges with real containers whether what runs follows from the code, the settings and the data.
 // In: a registry on this host's loopback, and the options of judge.ts.
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -7,11 +7,19 @@ import { judgeAll, readOptions } from './judge.ts';
 import { LabMachines } from './lab-machines.ts';
 
 const { values, positionals } = readOptions();
-const program =
-  values.release === ''
+if (values.release !== '' && values.from !== '') throw new Error('give either RELEASE or FROM');
+const outputOf = (program: string, arg: string): string =>
+  execFileSync(program, [arg], { encoding: 'utf8' }).trim();
+const commit = values.release || values.from;
+const release =
+  commit === ''
     ? undefined
-    : execFileSync(join(home, 'scripts/build-release.sh'), [values.release], {
-        encoding: 'utf8',
-      }).trim();
+    : {
+        program: outputOf(join(home, 'scripts/build-release.sh'), commit),
+        isUpgraded: values.from !== '',
+      };
+const from = release?.isUpgraded
+  ? /\d+\.\d+\.\d+/.exec(outputOf(release.program, '--version'))[0]
+  : undefined;
 
-await judgeAll((way) => LabMachines.open(way, positionals[0] ?? null, program));
+await judgeAll((layout) => LabMachines.open(layout, positionals[0] ?? null, release), from);

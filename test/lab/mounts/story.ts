@@ -1,185 +1,147 @@
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { asksForDeployment, filesToSend, warnedOf, warningsIn } from './hints.ts';
-import { type Layout, type Mount, mountText, projectDir, repositoryDir } from './layout.ts';
-import { givenFile, mark, OneMachine } from './one-machine.ts';
-import { composeNames } from './public-layout.ts';
-import type { Outcome, Site } from './site.ts';
+import { listRoutes } from '../../../src/api/ingress.ts';
+import { listRevisions } from '../../../src/api/projects.ts';
+import { isInRepository, type Layout, type Mount, mountText, pickerOf, type Way } from './layout.ts';
+import type { Machines, Outcome } from './machines.ts';
+import { type Code, Model, nameOf, renamedService, type Revision, type Settings } from './model.ts';
+import type { Write } from './probe.ts';
+import { Site } from './site.ts';
 
-/** `warnings`: those of the first deployment. */
-export type Verdict = { readonly faults: readonly string[]; readonly warnings: readonly string[] };
+/** A difference between the product and the model. It ends the story. */
+export class Fault extends Error {}
 
-const done: Outcome = { isOk: true, output: '' };
-
-/**
- * Takes a layout through the life of an application. After each step, every container reads and writes its mounts. No
- * warning excuses a difference: the user does what it says, and then there must be none.
- */
+/** The life of an application, and what the model expects of it. No warning excuses a difference. */
 export class Story {
-  readonly #site: Site;
-  readonly #layout: Layout;
-  readonly #expected = new OneMachine();
-  readonly #faults: string[] = [];
+  readonly machines: Machines;
+  readonly layout: Layout;
+  readonly model: Model = new Model();
+  readonly site: Site;
+  readonly pick: ReturnType<typeof pickerOf>;
+  /** What has happened, for the report. */
+  readonly log: string[] = [];
+  /** Those that have worked, the oldest first. */
+  revisions: Revision[] = [];
+  /** The way in which the running revision has arrived, if nothing else has been tried since. */
+  lastWay: Way | undefined;
+  isCluster = false;
+  /** What a recovery need not bring back. */
+  unsaved: readonly Mount[] = [];
   /** By service. */
   readonly #processes = new Map<string, string>();
-  /** What a recovery need not bring back. */
-  #unsaved: readonly Mount[] = [];
-  #warnings: readonly string[] = [];
-  #version = 0;
+  #generatedPassword: string | undefined;
+  #wordCount = 0;
 
-  constructor(site: Site, layout: Layout) {
-    this.#site = site;
-    this.#layout = layout;
+  constructor(machines: Machines, layout: Layout, seed: number) {
+    this.machines = machines;
+    this.layout = layout;
+    this.site = new Site(machines, layout, this.model);
+    this.pick = pickerOf(seed + 1_000_000_000);
   }
 
-  /** `only`: the names of some steps. */
-  async play(only?: readonly string[]): Promise<Verdict> {
-    const { machines } = this.#site;
-    const steps = {
-      deploy: () => this.#firstDeployment(),
-      edit: () => this.#edit('second'),
-      update: () => this.#deploy(),
-      ...(!this.#layout.startsAsCluster && {
-        grow: () => machines.grow().then(() => this.#deploy(this.#version)),
-        'edit-in-cluster': () => this.#edit('third'),
-        'update-in-cluster': () => this.#deploy(),
-      }),
-      reboot: () => this.#reboot(),
-      'down-and-up': () => this.#downAndUp(),
-      recovery: () => this.#recover(),
-    };
-    for (const [name, step] of Object.entries(steps)) {
-      if (only?.includes(name) === false) continue;
-      const { isOk, output } = await step();
-      if (isOk) await this.#judge(name);
-      else this.#faults.push(`${name}: the command failed\n${output.trim()}`);
-      if (this.#faults.length > 0) break;
+  /** A word that no file has yet. */
+  word(prefix: string): string {
+    return `${prefix}${(this.#wordCount += 1)}`;
+  }
+
+  note(text: string): void {
+    this.log.push(text);
+    if (process.env['VERBOSE']) console.log(`== ${text}`);
+  }
+
+  /** Errors: Fault. */
+  async expect(isOk: boolean, command: Promise<Outcome>): Promise<string> {
+    const outcome = await command;
+    if (process.env['VERBOSE']) console.log(outcome.output);
+    if (outcome.isOk === isOk) return outcome.output;
+    throw new Fault(`the command has ${isOk ? 'failed' : 'succeeded'}\n${outcome.output.trim()}`);
+  }
+
+  fits(code: Code, settings: Settings = this.model.stored): boolean {
+    return Model.fits(code, settings, this.layout.services);
+  }
+
+  /** A command that is to make this code run with these settings. If they don't fit, it has to change nothing. */
+  async change(code: Code, settings: Settings, command: () => Promise<Outcome>): Promise<string | null> {
+    if (!this.fits(code, settings)) return this.refuse(command).then(() => null);
+    const output = await this.expect(true, command());
+    if (code.isRenamed !== this.model.code.isRenamed) this.emptyAnonymous([renamedService]);
+    Object.assign(this.model, { code, settings });
+    this.revisions.push({ number: await this.#presentNumber(), code, settings });
+    this.lastWay = undefined;
+    return output;
+  }
+
+  async refuse(command: () => Promise<Outcome>): Promise<void> {
+    this.note('refused');
+    await this.expect(false, command());
+    this.site.switchTo(this.model.code);
+    await this.judge({ isUntouched: true });
+  }
+
+  emptyAnonymous(services: readonly string[]): void {
+    for (const mount of this.layout.mounts)
+      if (mount.place === 'anonymous' && services.includes(mount.users[0])) this.model.empty(mount);
+  }
+
+  /** Compares all containers and routes with the model. Then each container writes to its mounts. Errors: Fault. */
+  async judge({ isUntouched = false } = {}): Promise<void> {
+    const faults: string[] = [];
+    for (const service of this.layout.services) {
+      const before = this.#processes.get(service);
+      faults.push(...(await this.#judgeService(service)));
+      if (isUntouched && this.#processes.get(service) !== before)
+        faults.push(`${service} was restarted`);
     }
-    return { faults: this.#faults, warnings: this.#warnings };
-  }
-
-  #give(mount: Mount, words: readonly string[]): void {
-    const path = givenFile(mount);
-    const file = this.#site.prepare(path);
-    const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
-    const kept = lines.filter((line) => line !== '' && !line.startsWith(mark));
-    this.#site.writeFile(path, [...kept, ...words.map((word) => mark + word), ''].join('\n'));
-    this.#expected.set(path, words);
-  }
-
-  async #firstDeployment(): Promise<Outcome> {
-    const { mounts, publicDir, hasGit, startsAsCluster, externalVolumes = [] } = this.#layout;
-    const site = this.#site;
-    if (publicDir !== undefined) {
-      cpSync(publicDir, site.prepare(projectDir), { recursive: true, verbatimSymlinks: true });
-      for (const name of composeNames) rmSync(site.prepare(join(projectDir, name)), { force: true });
-    }
-    for (const mount of mounts) {
-      if (mount.content === 'filled') this.#give(mount, ['first']);
-      else if (mount.isFile) this.#give(mount, []);
-      else if (mount.content === 'empty') mkdirSync(site.prepare(mount.path), { recursive: true });
-    }
-    for (const path of new Set(mounts.flatMap((one) => (one.isLink ? one.path : []))))
-      symlinkSync(basename(path), site.prepare(path.replace(/-real$/, '')));
-    if (hasGit && !site.isIndirect) site.commit();
-    if (startsAsCluster) await site.machines.grow();
-    for (const name of externalVolumes) await site.machines.run(['volume', 'create', name]);
-    const outcome = await this.#deploy();
-    this.#warnings = warningsIn(outcome.output);
-    const needless = site.permits.filter((one) => one.includes('/projects/app'));
-    if (needless.length > 0)
-      this.#faults.push(`deploy: the project's own paths need ${needless.join(' ')}`);
-    return outcome;
-  }
-
-  async #deploy(version = this.#version + 1): Promise<Outcome> {
-    this.#version = version;
-    return shown(await this.#site.deploy(this.#layout.composeFile(version)));
-  }
-
-  /** The user edits no file that a container writes to. */
-  async #edit(word: string): Promise<Outcome> {
-    const { mounts, hasGit } = this.#layout;
-    const written = new Set(mounts.flatMap((one) => (one.isFile && !one.isReadOnly ? one.path : [])));
-    for (const mount of mounts)
-      if (mount.content === 'filled' && !written.has(mount.path)) this.#give(mount, [word]);
-    if (hasGit || this.#site.isIndirect) this.#addOrRemoveFiles(word === 'second');
-    if (hasGit && !this.#site.isIndirect) this.#site.commit();
-    const sent = this.#site.isIndirect ? await this.#deploy(this.#version) : done;
-    if (!sent.isOk) return sent;
-    const restarted = shown(await this.#site.compose('restart'));
-    if (!restarted.isOk || this.#site.isIndirect) return restarted;
-    // With a repository, only the files that a container has changed need `send`.
-    const files = hasGit ? [] : filesToSend(restarted.output);
-    const forced = files.length > 0 ? shown(await this.#site.compose('send', ...files)) : done;
-    return forced.isOk && asksForDeployment(restarted.output) ? this.#deploy(this.#version) : forced;
-  }
-
-  /** In each directory of the project. */
-  #addOrRemoveFiles(isAdding: boolean): void {
-    for (const { place, isFile, content, path } of this.#layout.mounts) {
-      if (place !== 'project' || isFile || content !== 'filled') continue;
-      const file = `${path}/more/added`;
-      if (isAdding) this.#site.writeFile(file, `${mark}added\n`);
-      else this.#site.removeFile(file);
-      this.#expected.set(file, isAdding ? ['added'] : null);
-    }
-  }
-
-  async #reboot(): Promise<Outcome> {
-    const { startedByHand = [] } = this.#layout;
-    await this.#site.machines.reboot();
-    return startedByHand.length === 0
-      ? done
-      : shown(await this.#site.compose('start', ...startedByHand));
-  }
-
-  async #downAndUp(): Promise<Outcome> {
-    const down = shown(await this.#site.compose('down'));
-    for (const mount of this.#layout.mounts)
-      if (mount.place === 'anonymous') this.#expected.empty(mount);
-    return down.isOk ? this.#deploy() : down;
-  }
-
-  /** A backup may lack a directory of the system, and read-only files outside the project. The restore names those. */
-  async #recover(): Promise<Outcome> {
-    const outcome = await this.#site.recover();
-    shown(outcome);
-    const isOutside = ({ path }: Mount): boolean =>
-      !path.startsWith(this.#site.way === 'push' ? repositoryDir : projectDir);
-    const { mounts } = this.#layout;
-    const missed = warnedOf(outcome.restoreOutput ?? '', mounts);
-    this.#unsaved = warnedOf(outcome.output, mounts).filter(
-      (one) => one.place === 'system' || (one.isReadOnly && isOutside(one) && missed.includes(one)),
+    const { routes } = await this.machines.call((client) => client.call(listRoutes, { project: 'app' }));
+    const [served, wanted] = [
+      routes.map((one) => [one.host, one.serviceName]),
+      Object.entries(this.model.settings.domains),
+    ].map((all) =>
+      all
+        .map((one) => one.join(' → '))
+        .sort()
+        .join(', '),
     );
-    return outcome;
+    if (served !== wanted) faults.push(`the routes are "${served}" instead of "${wanted}"`);
+    if (faults.length > 0) throw new Fault(faults.join('\n'));
   }
 
-  async #judge(step: string): Promise<void> {
-    const fault = (text: string): void => void this.#faults.push(`${step}: ${text}`);
-    for (const service of this.#layout.services) {
-      const mounts = this.#layout.mounts.filter(
-        (one) => one.users.includes(service) && !this.#unsaved.includes(one),
-      );
-      const word = `${step}-${service}`;
-      const visit = await this.#site.machines.visit(service, mounts, word);
-      if (visit === null) return fault(`${service} doesn't run`);
-      if (step === 'grow' && visit.process !== this.#processes.get(service))
-        fault(`${service} was restarted, although nothing has changed`);
-      this.#processes.set(service, visit.process);
-      for (const [index, mount] of mounts.entries()) {
-        const expected = this.#expected.look(mount);
-        if (visit.seen[index] !== expected)
-          fault(`${mountText(mount)}: ${service} sees "${visit.seen[index]}" instead of "${expected}"`);
-        if (visit.couldWrite[index] === mount.isReadOnly)
-          fault(`${mountText(mount)}: ${service} ${mount.isReadOnly ? 'can' : "can't"} write to it`);
-      }
-      for (const mount of mounts) if (!mount.isReadOnly) this.#expected.write(mount, word);
-    }
+  async #judgeService(service: string): Promise<string[]> {
+    const { model, site } = this;
+    const mounts = this.layout.mounts.filter(
+      (one) => one.users.includes(service) && !this.unsaved.includes(one),
+    );
+    const word = this.word(service);
+    const writes = mounts.map((mount): Write => ({
+      mount,
+      word,
+      ...(mount.isFile ? { name: '', action: 'open' } : { name: `by-${service}`, action: 'append' }),
+      // As with Docker, the user has to prepare the owners of all other paths.
+      isAsUser: isInRepository(mount) && !site.isShell,
+    }));
+    const visit = await this.machines.visit(nameOf(service, model.code), mounts, writes);
+    if (visit === null) return [`${service} doesn't run`];
+    this.#processes.set(service, visit.process);
+    if (model.settings.password === null) this.#generatedPassword ??= visit.variables[1];
+    const variables = [model.code.version, model.settings.password ?? this.#generatedPassword].join(' ');
+    const faults = mounts.flatMap((mount, index) => [
+      ...differences(`${mountText(mount)}: ${service} sees`, visit.seen[index], model.look(mount)),
+      ...(visit.couldWrite[index] === mount.isReadOnly
+        ? [`${mountText(mount)}: ${service} ${mount.isReadOnly ? 'can' : "can't"} write to it`]
+        : []),
+    ]);
+    for (const one of writes) if (!one.mount.isReadOnly) model.write(one);
+    return [
+      ...differences(`${service} has the variables`, visit.variables.join(' '), variables),
+      ...faults,
+    ];
+  }
+
+  async #presentNumber(): Promise<number> {
+    const all = await this.machines.call((client) => client.call(listRevisions, { project: 'app' }));
+    return all.find((one) => one.isPresent)?.number ?? 0;
   }
 }
 
-function shown(outcome: Outcome): Outcome {
-  if (process.env['VERBOSE']) console.log(outcome.output);
-  return outcome;
+function differences(subject: string, found: string, expected: string): string[] {
+  return found === expected ? [] : [`${subject} "${found}" instead of "${expected}"`];
 }

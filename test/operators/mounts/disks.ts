@@ -51,7 +51,10 @@ export const receiveUnpacked: typeof receiving.receiveUnpacked = (dataDir, sendi
 export const unpackFiles: typeof packing.unpackFiles = (...given) =>
   onDisk(packing.unpackFiles(...given));
 
-export { unpackedPath } from '../../../src/os/packed-files.ts';
+export const openArchive: typeof packing.openArchive = (...given) =>
+  onDisk(packing.openArchive(...given));
+
+export * from '../../../src/os/packed-files.ts';
 export { ownDirOf } from '../../../src/os/paths/own-dir.ts';
 export { measureOwnDir, ownDirNames, removeOwnDir, untrustedPaths } from '../fake-host-paths.ts';
 

@@ -7,15 +7,19 @@ const ofBackups = import.meta.resolve('./backups.ts');
 const ofSteps = import.meta.resolve('./step-files.ts');
 
 await useStandIns([
-  [/\/src\/actions\/\S+ \S+\/(programs\/restic|still-copies)\.ts$/, ofBackups],
-  [/\/save-steps\.ts \S+\/path-volumes\.ts$/, ofBackups],
+  [/\/ingress\/actions\.ts \.\/own-proxy\.ts$/, import.meta.resolve('./proxy.ts')],
+  [
+    /\/src\/actions\/\S+ \S+\/(programs\/restic|still-copies|generations|volume\/path-volumes)\.ts$/,
+    ofBackups,
+  ],
+  [/\/src\/actions\/standby\/\S+ \S+\/rsync\.ts$/, ofBackups],
   [
     /\/src\/actions\/\S+\/(\w+-steps|survey|system-paths|former-owners)\.ts \S+\/os\/(\S*files|exchange|programs\/rsync)\.ts$/,
     ofSteps,
   ],
   [/\/(project-steps|former-owners)\.ts$/, null],
   [/\/src\/(agent|actions)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/, onDisks],
-  [/\/src\/agent\/project-files\.ts \S+\/packed-files\.ts$/, onDisks],
+  [/\/src\/(agent|actions)\/project-files\S+ \S+\/packed-files\.ts$/, onDisks],
   [/\/src\/actions\/git\/\S+ \S+\/(remote|source-process)\.ts$/, ofPush],
   [/\/src\/(agent\/project-files|deploy\/\S+)\.ts /, null],
   [/\/receive-files\.ts \S+\/sync-files\.ts$/, null],
@@ -24,4 +28,4 @@ await useStandIns([
 const { judgeAll } = await import('../../lab/mounts/judge.ts');
 const { SimulatedMachines } = await import('./simulated-machines.ts');
 
-await judgeAll((way, seed) => SimulatedMachines.open(way, seed));
+await judgeAll((layout, seed) => SimulatedMachines.open(layout, seed));

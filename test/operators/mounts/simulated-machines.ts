@@ -1,59 +1,47 @@
-import {
-  appendFileSync,
-  closeSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { closeSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isWithin } from '../../../src/base/absolute-path.ts';
 import { isUp } from '../../../src/model/container.ts';
 import { openHostPath } from '../../../src/os/paths/own-dir.ts';
-import { type Mount, projectDir, repositoryDir, type Way } from '../../lab/mounts/layout.ts';
-import { lookOf, mark, topFiles } from '../../lab/mounts/one-machine.ts';
-import type { Machines, Outcome, Visit } from '../../lab/mounts/site.ts';
+import { type Layout, type Mount, otherCheckouts, repositoryDir } from '../../lab/mounts/layout.ts';
+import type { Caller, Machines, Outcome, Visit } from '../../lab/mounts/machines.ts';
+import type { Write } from '../../lab/mounts/probe.ts';
 import { Cluster } from '../cluster.ts';
 import { runCommand } from '../command.ts';
 import { machinesByName } from '../directories.ts';
 import { emptyRepository } from '../fake-restic.ts';
 import type { Container, Machine } from '../machine.ts';
 import { files } from '../memory-files.ts';
+import { epochMs } from '../process.ts';
 import { publish } from '../registry.ts';
 import { clientOn } from '../releases/fake-process.ts';
-import { transfersOnDisk } from './backups.ts';
 import { disks, pathOn, WorldWithDisks } from './disks.ts';
-
-/** Like a real mount, a descriptor stays with its file when another one takes the name. */
-type Mounted = { readonly fd: number; readonly isReadOnly: boolean };
+import { look, type Mounted, write } from './mounted.ts';
+import { transfersOnDisk } from './transfers.ts';
 
 const waitMsMax = 300_000;
 
 /** The machines of a story in the simulator. A container reads and writes what its agent has told the engine to mount. */
 export class SimulatedMachines implements Machines {
   readonly repositoryUrl = 'https://git.test/repo.git';
+  readonly lacksRollback = false;
   #cluster: Cluster;
   #server: Machine;
   readonly #seed: number;
-  readonly #way: Way;
   /** By container and target. */
-  readonly #mounted = new Map<string, Mounted>();
+  readonly #mounted = new Map<string, Map<string, Mounted>>();
 
-  static async open(way: Way, seed: number): Promise<SimulatedMachines> {
-    const machines = new SimulatedMachines(way, seed);
+  static async open({ ways }: Layout, seed: number): Promise<SimulatedMachines> {
+    emptyRepository();
+    disks.dir = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-mounts-')));
+    disks.isClientOnServer = ways.includes('shell');
+    const machines = new SimulatedMachines(seed);
     await machines.#install();
     return machines;
   }
 
-  private constructor(way: Way, seed: number) {
-    emptyRepository();
-    disks.dir = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-mounts-')));
-    disks.isClientOnServer = way === 'shell' || way === 'editor';
-    this.#way = way;
+  private constructor(seed: number) {
     this.#seed = seed;
   }
 
@@ -77,26 +65,16 @@ export class SimulatedMachines implements Machines {
   }
 
   onDisk(path: string): string {
-    return `${path}/`.startsWith(`${repositoryDir}/`) ? disks.dir + path : pathOn('n1', path);
+    const isUsers = [repositoryDir, ...Object.values(otherCheckouts)].some((one) => isWithin(one, path));
+    return isUsers ? disks.dir + path : pathOn('n1', path);
   }
 
-  run(args: readonly string[]): Promise<Outcome> {
-    return this.#run(args, {
-      cwd: this.#way === 'shell' || this.#way === 'laptop' ? this.onDisk(projectDir) : disks.dir,
-      remoteHost: this.#way === 'laptop' ? 'server' : undefined,
-    });
-  }
-
-  async runOnServer(args: readonly string[]): Promise<Outcome> {
-    const { isOk, output } = await this.#run(args, { cwd: disks.dir });
-    // The story knows its paths without the directory that has them.
-    return { isOk, output: output.replaceAll(`${disks.dir}/srv/`, '/srv/') };
-  }
-
-  async #run(args: readonly string[], place: { cwd: string; remoteHost?: string }): Promise<Outcome> {
+  async run(args: readonly string[], { dir = '', isRemote, token }: Caller = {}): Promise<Outcome> {
     const lines: string[] = [];
     const outcome = await runCommand(this.#cluster, {
-      ...place,
+      cwd: disks.dir + dir,
+      remoteHost: isRemote === true ? 'server' : undefined,
+      token,
       machine: this.#server,
       line: args.map((one) => `'${one}'`).join(' '),
       msMax: waitMsMax,
@@ -104,20 +82,28 @@ export class SimulatedMachines implements Machines {
       onError: ({ code, message, hint }) => void lines.push(`error ${code}: ${message}`, hint ?? ''),
     });
     const { failure } = this.#cluster.world;
-    return {
-      isOk: outcome === 'ok' && failure === null,
-      output: [...lines, failure?.message ?? ''].join('\n'),
-    };
+    const output = lines.join('\n');
+    if (failure !== null || outcome === 'waiting')
+      throw new Error(`${args.join(' ')}: ${failure?.message ?? 'it hangs'}\n${output}`);
+    // The story knows the paths of a restore without the directory that has them.
+    const isOk = outcome === 'ok';
+    return { isOk, output: isOk ? output.replaceAll(`${disks.dir}/srv/`, '/srv/') : output };
   }
 
   call: Machines['call'] = async (work) => {
-    let outcome: Outcome | undefined;
-    void work(clientOn(this.#server, new AbortController().signal)).then((one) => (outcome = one));
-    await this.#cluster.world.pass(waitMsMax, () => outcome !== undefined);
-    return outcome ?? { isOk: false, output: this.#cluster.world.failure?.message ?? 'the call hangs' };
+    let isOver = false;
+    const result = work(clientOn(this.#server, new AbortController().signal));
+    void Promise.allSettled([result]).then(() => (isOver = true));
+    await this.#cluster.world.pass(waitMsMax, () => isOver);
+    if (!isOver) throw new Error(this.#cluster.world.failure?.message ?? 'the call hangs');
+    return result;
   };
 
-  async visit(service: string, mounts: readonly Mount[], word: string): Promise<Visit | null> {
+  async visit(
+    service: string,
+    mounts: readonly Mount[],
+    writes: readonly Write[],
+  ): Promise<Visit | null> {
     const find = (): Container | undefined =>
       [...this.#cluster.machines]
         .flatMap((one) => one.runningContainers)
@@ -126,12 +112,37 @@ export class SimulatedMachines implements Machines {
     const container = find();
     if (container === undefined) return null;
     const { id, machine } = container;
-    const mounted = mounts.map(({ target }) => this.#mounted.get(`${id} ${target}`));
+    const { environment, user } = machine.engine.containers.spec(id);
+    const mounted = this.#mounted.get(id);
     return {
       process: `${id} ${machine.engine.containers.get(id).pid}`,
-      seen: mounts.map((one, index) => look(pathOf(mounted[index]), one)),
-      couldWrite: mounts.map((one, index) => write(mounted[index], one, word)),
+      variables: [environment['CODE'], environment['PASSWORD']],
+      seen: mounts.map((one) => look(mounted, one)),
+      couldWrite: writes.map((one) => write(mounted, one, user)),
     };
+  }
+
+  /** The simulator can't attach to a container. */
+  async runOnce(service: string, given: Write, caller: Caller): Promise<Outcome> {
+    const begun = await this.run(
+      ['compose', '-p', 'app', 'run', '-d', '--name', 'once', service],
+      caller,
+    );
+    if (!begun.isOk) return begun;
+    const visit = await this.visit(service, [], [given]);
+    const removed = await this.run(['rm', '-f', 'once']);
+    return {
+      isOk: visit?.couldWrite[0] === true && removed.isOk,
+      output: begun.output + removed.output,
+    };
+  }
+
+  wait(ms: number): Promise<void> {
+    return this.#cluster.world.pass(ms);
+  }
+
+  nowMs(): number {
+    return epochMs + this.#cluster.world.nowMs;
   }
 
   async grow(): Promise<void> {
@@ -150,15 +161,16 @@ export class SimulatedMachines implements Machines {
 
   async replaceServers(): Promise<void> {
     for (const machine of this.#cluster.machines) machine.cutPower();
-    const outliving = ['restic', ...(this.#way === 'shell' ? [] : ['srv'])];
+    const outliving = ['restic', ...(disks.isClientOnServer ? [] : ['srv'])];
     for (const name of readdirSync(disks.dir))
       if (!outliving.includes(name)) rmSync(join(disks.dir, name), { recursive: true });
     await this.#install();
   }
 
   async close(): Promise<void> {
-    if (process.env['VERBOSE']) console.log(this.#cluster.world.trace.map((one) => one.text).join('\n'));
-    for (const { fd } of this.#mounted.values()) closeSync(fd);
+    if (process.env['VERBOSE'] === '2')
+      console.log(this.#cluster.world.trace.map((one) => one.text).join('\n'));
+    for (const id of this.#mounted.keys()) this.#unmount(id);
     rmSync(disks.dir, { recursive: true });
   }
 
@@ -172,6 +184,9 @@ export class SimulatedMachines implements Machines {
 
   #start({ id, machine: { name, engine } }: Container): void {
     const { world } = this.#cluster;
+    this.#unmount(id);
+    const mounted = new Map<string, Mounted>();
+    this.#mounted.set(id, mounted);
     for (const mount of engine.containers.mounts(id)) {
       if (mount.kind !== 'bind' && mount.kind !== 'volume') continue;
       const path = pathOn(
@@ -181,46 +196,20 @@ export class SimulatedMachines implements Machines {
           : `${engine.info().dataRoot}/volumes/${mount.volumeName}/_data`,
       );
       world.detail(`  ${mount.target} is ${path}`);
-      const key = `${id} ${mount.target}`;
-      if (this.#mounted.has(key)) closeSync(this.#mounted.get(key).fd);
-      this.#mounted.set(key, { fd: openHostPath(path, { creates: true }), isReadOnly: mount.readOnly });
+      mounted.set(mount.target, {
+        fd: openHostPath(path, { creates: true }),
+        isReadOnly: mount.readOnly,
+      });
     }
     const { command, pid } = engine.containers.get(id);
-    if (command[0] === 'true')
-      world.scheduler.after(300, () => {
+    if (command[0] === 'true' || command[0] === 'false')
+      world.scheduler.after(100, () => {
         const info = engine.containers.get(id);
-        if (info?.pid === pid && isUp(info)) engine.exit(id, 0);
+        if (info?.pid === pid && isUp(info)) engine.exit(id, command[0] === 'true' ? 0 : 1);
       });
   }
-}
 
-function pathOf({ fd }: Mounted): string {
-  return `/proc/self/fd/${fd}`;
-}
-
-/** As `lookScript`. */
-function look(path: string, { isShallow }: Mount): string {
-  const words = (file: string): string[] =>
-    readFileSync(file, 'utf8')
-      .split('\n')
-      .flatMap((line) => (line.startsWith(mark) ? line.slice(mark.length) : []));
-  if (!statSync(path).isDirectory()) return lookOf(new Map([['', words(path)]]));
-  const names =
-    isShallow === true ? topFiles.filter((one) => existsSync(join(path, one))) : filesIn(path);
-  return lookOf(new Map(names.map((name) => [name, words(join(path, name))])));
-}
-
-function filesIn(dir: string): string[] {
-  return readdirSync(dir, { withFileTypes: true }).flatMap((one) => {
-    if (one.isDirectory()) return filesIn(join(dir, one.name)).map((name) => join(one.name, name));
-    return one.isFile() ? one.name : [];
-  });
-}
-
-/** As `writeScript`. */
-function write(mounted: Mounted, { isFile }: Mount, word: string): boolean {
-  const path = pathOf(mounted);
-  if (mounted.isReadOnly || statSync(path).isFile() !== isFile) return false;
-  appendFileSync(isFile ? path : `${path}/written`, `\n${mark}${word}\n`);
-  return true;
+  #unmount(id: string): void {
+    for (const { fd } of this.#mounted.get(id)?.values() ?? []) closeSync(fd);
+  }
 }

@@ -30,5 +30,5 @@ export const setOwnerAndMode = onDisk(syncFiles.setOwnerAndMode);
 export async function syncDir(): Promise<void> {}
 
 export { renamePath as renameDurable, syncDir as syncTree };
-export { packFiles, unpackedPath } from '../../../src/os/packed-files.ts';
+export * from '../../../src/os/packed-files.ts';
 export { freeBytes } from '../memory-files.ts';

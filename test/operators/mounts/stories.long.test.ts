@@ -1,18 +1,21 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 
-test('containers see what they see on one machine, in each way to deploy', { timeout: 600_000 }, () => {
-  const args = [`${import.meta.dirname}/main.ts`, '--seeds=4'];
-  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-  expect(stdout.endsWith('4 passed, 0 failed\n'), stdout + stderr).toBe(true);
+function expectToPass(count: number, ...args: string[]): void {
+  const argv = [`${import.meta.dirname}/main.ts`, `--seeds=${count}`, ...args];
+  const { stdout, stderr } = spawnSync(process.execPath, argv, { encoding: 'utf8' });
+  expect(stdout.endsWith(`${count} passed, 0 failed\n`), stdout + stderr).toBe(true);
+}
+
+test('what runs follows from the code, the settings and the data', { timeout: 600_000 }, () => {
+  expectToPass(12);
 });
 
-test(
-  'a restore names a read-only directory of which the backup only has a part',
-  { timeout: 600_000 },
-  () => {
-    const args = [`${import.meta.dirname}/main.ts`, '--seeds=1', '--seed=91044'];
-    const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-    expect(stdout.endsWith('1 passed, 0 failed\n'), stdout + stderr).toBe(true);
-  },
-);
+test.for([
+  [16, 'linked services follow a constraint, and a rollback waits for those on a failed version'],
+  [105, 'a read-only path gets its files when the data in it moves'],
+  [107, 'the editor keeps the files that it has not changed'],
+  [114, 'a path that has another one in it is writable without root'],
+] as const)('seed %i: %s', { timeout: 600_000 }, ([seed]) => {
+  expectToPass(1, `--seed=${seed}`);
+});
