@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { patch } from '../../src/cluster/decide/draft.ts';
+import { Draft, patch } from '../../src/cluster/decide/draft.ts';
 import { groupsNamed } from '../../src/cluster/decide/locations/groups.ts';
 import { planMove } from '../../src/cluster/decide/locations/move.ts';
 import { decideRemoveNode, removalHint } from '../../src/cluster/decide/nodes.ts';
+import { decideHello } from '../../src/cluster/decide/report.ts';
 import { lostNodes } from '../../src/cluster/problems/nodes.ts';
 import { failingServices } from '../../src/cluster/problems/services.ts';
 import { putRecord, removeRecord } from '../../src/cluster/state/records.ts';
@@ -10,7 +11,8 @@ import { allOf, get } from '../../src/cluster/state/view.ts';
 import { restoreRecords } from '../../src/model/backups/records.ts';
 import { fixOf } from '../../src/model/problems/fix.ts';
 import { backupRecords } from '../../src/model/schedules/schedules.ts';
-import { deployment, service } from '../cluster/world.ts';
+import { problemsOf } from '../cluster/problems-rig.ts';
+import { deployment, node, service } from '../cluster/world.ts';
 import { clock, pass, resetBetweenTests, setUp, shop } from './standby-rig.ts';
 
 resetBetweenTests();
@@ -148,6 +150,26 @@ describe('with backups of the application', () => {
     expect(tasks()).toMatchObject([{ nodeId: 'node1' }]);
   });
 
+  test('an old copy follows from the lost node that is to get it, and has time after its return', async () => {
+    const { store, cut } = await setUp({ every: '10s' });
+    await pass(2);
+    await cut('node1');
+    await pass(120);
+    const oldCopyIn = (view) =>
+      problemsOf({ view, nowMs: clock.nowMs() }).find((one) => one.kind === 'standby-old');
+    expect(oldCopyIn(store.view())).toMatchObject({ causedBy: 'node/node1/contact' });
+    const draft = new Draft(store.view(), clock.nowMs());
+    draft.apply(
+      decideHello(draft.view, {
+        ...node,
+        hostname: 'node1',
+        daemonVersion: '0.6.0',
+        timeMs: clock.nowMs(),
+      }),
+    );
+    expect(oldCopyIn(draft.view)).toMatchObject({ causeEndedMs: clock.nowMs() });
+  });
+
   test('the problems of a lost node offer the promotion first, and then a removal that works', async () => {
     const { store, promote, cut } = await setUp();
     await pass(2);
@@ -157,7 +179,10 @@ describe('with backups of the application', () => {
         (one) => fixOf(one.fix).text,
       );
     const promotion = expect.stringMatching(/: flotilla volume promote shop_data$/);
-    expect([...fixes(lostNodes), ...fixes(failingServices)]).toEqual([promotion, promotion]);
+    expect([...fixes(lostNodes), ...fixes(failingServices)]).toEqual([
+      promotion,
+      expect.stringContaining('its own problem'),
+    ]);
     await promote('shop_data');
     await pass(2);
     expect(fixes(lostNodes)).toEqual([expect.stringContaining('`flotilla node rm node2`')]);
