@@ -13,7 +13,9 @@ services:
     networks: [default, db-members]
     depends_on: [pg]
     # It stays healthy during a failover, so that it gets connections as soon as there is a primary.
-    healthcheck: {test: pg_isready -h 127.0.0.1, interval: 10s, retries: 9, start_period: 10m, start_interval: 2s}
+    # The pause gives HAProxy time for its first checks.
+    healthcheck:
+      {test: sleep 3 && pg_isready -h 127.0.0.1, interval: 10s, retries: 9, start_period: 10m, start_interval: 1s}
     deploy: {replicas: 2}
 
   pg:
