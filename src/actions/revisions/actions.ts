@@ -44,5 +44,6 @@ export function revisionFor(
   if (found === null) return null;
   const isHome = links === null || (queries.get('project', project)?.nodeId ?? nodeId) === nodeId;
   const isTrusted = !isLimited(user) && !found.isConfined && found.commit === undefined;
-  return { ...found, hasDirectory: isHome && isTrusted };
+  // The directory of a laptop is not the one that this node may have at the same path.
+  return { ...found, hasDirectory: isHome && isTrusted && found.source?.isRemote !== true };
 }

@@ -48,6 +48,7 @@ export async function* bringEditedFiles(
   if (!revision?.source || revision.commit !== undefined || !pathExistsSync(revision.source.workingDir))
     return;
   const way = client.remoteHost === undefined ? 'here' : 'remote';
+  if (way === 'here' && revision.source.isRemote === true) return;
   if (!isWithin(revision.source.workingDir, cwd) && !(way === 'here' && revision.hasDirectory)) return;
   const variables = await client.call(readVariables, { project: projectName });
   const loading = loadProject(fromRevision(revision, { cwd, env: {}, projectName, variables }), {
