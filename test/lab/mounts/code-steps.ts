@@ -185,7 +185,7 @@ export async function newDomain(story: Story): Promise<void> {
   const { model, site } = story;
   const [host, service] = [`${story.word('site')}.localhost`, nameOf(renamedService, model.code)];
   const settings = { ...model.stored, domains: { ...model.stored.domains, [host]: service } };
-  const add = () => site.run('ingress', 'add', 'app', host, '--service', service, '--port', '80');
+  const add = () => site.run('ingress', 'add', 'app', host, '--service', service, '--port', '8080');
   if ((await story.change(model.code, settings, add)) === null) return;
   model.stored = settings;
   await story.judge();

@@ -13,7 +13,7 @@ export type Traits = {
 /** The service behind a profile. */
 export const toolService = 'tool';
 
-const probe = { image: 'busybox:latest', command: ['sleep', '1d'], stop_signal: 'KILL' };
+const probe = { image: 'busybox:latest', command: ['httpd', '-f', '-p', '8080'], stop_signal: 'KILL' };
 const standby = { 'x-standby': { every: '5s' } };
 
 export function composeFile(layout: Omit<Layout, 'composeFile'> & Traits, code: Code): string {
