@@ -110,7 +110,14 @@ function heldServices(
   const needed = changed
     .filter((name) => versions[name] === undefined)
     .map((name) => [name, 'it is new, and the services that stay may need it'] as const);
-  return Object.fromEntries([...needed, ...held]);
+  // Its former version counts as completed, so they would go on to their new version without it.
+  const isAwaited = (name: string): boolean =>
+    project.tasks.get(name)?.some((task) => task.isDone) !== true &&
+    held.some(([other]) => project.services.get(other)?.spec.depends_on?.[name] !== undefined);
+  const awaited = changed
+    .filter((name) => oneOffs.includes(name) && isAwaited(name))
+    .map((name) => [name, 'it has not completed, and the services that stay wait for it'] as const);
+  return Object.fromEntries([...awaited, ...needed, ...held]);
 }
 
 function reasonToHold(

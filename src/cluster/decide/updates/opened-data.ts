@@ -87,29 +87,52 @@ export function sharedDataOpened(
   service: Pick<ServiceObject, 'name' | 'projectName'>,
   former: ServiceVersion,
 ): string | null {
-  const others = newWriters(project, service, former);
-  const other = others.find((one) => possibleWriters(project, one).some(mayHaveRun));
+  const hashBeside = hashesBeside(project, service, former);
+  // A container that has run beside the former version is no new one.
+  const hasOpened = (one: ServiceObject): boolean => {
+    const oldHash = hashBeside(one);
+    const isOver = [one.previous, ...(one.versions ?? [])].some(
+      (version) => version?.specHash === oldHash && version?.isSuperseded === true,
+    );
+    return possibleWriters(project, one).some(
+      (task) => mayHaveRun(task) && (isOver || task.specHash !== oldHash),
+    );
+  };
+  const other = newWriters(project, service, former).find(hasOpened);
   return other === undefined ? null : `a new version of ${other.name} has opened data that they share`;
 }
 
 /**
- * The services that write to what a former version mounts, and have changed since it was last deployed. A job may
- * have been deployed on its own before, so it counts if it has changed since that version was first deployed.
+ * Returns a function for the version that another service had when a former version was last deployed. A job may have
+ * been deployed on its own before, so it gets the one from when that version was first deployed.
  */
-export function newWriters(
-  { view, services, tasks }: ProjectGraph,
+function hashesBeside(
+  { view, tasks }: ProjectGraph,
   service: Pick<ServiceObject, 'name' | 'projectName'>,
   former: ServiceVersion,
-): ServiceObject[] {
+): (other: ServiceObject) => string | undefined {
   const deployed = revisionsOfProject(view, service.projectName)
     .filter((one) => !hasFailed(one))
     .map((one) => versionsOf(view, one))
     .filter((versions) => versions[service.name]?.specHash === former.specHash);
+  return ({ name }) => {
+    const isDone = tasks.get(name)?.some((task) => task.isDone) === true;
+    return deployed.at(isDone ? -1 : 0)?.[name]?.specHash;
+  };
+}
+
+/** The services that write to what a former version mounts, and have changed since it was deployed. */
+export function newWriters(
+  project: ProjectGraph,
+  service: Pick<ServiceObject, 'name' | 'projectName'>,
+  former: ServiceVersion,
+): ServiceObject[] {
+  const { view, services } = project;
+  const hashBeside = hashesBeside(project, service, former);
   const mounted = placesOf(view, former, () => true);
   return [...services.values()].filter((other) => {
     if (other.name === service.name || other.run !== undefined) return false;
-    const isDone = tasks.get(other.name)?.some((task) => task.isDone) === true;
-    if (deployed.at(isDone ? -1 : 0)?.[other.name]?.specHash === other.specHash) return false;
+    if (hashBeside(other) === other.specHash) return false;
     return placesOf(view, other, isWrittenData).some((one) =>
       mounted.some((two) => one.startsWith(two) || two.startsWith(one)),
     );
