@@ -139,8 +139,8 @@ function compressed(tar: Buffer, bytesMax: number): PackedFiles | null {
 
 /**
  * The same for files that only exist in memory, by their names in a directory; the empty name is a single file, and
- * null is an empty directory. They belong to root, and everybody may read them. `base`: an archive of the directory, whose
- * other files stay.
+ * null is an empty directory. New ones belong to root, and everybody may read them. `base`: the former archive,
+ * whose other files stay.
  */
 export function packTexts(
   texts: ReadonlyMap<string, Uint8Array | null>,
@@ -151,14 +151,23 @@ export function packTexts(
     name === '' ? [] : [...parents(parentOf(name)), parentOf(name)];
   // NOTE: `tar` makes the parents that an archive lacks, and a later entry replaces an earlier one.
   const dirs = base !== undefined || texts.has('') ? [] : [...new Set(['', ...names.flatMap(parents)])];
+  const former = base === undefined ? new Uint8Array() : gunzipSync(base).subarray(0, -tarEnd.length);
+  // An edited file keeps its mode and its owner.
+  const kept = new Map(
+    entriesOfTar(former).flatMap(({ path, isFolder, linkTarget, mode, uid, gid }) =>
+      isFolder || linkTarget !== null
+        ? []
+        : [[path.toString().slice(entryName.length + 1), { mode, uid, gid }] as const],
+    ),
+  );
   const tar = Buffer.concat([
-    ...(base === undefined ? [] : [gunzipSync(base).subarray(0, -tarEnd.length)]),
+    ...(texts.has('') ? [] : [former]),
     ...dirs.map((name) => headerOf(name, null)),
     ...names.flatMap((name) => {
       const content = texts.get(name) ?? null;
       return content === null
         ? headerOf(name, null)
-        : [headerOf(name, content), content, tarPadding(content.length)];
+        : [headerOf(name, content, kept.get(name)), content, tarPadding(content.length)];
     }),
     tarEnd,
   ]);

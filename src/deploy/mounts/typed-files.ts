@@ -60,7 +60,7 @@ export function withTyped(
       message: `${path} is too large for the editor to change a file in it`,
       hint: "make this change in the project's directory or in its repository",
     });
-  const base = changed.has('') ? undefined : joinParts(before.parts);
+  const base = hasList(before.parts[0] ?? '') ? undefined : joinParts(before.parts);
   return inParts(packTexts(changed, base));
 }
 
