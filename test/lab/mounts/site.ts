@@ -87,7 +87,7 @@ export class Site {
     return this.#permitting(() => run('restore'));
   }
 
-  /** If a command is refused for its permits, the admin runs the one command that the refusal names. */
+  /** If a command is refused for its permits, the admin grants those that the refusal names. */
   async #permitting(attempt: () => Promise<Outcome>): Promise<Outcome> {
     const first = await attempt();
     const permits = first.isOk ? [] : permitsIn(first.output);
@@ -145,9 +145,9 @@ export class Site {
   }
 }
 
-/** The permits that a refusal asks for with one command. */
+/** The permits that a refusal asks for. */
 export function permitsIn(output: string): string[] {
-  const last = [...output.matchAll(/flotilla permit add app ([^`\n&]+)/g)].at(-1);
-  const words = last?.[1].match(/'[^']*'|\S+/g) ?? [];
-  return words.map((word) => word.replaceAll("'", ''));
+  const commands = [...output.matchAll(/flotilla permit add app ([^`\n&]+)/g)];
+  const words = commands.flatMap((one) => one[1].match(/'[^']*'|\S+/g) ?? []);
+  return [...new Set(words.map((word) => word.replaceAll("'", '')))];
 }

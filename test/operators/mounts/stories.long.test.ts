@@ -16,6 +16,8 @@ test.for([
   [105, 'a read-only path gets its files when the data in it moves'],
   [107, 'the editor keeps the files that it has not changed'],
   [114, 'a path that has another one in it is writable without root'],
+  [1011, 'no service goes on to its new version after a failed migration'],
+  [1032, 'a file keeps its x bit in the editor'],
 ] as const)('seed %i: %s', { timeout: 600_000 }, ([seed]) => {
   expectToPass(1, `--seed=${seed}`);
 });
