@@ -34,7 +34,8 @@ export function* placingEvents({ view, events }: Commit, projectName: string): I
         code: 'CLI_REMOTE_MOUNT',
         message:
           `${listed(differing, differingCount)} ${is} not sent to ${hostname}, where containers have made changes ` +
-          `of their own. To send a file all the same, run this in the project: flotilla compose -p ${projectName} send ${file}`,
+          'of their own. To send a file all the same, run this in the project: ' +
+          `flotilla compose -p ${projectName} send ${file}`,
       };
     }
   }

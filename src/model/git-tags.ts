@@ -3,7 +3,10 @@ import { matchesName } from './git-names.ts';
 /** A tag, read as a version. `v2.0.0-rc1` has the numbers `2.0.0`, and the suffix `-rc1`. */
 type Version = {
   readonly name: string;
-  /** Words before the numbers that the pattern doesn't name: `ue` in `vue3` with `v*`. A tag with such words is no version. */
+  /**
+   * Words before the numbers that the pattern doesn't name: `ue` in `vue3` with `v*`. A tag with such words is no
+   * version.
+   */
   readonly words: string;
   readonly numbers: string;
   readonly suffix: string;
@@ -29,7 +32,9 @@ const preReleaseWord = /(?<![a-z])(?:alpha|beta|rc)(?![a-z])/i;
 /** A suffix with nothing but numbers, the hashes of commits, and metadata after a `+`. */
 const suffixWithoutWords = /^(?:[-._](?:\d+|g?[a-f\d]{5,}))*(?:\+.*)?$/;
 
-/** Whether a repository that follows `pattern` may deploy this tag. A pre-release has to be asked for, as in `v*-rc*`. */
+/**
+ * Whether a repository that follows `pattern` may deploy this tag. A pre-release has to be asked for, as in `v*-rc*`.
+ */
 export function isFollowedTag(pattern: string, tag: string): boolean {
   const plain = pattern.replaceAll(/\[[^\]]+\]/g, '0');
   const asksForPreReleases = /\*[^*]*[-a-z]/i.test(plain) || versionOf('', plain).isPreRelease;

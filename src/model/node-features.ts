@@ -1,4 +1,6 @@
-/** Something that a node can only do from a certain version on. `make docs` writes these rows into docs/upgrading.md. */
+/**
+ * Something that a node can only do from a certain version on. `make docs` writes these rows into docs/upgrading.md.
+ */
 export type FeatureRow = {
   /** The first version that has the feature. */
   readonly since: `${number}.${number}`;
@@ -71,7 +73,8 @@ export const features = {
     page: 'application-backups.md#databases',
     needs: 'managers',
     until:
-      'An older leader or command refuses that file, also after `database add`. What is deployed is still saved as a dump.',
+      'An older leader or command refuses that file, also after `database add`. ' +
+      'What is deployed is still saved as a dump.',
   },
   formerOwners: {
     since: '0.6',

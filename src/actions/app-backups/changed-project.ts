@@ -48,6 +48,7 @@ export function warnOfChangedProject(
     warn(
       command,
       `these files of the project differ from the backup, and the next \`compose up\` would deploy them again: ` +
-        `${firstOf(names.sort())} (to get the backup's files after the restore: flotilla compose -p ${name} source -o DIR)`,
+        `${firstOf(names.sort())} (to get the backup's files after the restore: ` +
+        `flotilla compose -p ${name} source -o DIR)`,
     );
 }

@@ -28,7 +28,8 @@ type Wanted = {
 
 /**
  * Writes the compose files and the copies of read-only files that a revision has, where its directory has lost them.
- * A push and a laptop have no such directory, and a deployer must not choose where root writes. Returns the written paths.
+ * A push and a laptop have no such directory, and a deployer must not choose where root writes. Returns the written
+ * paths.
  */
 export async function writeProjectFiles(
   command: Command,

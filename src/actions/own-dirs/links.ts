@@ -13,7 +13,9 @@ import { type Holdings, permitsOf } from '../confine/holdings.ts';
 import { defaultDirOf } from '../confine/own-dir.ts';
 import type { Context } from '../context.ts';
 
-/* A node refuses to mount a path that a link leads out of an own directory. These checks ask before a container stops. */
+/*
+ * A node refuses to mount a path that a link leads out of an own directory. These checks ask before a container stops.
+ */
 
 type Parts = AskingParts & Holdings & Pick<Context, 'daemon'>;
 
@@ -65,7 +67,9 @@ export async function refuseUntrustedLinks(
       {
         severity: starting.includes(name) ? 'error' : 'warning',
         code: 'ENGINE_MOUNT_SOURCE',
-        message: `service ${name}: ${source} on ${link.hostname} leads through a link out of the application's directory`,
+        message:
+          `service ${name}: ${source} on ${link.hostname} leads through a link out of the application's ` +
+          'directory',
         hint: hintFor(project.name, link),
         path: `services.${name}.volumes[${index}]`,
         line: 0,

@@ -37,7 +37,9 @@ export async function mergeOverride(
     const reason = error.reasons.find((one) => one.severity === 'error') ?? error;
     throw new AppError({
       code: 'CLUSTER_SETTINGS_UNFIT',
-      message: `this deployment lacks the override file of ${projectName}, and the daemon can't merge it: ${reason.message}`,
+      message:
+        `this deployment lacks the override file of ${projectName}, and the daemon can't merge it: ` +
+        `${reason.message}`,
       hint: 'nothing was changed; deploy with the command of version 0.5 or later, which merges the file itself',
     });
   }

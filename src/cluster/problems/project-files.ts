@@ -18,7 +18,9 @@ export function* outdatedFiles({ view }: Facts): Iterable<Finding> {
       yield {
         ...common,
         severity: 'critical',
-        cause: `${hostname} can't write the files of ${name} to ${mountName(failed.path, workingDir)}, so no container starts there`,
+        cause:
+          `${hostname} can't write the files of ${name} to ${mountName(failed.path, workingDir)}, ` +
+          'so no container starts there',
         detail: failed.error,
         fix: 'correct that on the node; the files then arrive by themselves',
       };
@@ -26,7 +28,9 @@ export function* outdatedFiles({ view }: Facts): Iterable<Finding> {
       yield {
         ...common,
         severity: 'warning',
-        cause: `the last deployment of ${name} could not deliver ${firstOf(undelivered)}, so the former files are still there`,
+        cause:
+          `the last deployment of ${name} could not deliver ${firstOf(undelivered)}, ` +
+          'so the former files are still there',
         fix: 'deploy again to see the reason; files that exceed the limit belong in an image or a volume',
       };
   }

@@ -118,7 +118,10 @@ function fixOfFailure(
   if (lostNode !== undefined && witnessOf(facts, lostNode) !== undefined)
     return reconnectAdvice(lostNode);
   if (lostNode !== undefined)
-    return `start ${lostNode.hostname} again; its own problem in \`flotilla status\` says what to do if it is lost for good`;
+    return (
+      `start ${lostNode.hostname} again; its own problem in \`flotilla status\` says what to do if it is ` +
+      'lost for good'
+    );
   if (isOfMemory === true) return memoryFix(service);
   const [correction, restart] = isStandalone(service.projectName)
     ? [`correct what \`flotilla logs ${containerName}\` shows`, restartContainer(containerName)]

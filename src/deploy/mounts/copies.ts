@@ -149,7 +149,8 @@ export function tooLarge(mayList: boolean): string {
   return mayList
     ? `the files of a project that travel with it can have ${bytesSize(limits.listedFilesBytesMax)} in total, ` +
         `and a path can have ${limits.sentEntriesMax} of them`
-    : `the files of a project that travel with it can have ${bytesSize(limits.deployedFilesBytesMax)} in total, compressed`;
+    : `the files of a project that travel with it can have ${bytesSize(limits.deployedFilesBytesMax)} in ` +
+        'total, compressed';
 }
 
 /** For a check, which only has to know which files travel with the project. */

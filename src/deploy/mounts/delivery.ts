@@ -22,7 +22,7 @@ import {
   screenCopy,
   type ScreenedCopy,
 } from './laptop-files.ts';
-import { allMountsOf, isOfProject, mountsOf, partlyWritten, type Way } from './project-mounts.ts';
+import { allMountsOf, isOfProject, mountsOf, partlyWritten, type Delivering } from './project-mounts.ts';
 import { compare, type Offer, withContents } from './sending.ts';
 import { type Delivered, warnOfNewSights, withWrittenBelow } from './shared-below.ts';
 import { typedEntries } from './typed-files.ts';
@@ -39,22 +39,6 @@ export type Delivery = Delivered & {
   readonly travelling: readonly PlannedFiles[];
 };
 
-export type Delivering = {
-  readonly loaded: LoadedProject;
-  readonly way: Way;
-  /** The services that are deployed. */
-  readonly names: readonly string[];
-  readonly access: Access;
-  /** The files are a developer's own, so its databases and env files are withheld. */
-  readonly isLaptop: boolean;
-  /** The cluster keeps files with their revision, wherever they come from. */
-  readonly isPlaced: boolean;
-  /** The containers start right after the deployment. */
-  readonly isStarted?: boolean;
-  /** Nothing is deployed, so nothing is refused. */
-  readonly isLenient?: boolean;
-};
-
 /** Whether the daemon and all nodes have the feature `placedFiles`. */
 export async function placesFiles(project: string, { client, signal }: Access): Promise<boolean> {
   try {
@@ -65,7 +49,9 @@ export async function placesFiles(project: string, { client, signal }: Access): 
   }
 }
 
-/** Marks a project as being on another machine. As for a push, its directory is the checkout that has its compose file. */
+/**
+ * Marks a project as being on another machine. As for a push, its directory is the checkout that has its compose file.
+ */
 export async function asRemote(loaded: LoadedProject): Promise<LoadedProject> {
   const { workingDir, configFiles } = loaded.deployment;
   const { env } = loaded.source;

@@ -103,7 +103,8 @@ function missingFiles(findings: readonly Finding[], { loaded, way }: Reporter): 
       way === 'checkout' && basename(path) === '.env'
         ? 'replace this mount with `env_file: .env`, which gets the variables of `flotilla env set`'
         : way === 'checkout'
-          ? 'commit the file; for one that must not be committed, see "Files that must not be committed" in docs/override.md'
+          ? 'commit the file; for one that must not be committed, ' +
+            'see "Files that must not be committed" in docs/override.md'
           : 'add the file to the project, or remove the mount';
     return [{ path, severity: 'warning', message, hint }];
   });

@@ -167,7 +167,8 @@ export async function* reportWithheldFromCopies(
     yield {
       kind: 'warning',
       message:
-        `still sending databases or env files, because the deployed application has them: ${firstOf(stillSent, askedMax)}. ` +
+        'still sending databases or env files, because the deployed application has them: ' +
+        `${firstOf(stillSent, askedMax)}. ` +
         'To stop that, deploy once without them in the mounted directory',
     };
   const withheld = copies.flatMap((one) => one.withheld);
@@ -211,5 +212,8 @@ function staysText(paths: readonly string[], workingDir: string): string {
     paths.map((path) => mountName(path, workingDir)),
     askedMax,
   );
-  return `not sent, because ${paths.length === 1 ? 'it is a database or an env file' : 'they are databases or env files'}: ${names}`;
+  return (
+    'not sent, because ' +
+    `${paths.length === 1 ? 'it is a database or an env file' : 'they are databases or env files'}: ${names}`
+  );
 }

@@ -9,6 +9,7 @@ import {
 import type { Deployment } from '../../model/deployment.ts';
 import type { LoadedProject } from '../load-project.ts';
 import type { Mount } from '../../model/project.ts';
+import type { Access } from '../access.ts';
 
 export type Mounting = Pick<
   Deployment,
@@ -22,6 +23,22 @@ export type Mounting = Pick<
  * - `checkout`: they are those of a pushed commit.
  */
 export type Way = 'here' | 'remote' | 'checkout';
+
+export type Delivering = {
+  readonly loaded: LoadedProject;
+  readonly way: Way;
+  /** The services that are deployed. */
+  readonly names: readonly string[];
+  readonly access: Access;
+  /** The files are a developer's own, so its databases and env files are withheld. */
+  readonly isLaptop: boolean;
+  /** The cluster keeps files with their revision, wherever they come from. */
+  readonly isPlaced: boolean;
+  /** The containers start right after the deployment. */
+  readonly isStarted?: boolean;
+  /** Nothing is deployed, so nothing is refused. */
+  readonly isLenient?: boolean;
+};
 
 export function mountsOf(deployment: Mounting): ReadMount[] {
   return readMounts(deployment.project, projectDirOf(deployment));

@@ -77,7 +77,9 @@ const envOfStage =
 const sourceCode = /\.[cm]?[jt]sx?$/;
 const example = /\b(?:example|sample|template|dist)\b/;
 
-/** Whether a file is an env file with secrets. `isNamed`: the project reads it as one. The mount itself never counts. */
+/**
+ * Whether a file is an env file with secrets. `isNamed`: the project reads it as one. The mount itself never counts.
+ */
 function isEnvFile(name: string, isNamed: boolean): boolean {
   const own = basename(name);
   const isEnv = isNamed || envName.test(own) || envOfStage.test(own);

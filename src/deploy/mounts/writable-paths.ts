@@ -6,10 +6,9 @@ import { hasFiles, type SentEntry } from '../../model/data/sent-files.ts';
 import { checkoutOf, trackedNames } from '../../os/paths/project-entries.ts';
 import type { LoadedProject } from '../load-project.ts';
 import type { Packer } from './copies.ts';
-import type { Delivering } from './delivery.ts';
 import type { Finding } from './findings.ts';
 import { screenWritable } from './laptop-files.ts';
-import { allMountsOf } from './project-mounts.ts';
+import { allMountsOf, type Delivering } from './project-mounts.ts';
 import { compare, emptyFileAt, entriesAt, type Offer } from './sending.ts';
 import { type Withheld, without } from './withheld.ts';
 

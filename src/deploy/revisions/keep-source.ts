@@ -15,11 +15,11 @@ import { replicasIn } from '../../model/services/service-kinds.ts';
 import type { Provided } from '../../spec/input.ts';
 import type { Reporting } from '../events.ts';
 import type { LoadedProject } from '../load-project.ts';
-import type { Prepared } from '../prepare.ts';
+import type { Delivered } from '../mounts/shared-below.ts';
 
 /** Adds what the project was loaded from to its deployment, so that the revision is complete. */
 export async function* withSource(
-  { deployment, notes }: Pick<Prepared, 'deployment' | 'notes'>,
+  { deployment, notes }: { readonly deployment: Deployment; readonly notes: Delivered['notes'] },
   loaded: LoadedProject,
   isStack: boolean,
 ): Reporting<Deployment> {

@@ -98,7 +98,9 @@ async function* asItWas(job: RollbackJob, client: Client<unknown>): Reporting {
       message:
         `revision ${revision} was changed without its files, as by \`service update\`, ` +
         "so it can't get the settings that have changed since",
-      hint: `choose another revision, or restore it with its settings: flotilla compose -p ${project} rollback ${revision}`,
+      hint:
+        'choose another revision, or restore it with its settings: ' +
+        `flotilla compose -p ${project} rollback ${revision}`,
     });
   const body = { revision, wait: true, timeoutMs, dryRun: isDryRun };
   for await (const event of client.events(rollbackProject, { project, body }))
@@ -196,7 +198,9 @@ async function* chosenImages(
 function unfit({ projectName, target }: RollbackJob, reasons: ProjectError['reasons']): AppError {
   return new AppError({
     code: 'CLUSTER_SETTINGS_UNFIT',
-    message: `the present settings of ${projectName} don't fit the code of revision ${target.number}; nothing was changed`,
+    message:
+      `the present settings of ${projectName} don't fit the code of revision ${target.number}; ` +
+      'nothing was changed',
     hint:
       'change the settings, or restore the revision with its former settings: ' +
       `flotilla compose -p ${projectName} rollback ${target.number}`,

@@ -3,7 +3,9 @@ import { type ContainerSpec, unconfinedAnnotation } from '../../model/container-
 import { isAppArmorEnabled, loadAppArmorProfile } from '../../os/isolation/apparmor.ts';
 
 const name = 'flotilla-default';
-/** This profile, alone or stacked with that of the runtime. The kernel sorts a stack by name: `crun//&flotilla-default`. */
+/**
+ * This profile, alone or stacked with that of the runtime. The kernel sorts a stack by name: `crun//&flotilla-default`.
+ */
 const peers = `{,*//&}${name}{,//&*}`;
 
 /**

@@ -202,7 +202,15 @@ const lifecycle: readonly Verdict[] = [
     'x-flotilla-job-run',
     'x-timeout',
   ),
-  ...allowed('x-prefer-local', 'x-reload', 'x-swarm', 'x-docker-request', 'x-autoscale', 'x-canary'),
+  ...allowed(
+    'x-prefer-local',
+    'x-reload',
+    'x-swarm',
+    'x-docker-request',
+    'x-autoscale',
+    'x-canary',
+    'x-generate',
+  ),
   // The client has dealt with these. A build is a request of its own: actions/confine/builds.ts.
   ...allowed('build', 'develop', 'attach', 'env_file', 'label_file', 'extends', 'profiles'),
   ...below('deploy', [

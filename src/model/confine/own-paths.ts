@@ -26,8 +26,8 @@ export type Places = {
   /** The directories from which the application has been deployed. */
   readonly dirs: readonly string[];
   /**
-   * The paths that it has used, with those that it mounts now first. `isOfProject`: the path may be that of a project in
-   * a directory which is no longer known.
+   * The paths that it has used, with those that it mounts now first. `isOfProject`: the path may be that of a project
+   * in a directory which is no longer known.
    */
   readonly used: readonly (Mounted & { readonly isOfProject: boolean })[];
   /** Whether a path that the application hasn't used keeps the place that it has on the caller's machine. */
@@ -38,7 +38,8 @@ type Mounted = { readonly source: string; readonly target: string };
 
 /**
  * Finds the place of a project's path on the nodes. A path that the application has used stays where it is, from
- * whichever directory it is deployed, and a new one lies in the own directory. `dir`: where the project's directory is then.
+ * whichever directory it is deployed, and a new one lies in the own directory. `dir`: where the project's directory is
+ * then.
  */
 export function placeOf(
   mount: Mounted,
@@ -131,7 +132,9 @@ function refuseMerged(placed: ReadonlyMap<string, { readonly path: string }>, wo
     if (same.length === 1) continue;
     throw new AppError({
       code: 'CLUSTER_DATA_LEFT_BEHIND',
-      message: `${same.map(([source]) => mountName(source, workingDir)).join(' and ')} would both be ${path} on the node`,
+      message:
+        `${same.map(([source]) => mountName(source, workingDir)).join(' and ')} would both be ${path} on ` +
+        'the node',
       hint: 'give the new one another name',
     });
   }

@@ -1,4 +1,6 @@
-/* The keys of `Deployment.files`. A path alone is the key of a copy, which containers mount in the place of that path. */
+/*
+ * The keys of `Deployment.files`. A path alone is the key of a copy, which containers mount in the place of that path.
+ */
 
 const fillSuffix = '#fill';
 const seedSuffix = '#seed';

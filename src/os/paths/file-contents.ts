@@ -9,8 +9,8 @@ import { errorName } from '../libc.ts';
 import type { ProjectEntry } from './project-entries.ts';
 
 /*
- * Contents of files travel as a stream of records: 64 hex digits of the SHA-256, 16 decimal digits of the size, and that
- * many bytes.
+ * Contents of files travel as a stream of records: 64 hex digits of the SHA-256, 16 decimal digits of the size, and
+ * that many bytes.
  */
 
 const digestChars = 64;
@@ -91,7 +91,9 @@ export class FileContents {
     }
   }
 
-  /** Creates a read-only copy of these entries, parents first. Its files are hard links where the owner and mode allow. */
+  /**
+   * Creates a read-only copy of these entries, parents first. Its files are hard links where the owner and mode allow.
+   */
   async createCopy(path: string, entries: readonly ProjectEntry[]): Promise<void> {
     const dirs = new Set<string>();
     for (const { name, kind, digest, mode, uid, gid } of entries) {

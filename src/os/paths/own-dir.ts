@@ -39,7 +39,8 @@ export function ownDirOf(path: string): string | null {
 
 /**
  * A descriptor (O_PATH) of a path of the host; null if it does not exist. `creates`: a missing one becomes a
- * directory. The caller closes it. Errors: ENGINE_MOUNT_SOURCE if a link that is not trusted leads out of an own directory.
+ * directory. The caller closes it. Errors: ENGINE_MOUNT_SOURCE if a link that is not trusted leads out of an own
+ * directory.
  */
 export function openHostPath(path: string, { creates = false } = {}): number | null {
   const dir = ownDirOf(path);

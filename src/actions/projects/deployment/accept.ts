@@ -59,7 +59,9 @@ export async function guardRestoredCopies({
     (await import('../../app-backups/copies.ts')).refuseFormerDirectory(context, deployment);
 }
 
-/** Gives the paths of a project that is not in a directory of the server their places. Those of a backup have theirs. */
+/**
+ * Gives the paths of a project that is not in a directory of the server their places. Those of a backup have theirs.
+ */
 export async function placed<Given extends GivenDeployment>(
   context: ManagerContext,
   deployment: Given,

@@ -124,7 +124,8 @@ async function sourceOf(options: Parsed['options'], context: CliContext): Promis
   ];
   if (misplaced === 'dump' && subject === 'application')
     throw usage(
-      '--dump does not apply to --application; in the compose file, give the volume `x-backup: postgres`, `mariadb` or `{dump: …, load: …}`',
+      '--dump does not apply to --application; in the compose file, give the volume `x-backup: ' +
+        'postgres`, `mariadb` or `{dump: …, load: …}`',
     );
   if (misplaced !== undefined) throw usage(`--${misplaced} does not apply to --${subject}`);
   if (subject === 'store') return { kind: 'store', dir: absolutePath(name ?? '', context.cwd) };

@@ -14,8 +14,8 @@ import { type MemberVolume, memberVolumes, renewableMember } from './member-volu
 import { ownVolumeKeys } from './own-data.ts';
 
 /**
- * `volume rm --renew`: replaces a member that is out by one with empty volumes, on any node that fits. Its node sets the
- * former files aside as soon as it can. Errors: CLUSTER_VOLUME_IN_USE, CLUSTER_DATA_BUSY.
+ * `volume rm --renew`: replaces a member that is out by one with empty volumes, on any node that fits. Its node sets
+ * the former files aside as soon as it can. Errors: CLUSTER_VOLUME_IN_USE, CLUSTER_DATA_BUSY.
  */
 export function decideVolumeRenew(view: View, name: string, ids: IdGenerator): Change[] {
   const { service, task } = memberToRenew(view, name);

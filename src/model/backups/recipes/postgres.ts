@@ -80,8 +80,8 @@ done
 `;
 
 /**
- * Defines the filter `force_drop`. What manages a primary with standbys, such as Patroni, keeps a session in the database
- * `postgres`, which the dump drops.
+ * Defines the filter `force_drop`. What manages a primary with standbys, such as Patroni, keeps a session in the
+ * database `postgres`, which the dump drops.
  */
 const forceDrop = String.raw`
 if [ "$(sql -d template1 -c "SELECT current_setting('server_version_num')::int >= 130000
