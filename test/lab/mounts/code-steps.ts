@@ -99,7 +99,7 @@ export function rename(story: Story): Promise<void> {
 }
 
 /**
- * Deploys a version that fails. Its files must be gone at once if no container of it is left, which is so after a failed
+ * Deploys a version that fails. Its files must be gone at once if no container of it is left, as after a failed
  * migration and with `failure_action: rollback`. Otherwise, they must be gone after a rollback.
  */
 export async function fail(story: Story, flaw: Flaw): Promise<void> {
@@ -166,7 +166,7 @@ async function afterRollback(story: Story, from: Code, output: string | null): P
       !output.includes(`.${path.slice(projectDir.length)}`),
   );
   if (unnamed.length > 0)
-    throw new Fault(`the rollback doesn't name ${unnamed.map(([path]) => path)}\n${output}`);
+    throw new Fault(`the rollback doesn't name ${unnamed.map(([path]) => path).join(', ')}\n${output}`);
   await putFilesBack(story);
   await story.judge();
 }

@@ -7,7 +7,7 @@ export const mark = '#~';
 
 export type File = { readonly words: readonly string[]; readonly isExecutable: boolean };
 
-/** `name` is empty for a mounted file. `open` changes nothing. `isAsUser`: the container's own user writes, not root. */
+/** `name` is empty for a mounted file. `open` changes nothing. `isAsUser`: not as root. */
 export type Write = {
   readonly mount: Mount;
   readonly name: string;
@@ -27,7 +27,8 @@ export function lookScript({ target, isShallow }: Mount): string {
     `$([ -x "${file}" ] && echo x) $(sed -n 's/^${mark}//p' "${file}")`;
   const find = `find ${isShallow === true ? './given ./by-*' : '.'} -type f 2>/dev/null`;
   const list = `${find} | sort | while read -r f; do echo "$f:" ${content('$f')}; done`;
-  return `if [ -d "${target}" ]; then echo directory $(cd "${target}"; ${list}); else echo file: ${content(target)}; fi`;
+  const directory = `echo directory $(cd "${target}"; ${list})`;
+  return `if [ -d "${target}" ]; then ${directory}; else echo file: ${content(target)}; fi`;
 }
 
 /** Prints whether it could write. */

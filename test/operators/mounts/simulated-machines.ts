@@ -22,7 +22,7 @@ import { transfersOnDisk } from './transfers.ts';
 
 const waitMsMax = 300_000;
 
-/** The machines of a story in the simulator. A container reads and writes what its agent has told the engine to mount. */
+/** The machines of a story in the simulator. A container has what its agent has told the engine to mount. */
 export class SimulatedMachines implements Machines {
   readonly repositoryUrl = 'https://git.test/repo.git';
   readonly lacksRollback = false;

@@ -10,7 +10,7 @@ import type { Machine } from '../machine.ts';
 import { receiveEntries, sendEntries } from '../transfers.ts';
 import { disks, pathHere, pathOn, resolveHostPath } from './disks.ts';
 
-// What moves and standby copies get instead of rsync: copies of real files. A pipe only carries the place of such a copy.
+// What moves and standby copies get instead of rsync: copies of real files. A pipe only carries their place.
 
 let sentCount = 0;
 
