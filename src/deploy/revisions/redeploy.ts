@@ -2,7 +2,7 @@ import { relative, resolve } from 'node:path';
 import type { Client } from '../../api/client.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { sourceKind } from '../../dockerfile/source-kind.ts';
-import { sourcesOf } from '../../model/data/mount-kinds.ts';
+import { isNameOfFile, sourcesOf } from '../../model/data/mount-kinds.ts';
 import { fillKey, seedKey } from '../../model/data/file-keys.ts';
 import type { DeploymentOptions } from '../../model/deployment.ts';
 import type { Build, Service } from '../../model/project.ts';
@@ -98,9 +98,9 @@ async function knownFiles(
         ? filesOnDisk(loaded, path, isCopied)
         : null;
     const isInPlace = before === undefined && wasInPlace(loaded, path);
-    // Placing creates a new path, so that it is writable for its containers.
+    // Placing creates a new directory, so that it is writable for its containers. A missing file gets a warning.
     const empty =
-      isPlaced && !isCopied && !isInPlace && isCreated(loaded, path)
+      isPlaced && !isCopied && !isInPlace && !isNameOfFile(path) && isCreated(loaded, path)
         ? inParts(packTexts(new Map()))
         : undefined;
     const after =
