@@ -81,21 +81,13 @@ async function receive(dataDir: string, sending: Sending): Promise<SendResult> {
   const isTracked = (entry: SentEntry): boolean => isComplete && isRemovable(entry, node);
   for (const entry of entries.filter((one) => due.has(one.name)))
     receipts.note(entry, { isTracked: isTracked(entry), isUnfinished: true });
+  // What a container has deleted gets no such note, so it doesn't return with a version that has it again.
+  for (const name of planned.removed) if (name !== '') receipts.noteRemoval(name);
   await receipts.save();
   const removed = planned.removed.filter((name) => name !== '' && place.remove(name));
   const blocked = writeEntries(place, { ...sending, contentOf }, { node, due });
   if (due.size > 0) await place.sync();
 
-  const names = new Set(entries.map((one) => one.name));
-  for (const [name, one] of node.receipts)
-    if (
-      isComplete &&
-      one.isTracked &&
-      one.isRemoved !== true &&
-      !names.has(name) &&
-      place.entry(name) === null
-    )
-      receipts.noteRemoval(name);
   const times: number[] = [];
   for (const entry of entries) {
     const { name, claim } = entry;
