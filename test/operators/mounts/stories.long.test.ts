@@ -18,6 +18,7 @@ test.for([
   [114, 'a path that has another one in it is writable without root'],
   [1011, 'no service goes on to its new version after a failed migration'],
   [1032, 'a file keeps its x bit in the editor'],
+  [3003, 'services that read the path of a tool move together'],
 ] as const)('seed %i: %s', { timeout: 600_000 }, ([seed]) => {
   expectToPass(1, `--seed=${seed}`);
 });

@@ -4,10 +4,11 @@ import { volumesSourcesOf } from '../../../model/services/borrowed.ts';
 import { type DataGroup, isOldCopy } from '../../../model/data/data-hold.ts';
 import type { NodeData } from '../../../model/data/data-record.ts';
 import type { ServiceObject, VolumeObject } from '../../../model/objects.ts';
+import { filledPathsOf } from '../../lower/project-files.ts';
 import { volumeIdsOf } from '../../lower/templates.ts';
 import { allOf, get, tasksOfNode, tasksOfService, type View } from '../../state/view.ts';
 import { isLeaving } from '../facts.ts';
-import { neighboursOf } from '../neighbours.ts';
+import { isGlobal, neighboursOf } from '../neighbours.ts';
 import { servicesUsing } from '../users.ts';
 import { asVersionOf } from '../versions.ts';
 import { isLocalVolume } from './mounts.ts';
@@ -40,6 +41,10 @@ export function groupOf(view: View, { nodeId, ...seed }: Seed): DataGroup {
     const tasks = tasksOfService(view, service.id).filter((task) => !isLeaving(task));
     for (const id of Object.values(service.refs.volumes)) addVolume(id);
     for (const { id } of projectPathsOf(view, service)) addVolume(id);
+    // A path that nobody has written to yet has to be on one node, too.
+    for (const path of filledPathsOf(service.refs))
+      for (const one of servicesWithPath(view, service.projectName, path))
+        if (!isGlobal(one)) services.set(one.id, one);
     for (const task of tasks)
       for (const { refs } of [service, asVersionOf(service, task)])
         volumeIdsOf(refs, task).forEach(addVolume);
