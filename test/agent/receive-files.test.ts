@@ -126,6 +126,19 @@ test('a file takes the place of an empty directory, and keeps its inode when it 
   expect(inodes[0]).toBe(inodes[1]);
 });
 
+test('a file that a container has deleted does not return after a version without it', async () => {
+  const { top, path, write, send, read } = site();
+  const names = ['install', 'other'];
+  for (const name of ['index', ...names]) write(top, name, 'first');
+  await send();
+  rmSync(join(path, 'install'));
+  for (const name of names) rmSync(join(top, name));
+  await send();
+  for (const name of names) write(top, name, 'first');
+  await send();
+  expect(names.map(read)).toEqual([undefined, 'first']);
+});
+
 test('no link that a container has left leads a write out of the path', async () => {
   const { dir, top, ownDir, path, write, send } = site();
   const outside = join(dir, 'outside');
