@@ -1,6 +1,7 @@
 import type { Operation } from '../../src/api/operation.ts';
 import { allOperations } from '../../src/api/operations.ts';
 import { deployment } from '../cluster/world.ts';
+import { emptyDigest } from '../../src/os/paths/project-entries.ts';
 
 /** The operations for users that send or receive a stream, by method and path. */
 export const streamingOperations: ReadonlyMap<string, Operation> = new Map(
@@ -106,6 +107,11 @@ export const streamingCalls: Readonly<Record<string, Row>> = {
   'POST /projects/{project}/services/{service}/rollback': [{ project, service }, done],
   'POST /projects/{project}/services/{service}/rebalance': [{ project, service }, /^$/],
   'POST /projects/{project}/services/{service}/recreate': [{ project, service }, done],
+  'POST /projects/{project}/files/contents': [
+    { project, body: [Buffer.from(`${emptyDigest}${'0'.repeat(16)}`)] },
+    /\{\}/,
+  ],
+  'POST /projects/{project}/rollback-code': [{ project, body: { revision: 1, dryRun: true } }, done],
   'POST /projects/{project}/rollback': [{ project, body: {} }, done],
   'POST /projects/{project}/scale': [{ project, body: { replicas: { app: 1 } } }, done],
   'POST /projects/{project}/newer-images': [{ project, body: { services: [service] } }, done],

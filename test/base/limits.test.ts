@@ -50,6 +50,7 @@ const reach: Readonly<Record<keyof typeof limits, Reach>> = {
   dataFileBytesMax: { at: 'secrets', above: 'largerSecret' },
   projectFilesBytesMax: command,
   sentEntriesMax: command,
+  listedFilesBytesMax: images,
   deployedFilesBytesMax: { at: 'files', above: null },
   deployedFilesUnpackedMax: { at: 'files', above: null },
   deployedPartBytesMax: { at: 'files', above: null },

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { readOfProcess, signalIfThere, untilPrinted } from '../../../processes.ts';
@@ -122,6 +122,34 @@ const forgottenSettings: Scene = {
     );
     await ok('env set tuned LEVEL=debug');
     return () => ok('env apply tuned');
+  },
+};
+
+/** The node has files at the path, so the deployment goes on without the new ones. */
+const undeliveredFiles: Scene = {
+  kinds: ['files-outdated'],
+  cause: async ({ manager, ok }) => {
+    const cwd = join(manager.dir, 'pictures');
+    mkdirSync(join(cwd, 'site'), { recursive: true });
+    writeFileSync(join(cwd, 'site/video'), 'small');
+    writeFileSync(
+      join(cwd, 'compose.yaml'),
+      `services: {web: {image: busybox, stop_grace_period: 0s, ${sleeps}, volumes: ["./site:/site"]}}`,
+    );
+    const token = (await ok('user create pictures -q --role deployer --project pictures')).trim();
+    const up = () =>
+      manager.ok(['compose', 'up', '-d'], {
+        cwd,
+        env: { FLOTILLA_ACCESS_TOKEN: token },
+        timeoutMs: 120_000,
+      });
+    await up();
+    truncateSync(join(cwd, 'site/video'), 2e9);
+    await up();
+    return () => {
+      truncateSync(join(cwd, 'site/video'), 0);
+      return up();
+    };
   },
 };
 
@@ -322,6 +350,7 @@ export const quickScenes: Readonly<Record<string, readonly Scene[]>> = {
     missingAddress,
     failedUpdates,
     forgottenSettings,
+    undeliveredFiles,
     unplaceable,
     failedBackup,
     silentServers,
