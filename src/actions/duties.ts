@@ -66,6 +66,7 @@ export function dutiesOf(
         ),
       load: async () => [
         (await import('./project-files/place.ts')).filePlacer(context),
+        (await import('./project-files/contents.ts')).spareContents(context),
         (await import('./project-files/contents.ts')).contentPruner(context),
       ],
     },

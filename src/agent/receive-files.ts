@@ -81,7 +81,7 @@ async function receive(dataDir: string, sending: Sending): Promise<SendResult> {
   const isTracked = (entry: SentEntry): boolean => isComplete && isRemovable(entry, node);
   for (const entry of entries.filter((one) => due.has(one.name)))
     receipts.note(entry, { isTracked: isTracked(entry), isUnfinished: true });
-  // What a container has deleted gets no such note, so it doesn't return with a version that has it again.
+  // Only our own removals are noted, so a file that a container has deleted stays deleted.
   for (const name of planned.removed) if (name !== '') receipts.noteRemoval(name);
   await receipts.save();
   const removed = planned.removed.filter((name) => name !== '' && place.remove(name));

@@ -55,3 +55,9 @@ export async function planWithLogins(
   }
   return client.call(planProject, { project, body: { deployment } }, signal);
 }
+
+/** For a call that an older daemon doesn't have. */
+export function nullIfUnknown(error: unknown): null {
+  if (isAppError(error, 'WIRE_NO_ROUTE') || isAppError(error, 'DAEMON_NODE_OUTDATED')) return null;
+  throw error;
+}

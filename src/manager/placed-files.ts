@@ -8,10 +8,12 @@ import {
 import { wantedFilesOf } from '../cluster/decide/locations/wanted-files.ts';
 import { versionOf } from '../cluster/decide/versions.ts';
 import { isPartKey, partKey, pathOfPart } from '../cluster/lower/project-files.ts';
-import { allOf, configsOfProject, get, type View } from '../cluster/state/view.ts';
+import { allOf, configsOfProject, get, revisionsOfProject, type View } from '../cluster/state/view.ts';
 import { isWithin } from '../base/absolute-path.ts';
 import { fillKey, seedKey } from '../model/data/file-keys.ts';
 import type { Records } from './records.ts';
+import { sourceOfRevision } from '../cluster/decide/revisions/kept-source.ts';
+import type { PlacedList } from '../model/data/placed-files.ts';
 
 /* What the leader reads and writes while it places files. This is not among the queries, so it is loaded on demand. */
 
@@ -25,7 +27,9 @@ export type PlacingInput = {
   /** Empty unless the files have come from a laptop or a shell. */
   readonly seed: Parts;
   /** What the data has got on other nodes. A list that the store has dropped is left out. */
-  readonly former: readonly { readonly fill: Parts; readonly placedMs: number }[];
+  readonly former: readonly (PlacedList & { readonly fill: Parts })[];
+  /** Name → digest, for the files that the path had while containers mounted it in the directory of a shell. */
+  readonly inPlace: ReadonlyMap<string, string>;
   /** The mounted paths in it, by their names. The path itself has the empty name. */
   readonly mounted: readonly string[];
   readonly writers: readonly {
@@ -66,12 +70,32 @@ export function inputOf(view: View, placing: Placing): PlacingInput {
     const ids = Array.from({ length: count }, (_, part) => refs.configs[partKey(key, part)] ?? '');
     return ids.flatMap((id) => get(view, 'config', id)?.dataBase64 ?? []);
   };
-  const former = inheritedLists(view, placing).flatMap(({ digest, placedMs }) => {
-    const fill = archivesOf(view, projectName).get(digest);
-    return fill === undefined ? [] : { fill, placedMs };
+  const former = inheritedLists(view, placing).flatMap((list) => {
+    const fill = archivesOf(view, projectName).get(list.digest);
+    return fill === undefined ? [] : { ...list, fill };
   });
   const mounted = inside.map((one) => nameOf(one.path));
-  return { fill: partsOf(fillKey(path)), seed: partsOf(seedKey(path)), former, mounted, writers };
+  return {
+    fill: partsOf(fillKey(path)),
+    seed: partsOf(seedKey(path)),
+    former,
+    inPlace: inPlaceFiles(view, placing),
+    mounted,
+    writers,
+  };
+}
+
+/** Only counts until the path has got its first list. */
+function inPlaceFiles(view: View, { projectName, path }: Placing): Map<string, string> {
+  const { paths = [] } = get(view, 'project', projectName)?.placedFiles ?? {};
+  if (paths.some((one) => one.path === path && one.lists.length > 0)) return new Map();
+  for (const revision of revisionsOfProject(view, projectName)) {
+    const all = Object.entries(sourceOfRevision(view, revision)?.inPlace ?? {});
+    const own = all.filter(([file]) => isWithin(path, file));
+    if (own.length > 0)
+      return new Map(own.map(([file, digest]) => [file.slice(path.length + 1), digest]));
+  }
+  return new Map();
 }
 
 /** All archives of an application's files that the store has, by their digests. */

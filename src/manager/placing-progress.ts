@@ -23,9 +23,18 @@ export function* placingEvents({ view, events }: Commit, projectName: string): I
         names.map(shown).join(', ') + (count > names.length ? ` and ${count - names.length} more` : '');
       const { writtenCount, removed, removedCount, differing, differingCount } = outcome;
       const removal = removedCount === 0 ? '' : `; removed ${listed(removed, removedCount)}`;
-      const details = `${counted(writtenCount, 'file')} to ${hostname}${removal}`;
+      const details =
+        writtenCount === 0
+          ? `on ${hostname}${removal}`
+          : `${counted(writtenCount, 'file')} to ${hostname}${removal}`;
       if (writtenCount + removedCount > 0)
-        yield { kind: 'progress', id: `Path ${shown('')}`, status: 'done', text: 'Sent', details };
+        yield {
+          kind: 'progress',
+          id: `Path ${shown('')}`,
+          status: 'done',
+          text: writtenCount === 0 ? 'Updated' : 'Sent',
+          details,
+        };
       if (differingCount === 0) continue;
       const [is, file] =
         differingCount === 1 ? ['is', shellWord(shown(differing[0] ?? ''))] : ['are', 'FILE'];

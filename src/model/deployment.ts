@@ -67,8 +67,12 @@ export type PreparedDeployment = Deployment & {
   readonly nodeId?: string;
   /** The directory in which it may mount anything; see `ProjectObject`. */
   readonly ownDir?: string;
+  /** Its paths have got the application's places on the nodes. */
+  readonly hasPlaces?: boolean;
   /** The paths in `files` that its node has with the same content, and that services mount where they are. */
   readonly sameInPlace?: readonly string[];
+  /** The writable paths whose files it changes, among those that services mount without a list of their files. */
+  readonly changedUnlisted?: readonly string[];
   /** Service name → its current image. A different image is a change, even if it has the same name. */
   readonly images?: Readonly<Record<string, PinnedImage>>;
   /** Registry → credentials for the images from there, as JSON in base64. Other nodes pull with them. */

@@ -293,7 +293,7 @@ async function saveOn(
     const step = { kind: 'save', repository: archive.variables, places, tags: all } as const;
     const files = await holding(
       saving,
-      { ...group, purpose: 'backed up', isStopping: false, isInPlace: true },
+      { ...group, purpose: 'backed up', isStopping: false, isInPlace: true, isOnlyRead: true },
       {
         work: (hold) =>
           saveWithPause(saving, { ...wanted, hold, node, id: `Node ${node.hostname}` }, step),

@@ -23,14 +23,12 @@ type Call = {
 };
 
 /** Refuses what a deployer may not deploy, and returns what to deploy otherwise. Errors: DAEMON_NOT_PERMITTED. */
-export async function confineDeployment<Given extends Deployment & Pick<PreparedDeployment, 'versions'>>(
-  parts: Parts,
-  given: Given,
-  call: Call,
-): Promise<Given> {
+export async function confineDeployment<
+  Given extends Deployment & Pick<PreparedDeployment, 'versions' | 'hasPlaces'>,
+>(parts: Parts, given: Given, call: Call): Promise<Given> {
   const ownDir = ownDirFor(parts, given.project.name);
-  // The versions of a rollback keep their paths. Only a restore may still have to be moved here.
-  const isMovable = ownDir !== undefined && given.versions === undefined;
+  // The versions of a rollback keep their paths. Those of a backup may be from another cluster.
+  const isMovable = ownDir !== undefined && given.versions === undefined && given.hasPlaces !== true;
   const deployment = isMovable
     ? withPlaces(given, { ownDir, dirs: [], used: [], stays: staysInPlace(parts, given.project.name) })
     : given;

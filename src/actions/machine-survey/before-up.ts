@@ -16,6 +16,7 @@ import type { Context } from '../context.ts';
 import type { CheckOptions } from '../projects/check-on-nodes.ts';
 import { isAtRest } from '../projects/needs.ts';
 import { surveyMsMax, findFiles, type ServiceClaims } from './find-files.ts';
+import { seedKey } from '../../model/data/file-keys.ts';
 
 export type Surveyed = Pick<PreparedDeployment, 'nodesWithFiles'> & {
   readonly warnings: readonly Warning[];
@@ -44,7 +45,16 @@ export async function surveyBeforeUp(
   const all = context.queries
     .claimsAfter(checked, deployment.project.name)
     .filter(({ service }) => affected.has(service.name) && service.desired !== 'removed');
-  const choices = await findFiles(context, all, signal);
+  // The files in the directory of a shell travel to whichever node gets their path.
+  const travels = ({ source }: { readonly source: string }): boolean =>
+    deployment.isRemote !== true &&
+    deployment.isConfined !== true &&
+    deployment.files?.[seedKey(source)] !== undefined;
+  const searching = all.map((one) => ({
+    ...one,
+    unlocated: one.unlocated.filter((path) => !travels(path)),
+  }));
+  const choices = await findFiles(context, searching, signal);
   const services = all.map((one) => {
     const chosen = choices.get(one.service.name)?.nodeIds ?? [];
     return chosen.length === 0 ? one : { ...one, nodeIds: () => chosen };

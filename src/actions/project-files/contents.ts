@@ -6,7 +6,7 @@ import {
 } from '../../api/project-files.ts';
 import { AppError, messageOf } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
-import { counted } from '../../base/units.ts';
+import { bytesSize, counted } from '../../base/units.ts';
 import { archivesOf } from '../../manager/placed-files.ts';
 import type { Controller } from '../../manager/runner.ts';
 import { contentsOf, parseFileList } from '../../model/data/file-list.ts';
@@ -46,17 +46,23 @@ export function reserveContents(context: Context, project: string, digests: read
   reservations.set(context.daemon, byProject.set(project, times));
 }
 
-/** The digests that the lists among these archives name. Errors: DAEMON_BAD_REQUEST. */
-export async function listedContents(archives: Iterable<readonly string[]>): Promise<string[]> {
-  const digests = new Set<string>();
+/** For each list among these archives: the digest of each of its files. Errors: DAEMON_BAD_REQUEST. */
+async function listsIn(archives: Iterable<readonly string[]>): Promise<string[][]> {
+  const lists: string[][] = [];
   for (const parts of archives) {
     const text =
       hasList(parts[0] ?? '') && (await openArchive(joinParts(parts), limits.deployedFilesUnpackedMax));
+    if (typeof text !== 'string') continue;
     // In a seed, the files that another archive has lack their digests.
-    for (const one of typeof text === 'string' ? contentsOf(parseFileList(text).entries) : [])
-      if (one !== '') digests.add(one);
+    lists.push(
+      parseFileList(text).entries.flatMap((one) => (one.digest === '' ? [] : contentsOf([one]))),
+    );
   }
-  return [...digests];
+  return lists;
+}
+
+async function listedContents(archives: Iterable<readonly string[]>): Promise<string[]> {
+  return [...new Set((await listsIn(archives)).flat())];
 }
 
 export function contentsOfDeployment({ files = {} }: Pick<Deployment, 'files'>): Promise<string[]> {
@@ -109,14 +115,17 @@ export async function* shareContents(
   deployment: Deployment,
   signal: AbortSignal,
 ): AsyncGenerator<ChangeEvent, void, undefined> {
-  const wanted = {
-    project: deployment.project.name,
-    digests: await contentsOfDeployment(deployment),
-    signal,
-  };
+  const lists = await listsIn(Object.values(deployment.files ?? {}).map((one) => one.parts));
+  const wanted = { project: deployment.project.name, digests: [...new Set(lists.flat())], signal };
   if (wanted.digests.length === 0) return;
   reserveContents(context, wanted.project, wanted.digests);
   await supplyContents(context, { ...wanted, nodeId: context.nodeId });
+  const stored = contentsHere(context, wanted.project);
+  if ([wanted.digests, ...lists].some((one) => stored.sizeOf(one) > limits.listedFilesBytesMax))
+    throw new AppError({
+      code: 'BASE_LIMIT',
+      message: `the files of ${wanted.project} exceed ${bytesSize(limits.listedFilesBytesMax)}`,
+    });
   const others = context.queries
     .all('node')
     .filter(({ id, role, status }) => id !== context.nodeId && role === 'manager' && status === 'ready');
@@ -131,6 +140,32 @@ export async function* shareContents(
     }
   });
   yield* (await Promise.all(copies)).flat();
+}
+
+/** Gives a manager that has joined or returned the contents that it lacks. */
+export function spareContents(context: ManagerContext): Controller {
+  const { queries, records } = context;
+  return {
+    name: 'spare file contents',
+    concerns: ({ events }) => events.some(({ object }) => object.kind === 'node'),
+    due: () =>
+      queries
+        .all('node')
+        .filter(
+          (one) => one.role === 'manager' && one.status === 'ready' && supports(one, 'placedFiles'),
+        )
+        .map(({ id, bootId }) => ({ key: id, basis: bootId, isCancellable: true })),
+    run: async ({ key: nodeId }, signal) => {
+      for (const { name: project } of queries.all('project')) {
+        const digests = await listedContents(archivesOf(records.read(), project).values());
+        await supplyContents(context, { project, nodeId, digests, signal }).catch((error: unknown) => {
+          signal.throwIfAborted();
+          context.log.warn('cluster.contents-not-copied', { project, error: messageOf(error) });
+        });
+      }
+      return pruneEveryMs;
+    },
+  };
 }
 
 /** Removes the contents that no revision needs any more, from all nodes. */

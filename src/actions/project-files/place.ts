@@ -24,6 +24,10 @@ import { joinParts, openArchive } from '../../os/packed-files.ts';
 import type { ManagerContext } from '../context.ts';
 import { whileUp } from '../images/node-images.ts';
 import { supplyContents } from './contents.ts';
+import { isWithin } from '../../base/absolute-path.ts';
+import { fillKey, seedKey } from '../../model/data/file-keys.ts';
+import type { Deployment } from '../../model/deployment.ts';
+import type { NodeObject } from '../../model/objects.ts';
 
 type Work = Due & { readonly placing: Placing };
 /** `contents`: by digest, those that the archive has itself. */
@@ -93,13 +97,42 @@ async function place(context: ManagerContext, placing: Placing, signal: AbortSig
   const result = await send(entries.map(withContent), false);
   await recordPlacing(records, placing, {
     placedMs: result.writtenMs ?? clock.nowMs(),
+    isUnversioned: hasNoVersions(entries),
     ...(hasFiles(entries) && { hasFiles: true }),
     ...outcomeOf(entries, result),
   });
 }
 
+/** Lists those of these paths in which a deployment is going to write or remove a file. A silent node has no say. */
+export async function changedPaths(
+  { queries, node }: ManagerContext,
+  { project: { name: project }, files = {} }: Deployment,
+  { paths, signal }: { readonly paths: readonly string[]; readonly signal: AbortSignal },
+): Promise<string[]> {
+  const changed = new Set<string>();
+  for (const path of paths) {
+    const [fill = [], seed = []] = [fillKey(path), seedKey(path)].map((key) => files[key]?.parts);
+    const { entries } = await wantedEntries({ fill, seed, mounted: [''] });
+    const hasPath = ({ data = [] }: NodeObject): boolean =>
+      data.some((one) => one.projectName === project && isWithin(one.source, path));
+    for (const { id } of queries.all('node').filter((one) => one.status === 'ready' && hasPath(one))) {
+      const body = { project, path, entries, isComplete: true, dryRun: true };
+      const result = await node(id)
+        .call(receiveProjectFiles, { body }, signal)
+        .catch(() => null);
+      if (result !== null && !result.wasEmpty && result.written.length + result.removed.length > 0)
+        changed.add(path);
+    }
+  }
+  return [...changed];
+}
+
 /** The files of the revision, with what the seed says about them. */
-async function wantedEntries({ fill, seed, mounted }: PlacingInput): Promise<Opened> {
+async function wantedEntries({
+  fill,
+  seed,
+  mounted,
+}: Pick<PlacingInput, 'fill' | 'seed' | 'mounted'>): Promise<Opened> {
   const files = await open(fill);
   const { entries: seeded = [], isLocal } = seed.length === 0 ? {} : await open(seed);
   // A seed has every entry, apart from the digests that the other archive has.
@@ -118,13 +151,17 @@ async function open(parts: readonly string[]): Promise<Opened> {
   };
 }
 
-function formerLists(
-  { former, mounted }: PlacingInput,
+async function formerLists(
+  { former, inPlace, mounted }: PlacingInput,
   wanted: readonly SentEntry[],
 ): Promise<{ entries: SentEntry[]; placedMs: number }[]> {
-  const claim = wanted.some((one) => one.claim === 'unversioned') ? 'unversioned' : 'tracked';
+  if (inPlace.size > 0) {
+    const file = { kind: 'file', mode: 0o644, uid: 0, gid: 0, claim: 'tracked' } as const;
+    return [{ entries: [...inPlace].map(([name, digest]) => ({ ...file, name, digest })), placedMs: 0 }];
+  }
   return Promise.all(
-    former.map(async ({ fill, placedMs }) => {
+    former.map(async ({ fill, placedMs, isUnversioned = hasNoVersions(wanted) }) => {
+      const claim = isUnversioned ? 'unversioned' : 'tracked';
       const { entries } = await open(fill);
       return {
         entries: withoutPlaceholders(entries, mounted).map((one) => ({ ...one, claim })),
@@ -132,6 +169,10 @@ function formerLists(
       };
     }),
   );
+}
+
+function hasNoVersions(entries: readonly SentEntry[]): boolean {
+  return entries.some((one) => one.claim === 'unversioned');
 }
 
 function forOlderNode(entry: SentEntry): SentEntry[] {

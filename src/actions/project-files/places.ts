@@ -5,7 +5,7 @@ import { isOwnPath, type Places, withPlaces } from '../../model/confine/own-path
 import { fillKey } from '../../model/data/file-keys.ts';
 import { pathsOf, projectDirOf, readAlone } from '../../model/data/mount-kinds.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
-import type { Deployment } from '../../model/deployment.ts';
+import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { Caller } from '../caller.ts';
 import { ownDirFor, staysInPlace } from '../confine/own-dir.ts';
 import type { ManagerContext } from '../context.ts';
@@ -21,7 +21,7 @@ export async function onItsPlaces<Given extends Deployment>(
   context: ManagerContext,
   deployment: Given,
   caller: Caller,
-): Promise<Given & { readonly ownDir?: string }> {
+): Promise<Given & Pick<PreparedDeployment, 'ownDir' | 'hasPlaces'>> {
   const { project, files = {} } = deployment;
   const isConfined = isLimited(caller.user) || deployment.isConfined === true;
   const paths = [...new Set(Object.values(project.services).flatMap(pathsOf))].filter(
@@ -34,7 +34,7 @@ export async function onItsPlaces<Given extends Deployment>(
   const hasOwn = Object.values(placed.project.services)
     .flatMap(pathsOf)
     .some((one) => isOwnPath(one, places.ownDir));
-  return hasOwn ? { ...placed, ownDir: places.ownDir } : placed;
+  return { ...placed, hasPlaces: true, ...(hasOwn && { ownDir: places.ownDir }) };
 }
 
 /** `paths`: as the caller has them. null: a node is too old for own directories. */
@@ -71,20 +71,21 @@ export async function placesOf(
   const unused = paths.filter((path) => used.every((one) => one.source !== path));
   const stays = isConfined
     ? staysInPlace(context, project)
-    : await withFilesOnNode(context, unused, caller);
+    : await withFilesOnNode(context, { paths: unused, mounted: queries.pathsInPlace(project) }, caller);
   return { ownDir, dirs: [...new Set(dirs)], used, stays };
 }
 
 /** An admin may have put the data on the server first, at the path that it has on the admin's machine. */
 async function withFilesOnNode(
   { node }: ManagerContext,
-  paths: readonly string[],
+  { paths, mounted }: Readonly<Record<'paths' | 'mounted', readonly string[]>>,
   { nodeId, signal }: Caller,
 ): Promise<(path: string) => boolean> {
   const found: string[] = [];
   for (const path of paths) {
     const entries = await node(nodeId).call(listPathOnNode, { body: { path } }, signal);
-    if (entries.some((one) => !placeholders.has(one.name))) found.push(path);
+    // Only the node that runs its service may have a path that is mounted read-only.
+    if (mounted.includes(path) || entries.some((one) => !placeholders.has(one.name))) found.push(path);
   }
   return (path) => found.some((one) => isWithin(one, path));
 }

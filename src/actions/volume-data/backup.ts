@@ -43,7 +43,13 @@ async function save(command: NotingCommand, name: string, wanted: Backup): Promi
   const id = `Volume ${name}`;
   const { snapshot = '', sizeBytes } = await holding(
     command,
-    { ...groupOf(volume, node.id), purpose: 'backed up', isStopping: false, isInPlace: true },
+    {
+      ...groupOf(volume, node.id),
+      purpose: 'backed up',
+      isStopping: false,
+      isInPlace: true,
+      isOnlyRead: true,
+    },
     {
       work: async (hold) => {
         const tasks = given.command === undefined ? hold.tasks() : [];

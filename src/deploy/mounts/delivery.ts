@@ -1,6 +1,5 @@
 import { relative } from 'node:path';
 import { inspectFilePlacing } from '../../api/project-files.ts';
-import { isAppError } from '../../base/app-error.ts';
 import { limits } from '../../base/limits.ts';
 import { fillKey } from '../../model/data/file-keys.ts';
 import { sourcesOf } from '../../model/data/mount-kinds.ts';
@@ -28,6 +27,7 @@ import { type Delivered, warnOfNewSights, withWrittenBelow } from './shared-belo
 import { typedEntries } from './typed-files.ts';
 import { without } from './withheld.ts';
 import { type Listing, listWritable, offerOf, packWritable } from './writable-paths.ts';
+import { nullIfUnknown } from '../older-leader.ts';
 
 export type Delivery = Delivered & {
   readonly files: Files;
@@ -41,12 +41,10 @@ export type Delivery = Delivered & {
 
 /** Whether the daemon and all nodes have the feature `placedFiles`. */
 export async function placesFiles(project: string, { client, signal }: Access): Promise<boolean> {
-  try {
-    return (await client.call(inspectFilePlacing, { project }, signal)).isSupported;
-  } catch (error) {
-    if (!isAppError(error) || signal?.aborted === true) throw error;
-    return false;
-  }
+  return (
+    (await client.call(inspectFilePlacing, { project }, signal).catch(nullIfUnknown))?.isSupported ===
+    true
+  );
 }
 
 /**

@@ -36,8 +36,12 @@ export function offerOf(
   const own = mounts.filter((one) => one.source === path);
   const specs = own.flatMap((one) => loaded.deployment.project.services[one.serviceName]?.deploy ?? []);
   const isGlobal = specs.some((one) => one.mode?.startsWith('global') === true);
+  // A service also follows the constraints of those with which it shares data.
   const hasConstraints =
-    way === 'here' && specs.some((one) => (one.placement?.constraints ?? []).length > 0);
+    way === 'here' &&
+    Object.values(loaded.deployment.project.services).some(
+      (one) => (one.deploy?.placement?.constraints ?? []).length > 0,
+    );
   const mount = isPlaced ? { target: own[0]?.target ?? '', hasConstraints } : undefined;
   return { path, entries: [], isComplete: false, isGlobal, isLocal: way === 'here', mount };
 }
@@ -69,6 +73,9 @@ export async function listWritable(
   const { entries, unsent } = withheld.some((one) => one.path === path)
     ? { entries: await asWithheldWhole(path, isLacking), unsent: undefined }
     : await listFiles(delivering, { path, withheld, packer, isLacking });
+  // Files that are too large to travel keep the service here, too.
+  if (!isLaptop && way === 'here' && !empty.isGlobal && unsent !== undefined && (await isLacking()))
+    return null;
   // An older daemon can't be told which entries are withheld, and would take them for removed ones.
   const isComplete =
     entries !== null &&

@@ -1,12 +1,12 @@
 import type { Client } from '../../api/client.ts';
 import { readOverride, readRevision, readVariables } from '../../api/revisions.ts';
-import { isAppError } from '../../base/app-error.ts';
 import type { Variables } from '../../model/revisions/variables.ts';
 import { loadProjectName } from '../../spec/load.ts';
 import type { Reporting } from '../events.ts';
 import type { ProjectSource } from '../load-project.ts';
 import { findProject, newReader, runLoader } from '../read-project.ts';
 import { isDeployer } from '../other-nodes.ts';
+import { nullIfUnknown } from '../older-leader.ts';
 
 /**
  * Adds what the daemon has of an application to a source: its variables, its override file, and if there are no
@@ -88,9 +88,4 @@ export function variablesOf(project: string, client: Client<unknown>): Promise<V
 /** undefined: it has none, or the daemon is of an earlier release. */
 export async function overrideOf(project: string, client: Client<unknown>): Promise<string | undefined> {
   return (await client.call(readOverride, { project }).catch(nullIfUnknown))?.text;
-}
-
-function nullIfUnknown(error: unknown): null {
-  if (isAppError(error, 'WIRE_NO_ROUTE') || isAppError(error, 'DAEMON_NODE_OUTDATED')) return null;
-  throw error;
 }

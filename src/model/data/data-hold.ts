@@ -20,6 +20,8 @@ export type DataHold = DataGroup & {
   readonly isStopping: boolean;
   /** The data stays on its node, so that node can start the containers again without asking the leader. */
   readonly isInPlace?: boolean;
+  /** The command only reads the data, as a backup does. */
+  readonly isOnlyRead?: boolean;
 };
 
 export type DataMove = {

@@ -9,6 +9,7 @@ import {
   type ValueOf,
 } from '../../base/shape.ts';
 import { type SentEntry, sentEntry } from './sent-files.ts';
+import { limits } from '../../base/limits.ts';
 
 /**
  * The entries of a path without their contents, which the managers keep outside the store. `isLocal`: the node that
@@ -22,7 +23,17 @@ export function parseFileList(text: string): FileList {
   const list = parseJsonText(fileList, text, 'the list of files');
   if (list.kind !== 'parsed')
     throw new AppError({ code: 'DAEMON_BAD_REQUEST', message: problemsText(list.problems) });
-  return list.value;
+  const { entries } = list.value;
+  // A list also has the places of mounts and of withheld files.
+  if (
+    entries.length <= 2 * limits.sentEntriesMax &&
+    new Set(entries.map((one) => one.name)).size === entries.length
+  )
+    return list.value;
+  throw new AppError({
+    code: 'DAEMON_BAD_REQUEST',
+    message: 'the list of files is too long, or has a name twice',
+  });
 }
 
 /** The digests of the contents that these entries need. */

@@ -13,12 +13,19 @@ export type PlacedPath = {
   readonly digest: string;
   readonly round: number;
   /** The last lists that the data got, oldest first. When the data moves, they tell its new node what was placed. */
-  readonly lists: readonly { readonly digest: string; readonly placedMs: number }[];
+  readonly lists: readonly PlacedList[];
   /** The last list is more than an empty directory. */
   readonly hasFiles?: boolean;
   readonly outcome?: PlacingOutcome;
   /** Why the last attempt has failed. */
   readonly error?: string;
+};
+
+/** `isUnversioned`: it has come from a project without version control. Absent for the list of a backup. */
+export type PlacedList = {
+  readonly digest: string;
+  readonly placedMs: number;
+  readonly isUnversioned?: boolean;
 };
 
 /** `removed` and `differing` have the names of the first files in the path. `differing`: the node keeps its own. */

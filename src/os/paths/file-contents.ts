@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { createReadStream, existsSync } from 'node:fs';
+import { constants, createReadStream, existsSync, statSync } from 'node:fs';
 import { chmod, copyFile, lchown, link, mkdir, open, rename, stat, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -48,6 +48,11 @@ export class FileContents {
 
   missing(digests: readonly string[]): string[] {
     return digests.filter((one) => !existsSync(this.pathOf(one)));
+  }
+
+  /** The size of these contents together. A digest counts as often as it is given. */
+  sizeOf(digests: readonly string[]): number {
+    return digests.reduce((sum, one) => sum + statSync(this.pathOf(one)).size, 0);
   }
 
   read(digests: readonly string[]): AsyncGenerator<Uint8Array> {
@@ -106,8 +111,8 @@ export class FileContents {
         const source = this.pathOf(digest);
         const facts = await stat(source);
         const isSame = (facts.mode & 0o777) === (mode & 0o777) && facts.uid === uid && facts.gid === gid;
-        await (isSame || facts.nlink === 1 ? link : copyFile)(source, target).catch((error: unknown) =>
-          errorName(error) === 'EMLINK' ? copyFile(source, target) : Promise.reject(error),
+        await (isSame || facts.nlink === 1 ? link : copyAnew)(source, target).catch((error: unknown) =>
+          errorName(error) === 'EMLINK' ? copyAnew(source, target) : Promise.reject(error),
         );
         if (isSame) continue;
       }
@@ -118,6 +123,11 @@ export class FileContents {
       if (kind !== 'link') await chmod(target, mode & 0o777);
     }
   }
+}
+
+/** NOTE: a plain copy would write through a link that has the same name. */
+function copyAnew(source: string, target: string): Promise<void> {
+  return copyFile(source, target, constants.COPYFILE_EXCL);
 }
 
 async function writeChecked(

@@ -18,6 +18,7 @@ import { missingFilesOf } from '../missing-files.ts';
 import { preflight, startedServices } from '../preflight.ts';
 import type { DeploymentRequest } from './accept.ts';
 import { hasList } from '../../../os/packed-files.ts';
+import { fillKey } from '../../../model/data/file-keys.ts';
 
 /** A checked deployment, and the manager's decision about it. Nothing of it is stored yet. */
 export type DeploymentPlan = Omit<DeploymentRequest, 'deployment'> & {
@@ -99,7 +100,26 @@ export async function locate(
     missingFiles: await missingFilesOf(context, located, caller.signal),
     foundDatabases: await findContestedDatabases(context, located, caller.signal),
     sameInPlace: await sameInPlaceOf(context, located, caller.signal),
+    changedUnlisted: await changedUnlistedOf(context, located, caller.signal),
   };
+}
+
+/** A command of version 0.5 has left no list of the files that it has sent, so the nodes say whether they change. */
+async function changedUnlistedOf(
+  context: ManagerContext,
+  deployment: Deployment,
+  signal: AbortSignal,
+): Promise<string[]> {
+  // A check before a build has no contents.
+  const isListed = (path: string): boolean => (deployment.files?.[fillKey(path)]?.parts[0] ?? '') !== '';
+  const unlisted = context.queries
+    .services(deployment.project.name)
+    .flatMap(({ spec, refs }) =>
+      pathsOf(spec).filter((path) => isListed(path) && !(`${fillKey(path)}#0` in refs.configs)),
+    );
+  if (unlisted.length === 0) return [];
+  const { changedPaths } = await import('../../project-files/place.ts');
+  return changedPaths(context, deployment, { paths: [...new Set(unlisted)], signal });
 }
 
 async function checkPolicies(plan: DeploymentPlan): Promise<void> {

@@ -71,8 +71,9 @@ export function pausedContainers({ context, deployment }: Admitted): Events {
 }
 
 function differingFiles({ context, caller: { signal }, deployment }: Applied): Events {
-  const { project, loadedFrom: source, redeploy } = deployment;
-  if (redeploy?.restores === undefined || signal.aborted) return [];
+  const { project, loadedFrom: source, redeploy, isConfined } = deployment;
+  // A deployer must not choose what root reads.
+  if (redeploy?.restores === undefined || isConfined === true || signal.aborted) return [];
   return differingFileWarnings(context, { projectName: project.name, source, signal });
 }
 

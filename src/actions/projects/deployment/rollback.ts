@@ -54,8 +54,10 @@ export async function* rollback(
     request: { user: caller.user?.name, goal },
   });
   const id = `Revision ${result.restored}`;
-  const { source } = context.queries.storedRevision(projectName, result.restored) ?? {};
-  yield* differingFileWarnings(context, { projectName, source, signal: caller.signal });
+  const { source, isConfined } = context.queries.storedRevision(projectName, result.restored) ?? {};
+  // A deployer must not choose what root reads.
+  if (isConfined === false)
+    yield* differingFileWarnings(context, { projectName, source, signal: caller.signal });
   yield { kind: 'progress', id, status: 'working', text: 'Restoring' };
   for await (const event of follow(
     { ...context, control },

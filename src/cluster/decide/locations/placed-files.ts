@@ -2,7 +2,7 @@ import { isWithin } from '../../../base/absolute-path.ts';
 import { restoreRecords } from '../../../model/backups/records.ts';
 import { filledPathOf, isSeedKey } from '../../../model/data/file-keys.ts';
 import { pathsOf } from '../../../model/data/mount-kinds.ts';
-import type { PlacedFiles, PlacedPath } from '../../../model/data/placed-files.ts';
+import type { PlacedFiles, PlacedList, PlacedPath } from '../../../model/data/placed-files.ts';
 import type { PreparedDeployment } from '../../../model/deployment.ts';
 import type { ProjectObject, ServiceObject } from '../../../model/objects.ts';
 import type { ObjectError, TaskObject, TaskState } from '../../../model/task-object.ts';
@@ -95,7 +95,9 @@ function hasContainers(tasks: readonly TaskObject[]): boolean {
 function isBeingReplaced(view: View, { tasks }: WantedFiles): boolean {
   const projectName = tasks[0]?.projectName ?? '';
   return (
-    tasks.some((one) => holdOn(view, one) !== undefined) ||
+    tasks
+      .map((one) => holdOn(view, one))
+      .some((hold) => hold !== undefined && hold.isOnlyRead !== true) ||
     (recordOf(view, restoreRecords, projectName)?.value.phase === 'changing' &&
       servicesOfProject(view, projectName).every((one) => one.desired !== 'running'))
   );
@@ -191,7 +193,7 @@ export function inheritedLists(view: View, placing: Placing): PlacedPath['lists'
 }
 
 export type Placed =
-  | (Pick<PlacedPath, 'hasFiles' | 'outcome'> & { readonly placedMs: number })
+  | (Pick<PlacedPath, 'hasFiles' | 'outcome'> & Omit<PlacedList, 'digest'>)
   | { readonly error: string };
 
 /** Records an attempt to place files. A success also forgets the nodes that the data has left. */
@@ -209,10 +211,12 @@ export function decidePlaced(view: View, placing: Placing, result: Placed): Chan
         placedFiles: { ...before, paths: [...others, { ...attempt, lists: own, error: result.error }] },
       }),
     ];
-  const { placedMs, ...facts } = result;
+  const { placedMs, isUnversioned = false, ...facts } = result;
   const former = [...inheritedLists(view, placing), ...own];
   const lists =
-    former.at(-1)?.digest === digest ? former : [...former, { digest, placedMs }].slice(-listsMax);
+    former.at(-1)?.digest === digest
+      ? former
+      : [...former, { digest, placedMs, isUnversioned }].slice(-listsMax);
   const isMounted = (one: PlacedPath): boolean =>
     servicesOfProject(view, projectName).some(({ spec }) => pathsOf(spec).includes(one.path));
   const kept = others.filter(

@@ -4,7 +4,7 @@ import type { ObjectError, TaskObject } from '../../../model/task-object.ts';
 import { hasEnded } from '../../state/node-use.ts';
 import { isOutOfReach } from '../relocate.ts';
 import { hasMembers, membersOf } from './own-data.ts';
-import { isOut, isSound, type Moment, nextSoundMs } from './soundness.ts';
+import { hasLeft, isOut, isSound, type Moment, nextSoundMs } from './soundness.ts';
 
 /**
  * The members that `compose restart` restarts next, by the rules of an update. null: it gives up, because too many
@@ -59,6 +59,9 @@ function staysOut({ view, nowMs }: Moment, task: TaskObject): boolean {
   )
     return true;
   const hasFailed =
-    status.health === 'unhealthy' || isCrashing(task, nowMs) || (hasEnded(task) && !isDone);
+    status.health === 'unhealthy' ||
+    isCrashing(task, nowMs) ||
+    (hasEnded(task) && !isDone) ||
+    hasLeft(view, task);
   return status.restartCountDone >= restartCount && hasFailed;
 }

@@ -2,7 +2,7 @@ import { isAway } from '../../../model/node-availability.ts';
 import type { ServiceObject } from '../../../model/objects.ts';
 import { isCrashing } from '../../../model/problems/crashing.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
-import { get, type View } from '../../state/view.ts';
+import { get, tasksOfService, type View } from '../../state/view.ts';
 import { asVersionOf } from '../versions.ts';
 import { isReady } from '../updates/readiness.ts';
 
@@ -18,7 +18,15 @@ export function isOut({ view, service, nowMs }: Moment, task: TaskObject): boole
   const node = get(view, 'node', task.nodeId ?? '');
   if (node?.status !== 'ready' || isAway(node) || node.isUnconfirmed === true) return true;
   if (task.status.restartCountDone < task.restartCount) return true;
-  return !isReady(task, asVersionOf(service, task)) || isCrashing(task, nowMs);
+  return hasLeft(view, task) || !isReady(task, asVersionOf(service, task)) || isCrashing(task, nowMs);
+}
+
+/** Whether a member has exited with 0 while others run. If all have, they were meant to. */
+export function hasLeft(view: View, { isDone, serviceId }: TaskObject): boolean {
+  return (
+    isDone &&
+    tasksOfService(view, serviceId).some((one) => !one.isDone && one.status.state === 'running')
+  );
 }
 
 /** Whether the others can rely on a member: it is not out, and has passed its health check or run for a while. */

@@ -47,11 +47,17 @@ export function rollbackTarget(view: View, projectName: string, number: number |
   };
 }
 
-/** The last revision before this one that has worked, and that has other code. */
+/** The last revision before this one that has worked, that no rollback has undone, and that has other code. */
 export function formerCode(view: View, after: RevisionObject): RevisionObject | undefined {
-  return revisionsOfProject(view, after.projectName).find(
+  const all = revisionsOfProject(view, after.projectName);
+  const isUndone = ({ number }: RevisionObject): boolean =>
+    all.some(
+      (one) => one.number > number && !hasFailed(one) && (one.deployment?.restores ?? Infinity) < number,
+    );
+  return all.find(
     (before) =>
       before.number < after.number &&
+      !isUndone(before) &&
       !hasFailed(before) &&
       resultOf(before) !== 'failed' &&
       differenceOf(view, { before, after }).hasOtherCode,

@@ -7,7 +7,13 @@ import { withoutLogins } from '../../lower/logins.ts';
 import { canUpdateInPlace } from '../live-update.ts';
 import { stableText } from '../stable-text.ts';
 import { knownVersions, onPresentObjects } from '../versions.ts';
-import { isPartKey, pathOfPart, pathsInPlace, withoutSeeds } from '../../lower/project-files.ts';
+import {
+  filledPathsOf,
+  isPartKey,
+  pathOfPart,
+  pathsInPlace,
+  withoutSeeds,
+} from '../../lower/project-files.ts';
 import { isAlive } from '../../state/node-use.ts';
 
 type Wanted = Pick<ServiceVersion, 'spec' | 'refs'> & {
@@ -21,7 +27,14 @@ type Wanted = Pick<ServiceVersion, 'spec' | 'refs'> & {
  * that version, whichever directory, manager or release it came from.
  */
 export function versionFor(
-  { serviceHashes, images, versions, sameInPlace = [], nodeId }: PreparedDeployment,
+  {
+    serviceHashes,
+    images,
+    versions,
+    sameInPlace = [],
+    changedUnlisted = [],
+    nodeId,
+  }: PreparedDeployment,
   wanted: Wanted,
 ): ServiceVersion {
   const { name, spec, refs, existing, tasks } = wanted;
@@ -42,6 +55,9 @@ export function versionFor(
     (one, index) =>
       (index === 0 || tasks.some((task) => task.specHash === one.specHash)) &&
       canUpdateInPlace(one, inPlace(one)) &&
+      !pathsInPlace(one).some(
+        (path) => changedUnlisted.includes(path) && !filledPathsOf(one.refs).includes(path),
+      ) &&
       isSameImage(one, tasks, image),
   );
   if (same !== undefined)
