@@ -5,6 +5,7 @@ import { allOf, get } from '../../src/cluster/state/view.ts';
 import { problemsOf } from './problems-rig.ts';
 import { Ring } from './ring.ts';
 import { deployment, service } from './world.ts';
+import { isOut } from '../../src/cluster/decide/members/soundness.ts';
 
 const alone = { resources: {}, placement: { max_replicas_per_node: 1 } };
 const dbOf = (world: Ring) => allOf(world.view, 'service').find((one) => one.name === 'db');
@@ -113,6 +114,19 @@ describe('an update of members', () => {
     delete world.behaviours['db-2/2'];
     world.settle();
     expect(new Set(stops)).toEqual(new Set([2]));
+  });
+
+  test('counts one that has exited with 0 as out', () => {
+    const world = new Ring({ webKeys: { depends_on: undefined } });
+    world.behaviours['db-1/2'] = { exits: 0 };
+    world.settle();
+    const moment = { view: world.view, service: dbOf(world), nowMs: world.nowMs };
+    const tasks = [1, 2, 3].map((slot) => world.task(`shop-db-${slot}`));
+    expect(tasks.map((one) => [one.isDone, isOut(moment, one)])).toEqual([
+      [false, false],
+      [true, true],
+      [false, false],
+    ]);
   });
 
   test('without a health check lets each run for a while, and fails if one exits then', () => {

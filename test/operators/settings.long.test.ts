@@ -114,6 +114,15 @@ describe('a rollback', () => {
     );
   });
 
+  test('goes further back the second time, and not to the code that it has undone', async () => {
+    const { up, run, state } = await shop();
+    for (const CODE of ['1', '2', '3']) await up({ web: web({ CODE }) });
+    for (const CODE of ['2', '1']) {
+      await run('rollback -p app');
+      expect(state()).toEqual({ web: { CODE } });
+    }
+  });
+
   test('returns to a change that was made without the files', async () => {
     const { up, run, state } = await shop();
     await up({ web: web({ CODE: '1' }) });
