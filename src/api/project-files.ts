@@ -87,6 +87,19 @@ export const digestPathOnNode = operation({
   response: message(object({ digest: nullable(text) })),
 });
 
+export const packSentFilesOnNode = operation({
+  method: 'POST',
+  path: '/v1/node/sent-files',
+  permission: 'admin',
+  callers: 'managers',
+  runsOn: 'here',
+  summary:
+    'Pack the files that a writable path on the node has got from its project, as far as no container has changed ' +
+    'them: those under version control, and those of `names`. null: they are too large',
+  body: message(object({ project: text, path: text, names: listOf(text) })),
+  response: message(object({ files: nullable(object({ digest: text, archive: text })) })),
+});
+
 export const digestFilesOnNode = operation({
   method: 'POST',
   path: '/v1/node/file-digests',

@@ -14,6 +14,7 @@ import { fillKey, seedKey } from '../model/data/file-keys.ts';
 import type { Records } from './records.ts';
 import { sourceOfRevision } from '../cluster/decide/revisions/kept-source.ts';
 import type { PlacedList } from '../model/data/placed-files.ts';
+import { decideFormerFiles, type FormerFiles } from '../cluster/decide/locations/former-files.ts';
 
 /* What the leader reads and writes while it places files. This is not among the queries, so it is loaded on demand. */
 
@@ -113,4 +114,11 @@ export function archivesOf(view: View, projectName: string): Map<string, Parts> 
 
 export function recordPlacing(records: Records, placing: Placing, result: Placed): Promise<void> {
   return records.write((view) => ({ changes: decidePlaced(view, placing, result), result: undefined }));
+}
+
+export function recordFormerFiles(records: Records, files: FormerFiles): Promise<void> {
+  return records.write((view, ids) => ({
+    changes: decideFormerFiles(view, files, ids),
+    result: undefined,
+  }));
 }

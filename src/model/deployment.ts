@@ -3,6 +3,7 @@ import type { FormerVersion, PinnedImage, ServiceRun, SourceFile } from './objec
 import type { Project, Service } from './project.ts';
 import type { DeploymentRequest } from './revisions/deployment-record.ts';
 import type { KeptSource, RevisionSource } from './revisions/revision-source.ts';
+import type { UnlistedChange } from './data/placed-files.ts';
 
 /** What `compose up` sends to the manager: the canonical project with the contents of its files. */
 export type Deployment = {
@@ -71,8 +72,7 @@ export type PreparedDeployment = Deployment & {
   readonly hasPlaces?: boolean;
   /** The paths in `files` that its node has with the same content, and that services mount where they are. */
   readonly sameInPlace?: readonly string[];
-  /** The writable paths whose files it changes, among those that services mount without a list of their files. */
-  readonly changedUnlisted?: readonly string[];
+  readonly unlistedChanges?: readonly UnlistedChange[];
   /** Service name → its current image. A different image is a change, even if it has the same name. */
   readonly images?: Readonly<Record<string, PinnedImage>>;
   /** Registry → credentials for the images from there, as JSON in base64. Other nodes pull with them. */

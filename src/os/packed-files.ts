@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
-import { readFileSync, realpathSync } from 'node:fs';
+import { realpathSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { constants, gunzip, gunzipSync, gzipSync } from 'node:zlib';
 import { withParents } from '../base/absolute-path.ts';
@@ -49,13 +48,13 @@ export function packFiles(
  * So the same files have one digest on every machine. null: the archive is larger than `packedBytesMax`.
  */
 export function packAsCommitted(
-  path: string,
+  read: (name: string) => Uint8Array,
   entries: readonly ProjectEntry[],
   packedBytesMax: number,
 ): PackedFiles | null {
   const blocks = entries.map(asCommitted).flatMap(({ name, kind, mode, digest }) => {
     if (kind === 'dir') return headerOf(name, null);
-    const content = kind === 'link' ? new Uint8Array() : readFileSync(join(path, name));
+    const content = kind === 'link' ? new Uint8Array() : read(name);
     const link = { kind: 'symlink', linkTarget: Buffer.from(digest) } as const;
     return [
       headerOf(name, content, { mode, ...(kind === 'link' && link) }),

@@ -50,6 +50,7 @@ const loadedOnDemand = [
   'actions/project-files/on-node',
   'actions/project-files/place',
   'actions/project-files/places',
+  'actions/project-files/unlisted',
   'actions/schedules/backup-plans',
   'actions/schedules/perform-backup',
   'actions/standby/copy',

@@ -5,6 +5,7 @@ import {
   findMissingFileContents,
   inspectFilePlacing,
   missingContentsOnNode,
+  packSentFilesOnNode,
   provideFileContents,
   pruneContentsOnNode,
   readContentsOnNode,
@@ -21,6 +22,7 @@ import type { Context } from '../context.ts';
 import { checkProjectName } from '../projects/project-name.ts';
 import type { FileContents } from '../../os/paths/file-contents.ts';
 import { digestOfFile, digestOfPath } from './in-place.ts';
+import { base64FromBytes } from '../../base/base64.ts';
 
 /** The calls by which the files of a project reach the nodes. Their code is loaded on demand. */
 export const projectFileActions: readonly Action[] = [
@@ -73,6 +75,12 @@ export const projectFileActions: readonly Action[] = [
   action(receiveProjectFiles, async (context, { body }) =>
     (await import('./on-node.ts')).receiveOnNode(context, body),
   ),
+  action(packSentFilesOnNode, async ({ daemon }, { body }) => {
+    const packed = await (
+      await import('../../agent/sent-files.ts')
+    ).packSentFiles(`${daemon.rootDir}/agent`, body);
+    return { files: packed && { digest: packed.digest, archive: base64FromBytes(packed.archive) } };
+  }),
   action(digestPathOnNode, async (_, { body }) => ({ digest: digestOfPath(body.path) })),
   action(digestFilesOnNode, async (_, { body }) => ({ digests: body.paths.map(digestOfFile) })),
 ];

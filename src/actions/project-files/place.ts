@@ -24,10 +24,6 @@ import { joinParts, openArchive } from '../../os/packed-files.ts';
 import type { ManagerContext } from '../context.ts';
 import { whileUp } from '../images/node-images.ts';
 import { supplyContents } from './contents.ts';
-import { isWithin } from '../../base/absolute-path.ts';
-import { fillKey, seedKey } from '../../model/data/file-keys.ts';
-import type { Deployment } from '../../model/deployment.ts';
-import type { NodeObject } from '../../model/objects.ts';
 
 type Work = Due & { readonly placing: Placing };
 /** `contents`: by digest, those that the archive has itself. */
@@ -103,32 +99,8 @@ async function place(context: ManagerContext, placing: Placing, signal: AbortSig
   });
 }
 
-/** Lists those of these paths in which a deployment is going to write or remove a file. A silent node has no say. */
-export async function changedPaths(
-  { queries, node }: ManagerContext,
-  { project: { name: project }, files = {} }: Deployment,
-  { paths, signal }: { readonly paths: readonly string[]; readonly signal: AbortSignal },
-): Promise<string[]> {
-  const changed = new Set<string>();
-  for (const path of paths) {
-    const [fill = [], seed = []] = [fillKey(path), seedKey(path)].map((key) => files[key]?.parts);
-    const { entries } = await wantedEntries({ fill, seed, mounted: [''] });
-    const hasPath = ({ data = [] }: NodeObject): boolean =>
-      data.some((one) => one.projectName === project && isWithin(one.source, path));
-    for (const { id } of queries.all('node').filter((one) => one.status === 'ready' && hasPath(one))) {
-      const body = { project, path, entries, isComplete: true, dryRun: true };
-      const result = await node(id)
-        .call(receiveProjectFiles, { body }, signal)
-        .catch(() => null);
-      if (result !== null && !result.wasEmpty && result.written.length + result.removed.length > 0)
-        changed.add(path);
-    }
-  }
-  return [...changed];
-}
-
 /** The files of the revision, with what the seed says about them. */
-async function wantedEntries({
+export async function wantedEntries({
   fill,
   seed,
   mounted,

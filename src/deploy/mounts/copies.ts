@@ -22,7 +22,7 @@ import {
   listEntries,
   type ListLimits,
 } from '../../os/paths/project-entries.ts';
-import { statFileSync } from '../../os/sync-files.ts';
+import { readBytesSync, statFileSync } from '../../os/sync-files.ts';
 
 export type Files = NonNullable<Deployment['files']>;
 
@@ -87,7 +87,9 @@ export class Packer {
   addFill(key: string, path: string, entries: readonly SentEntry[]): string | undefined {
     const names = new Set(entries.map((one) => one.name));
     const isSmall = fitsLimits(path, inStoreLimits, (name) => names.has(name));
-    const packed = isSmall ? packAsCommitted(path, entries, this.#leftBytes) : null;
+    const packed = isSmall
+      ? packAsCommitted((name) => readWhole(join(path, name)), entries, this.#leftBytes)
+      : null;
     if (packed !== null) return this.#add(key, packed);
     if (!this.#mayList) return this.tooLarge;
     this.#noteContents(path, entries);
@@ -143,6 +145,12 @@ export class Packer {
       }
     return [...named.values()];
   }
+}
+
+function readWhole(path: string): Uint8Array {
+  const bytes = readBytesSync(path);
+  if (bytes === null) throw new Error(`${path} was removed while it was packed`);
+  return bytes;
 }
 
 export function tooLarge(mayList: boolean): string {

@@ -36,3 +36,10 @@ export type PlacingOutcome = {
   readonly differing: readonly string[];
   readonly differingCount: number;
 };
+
+/** The entries that a deployment changes in a path whose running revision has no list of its files. */
+export type UnlistedChange = {
+  readonly path: string;
+  readonly nodeId: string;
+  readonly names: readonly string[];
+};

@@ -7,6 +7,7 @@ import {
   lstatSync,
   openSync,
   readdirSync,
+  readFileSync,
   readlinkSync,
   readSync,
   type Stats,
@@ -31,6 +32,7 @@ import { type ProjectEntry, sha256OfFile } from './project-entries.ts';
 /** `digest` reads a file. A socket, a device and a file that is too large to have been sent have none. */
 export type FoundEntry = Pick<ProjectEntry, 'kind' | 'mode' | 'uid' | 'gid'> & {
   readonly modifiedMs: number;
+  readonly sizeBytes: number;
   readonly digest: () => string;
 };
 
@@ -58,7 +60,20 @@ export class FilledPath {
         ? this.#inParent(name, (dir, own) => readlinkSync(at(dir, own)))
         : this.#using(name, (fd) => (isReadable(fstatSync(fd)) ? sha256OfFile(at(fd)) : ''));
     const { mode, uid, gid, mtimeMs } = facts;
-    return { kind, mode, uid, gid, modifiedMs: Math.floor(mtimeMs), digest: () => digest() ?? '' };
+    return {
+      kind,
+      mode,
+      uid,
+      gid,
+      sizeBytes: facts.size,
+      modifiedMs: Math.floor(mtimeMs),
+      digest: () => digest() ?? '',
+    };
+  }
+
+  /** null: it is no file. */
+  read(name: string): Uint8Array | null {
+    return this.#using(name, (fd) => (isReadable(fstatSync(fd)) ? readFileSync(at(fd)) : null));
   }
 
   /** The names in a directory; null for anything else. */

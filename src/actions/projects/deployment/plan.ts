@@ -19,6 +19,7 @@ import { preflight, startedServices } from '../preflight.ts';
 import type { DeploymentRequest } from './accept.ts';
 import { hasList } from '../../../os/packed-files.ts';
 import { fillKey } from '../../../model/data/file-keys.ts';
+import type { UnlistedChange } from '../../../model/data/placed-files.ts';
 
 /** A checked deployment, and the manager's decision about it. Nothing of it is stored yet. */
 export type DeploymentPlan = Omit<DeploymentRequest, 'deployment'> & {
@@ -100,16 +101,16 @@ export async function locate(
     missingFiles: await missingFilesOf(context, located, caller.signal),
     foundDatabases: await findContestedDatabases(context, located, caller.signal),
     sameInPlace: await sameInPlaceOf(context, located, caller.signal),
-    changedUnlisted: await changedUnlistedOf(context, located, caller.signal),
+    unlistedChanges: await unlistedChangesOf(context, located, caller.signal),
   };
 }
 
 /** A command of version 0.5 has left no list of the files that it has sent, so the nodes say whether they change. */
-async function changedUnlistedOf(
+async function unlistedChangesOf(
   context: ManagerContext,
   deployment: Deployment,
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<UnlistedChange[]> {
   // A check before a build has no contents.
   const isListed = (path: string): boolean => (deployment.files?.[fillKey(path)]?.parts[0] ?? '') !== '';
   const unlisted = context.queries
@@ -118,8 +119,8 @@ async function changedUnlistedOf(
       pathsOf(spec).filter((path) => isListed(path) && !(`${fillKey(path)}#0` in refs.configs)),
     );
   if (unlisted.length === 0) return [];
-  const { changedPaths } = await import('../../project-files/place.ts');
-  return changedPaths(context, deployment, { paths: [...new Set(unlisted)], signal });
+  const { findChanges } = await import('../../project-files/unlisted.ts');
+  return findChanges(context, deployment, { paths: [...new Set(unlisted)], signal });
 }
 
 async function checkPolicies(plan: DeploymentPlan): Promise<void> {

@@ -1,6 +1,6 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { bytesFromBase64 } from '../../../base/base64.ts';
-import { filledPathOf, isSeedKey } from '../../../model/data/file-keys.ts';
+import { filledPathOf, fillKey, isSeedKey } from '../../../model/data/file-keys.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
 import { restoreRevision, rollBack } from '../../../model/problems/fix-actions.ts';
 import type { FixAction } from '../../../model/problems/fix.ts';
@@ -12,6 +12,7 @@ import { revisionsOfProject, type View } from '../../state/view.ts';
 import { isSameContent, versionsOf } from '../revisions.ts';
 import { stableText } from '../stable-text.ts';
 import { sourceOfRevision } from './kept-source.ts';
+import { filledPathsOf, partKey } from '../../lower/project-files.ts';
 
 /** How a revision differs from an earlier one. */
 export type Difference = {
@@ -86,7 +87,9 @@ function isSameCode(before: Loaded, after: Loaded): boolean {
   return (
     inputOf(before) === inputOf(after) &&
     agree(otherFilesOf(before.source), otherFilesOf(after.source)) &&
-    Object.entries(before.versions).every(([name, one]) => isSameImage(one, after.versions[name]))
+    Object.entries(before.versions).every(
+      ([name, one]) => isSameImage(one, after.versions[name]) && hasSameFills(one, after.versions[name]),
+    )
   );
 }
 
@@ -95,6 +98,12 @@ function isSameImage({ spec, image }: ServiceVersion, other: ServiceVersion | un
   if (other === undefined || spec.image !== other.spec.image || image == null || other.image == null)
     return true;
   return isSamePin(image, other.image);
+}
+
+/** The source of a revision of version 0.5 lacks a laptop's files, which its services may have got since. */
+function hasSameFills({ refs }: ServiceVersion, other: ServiceVersion | undefined): boolean {
+  const keys = filledPathsOf(refs).map((path) => partKey(fillKey(path), 0));
+  return keys.every((key) => (other?.refs.configs[key] ?? refs.configs[key]) === refs.configs[key]);
 }
 
 /** The lines of the project's `.env`, without those that set these variables. */

@@ -2,7 +2,7 @@ import type { ConfigObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { isPartKey, partKey, pathOfPart } from '../../lower/project-files.ts';
 import { configsOfProject, get, servicesOfProject } from '../../state/view.ts';
-import { put, unstored } from '../draft.ts';
+import { type IdGenerator, put, unstored } from '../draft.ts';
 import type { Resolved, StackContext } from '../stack-objects.ts';
 
 const partsLabel = 'flotilla.parts';
@@ -19,22 +19,32 @@ export function resolveFiles(context: StackContext, paths: ReadonlySet<string>):
     if (!paths.has(path)) continue;
     const stored = storedParts(context, path, digest);
     const objects =
-      stored ??
-      parts.map((dataBase64, part): ConfigObject => ({
-        kind: 'config',
-        id: idGenerator.id(),
-        ...unstored,
-        name: partKey(path, part),
-        projectName: deployment.project.name,
-        key: partKey(path, part),
-        labels: { [partsLabel]: `${parts.length}` },
-        dataBase64,
-        digest,
-      }));
+      stored ?? partObjects({ projectName: deployment.project.name, path, digest, parts }, idGenerator);
     if (stored === undefined) changes.push(...objects.map(put));
     for (const [part, { id }] of objects.entries()) ids.set(partKey(path, part), id);
   }
   return { ids, changes, diagnostics: [] };
+}
+
+type Archive = Readonly<Record<'projectName' | 'path' | 'digest', string>> & {
+  readonly parts: readonly string[];
+};
+
+export function partObjects(
+  { projectName, path, digest, parts }: Archive,
+  idGenerator: IdGenerator,
+): ConfigObject[] {
+  return parts.map((dataBase64, part) => ({
+    kind: 'config',
+    id: idGenerator.id(),
+    ...unstored,
+    name: partKey(path, part),
+    projectName,
+    key: partKey(path, part),
+    labels: { [partsLabel]: `${parts.length}` },
+    dataBase64,
+    digest,
+  }));
 }
 
 type Part = { readonly key: string; readonly object: ConfigObject };

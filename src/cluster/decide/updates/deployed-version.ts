@@ -32,7 +32,7 @@ export function versionFor(
     images,
     versions,
     sameInPlace = [],
-    changedUnlisted = [],
+    unlistedChanges = [],
     nodeId,
   }: PreparedDeployment,
   wanted: Wanted,
@@ -56,7 +56,9 @@ export function versionFor(
       (index === 0 || tasks.some((task) => task.specHash === one.specHash)) &&
       canUpdateInPlace(one, inPlace(one)) &&
       !pathsInPlace(one).some(
-        (path) => changedUnlisted.includes(path) && !filledPathsOf(one.refs).includes(path),
+        (path) =>
+          unlistedChanges.some((change) => change.path === path) &&
+          !filledPathsOf(one.refs).includes(path),
       ) &&
       isSameImage(one, tasks, image),
   );

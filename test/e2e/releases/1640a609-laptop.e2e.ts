@@ -1,0 +1,43 @@
+import { chmodSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { laptopOf } from '../product/laptop.ts';
+import { useWorld } from '../product/use-world.ts';
+import type { World } from '../product/world.ts';
+import { builtRelease, skipWithout } from './release.ts';
+
+// The command of 0.5.0 sends a laptop's files to the node, and its revision doesn't have them.
+let world: World;
+useWorld((made) => (world = made), 180_000);
+skipWithout('1640a609');
+
+test('the first change after that command is checked, and can be rolled back', async () => {
+  const released = builtRelease('1640a609');
+  const app = {
+    image: 'busybox',
+    command: 'sleep 1d',
+    stop_signal: 'KILL',
+    volumes: ['./conf:/conf'],
+    healthcheck: { test: '! grep bad /conf/a', interval: '200ms', retries: 2 },
+    deploy: { update_config: { failure_action: 'rollback' } },
+  };
+  const files = {
+    'compose.yaml': JSON.stringify({ name: 'mini', services: { app } }),
+    'conf/a': 'one',
+    'conf/run': '',
+  };
+  // That command uses the laptop's path on the server, so it has to lie in the world.
+  const ann = laptopOf(world, 'ann', files, { seenAt: world.project({ empty: '' }) });
+  chmodSync(join(ann.dir, 'conf/run'), 0o755);
+  const seen = async () =>
+    (await world.ok(['exec', 'mini-app-1', 'sh', '-c', 'cat /conf/a; test -x /conf/run'])).stdout;
+  await ann.ok('compose up -d --wait', released);
+  ann.write({ 'conf/a': 'bad', 'conf/run': null });
+  expect((await ann.run('compose up --atomic')).code).toBe(1);
+  expect(await seen()).toBe('one');
+  ann.write({ 'conf/a': 'two' });
+  await ann.ok('compose up --atomic');
+  await ann.ok('rollback');
+  expect(await seen()).toBe('one');
+  await ann.ok('compose down -t 0');
+}, 600_000);
