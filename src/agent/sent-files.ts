@@ -9,7 +9,8 @@ type Wanted = { readonly project: string; readonly path: string; readonly names:
 
 /**
  * Packs the files that a command of version 0.5 has sent to a path, and that no container has changed: those under
- * version control, and those of `names`. null: they are too large for the store. `dataDir`: that of the agent.
+ * version control, and those of `names`. One of `names` needs no receipt. null: they are too large for the store.
+ * `dataDir`: that of the agent.
  */
 export async function packSentFiles(
   dataDir: string,
@@ -23,7 +24,8 @@ export async function packSentFiles(
       ? name
       : [];
   });
-  const entries = [...new Set(sent.sort().flatMap(withParents))].flatMap((name) => {
+  const unsent = names.filter((name) => !named.has(name) && place.entry(name) !== null);
+  const entries = [...new Set([...sent, ...unsent].sort().flatMap(withParents))].flatMap((name) => {
     const found = place.entry(name);
     return found === null ? [] : { ...found, name, digest: found.kind === 'link' ? found.digest() : '' };
   });

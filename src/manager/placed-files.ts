@@ -29,7 +29,7 @@ export type PlacingInput = {
   readonly seed: Parts;
   /** What the data has got on other nodes. A list that the store has dropped is left out. */
   readonly former: readonly (PlacedList & { readonly fill: Parts })[];
-  /** Name → digest, for the files that the path had while containers mounted it in the directory of a shell. */
+  /** Name → digest, for the files from Git that the path had while containers mounted it in a shell's directory. */
   readonly inPlace: ReadonlyMap<string, string>;
   /** The mounted paths in it, by their names. The path itself has the empty name. */
   readonly mounted: readonly string[];
@@ -91,10 +91,11 @@ function inPlaceFiles(view: View, { projectName, path }: Placing): Map<string, s
   const { paths = [] } = get(view, 'project', projectName)?.placedFiles ?? {};
   if (paths.some((one) => one.path === path && one.lists.length > 0)) return new Map();
   for (const revision of revisionsOfProject(view, projectName)) {
-    const all = Object.entries(sourceOfRevision(view, revision)?.inPlace ?? {});
-    const own = all.filter(([file]) => isWithin(path, file));
+    const { inPlace = {}, unedited = [] } = sourceOfRevision(view, revision) ?? {};
+    const own = Object.entries(inPlace).filter(([file]) => isWithin(path, file));
+    const code = own.filter(([file]) => unedited.includes(file));
     if (own.length > 0)
-      return new Map(own.map(([file, digest]) => [file.slice(path.length + 1), digest]));
+      return new Map(code.map(([file, digest]) => [file.slice(path.length + 1), digest]));
   }
   return new Map();
 }

@@ -4,6 +4,7 @@ import { listContainers } from '../../src/api/containers.ts';
 import { announceRestore, findUnneededImages, provideImage } from '../../src/api/membership.ts';
 import { namesInPath, type Operation } from '../../src/api/operation.ts';
 import { operations } from '../../src/api/operations.ts';
+import { provideFileContents } from '../../src/api/project-files.ts';
 import { isAppError } from '../../src/base/app-error.ts';
 import type { Queries } from '../../src/manager/queries.ts';
 import { nativeRoutes } from '../../src/server/native-routes.ts';
@@ -92,6 +93,8 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   appendAudit: nodes,
   // Only images of the node's own containers: see below.
   provideImage: nodes.filter((one) => one !== 'a removed manager'),
+  // Only for applications that have a container on the node: see below.
+  provideFileContents: nodes,
   // It reaches what anybody reaches through the node's proxy, and still has to sign in.
   relayUi: nodes.filter((one) => one !== 'a removed manager'),
   // It only tells about images that the node names.
@@ -223,6 +226,22 @@ describe('on the port for other nodes', () => {
     ]);
     expect(requested).toEqual(['of-worker']);
     await expect(ask('of-manager')).rejects.toMatchObject({ code: 'DAEMON_NOT_ADMITTED' });
+  });
+
+  test("a worker doesn't get the files of an application that only runs on other nodes", async () => {
+    const leader = fakeNode({
+      queries: { ...queries, tasks: () => [{ nodeId: 'manager' }] },
+      manager,
+      links,
+    });
+    const identity = { clusterId: 'c', role: 'worker', nodeId: 'worker', memberId: null } as const;
+    await expect(
+      leader.call(
+        provideFileContents,
+        { project: 'shop', body: { digests: [] } },
+        { via: 'peer', nodeId: 'worker', peer: { address: '', identity, problem: null, untilMs: 0 } },
+      ),
+    ).rejects.toThrow('this node has no container of shop');
   });
 });
 

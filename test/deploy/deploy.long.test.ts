@@ -7,7 +7,7 @@ import { planProject, upProject } from '../../src/api/deploy.ts';
 import { shareImages } from '../../src/api/image-transfers.ts';
 import { inspectImage, pullImages } from '../../src/api/images.ts';
 import { listNodes } from '../../src/api/nodes.ts';
-import { compareProjectFiles } from '../../src/api/project-files.ts';
+import { compareProjectFiles, inspectFilePlacing } from '../../src/api/project-files.ts';
 import { readOverride, readVariables } from '../../src/api/revisions.ts';
 import { runService } from '../../src/api/runs.ts';
 import { inspectAccess, swarmStatus } from '../../src/api/swarm.ts';
@@ -21,6 +21,7 @@ const operations = {
   buildImage,
   compareProjectFiles,
   inspectAccess,
+  inspectFilePlacing,
   inspectImage,
   listNodes,
   planProject,
@@ -45,6 +46,7 @@ function daemon(responses = {}) {
     readOverride: () => ({}),
     readVariables: () => ({}),
     inspectAccess: () => ({ permission: 'admin' }),
+    inspectFilePlacing: () => ({ isSupported: true }),
     inspectImage: fail('DAEMON_IMAGE_NOT_FOUND'),
     pullImages: fail('ENGINE_PULL_DENIED'),
     compareProjectFiles: () => [],

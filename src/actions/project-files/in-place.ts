@@ -135,7 +135,7 @@ export function digestOfFile(path: string): string | null {
 }
 
 /** null: the node is too old, can't be reached, or has not answered before `late`. */
-function unlessRefused<T>(call: Promise<T>, late?: AbortSignal): Promise<T | null> {
+export function unlessRefused<T>(call: Promise<T>, late?: AbortSignal): Promise<T | null> {
   return call.catch((error: unknown) => {
     if (!isAppError(error) && late?.aborted !== true) throw error;
     return null;

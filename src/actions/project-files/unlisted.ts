@@ -5,12 +5,14 @@ import { fillKey, seedKey } from '../../model/data/file-keys.ts';
 import type { UnlistedChange } from '../../model/data/placed-files.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
 import type { NodeObject } from '../../model/objects.ts';
+import type { ChangeEvent } from '../../model/progress.ts';
 import type { ManagerContext } from '../context.ts';
+import { unlessRefused } from './in-place.ts';
 import { wantedEntries } from './place.ts';
 
 /* A command of version 0.5 sends a laptop's files to the nodes, so its revision has no list of them. */
 
-/** Asks the nodes which files a deployment is going to write or remove in these paths. A silent node has no say. */
+/** Asks the nodes which of these paths a deployment is going to change. A node that doesn't answer is skipped. */
 export async function findChanges(
   { queries, node }: ManagerContext,
   { project: { name: project }, files = {} }: Deployment,
@@ -25,11 +27,16 @@ export async function findChanges(
     const nodeId = queries.all('node').find((one) => one.status === 'ready' && hasPath(one))?.id;
     if (nodeId === undefined) continue;
     const body = { project, path, entries, isComplete: true, dryRun: true };
-    const result = await node(nodeId)
-      .call(receiveProjectFiles, { body }, signal)
-      .catch(() => null);
-    const names = result === null || result.wasEmpty ? [] : [...result.written, ...result.removed];
-    if (names.length > 0) changes.push({ path, nodeId, names });
+    const result = await unlessRefused(node(nodeId).call(receiveProjectFiles, { body }, signal));
+    if (result === null || result.wasEmpty) continue;
+    const changed = [...result.written, ...result.removed];
+    if (changed.length === 0) continue;
+    // A rollback removes the files under version control that its revision lacks.
+    const differing = new Set(result.differing);
+    const staying = entries.flatMap(({ name, claim }) =>
+      claim === 'tracked' && !differing.has(name) ? name : [],
+    );
+    changes.push({ path, nodeId, names: [...new Set([...changed, ...staying])] });
   }
   return changes;
 }
@@ -37,17 +44,20 @@ export async function findChanges(
 /**
  * Gives the running revision the files that a deployment is about to change, so that a rollback can bring them back.
  */
-export async function keepFormerFiles(
+export async function* keepFormerFiles(
   { node, records }: ManagerContext,
   { project: { name: project }, unlistedChanges = [] }: PreparedDeployment,
   signal: AbortSignal,
-): Promise<void> {
+): AsyncGenerator<ChangeEvent, void, undefined> {
   for (const { path, nodeId, names } of unlistedChanges) {
-    // Without them, a rollback warns that it can't.
-    const answer = await node(nodeId)
-      .call(packSentFilesOnNode, { body: { project, path, names } }, signal)
-      .catch(() => null);
-    if (answer?.files != null)
-      await recordFormerFiles(records, { projectName: project, path, ...answer.files });
+    const body = { project, path, names };
+    const answer = await unlessRefused(node(nodeId).call(packSentFilesOnNode, { body }, signal));
+    if (answer?.files == null)
+      yield {
+        kind: 'warning',
+        code: 'CLUSTER_ROLLBACK_RISK',
+        message: `the present files of ${path} could not be saved, so a rollback can't bring them back`,
+      };
+    else await recordFormerFiles(records, { projectName: project, path, ...answer.files });
   }
 }

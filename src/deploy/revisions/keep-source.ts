@@ -70,15 +70,12 @@ export async function* withSource(
     return deployment;
   }
   if (!hasPaths(files.project)) return { ...deployment, loadedFrom: { ...loadedFrom, files: kept } };
-  const { copiesOf, digestsInPlace } = await import('./mounted-copies.ts');
+  const { copiesOf, filesInPlace } = await import('./mounted-copies.ts');
   const copies = copiesOf(deployment, source.revision, leftChars);
-  const inPlace =
-    source.revision === undefined
-      ? await digestsInPlace(deployment, source.env)
-      : source.revision.source.inPlace;
+  const { inPlace, unedited } = source.revision?.source ?? (await filesInPlace(deployment, source.env));
   return {
     ...deployment,
-    loadedFrom: { ...loadedFrom, files: kept, copies, ...(inPlace && { inPlace }) },
+    loadedFrom: { ...loadedFrom, files: kept, copies, ...(inPlace && { inPlace, unedited }) },
   };
 }
 

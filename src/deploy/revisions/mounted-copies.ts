@@ -7,7 +7,7 @@ import { isNameOfFile, sourcesOf } from '../../model/data/mount-kinds.ts';
 import type { OpenedRevision } from '../../model/revisions/stored-revision.ts';
 import { join } from 'node:path';
 import { keysOfPath } from '../../model/data/file-keys.ts';
-import { trackedNames } from '../../os/paths/project-entries.ts';
+import { trackedNames, uneditedNames } from '../../os/paths/project-entries.ts';
 import { entriesAt } from '../mounts/sending.ts';
 
 /** All copies together, uncompressed. More would slow down every `up` on a laptop. */
@@ -48,11 +48,11 @@ function copyOf(path: string, leftBytes: number): RevisionSource['copies'][strin
 /** A larger directory is left out, for the same reason. */
 const inPlaceLimits = { bytesMax: 2 * 1024 * 1024, entriesMax: 200 };
 
-/** Path → digest, for the code that containers mount where it is, so that a rollback can name what differs. */
-export async function digestsInPlace(
+/** Lists the files that containers mount where they are, so that a rollback can name what differs. */
+export async function filesInPlace(
   deployment: Deployment,
   env: Readonly<Record<string, string | undefined>>,
-): Promise<Record<string, string> | undefined> {
+): Promise<Pick<RevisionSource, 'inPlace' | 'unedited'>> {
   const { files = {}, isRemote } = deployment;
   const mounts = isRemote === true ? [] : mountsOf(deployment).filter(isOfProject);
   const digests = new Map<string, string>();
@@ -70,7 +70,10 @@ export async function digestsInPlace(
     for (const { kind, name, digest } of entries ?? [])
       if (kind === 'file') digests.set(join(path, name), digest);
   }
-  return digests.size === 0
-    ? undefined
-    : Object.fromEntries([...digests].slice(0, inPlaceLimits.entriesMax));
+  if (digests.size === 0) return {};
+  const inPlace = Object.fromEntries([...digests].slice(0, inPlaceLimits.entriesMax));
+  const unedited = new Set<string>();
+  for (const path of sourcesOf(mounts, 'project-data'))
+    for (const name of await uneditedNames(path, env)) unedited.add(join(path, name));
+  return { inPlace, unedited: Object.keys(inPlace).filter((one) => unedited.has(one)) };
 }

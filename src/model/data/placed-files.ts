@@ -37,7 +37,7 @@ export type PlacingOutcome = {
   readonly differingCount: number;
 };
 
-/** The entries that a deployment changes in a path whose running revision has no list of its files. */
+/** A path that a deployment changes, and whose running revision has no list. `names`: what a rollback needs. */
 export type UnlistedChange = {
   readonly path: string;
   readonly nodeId: string;

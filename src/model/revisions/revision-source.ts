@@ -40,8 +40,10 @@ export const revisionSource = named(
     packed: texts,
     /** Small files that a single node mounts where they are, each as a compressed archive in base64. */
     copies: mapOf(object({ digest: text, archive: text })),
-    /** Path → digest, for the files under version control in writable paths that a shell on the server mounts. */
+    /** Path → digest, for the small files that a shell on the server mounts where they are. */
     inPlace: optional(texts),
+    /** Those of `inPlace` that lie in writable paths, and are as Git has them. The others there may be data. */
+    unedited: optional(listOf(text)),
     /** The written paths below a copy are mounted into it. */
     sharesWrites: optional(flag),
     /** The mounted paths whose files could not be delivered, so that the nodes have kept older ones. */

@@ -119,6 +119,12 @@ export async function trackedNames(path: string, env: Environment): Promise<Set<
   return new Set((await listWithGit(path, [], env)).flatMap(withParents));
 }
 
+/** The names of the files in a path that Git tracks, and that nobody has edited. */
+export async function uneditedNames(path: string, env: Environment): Promise<string[]> {
+  const edited = new Set(await listWithGit(path, ['--modified'], env));
+  return (await listWithGit(path, [], env)).filter((name) => !edited.has(name));
+}
+
 /** The names of the files in a path that Git ignores. There are none without Git or a repository. */
 export async function ignoredNames(path: string, env: Environment): Promise<Set<string>> {
   return new Set(await listWithGit(path, ['--others', '--ignored', '--exclude-standard'], env));

@@ -98,6 +98,9 @@ test('a writable directory arrives without databases and env files, until the na
   expect((await run('compose send ./www')).stderr).toContain('has to be named by itself');
   expect(await inside('site', files)).toBe('./.env.example ./dist/app.js ./index\nA=1');
   expect(await run(/: flotilla (compose -p site send .*)/.exec(stderr)[1])).toMatchObject({ code: 0 });
+  // For a database server's directory, the advice is a dump, but it can be named too.
+  expect((await run('compose up -d')).stderr).toMatch(/www\/mongo, \.\/www\/mysql\. .*load a dump/);
+  expect(await run('compose send ./www/mongo ./www/mysql')).toMatchObject({ code: 0 });
   expect(await run('compose up -d')).toMatchObject({
     code: 0,
     stderr: expect.not.stringContaining('warning'),

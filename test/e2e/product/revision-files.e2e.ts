@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
@@ -28,7 +29,7 @@ beforeAll(async () => {
 afterAll(async () => {
   server?.close();
   for (const name of ['site', 'wiki']) await world.run(['git', 'rm', name]);
-  for (const name of ['conf', 'wiki', 'site', 'pics', 'big', 'shell', 'seeds'])
+  for (const name of ['conf', 'wiki', 'site', 'pics', 'big', 'shell', 'seeds', 'moved'])
     await world.run(['compose', '-p', name, 'down', '-v', '-t', '0']);
 }, 60_000);
 
@@ -256,4 +257,20 @@ test('on the server, a rollback names the files that differ', async () => {
   for (const line of ['rollback -p shell 1', 'compose -p shell rollback 1'])
     expect(await ok(line), line).toContain('differ from those of this revision: ./app.conf, ./html/a ');
   expect(await inside('shell-app', 'cat /app.conf')).toBe('two');
+}, 120_000);
+
+test('a laptop that follows a shell updates the files from Git, and leaves what containers have written', async () => {
+  const app = idle(['./app:/app:ro', './app/data:/data', './users.json:/users.json']);
+  const files = {
+    'compose.yaml': fileOf('moved', { app }),
+    'app/data/theme': 'one ',
+    'users.json': 'nobody ',
+  };
+  const cwd = world.project(files);
+  for (const args of ['init -q', 'add .']) execFileSync('git', args.split(' '), { cwd });
+  await ok('compose up -d', { cwd });
+  await inside('moved-app', 'echo -n "ann " >/users.json; echo -n upload >/data/upload');
+  await ok('compose up -d --force-recreate', { cwd });
+  await laptopOf(world, 'ann', { ...files, 'app/data/theme': 'two ' }).ok('compose up -d');
+  expect(await inside('moved-app', 'cat /users.json /data/*')).toBe('ann two upload');
 }, 120_000);

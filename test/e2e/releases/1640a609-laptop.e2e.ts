@@ -24,14 +24,18 @@ test('the first change after that command is checked, and can be rolled back', a
   const files = {
     'compose.yaml': JSON.stringify({ name: 'mini', services: { app } }),
     'conf/a': 'one',
+    'conf/b': '',
     'conf/run': '',
   };
   // That command uses the laptop's path on the server, so it has to lie in the world.
   const ann = laptopOf(world, 'ann', files, { seenAt: world.project({ empty: '' }) });
   chmodSync(join(ann.dir, 'conf/run'), 0o755);
   const seen = async () =>
-    (await world.ok(['exec', 'mini-app-1', 'sh', '-c', 'cat /conf/a; test -x /conf/run'])).stdout;
+    (await world.ok(['exec', 'mini-app-1', 'sh', '-c', 'cat /conf/a /conf/b && test -x /conf/run']))
+      .stdout;
   await ann.ok('compose up -d --wait', released);
+  // After this, the node's receipts no longer say which files are under version control.
+  await ann.ok('compose send conf', released);
   ann.write({ 'conf/a': 'bad', 'conf/run': null });
   expect((await ann.run('compose up --atomic')).code).toBe(1);
   expect(await seen()).toBe('one');

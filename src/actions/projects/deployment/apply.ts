@@ -47,9 +47,11 @@ export async function* admit(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, 
   const located = hasComparedPaths ? await locate(context, planned, caller) : planned;
   const hasUnlisted = (located.unlistedChanges ?? []).length > 0;
   if (hasUnlisted)
-    await (
-      await import('../../project-files/unlisted.ts')
-    ).keepFormerFiles(context, located, caller.signal);
+    yield* (await import('../../project-files/unlisted.ts')).keepFormerFiles(
+      context,
+      located,
+      caller.signal,
+    );
   const present = pinned({ ...plan, deployment: located });
   const gate = await currentGateOf(context, caller);
   const deployment = gate === null ? present : yield* gate.admit(present, { isDryRun: false });

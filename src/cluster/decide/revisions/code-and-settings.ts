@@ -100,7 +100,7 @@ function isSameImage({ spec, image }: ServiceVersion, other: ServiceVersion | un
   return isSamePin(image, other.image);
 }
 
-/** The source of a revision of version 0.5 lacks a laptop's files, which its services may have got since. */
+/** Compares a laptop's files, which a revision of version 0.5 has only in its services. */
 function hasSameFills({ refs }: ServiceVersion, other: ServiceVersion | undefined): boolean {
   const keys = filledPathsOf(refs).map((path) => partKey(fillKey(path), 0));
   return keys.every((key) => (other?.refs.configs[key] ?? refs.configs[key]) === refs.configs[key]);
