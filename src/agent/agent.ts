@@ -11,7 +11,7 @@ import type { Net } from '../net/net.ts';
 import type { HostNames } from '../os/node-facts.ts';
 import type { AgentEnd, AssignmentMessage, NodeFacts } from '../wire/session.ts';
 import { Arrivals } from './arrivals.ts';
-import { Fence } from './fence.ts';
+import { Fence, type FenceStop } from './fence.ts';
 import {
   droppedTaskIds,
   type FollowedObjects,
@@ -59,6 +59,7 @@ export type AgentOptions = {
   /** Asks the cluster to copy an image to this node, by ID; null without a cluster. */
   readonly requestImage: ((imageId: string, signal: AbortSignal) => Promise<void>) | null;
   readonly requestContents?: RequestContents;
+  readonly onFenceStop?: (stop: FenceStop) => void;
 };
 
 const confirmRetryMs = 1_000;
@@ -181,11 +182,9 @@ export class Agent {
       reporter: this.#reporter,
     });
     this.#fence = new Fence({
-      clock: options.clock,
-      log,
+      ...options,
       silentMs: () => options.session.silentMs(),
-      isUp: (id) => isUp(engine.containers.get(id) ?? { state: 'exited' }),
-      renewLeases: options.engine.containers.renewLeases,
+      containers: engine.containers,
       onIsolated: () => this.#driveAll(),
     });
   }
@@ -203,6 +202,7 @@ export class Agent {
     agent.#unsubscribe = options.engine.containers.onEvent((event) => {
       const driver = agent.#drivers.ofContainer(event.containerId);
       if (driver === undefined || event.kind === 'stopping') return;
+      if (event.kind === 'started') agent.#fence.renewLeases();
       // The report first: other nodes wait for it, and applying the network blocks this thread for milliseconds.
       driver.kick();
       if (event.kind === 'exited' || event.kind === 'health') agent.#resources.networkChanged();

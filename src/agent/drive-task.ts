@@ -4,6 +4,7 @@ import { decideRestart, freshHistory, restartPolicyOf } from '../cluster/restart
 import { isExempt } from './exemptions.ts';
 import type { AssignedTask } from '../model/assignment.ts';
 import { type ContainerInfo, isUp } from '../model/container.ts';
+import { leaseOf } from '../model/standby/lease.ts';
 import { isClosedFor, type TaskImage, type TaskState, type TaskStatus } from '../model/task-object.ts';
 import { AwaitedPaths, pathMissingCode } from './awaited-paths.ts';
 import { hasOtherLogins, hasOtherPolicy } from './changed-assignment.ts';
@@ -476,6 +477,7 @@ export class TaskDriver {
     const { resources } = this.#parts;
     return taskStatusOf({
       desired: this.#assigned.task.desired,
+      leaseMs: leaseOf(this.#assigned.task),
       container: this.#container(),
       memory: this.#memory(),
       // NOTE: a further attempt is only reported if it succeeds.

@@ -1,22 +1,33 @@
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
+import type { Containers } from '../engine/engine.ts';
 import type { AssignedTask } from '../model/assignment.ts';
+import { isUp } from '../model/container.ts';
 import { soleWriterMs } from '../model/data/data-record.ts';
 import { leaderlessRuleOf, stopsWhenCutOff } from '../model/leaderless-rule.ts';
-import { leaseMs } from '../model/standby/policy.ts';
+import { leaseMsMax, leaseOf, stopAfterMs } from '../model/standby/lease.ts';
+import type { TaskObject } from '../model/task-object.ts';
+
+/** A sole writer was ended, by the agent without a leader, or by its lease without an agent. */
+export type FenceStop = {
+  readonly task: TaskObject;
+  readonly timeMs: number;
+  readonly by: 'agent' | 'lease';
+};
 
 type FenceParts = {
   readonly clock: Clock;
   readonly log: Log;
   /** See `SessionEnd.silentMs`. */
   readonly silentMs: () => number | null;
-  readonly isUp: (containerId: string) => boolean;
-  readonly renewLeases: (containerIds: readonly string[], ms: number) => void;
+  readonly containers: Pick<Containers, 'get' | 'renewLeases'>;
+  readonly onFenceStop?: (stop: FenceStop) => void;
   /** The tasks have to be passed through `apply` again. */
   readonly onIsolated: () => void;
 };
 
 const checkMs = 500;
+const killedExitCode = 137;
 
 /** Whether only a leader may start it after a boot. Its data may have been moved, promoted or restored meanwhile. */
 export function needsLeader(task: AssignedTask['task']): boolean {
@@ -31,10 +42,10 @@ export function needsLeader(task: AssignedTask['task']): boolean {
 export class Fence {
   readonly #parts: FenceParts;
   #heardMs: number;
-  #isIsolated = false;
+  /** The longest time without contact since the last assignment. */
+  #longestSilenceMs = 0;
   #hasHeard = false;
-  /** The sole writers that a standby copy would replace. They also have to end if this daemon does. */
-  #leased: readonly string[] = [];
+  #writers: readonly TaskObject[] = [];
   #cancel: (() => void) | null = null;
 
   constructor(parts: FenceParts) {
@@ -43,24 +54,33 @@ export class Fence {
   }
 
   get isIsolated(): boolean {
-    return this.#isIsolated;
+    return this.#longestSilenceMs >= soleWriterMs.silent;
   }
 
   /** An assignment has arrived. */
   heard(): void {
     this.#heardMs = this.#parts.clock.monotonicMs();
-    this.#isIsolated = false;
+    this.#longestSilenceMs = 0;
     this.#hasHeard = true;
   }
 
   /** A node without such a task needs no timer. */
   watch(tasks: readonly AssignedTask[]): void {
-    this.#leased = tasks.flatMap(({ task }) =>
-      leaderlessRuleOf(task).whenCutOff === 'stops-by-lease' ? [task.containerId] : [],
-    );
-    this.#parts.renewLeases(this.#leased, leaseMs);
+    this.#writers = tasks.map((one) => one.task).filter(stopsWhenCutOff);
+    this.renewLeases();
+    if (!this.#hasHeard) this.#noteKilled();
     if (tasks.every(({ task }) => leaderlessRuleOf(task).whenCutOff === 'continues')) this.close();
     else if (this.#cancel === null) this.#checkLater();
+  }
+
+  /** Leases count from the last contact. A new daemon doesn't know when that was, so it extends none by itself. */
+  renewLeases(): void {
+    const silentMs = this.#parts.clock.monotonicMs() - this.#heardMs;
+    const leases = this.#leased().map((task) => {
+      const ms = (leaseOf(task) ?? leaseMsMax) - silentMs;
+      return [task.containerId, { ms, keepsEarlierEnd: !this.#hasHeard }] as const;
+    });
+    this.#parts.containers.renewLeases(new Map(leases));
   }
 
   /** The task as this node has to run it. */
@@ -69,13 +89,12 @@ export class Fence {
     const { whenCutOff, start } = leaderlessRuleOf(task);
     if (whenCutOff === 'continues' && start !== 'after-leader') return assigned;
     // The daemon may have stopped it before it was restarted.
-    const awaitsLeader =
-      start === 'after-leader' && !this.#hasHeard && !this.#parts.isUp(task.containerId);
+    const awaitsLeader = start === 'after-leader' && !this.#hasHeard && !this.#isUp(task);
     const held = { ...task, desired: task.desired === 'running' ? 'prepared' : task.desired } as const;
-    if (stopsWhenCutOff(task) && (this.#isIsolated || awaitsLeader))
+    if (stopsWhenCutOff(task) && (this.#longestSilenceMs >= stopAfterMs(task) || awaitsLeader))
       return { ...assigned, task: { ...held, stopGraceMs: soleWriterMs.grace } };
     if (awaitsLeader && task.desired === 'running') return { ...assigned, task: held };
-    if (this.#isIsolated && whenCutOff === 'resumes' && task.desired === 'prepared')
+    if (this.isIsolated && whenCutOff === 'resumes' && task.desired === 'prepared')
       return { ...assigned, isInRotation: true, task: { ...task, desired: 'running' } };
     return assigned;
   }
@@ -90,17 +109,41 @@ export class Fence {
   }
 
   #check(): void {
-    const { clock, log, silentMs, onIsolated } = this.#parts;
+    const { clock, log, silentMs, onIsolated, onFenceStop } = this.#parts;
     this.#checkLater();
-    this.#parts.renewLeases(this.#leased, leaseMs);
     const nowMs = clock.monotonicMs();
     this.#heardMs = Math.max(this.#heardMs, nowMs - (silentMs() ?? 0));
-    if (this.#isIsolated || nowMs - this.#heardMs < soleWriterMs.silent) return;
-    this.#isIsolated = true;
+    this.renewLeases();
+    const beforeMs = this.#longestSilenceMs;
+    this.#longestSilenceMs = Math.max(beforeMs, nowMs - this.#heardMs);
+    const hasJustPassed = (ms: number): boolean => beforeMs < ms && ms <= this.#longestSilenceMs;
+    const due = this.#writers.filter((task) => hasJustPassed(stopAfterMs(task)));
+    if (due.length === 0 && !hasJustPassed(soleWriterMs.silent)) return;
+    const stopped = due.filter((task) => this.#isUp(task));
     log.warn('agent.isolated', {
-      message:
-        'no contact with the leader: stopping the writers of shared storage, and ending the pauses of backups',
+      message: 'no contact with the leader',
+      stopping: stopped.map((task) => task.containerName).join(' '),
     });
+    for (const task of stopped) onFenceStop?.({ task, timeMs: clock.nowMs(), by: 'agent' });
     onIsolated();
+  }
+
+  /** Reports the containers that their lease has killed while no daemon ran. */
+  #noteKilled(): void {
+    for (const task of this.#leased()) {
+      const { exitCode, oomKilled, finishedMs } = this.#parts.containers.get(task.containerId) ?? {};
+      const isKilled = !this.#isUp(task) && exitCode === killedExitCode && oomKilled !== true;
+      if (isKilled && task.desired === 'running' && finishedMs != null)
+        this.#parts.onFenceStop?.({ task, timeMs: finishedMs, by: 'lease' });
+    }
+  }
+
+  /** The sole writers that a standby copy would replace. They also have to end if this daemon does. */
+  #leased(): TaskObject[] {
+    return this.#writers.filter((task) => leaderlessRuleOf(task).whenCutOff === 'stops-by-lease');
+  }
+
+  #isUp({ containerId }: TaskObject): boolean {
+    return isUp(this.#parts.containers.get(containerId) ?? { state: 'exited' });
   }
 }

@@ -6,6 +6,7 @@ import type { TaskMemory } from './step.ts';
 
 export type TaskFacts = {
   readonly desired: TaskDesired;
+  readonly leaseMs?: number | null;
   readonly container: ContainerInfo | null;
   readonly memory: TaskMemory;
   /** The state that an operation in progress stands for. */
@@ -47,6 +48,7 @@ export function taskStatusOf(facts: TaskFacts): TaskStatus {
     ...(memory.lastFailure === undefined ? {} : { lastFailure: memory.lastFailure }),
     ...(container?.oomKilledMs === undefined ? {} : { oomKilledMs: container.oomKilledMs }),
     ...(facts.isWarmingUp ? { isWarmingUp: true } : {}),
+    ...(facts.leaseMs == null ? {} : { leaseMs: facts.leaseMs }),
     ...(facts.closedPort == null ? {} : { closedPort: facts.closedPort }),
   };
 }

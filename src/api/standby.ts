@@ -34,7 +34,7 @@ export const planPromotion = operation({
   summary:
     'Describe the standby copy that a promotion would use. Fails if the volume could not be promoted',
   parameters: { name: text },
-  /** `warning`: the former containers may keep running. */
+  /** `warning`: the former containers may keep running, or the copy has already taken over. */
   response: message(object({ standby: standbyStatusShape, nowMs: number, warning: optional(text) })),
 });
 

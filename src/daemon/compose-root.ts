@@ -1,6 +1,7 @@
 import { allActions } from '../actions/all-actions.ts';
 import { createDispatch } from '../actions/dispatch.ts';
 import { dutiesOf } from '../actions/duties.ts';
+import { entryOfFenceStop } from '../actions/history/fence-stops.ts';
 import { Agent } from '../agent/agent.ts';
 import { provideImage } from '../api/membership.ts';
 import type { AppError } from '../base/app-error.ts';
@@ -170,6 +171,7 @@ export async function startDaemon(options: DaemonOptions): Promise<Daemon> {
     hostNames: readHostNames,
     dataDir: `${config.rootDir}/agent`,
     runDir: `${config.runDir}/agent`,
+    onFenceStop: (stop): void => void parts.history.add([entryOfFenceStop(stop, facts.hostname)]),
     requestContents: async (project, digests): Promise<void> => {
       const { signal } = new AbortController();
       await dispatch.context.leader().call(provideFileContents, { project, body: { digests } }, signal);

@@ -1,5 +1,6 @@
 import type { Controller } from '../os/isolation/cgroup-controllers.ts';
 import type { Rootless } from '../os/rootless/user-namespace.ts';
+import type { Lease } from '../os/standby/watchdog.ts';
 import type { Pause } from '../os/standby/freeze.ts';
 import type { FileChange } from './snapshot/changes.ts';
 import type { OverlayDirs } from './snapshot/overlay.ts';
@@ -247,10 +248,10 @@ export type Containers = {
     work: (signal: AbortSignal) => Promise<void>,
   ) => Promise<Pause>;
   /**
-   * A separate process kills these containers unless the next call comes within `ms`, so that they end even if this
+   * A separate process kills these containers when their leases end, so that they end even if this
    * process has died or hangs. Containers that a call no longer names keep running.
    */
-  readonly renewLeases: (ids: readonly string[], ms: number) => void;
+  readonly renewLeases: (byId: ReadonlyMap<string, Lease>) => void;
   /** Fails with ENGINE_CONTAINER_RUNNING unless `force`. `volumes` also removes anonymous volumes. */
   readonly remove: (
     id: string,

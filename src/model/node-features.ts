@@ -28,6 +28,29 @@ export const features = {
     needs: 'managers',
     until: 'An older leader only has `compose rollback`, and deploys what the command has sent.',
   },
+  failoverTimes: {
+    since: '0.6',
+    name: '`failover_after` in `x-standby`',
+    page: 'standby.md#fail-over-automatically',
+    needs: 'all',
+    until:
+      'A copy takes over after five minutes at the earliest, and its containers stop after 10 s without a leader. ' +
+      'An older leader refuses a new deployment with the key.',
+  },
+  pathFailoverTimes: {
+    since: '0.6',
+    name: '`failover_after` for a path',
+    page: 'standby.md#fail-over-automatically',
+    needs: 'managers',
+    until: 'It is refused, because an older leader would delete the copy.',
+  },
+  jointCopies: {
+    since: '0.6',
+    name: "copying all of an application's volumes at one moment",
+    page: 'standby.md#several-volumes',
+    needs: 'managers',
+    until: 'Volumes are only copied and promoted together if one service mounts them.',
+  },
   members: {
     since: '0.6',
     name: 'updating replicas with their own data in turn, and `volume rm --renew`',

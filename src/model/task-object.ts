@@ -80,6 +80,8 @@ export type TaskStatus = {
   readonly areVolumesEmpty?: boolean;
   /** It is new, has exited without a change to its data, and stays down for at least `untouchedHoldMs`. */
   readonly isDataUntouched?: boolean;
+  /** The `leaseMs` of its task that the node follows. */
+  readonly leaseMs?: number;
   /** The last failure of a `pre_stop` hook. Only in reports: the manager stores it as a record. */
   readonly stopFailure?: { readonly timeMs: number; readonly message: string };
   /**
@@ -268,6 +270,8 @@ export type TaskObject = ObjectBase<'task'> & {
   readonly isSoleWriter?: boolean;
   /** A standby copy may have taken over: after a reboot, its node only starts it when it has heard the leader. */
   readonly awaitsLeader?: boolean;
+  /** With both flags: it is killed this long after its node's last contact. Read it through standby/lease.ts. */
+  readonly leaseMs?: number | null;
   /** Its data could be restored on another node, so its own node doesn't start it without a leader. */
   readonly hasBackup?: boolean;
   /** It is only stopped for a backup or a restore: its node starts it when it loses contact with the leader. */

@@ -13,13 +13,25 @@ function setUp(isUp: boolean) {
   const other = assignmentOf(world.view, 'node1').tasks[0] ?? expect.unreachable();
   const writer = { ...other, task: { ...other.task, isSoleWriter: true } };
   const time = new Time(1);
-  const state = { silentMs: 0, isolatedMs: [] as number[], leases: [] as string[][] };
+  const state = {
+    silentMs: 0,
+    isolatedMs: [] as number[],
+    leases: [] as string[][],
+    lastLease: null,
+    stops: [],
+  };
   const fence = new Fence({
     clock: new Process(time).clock,
     log: silentLog,
     silentMs: () => state.silentMs,
-    isUp: () => isUp,
-    renewLeases: (ids) => void state.leases.push([...ids]),
+    containers: {
+      get: () => (isUp ? { state: 'running' } : { state: 'exited', exitCode: 137, finishedMs: 7 }),
+      renewLeases: (byId) => {
+        state.leases.push([...byId.keys()]);
+        state.lastLease = byId.get(other.task.containerId);
+      },
+    },
+    onFenceStop: ({ by }) => void state.stops.push(by),
     onIsolated: () => void state.isolatedMs.push(time.nowMs),
   });
   fence.watch([writer, other]);
@@ -82,4 +94,34 @@ test('only a sole writer with a standby copy gets a lease, which is renewed', as
   fence.watch([{ ...other, task: { ...other.task, isSoleWriter: true, awaitsLeader: true } }]);
   await time.pass(2_000);
   expect(state.leases.slice(0, 3)).toEqual(Array.from({ length: 3 }, () => [other.task.containerId]));
+});
+
+const leased = (one) => ({
+  ...one,
+  task: { ...one.task, isSoleWriter: true, awaitsLeader: true, leaseMs: 45_000 },
+});
+
+test('a writer with a lease outlasts a slow election, and its lease counts from the last contact', async () => {
+  const { fence, time, state, other } = setUp(true);
+  const desired = () => fence.apply(leased(other)).task.desired;
+  fence.heard();
+  fence.watch([leased(other)]);
+  await time.pass(5_000);
+  state.silentMs = Infinity;
+  await time.pass(29_000);
+  expect([desired(), state.stops, state.lastLease]).toEqual([
+    'running',
+    [],
+    { ms: 16_000, keepsEarlierEnd: false },
+  ]);
+  await time.pass(5_000);
+  expect([desired(), state.stops]).toEqual(['prepared', ['agent']]);
+});
+
+test('a new daemon extends no lease, and reports a container that its lease has killed', () => {
+  for (const isUp of [true, false]) {
+    const { fence, state, other } = setUp(isUp);
+    fence.watch([leased(other)]);
+    expect([state.lastLease.keepsEarlierEnd, state.stops]).toEqual([true, isUp ? [] : ['lease']]);
+  }
 });

@@ -15,6 +15,7 @@ import {
   type PreparedDeployment,
 } from '../../src/model/deployment.ts';
 import type { Change, Outcome, StoreEvent } from '../../src/model/transaction.ts';
+import { leaseOf } from '../../src/model/standby/lease.ts';
 import type { TaskDesired, TaskObject, TaskStatus } from '../../src/model/task-object.ts';
 import type { Service } from '../../src/model/project.ts';
 import { decidePlaced } from '../../src/cluster/decide/locations/placed-files.ts';
@@ -443,6 +444,7 @@ export class SimNode {
       finishedMs: null,
       oomKilled: false,
       restarts: 0,
+      ...(leaseOf(task) !== null && { leaseMs: leaseOf(task) }),
       restartCountDone: body?.restartDone ?? task.restartCount,
       error,
       image: { id: 'sha256:1', hasVolumes: behaviour.hasVolumes === true, hasHealthcheck: false },

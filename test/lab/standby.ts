@@ -1,11 +1,13 @@
 import { strict as assert } from 'node:assert';
-import { failoverDelayMs } from '../../src/model/standby/policy.ts';
+import { rebootMsMax } from '../../src/model/standby/policy.ts';
 import { eventually } from '../e2e/product/world.ts';
 import { print } from './demo-print.ts';
+import { type Lab, openLab } from './lab.ts';
 import { StandbyLab, steps } from './standby-lab.ts';
+import { night } from './standby-night.ts';
 
 // `make lab-standby`: cuts the power of either node at each step of a standby copy, and then lets `failover: auto`
-// take over from a node that is cut off.
+// take over from a node that is cut off. The case `night` has three managers, and the guide's settings.
 // In: a registry on this host's loopback; the names of cases, or nothing for all.
 async function failOver(own: StandbyLab): Promise<void> {
   const { lab, source, standby } = own;
@@ -21,9 +23,9 @@ async function failOver(own: StandbyLab): Promise<void> {
   await eventually(
     () => running(standby),
     (count) => count === 2,
-    failoverDelayMs + 120_000,
+    rebootMsMax + 120_000,
   );
-  assert(Date.now() - beganMs > failoverDelayMs - 5_000, 'the copy has taken over too early');
+  assert(Date.now() - beganMs > rebootMsMax - 5_000, 'the copy has taken over too early');
   await own.checkTakeOver(counts);
   lab.heal();
   await own.checkReturn();
@@ -36,19 +38,30 @@ for (const step of steps)
 cases.set('auto', failOver);
 
 const [mirror = '', only = ''] = process.argv.slice(2);
-const chosen = only === '' ? [...cases.keys()] : only.split(',');
-const unknown = chosen.find((name) => !cases.has(name));
-if (unknown !== undefined)
-  throw new Error(`there is no case ${unknown}: ${[...cases.keys()].join(', ')}`);
-const own = await StandbyLab.open(mirror === '' ? null : mirror);
-process.once('SIGINT', () => void own.lab.close().then(() => process.exit(130)));
-try {
-  for (const name of chosen) {
-    await cases.get(name)?.(own);
-    print(`ok ${name}`);
-  }
-  print(`${chosen.length} passed, 0 failed`);
-} finally {
-  await own.lab.close();
+const names = [...cases.keys(), 'night'];
+const chosen = only === '' ? names : only.split(',');
+const unknown = chosen.find((name) => !names.includes(name));
+if (unknown !== undefined) throw new Error(`there is no case ${unknown}: ${names.join(', ')}`);
+
+async function playIn(lab: Lab, play: () => Promise<void>): Promise<void> {
+  const interrupt = () => void lab.close().then(() => process.exit(130));
+  process.once('SIGINT', interrupt);
+  await play().finally(() => lab.close());
+  process.off('SIGINT', interrupt);
 }
+
+if (chosen.some((name) => cases.has(name))) {
+  const own = await StandbyLab.open(mirror || null);
+  await playIn(own.lab, async () => {
+    for (const name of chosen.filter((one) => cases.has(one))) {
+      await cases.get(name)?.(own);
+      print(`ok ${name}`);
+    }
+  });
+}
+if (chosen.includes('night')) {
+  const lab = await openLab({ nodes: 3, mirror: mirror || null });
+  await playIn(lab, () => night(lab));
+}
+print(`${chosen.length} passed, 0 failed`);
 process.exit(0);

@@ -45,7 +45,7 @@ export function shop(standby: object | null, db = {}, more = {}) {
 /** A leader on node1, whose nodes only note what they are asked for. `db` runs on node2. */
 export async function setUp(
   standby: object = {},
-  { db = {}, versions = ['0.3.0', '0.3.0', '0.3.0'] } = {},
+  { db = {}, versions = ['0.3.0', '0.3.0', '0.3.0'], given = shop(standby, db), failing = '' } = {},
 ) {
   const world = new World({ daemonVersion: versions[0], hostname: 'node1' });
   world.nowMs = clock.nowMs() - 5000;
@@ -57,7 +57,7 @@ export async function setUp(
       ),
     );
   if (versions.length > 1) others('pause');
-  const { diagnostics } = world.up(shop(standby, db));
+  const { diagnostics } = world.up(given);
   world.settle();
   others('active');
   const store = memoryStore({ nowMs: clock.nowMs, view: world.view });
@@ -89,13 +89,18 @@ export async function setUp(
     bytes: 100,
     fileCount: 10,
     isSilent: false,
-    failing: '',
+    failing,
+    /** A round with more volumes than this needs too long a pause. */
+    volumesMax: Infinity,
+    emptied: '',
     snapshot: Promise.resolve(),
   };
   const steps = {
     copy: async ({ generation, fromNodeId, toNodeId, names, beforeSending }) => {
       const volumes = names.map((name) => ({ name, labels: {}, createdMs: nodes.createdMs }));
       await nodes.snapshot;
+      if (names.length > nodes.volumesMax)
+        throw new AppError({ code: 'ENGINE_PAUSE_EXCEEDED', message: 'too long' });
       await beforeSending(volumes);
       nodes.calls.push(`copy ${fromNodeId} ${toNodeId}`);
       if (nodes.failing.includes(toNodeId))
@@ -107,7 +112,10 @@ export async function setUp(
       return {
         volumes: names.map((name) => ({ name, labels: {}, createdMs: nodes.createdMs })),
         sizes: Object.fromEntries(
-          names.map((name) => [name, { sizeBytes: nodes.bytes, fileCount: nodes.fileCount }]),
+          names.map((name) => [
+            name,
+            { sizeBytes: name === nodes.emptied ? 0 : nodes.bytes, fileCount: nodes.fileCount },
+          ]),
         ),
       };
     },

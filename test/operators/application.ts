@@ -18,6 +18,7 @@ export type Service = {
   readonly isLatest: boolean;
   /** Steps change these two. `hasDump`: `compose backup` saves a dump of its volume. */
   failover?: 'auto';
+  failoverAfter?: string | undefined;
   hasDump?: boolean;
   replicas: number;
   version: number;
@@ -86,7 +87,9 @@ export class Application {
         named.map((one) => [
           `${one.name}${one.path}`,
           {
-            ...(one.hasStandby && { 'x-standby': { every: '10s', failover: one.failover } }),
+            ...(one.hasStandby && {
+              'x-standby': { every: '10s', failover: one.failover, failover_after: one.failoverAfter },
+            }),
             ...(one.hasDump === true && { 'x-backup': { dump: 'dump', load: 'load' } }),
           },
         ]),

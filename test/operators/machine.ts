@@ -141,7 +141,7 @@ export class Machine {
         },
         remove: slow(containers.remove, [5, 30]),
         exec: fakeExec(this, this.#world),
-        renewLeases: (ids, ms) => this.#renewLeases(ids, ms),
+        renewLeases: (byId) => this.#renewLeases(byId),
         onEvent: (listener) => containers.onEvent((event) => process.handle(() => listener(event))),
       },
     };
@@ -164,20 +164,22 @@ export class Machine {
     void removeTree(`/${this.name}/run`);
   }
 
-  #renewLeases(ids: readonly string[], ms: number): void {
+  #renewLeases(byId: ReadonlyMap<string, { ms: number; keepsEarlierEnd: boolean }>): void {
     const { scheduler, nowMs } = this.#world;
     const watch = (id: string): void => {
       const dueMs = this.#leases.get(id);
       if (dueMs === undefined) return;
-      if (dueMs > this.#world.nowMs) return void scheduler.at(dueMs, () => watch(id));
+      if (dueMs > this.#world.nowMs)
+        return void scheduler.at(this.#world.nowMs + 2_000, () => watch(id));
       this.#leases.delete(id);
       if (this.engine.containers.get(id) !== null) this.engine.exit(id, 137);
     };
-    for (const id of this.#leases.keys()) if (!ids.includes(id)) this.#leases.delete(id);
-    for (const id of ids) {
-      const isNew = !this.#leases.has(id);
-      this.#leases.set(id, nowMs + ms);
-      if (isNew) watch(id);
+    for (const id of this.#leases.keys()) if (!byId.has(id)) this.#leases.delete(id);
+    for (const [id, { ms, keepsEarlierEnd }] of byId) {
+      if (!['running', 'paused', 'stopping'].includes(this.engine.containers.get(id)?.state)) continue;
+      const formerMs = this.#leases.get(id) ?? Infinity;
+      this.#leases.set(id, Math.min(nowMs + ms, keepsEarlierEnd ? formerMs : Infinity));
+      if (formerMs === Infinity) scheduler.at(nowMs + 2_000, () => watch(id));
     }
   }
 

@@ -1,9 +1,10 @@
 import { copyOf, standbyNamed } from '../../src/cluster/decide/standby/groups.ts';
-import { failoverDelayMs, leaseMs } from '../../src/model/standby/policy.ts';
+import { leaseMsMax } from '../../src/model/standby/lease.ts';
+import { rebootMsMax } from '../../src/model/standby/policy.ts';
 import { bootCutOff, cutOff, reboot, restartDaemon, stall, turnOn, untilBack } from './faults.ts';
 import { containersOf, expectRunning, interrupted, isSound } from './interruptions.ts';
 import type { Machine } from './machine.ts';
-import { deploy, type Operator } from './operator.ts';
+import { deploy, flotilla, type Operator } from './operator.ts';
 import { readyMs } from './oracle.ts';
 import { chooseVolume, contentOf, includesAll, machineWith } from './volume-backups.ts';
 import { pick } from './world.ts';
@@ -28,8 +29,9 @@ export async function promote(operator: Operator): Promise<void> {
   const takeBack = oracle.giveUp(({ into }) => into.source === name);
   let isSwitchedOff = false;
   let shownMs = Infinity;
+  let wasPromoted = false;
   const outcome = await interrupted(operator, [target.service], `volume promote --yes ${name}`, {
-    waitsMs: target.service.failover === 'auto' ? leaseMs : 0,
+    waitsMs: target.service.failover === 'auto' ? leaseMsMax : 0,
     onLine: (line) => {
       if (line.includes('Make sure that it is switched off') && !isSwitchedOff) {
         world.count('warnings of a second writer');
@@ -37,6 +39,7 @@ export async function promote(operator: Operator): Promise<void> {
         lose(operator, from, 'power');
       }
       shownMs = Math.min(shownMs, Date.parse(/ old \((\S+)\)/.exec(line)?.[1] ?? '') || Infinity);
+      wasPromoted ||= line.includes('Already promoted');
       // Such a copy promises nothing about the present files.
       if (line.includes('files from before that restore')) shownMs = 0;
     },
@@ -52,7 +55,7 @@ export async function promote(operator: Operator): Promise<void> {
   if (isPromoted) oracle.forget(({ into }) => into.source === name);
   world.count(isPromoted ? 'promotions' : 'promotions that changed nothing');
   const promised = before.filter((one) => !isPromoted || one.modifiedMs < shownMs);
-  if ((outcome === 'ok' && !isPromoted) || !includesAll(after, promised))
+  if ((outcome === 'ok' && !isPromoted && !wasPromoted) || !includesAll(after, promised))
     world.fail(
       'standby',
       `the promotion ends as ${outcome}, and ${name} lacks files from before its copy`,
@@ -68,7 +71,9 @@ export async function failOver(operator: Operator): Promise<void> {
   if (target?.service.hasStandby !== true) return;
   const { name, service } = target;
   service.failover = 'auto';
-  world.note(`the file gives ${name} failover: auto`);
+  const delayMs = pick(random, [60_000, 60_000, 90_000, rebootMsMax]);
+  service.failoverAfter = delayMs === rebootMsMax ? undefined : `${delayMs / 1000}s`;
+  world.note(`the file gives ${name} failover: auto, after ${delayMs / 1000} s`);
   await deploy(operator);
   await untilBack(operator, readyMs + 7_000);
   const [from, view] = [machineWith(operator, name), cluster.store.log.view()];
@@ -91,16 +96,20 @@ export async function failOver(operator: Operator): Promise<void> {
   const isPromoted = (): boolean => machineWith(operator, name) !== from;
   const writes = (): boolean => containersOf(operator, service).some((one) => one.machine === from);
   // The delay begins with the last heartbeat.
-  await world.pass(failoverDelayMs - 1_500, isPromoted);
+  await world.pass(delayMs - 1_500, isPromoted);
   if (isPromoted()) world.fail('fence', `the copy of ${name} has taken over too early`);
   await pick(random, [null, null, reboot, restartDaemon, stall])?.(operator);
   // A new leader counts again.
-  await world.pass(failoverDelayMs + 60_000, isPromoted);
+  await world.pass(delayMs + 60_000, isPromoted);
   world.count('failovers');
   if (!isPromoted()) world.fail('standby', `the copy of ${name} does not take over`);
   if (writes())
     world.fail('fence', `the copy of ${name} has taken over while ${from.name} still writes`);
   await expectRunning(operator, service, 'the failover');
+  // The operator follows the alarm's advice too late.
+  const holder = machineWith(operator, name);
+  await flotilla(operator, `volume promote --yes ${name}`);
+  if (machineWith(operator, name) !== holder) world.fail('standby', `${name} was promoted twice`);
   await bringBack(operator, from, loss);
   await world.pass(10_000, writes);
   if (writes()) world.fail('fence', `${from.name} starts its former container again`);
@@ -122,7 +131,7 @@ export function lose(operator: Operator, machine: Machine, loss: Loss): void {
   operator.world.note(`${machine.name} loses its ${loss}`);
   if (loss === 'daemon') machine.process.kill({ hasPower: true });
   else if (loss === 'power') machine.cutPower();
-  else cutOff(operator, machine, 3 * failoverDelayMs);
+  else cutOff(operator, machine, 3 * rebootMsMax);
 }
 
 export async function bringBack(operator: Operator, machine: Machine, loss: Loss): Promise<void> {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { failoverDelayMs, leaseMs } from '../../src/model/standby/policy.ts';
+import { leaseMsMax } from '../../src/model/standby/lease.ts';
+import { rebootMsMax } from '../../src/model/standby/policy.ts';
 import { flotilla } from './operator.ts';
 import { bringBack, lose } from './standbys.ts';
 import { machineWith } from './volume-backups.ts';
@@ -50,6 +51,51 @@ export const writerCases = wikiCases({
     await world.pass(30_000);
     assert.equal(machineWith(operator, 'wiki_db'), machine);
   },
+  ...Object.fromEntries(
+    (['daemon', 'network'] as const).map((loss) => [
+      `a shorter delay that a node without its ${loss} has missed makes no second writer`,
+      async ({ operator, world, up }) => {
+        const standby = (delay: string) => ({
+          db: { 'x-standby': { failover: 'auto', failover_after: delay } },
+        });
+        await up(services, standby('5m'));
+        await world.pass(15_000);
+        const machine = machineWith(operator, 'wiki_db');
+        lose(operator, machine, loss);
+        await up(services, standby('1m'), { expected: /./ });
+        operator.oracle.giveUp(() => true);
+        await world.pass(140_000, () => machineWith(operator, 'wiki_db') !== machine);
+        assert.notEqual(machineWith(operator, 'wiki_db'), machine);
+        await world.pass(15_000);
+        await bringBack(operator, machine, loss);
+      },
+    ]),
+  ),
+  'a script that promotes two volumes in turn promotes once': async ({
+    operator,
+    world,
+    up,
+    run,
+    write,
+    has,
+  }) => {
+    const files = { ...services.db, volumes: ['files:/db'] };
+    const standby = { 'x-standby': { every: '5s' } };
+    await up({ ...services, files }, { db: standby, files: standby });
+    const machine = machineWith(operator, 'wiki_db');
+    if (machineWith(operator, 'wiki_files') !== machine)
+      await run(`volume move wiki_files ${machine.name}`);
+    await write('wiki_files', 'one');
+    await world.pass(20_000);
+    lose(operator, machine, 'power');
+    await world.pass(10_000);
+    await run(promotion, /^ok[^]*promoted with it: wiki_files/);
+    await bringBack(operator, machine, 'power');
+    await world.pass(60_000);
+    await write('wiki_files', 'two');
+    await run('volume promote --yes wiki_files', /^ok[^]*has already taken over/);
+    await has('wiki_files', 'one', 'two');
+  },
   'a drain names the standby copies of its node': async ({ world, up, run }) => {
     await up(services, { db: { 'x-standby': { every: '1h' } } });
     await world.pass(15_000);
@@ -75,7 +121,7 @@ export const writerCases = wikiCases({
     await world.pass(15_000);
     lose(operator, other, 'power');
     operator.oracle.giveUp(() => true);
-    await world.pass(failoverDelayMs + 60_000, () => holder() !== undefined);
+    await world.pass(rebootMsMax + 60_000, () => holder() !== undefined);
     assert.ok(holder()?.binds.has(path));
     await bringBack(operator, other, 'power');
     await world.pass(60_000);
@@ -100,8 +146,8 @@ export const writerCases = wikiCases({
     const onLine = (line: string): void => {
       if (line.includes('Promoted')) promotedMs = world.nowMs;
     };
-    assert.equal(await flotilla(operator, promotion, { waitsMs: leaseMs, onLine }), 'ok');
-    assert.ok(promotedMs >= lostMs + leaseMs);
+    assert.equal(await flotilla(operator, promotion, { waitsMs: leaseMsMax, onLine }), 'ok');
+    assert.ok(promotedMs >= lostMs + leaseMsMax);
     await bringBack(operator, machine, 'daemon');
   },
 });

@@ -11,10 +11,10 @@ const load = (volume: string, service = '') =>
   );
 
 test.for([
-  ['{}', { everyMs: 60_000, pauseMsMax: 2_000, failover: 'manual' }],
+  ['{}', { everyMs: 60_000, pauseMsMax: 2_000, failover: 'manual', failoverAfterMs: 300_000 }],
   [
-    '{every: "${EVERY:-1m30s}", max_pause: 0.5s, failover: auto}',
-    { everyMs: 90_000, pauseMsMax: 500, failover: 'auto' },
+    '{every: "${EVERY:-1m30s}", max_pause: 0.5s, failover: auto, failover_after: 90s}',
+    { everyMs: 90_000, pauseMsMax: 500, failover: 'auto', failoverAfterMs: 90_000 },
   ],
 ] as const)('x-standby: %s', ([given, policy]) => {
   const label = labelOf(load(`x-standby: ${given}`).project.volumes.data);
@@ -28,6 +28,8 @@ test.for<[string, RegExp]>([
   ['x-standby: {every: 1s}', /from 5s to 24h/],
   ['x-standby: {max_pause: 2m}', /from 100ms to 1m/],
   ['x-standby: {failover: automatic}', /manual or auto/],
+  ['x-standby: {failover: auto, failover_after: 59s}', /from 1m to 24h/],
+  ['x-standby: {failover_after: 1m}', /needs `failover: auto`/],
   ['x-standby: {}, external: true', /external volume/],
   ['x-standby: {}, driver_opts: {type: tmpfs, device: tmpfs}', /driver_opts/],
   ['x-stand-by: {}', /has no effect here/],
@@ -39,4 +41,12 @@ test.for<[string, RegExp]>([
 
 test('x-standby in a service has no effect, and says so', () => {
   expect(load('', 'x-standby: {}').diagnostics).toMatchObject([{ severity: 'warning' }]);
+});
+
+test('the label has only keys that version 0.5 reads or skips', () => {
+  const label = (given) => labelOf(load(`x-standby: ${given}`).project.volumes.data);
+  expect(label('{failover: auto}')).toBe('every=1m,max_pause=2s,failover=auto');
+  expect(label('{failover: auto, failover_after: 1m}')).toBe(
+    'every=1m,max_pause=2s,failover=auto,x-failover_after=1m',
+  );
 });

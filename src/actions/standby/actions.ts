@@ -19,8 +19,15 @@ export const standbyActions: readonly Action[] = [
     Promise.resolve(queries.standbys(clock.nowMs())),
   ),
   managerAction(planPromotion, async (context, { name }) => {
-    const promotion = (await context.schedules.standbys()).plan(name);
-    const standby = standbyStatusOf(context, name);
+    const standbys = await context.schedules.standbys();
+    const [standby, earlier] = [standbyStatusOf(context, name), standbys.earlierPromotion(name)];
+    if (standby !== null && earlier !== null)
+      return {
+        standby: { ...standby, node: standby.from, timeMs: earlier.copiedMs },
+        nowMs: context.clock.nowMs(),
+        warning: 'That copy has already taken over, so nothing changes.',
+      };
+    const promotion = standbys.plan(name);
     assert(standby !== null, 'a volume that can be promoted has a copy');
     const warning = await (await import('./promote.ts')).secondWriterWarning(context, promotion);
     return { standby, nowMs: context.clock.nowMs(), ...(warning !== undefined && { warning }) };

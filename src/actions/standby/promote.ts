@@ -50,6 +50,13 @@ export async function promote(
 ): Promise<void> {
   const { context } = command;
   const standbys = await context.schedules.standbys();
+  if (!isAuto && (await standbys.takeEarlierPromotion(name)) !== null)
+    return command.report({
+      kind: 'progress',
+      id: `Volume ${name}`,
+      status: 'done',
+      text: 'Already promoted',
+    });
   const { revision, tasks } = await standbys.promoting(name, async (promotion, store) => {
     const promoting = { ...command, promotion, store, isAuto };
     const { group, copy } = promotion;

@@ -16,6 +16,7 @@ import { placeGlobals } from './global.ts';
 import { noteWaiting } from './relocate.ts';
 import { schedule, scheduleInSteps } from './schedule/schedule.ts';
 import { stableText } from './stable-text.ts';
+import { projectsOfChangedCopy } from './standby/fencing.ts';
 import { useOf } from '../state/node-use.ts';
 import { allOf, get, type View } from '../state/view.ts';
 import { stepRelease } from './releases/step-release.ts';
@@ -146,6 +147,7 @@ export function concernedProjects(view: View, events: readonly StoreEvent[]): Se
   for (const event of events) {
     const { object } = event;
     if (object.kind === 'record' && isRestoredWhileStopped(view, object.key)) names.add(object.key);
+    for (const name of projectsOfChangedCopy(view, event)) names.add(name);
     if (object.kind === 'record' || isOnlyDataRecorded(event)) continue;
     if (object.kind === 'project') names.add(object.name);
     else if (object.kind === 'node' || object.kind === 'cluster' || object.projectName === null)

@@ -52,7 +52,7 @@ export function* failovers({ view }: Facts): Iterable<Finding> {
       key: name,
       projectName: volumeNamed(view, original)?.projectName ?? undefined,
       sinceMs: createdMs,
-      fix: advice`volume ${name} on ${from} has these writes; once you no longer need them: \`${removal}\``,
+      fix: advice`volume ${name} on ${from} has these writes (docs/standby.md shows how to read them); once you no longer need them: \`${removal}\``,
     };
   }
   for (const { volume, record } of standbysOf(view)) {

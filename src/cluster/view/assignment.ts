@@ -126,6 +126,7 @@ function isSameDesired(a: TaskObject, b: TaskObject): boolean {
       a.removeVolumes === b.removeVolumes &&
       a.isSoleWriter === b.isSoleWriter &&
       a.awaitsLeader === b.awaitsLeader &&
+      a.leaseMs === b.leaseMs &&
       a.hasBackup === b.hasBackup &&
       a.resumesAlone === b.resumesAlone &&
       a.attachments === b.attachments &&

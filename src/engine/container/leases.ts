@@ -10,18 +10,16 @@ export function leasesOf(
   entries: ReadonlyMap<string, ManagedContainer>,
 ): Containers['renewLeases'] {
   let leased: readonly string[] = [...entries.keys()].filter((id) => pathExistsSync(layout.lease(id)));
-  return (ids, ms) => {
-    for (const id of leased) if (!ids.includes(id)) removeTreeSync(layout.lease(id));
-    leased = ids;
-    for (const container of ids.flatMap((id) => entries.get(id) ?? []).filter(isRunning)) {
+  return (byId) => {
+    for (const id of leased) if (!byId.has(id)) removeTreeSync(layout.lease(id));
+    leased = [...byId.keys()];
+    for (const [id, lease] of byId) {
+      const container = entries.get(id);
+      if (container === undefined || !isRunning(container)) continue;
       try {
-        renewLease(
-          layout.lease(container.id),
-          { layout: cgroups, path: layout.cgroup(container.id) },
-          ms,
-        );
+        renewLease(layout.lease(id), { layout: cgroups, path: layout.cgroup(id) }, lease);
       } catch (error) {
-        log.warn('engine.lease-not-renewed', { container: container.id, error: String(error) });
+        log.warn('engine.lease-not-renewed', { container: id, error: String(error) });
       }
     }
   };

@@ -1,6 +1,7 @@
 import { AppError, isAppError } from '../../base/app-error.ts';
 import { volumesOf } from '../../cluster/decide/locations/groups.ts';
 import { tasksOfGroup } from '../../cluster/decide/locations/move.ts';
+import type { NextCopy } from '../../cluster/decide/standby/companions.ts';
 import {
   endangeredVolumes,
   forgottenPaths,
@@ -21,9 +22,11 @@ import type { Kept, StandbyNodes } from './parts.ts';
 export type RoundParts = ScheduleParts & { readonly nodes: StandbyNodes; readonly signal: AbortSignal };
 
 const messageLengthMax = 1_000;
+const longerPauseHint =
+  'raise `max_pause` in `x-standby`, and deploy again; for a large database, see "What a copy costs" in docs/standby.md';
 
 /** Makes a copy. The former one is only removed when the store names the new one. Errors: why there is none. */
-export async function makeCopy(parts: RoundParts, standby: Standby): Promise<void> {
+export async function makeCopy(parts: RoundParts, standby: NextCopy): Promise<void> {
   const { store, clock, nodes, signal } = parts;
   const { volume, group, policy, record } = standby;
   const { id } = volume;
@@ -50,6 +53,8 @@ export async function makeCopy(parts: RoundParts, standby: Standby): Promise<voi
       tasks: tasksOfGroup(store.view(), group),
       pauseMsMax: policy.pauseMsMax,
       beforeSending: async (volumes: readonly CopiedVolume[]) => {
+        for (const one of standby.joining)
+          if (one.record.copy !== undefined) await protectCopy(parts, one, volumes);
         sizes = await protectCopy(parts, standby, volumes);
       },
     };
@@ -75,7 +80,10 @@ export async function noteFailure(
   { error, nodeId }: { readonly error: unknown; readonly nodeId?: string | undefined },
 ): Promise<void> {
   if (parts.signal.aborted) return;
-  const { message, hint } = isAppError(error) ? error : { message: String(error), hint: undefined };
+  const { message, hint: given } = isAppError(error)
+    ? error
+    : { message: String(error), hint: undefined };
+  const hint = isAppError(error, 'ENGINE_PAUSE_EXCEEDED') ? longerPauseHint : given;
   const failure = {
     message: message.slice(0, messageLengthMax),
     ...(hint === undefined ? {} : { hint }),

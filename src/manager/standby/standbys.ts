@@ -3,7 +3,18 @@ import { Draft } from '../../cluster/decide/draft.ts';
 import { allHolds, decideRelease } from '../../cluster/decide/locations/holds.ts';
 import { tasksOfGroup } from '../../cluster/decide/locations/move.ts';
 import { restoreObstacle } from '../../cluster/decide/locations/restoring.ts';
-import { copyOf, type Standby, standbyNamed, standbysOf } from '../../cluster/decide/standby/groups.ts';
+import { nextCopiesOf, type NextCopy } from '../../cluster/decide/standby/companions.ts';
+import {
+  type EarlierPromotion,
+  earlierPromotionOf,
+} from '../../cluster/decide/standby/earlier-promotion.ts';
+import {
+  copyOf,
+  type Standby,
+  standbyNamed,
+  standbysOf,
+  uncopiedVolumes,
+} from '../../cluster/decide/standby/groups.ts';
 import { decideAcceptedLoss } from '../../cluster/decide/standby/last-copy.ts';
 import {
   autoFailover,
@@ -30,6 +41,10 @@ export type Standbys = {
   readonly controller: (nodes: StandbyNodes) => Controller;
   /** Errors: CLUSTER_VOLUME_NOT_FOUND, CLUSTER_PROMOTION_REFUSED. */
   readonly plan: (name: string) => Promotion;
+  /** See `earlierPromotionOf`. */
+  readonly earlierPromotion: (name: string) => EarlierPromotion | null;
+  /** Like `earlierPromotion`, but it waits for a companion's promotion, and finds each only once. */
+  readonly takeEarlierPromotion: (name: string) => Promise<EarlierPromotion | null>;
   /** `install` puts the copy in place, and then calls `store`. Errors: those of `plan`; CLUSTER_DATA_BUSY. */
   readonly promoting: <T>(
     name: string,
@@ -64,12 +79,32 @@ const retryMs = 10_000;
 const checkMs = 1_000;
 
 export function createStandbys(parts: ScheduleParts): Standbys {
-  const { store, records } = parts;
+  const { store, records, clock } = parts;
+  /** The ends of the promotions under way, by the names of the companions that they take along. */
+  const ends = new Map<string, Promise<void>>();
+  const earlierPromotion: Standbys['earlierPromotion'] = (name) =>
+    earlierPromotionOf(store.view(), name, clock.nowMs());
   return {
+    earlierPromotion,
+    takeEarlierPromotion: async (name) => {
+      await ends.get(name);
+      if (earlierPromotion(name) === null) return null;
+      return records.write((view) => {
+        const result = earlierPromotionOf(view, name, clock.nowMs());
+        return { changes: result?.changes ?? [], result };
+      });
+    },
     controller: (nodes) => controllerOf({ ...parts, nodes }),
     plan: (name) => planPromotion(store.view(), name),
     promoting: async (name, install) => {
-      const { group } = planPromotion(store.view(), name);
+      const { group, companions } = planPromotion(store.view(), name);
+      const end = Promise.withResolvers<void>();
+      using announced = new DisposableStack();
+      announced.defer(end.resolve);
+      for (const one of companions.filter((other) => !ends.has(other))) {
+        ends.set(one, end.promise);
+        announced.defer(() => void ends.delete(one));
+      }
       using _lock = await lockData(parts, { operation: 'promotion', group });
       const promotion = planPromotion(store.view(), name);
       return await install(promotion, (done) => storePromotion(parts, { name, promotion }, done));
@@ -157,7 +192,7 @@ function dueJobs(
     run: (parts) => removeCopies(parts, id),
     claim: { operation: 'copy', group: { volumeIds: [id], slots: [] } },
   }));
-  const jobOf = (standby: Standby): DueJob[] => {
+  const jobOf = (standby: NextCopy): DueJob[] => {
     const { volume, group, policy } = standby;
     const auto = autoFailover(view, standby, leadsSinceMs);
     if (auto !== null && 'dueMs' in auto)
@@ -182,10 +217,12 @@ function dueJobs(
     const copy = copyOf(view, standby);
     // NOTE: a copy from the future means that a clock was wrong.
     const isCurrent = copy?.fromNodeId === group.nodeId && copy.timeMs <= nowMs;
-    const dueMs = isCurrent && copy.isBeforeRestore !== true ? copy.timeMs + policy.everyMs : 0;
+    const isComplete = uncopiedVolumes(view, standby).length === 0;
+    const dueMs =
+      isCurrent && isComplete && copy.isBeforeRestore !== true ? copy.timeMs + policy.everyMs : 0;
     return [{ ...round, dueMs, run: (parts) => makeCopy(parts, standby) }];
   };
-  return [...removals, ...standbysOf(view).flatMap(jobOf)];
+  return [...removals, ...nextCopiesOf(view).flatMap(jobOf)];
 }
 
 async function failOver(parts: RoundParts, { volume }: Standby): Promise<void> {
@@ -217,11 +254,12 @@ function storePromotion(
         message: `volume ${name} was not promoted: its node has returned, or the volume has moved`,
         hint: `flotilla volume inspect ${name}`,
       });
+    const installed = { promotion, left, isAuto, nowMs: clock.nowMs() };
     const released = decideRelease(view, (one) => one.id === holdId);
     const draft = new Draft(view, view.timeMs);
     draft.apply(released);
     return {
-      changes: [...released, ...decidePromotion(draft.view, { promotion, left }, ids)],
+      changes: [...released, ...decidePromotion(draft.view, installed, ids)],
       result: { revision: view.revision, tasks: tasksOfGroup(view, group) },
     };
   });

@@ -12,20 +12,20 @@ export type StandbyPolicy = {
   readonly everyMs: number;
   readonly pauseMsMax: number;
   readonly failover: 'manual' | 'auto';
+  /** With `auto`: for how long the node must be down before the copy takes over. */
+  readonly failoverAfterMs: number;
 };
+
+/** The time that a node gets for a reboot, which must cost neither data nor a whole new copy. */
+export const rebootMsMax = 5 * 60_000;
 
 /** For a copy that has outlived its `x-standby`. */
 export const undeclaredPolicy: StandbyPolicy = {
   everyMs: 60_000,
   pauseMsMax: 2_000,
   failover: 'manual',
+  failoverAfterMs: rebootMsMax,
 };
-
-/** A node must be down for this long before a copy takes over without a command: a reboot must not cost data. */
-export const failoverDelayMs = 5 * 60_000;
-
-/** With `failover: auto`, containers are killed when their daemon has been gone for this long. */
-export const leaseMs = 2 * 60_000;
 
 /** An older copy is a problem, and doesn't take over without a command. */
 export function ageMsMax({ everyMs }: Pick<StandbyPolicy, 'everyMs'>): number {
@@ -39,8 +39,10 @@ export function policyOf({
   readonly labels: Readonly<Record<string, string>>;
 }): StandbyPolicy | null {
   const pairs = labels[standbyLabel]?.split(',').map((one) => one.split('='));
-  const read = pairs === undefined ? null : readPolicy(Object.fromEntries(pairs));
-  return read === null || 'path' in read ? null : read;
+  if (pairs === undefined) return null;
+  const given: Record<string, string> = Object.fromEntries(pairs);
+  const read = readPolicy({ ...given, [delayKey]: given[delayKeyInLabel] });
+  return 'path' in read ? null : read;
 }
 
 /** In: a volume without problems. undefined: it has no `x-standby`. */
@@ -51,7 +53,13 @@ export function labelOf(volume: Extensions): string | undefined {
     const value = given[key];
     return `${key}=${typeof value === 'string' ? value : usual}`;
   });
-  return all.join(',');
+  const delay = givenDelayOf(volume);
+  return [...all, ...(delay === undefined ? [] : [`${delayKeyInLabel}=${delay}`])].join(',');
+}
+
+/** `failover_after` of a volume or a service, as it is written. */
+export function givenDelayOf({ [standbyKey]: given }: Extensions): string | undefined {
+  return isRecord(given) && typeof given[delayKey] === 'string' ? given[delayKey] : undefined;
 }
 
 /** A mistake in `x-standby`, or a key that rules it out. `path` starts below the volume. */
@@ -87,11 +95,14 @@ export function pathStandbyProblem(service: Extensions): KeyProblem | null {
 }
 
 const defaults = { every: '1m', max_pause: '2s', failover: 'manual' } as const;
+const delayKey = 'failover_after';
+/** A leader of version 0.5 skips a key that begins with `x-`. Any other new key would make it delete the copy. */
+const delayKeyInLabel = `x-${delayKey}`;
 
 function readPolicy(given: unknown): StandbyPolicy | KeyProblem {
   if (!isRecord(given)) return wrong(null, 'must be a mapping');
   const unknown = Object.keys(given).find(
-    (key) => !Object.hasOwn(defaults, key) && !key.startsWith('x-'),
+    (key) => !Object.hasOwn(defaults, key) && key !== delayKey && !key.startsWith('x-'),
   );
   if (unknown !== undefined) return wrong(unknown, 'is not a known key');
   const { every, max_pause, failover }: Record<string, unknown> = { ...defaults, ...given };
@@ -101,7 +112,14 @@ function readPolicy(given: unknown): StandbyPolicy | KeyProblem {
   if (pauseMsMax < 100 || pauseMsMax > 60_000)
     return wrong('max_pause', 'must be a duration from 100ms to 1m');
   if (failover !== 'manual' && failover !== 'auto') return wrong('failover', 'must be manual or auto');
-  return { everyMs, pauseMsMax, failover };
+  const delay = given[delayKey];
+  const failoverAfterMs = delay === undefined ? rebootMsMax : (durationMs(delay) ?? -1);
+  const example = `for example: ${standbyKey}: {failover: auto, ${delayKey}: 1m}`;
+  if (failoverAfterMs < 60_000 || failoverAfterMs > 24 * 60 * 60_000)
+    return wrong(delayKey, 'must be a duration from 1m to 24h', example);
+  if (delay !== undefined && failover !== 'auto')
+    return wrong(delayKey, 'needs `failover: auto`', example);
+  return { everyMs, pauseMsMax, failover, failoverAfterMs };
 }
 
 function wrong(

@@ -49,6 +49,8 @@ const recordShape = object({
   emptied: optional(listOf(text)),
   /** After a failover, these paths of the former node have the writes between the copy and that node's loss. */
   lostWrites: optional(object({ paths: listOf(text), nodeId: text, copiedMs: number, lostMs: number })),
+  /** The volumes that the last promotion has covered, although no command has named them yet. */
+  promoted: optional(object({ names: listOf(text), copiedMs: number, timeMs: number })),
   /** Why the last attempt has failed, and on the way to which node. */
   failure: optional(object({ message: text, hint: optional(text), nodeId: optional(text) })),
 });

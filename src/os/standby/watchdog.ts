@@ -2,7 +2,10 @@ import { uptime } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type CgroupLayout, freezerFile } from '../cgroup.ts';
 import { startChild } from '../spawn.ts';
-import { pathExistsSync, replaceVolatileSync } from '../sync-files.ts';
+import { readTextSync, replaceVolatileSync } from '../sync-files.ts';
+
+/** A lease ends in `ms`. With `keepsEarlierEnd`, a lease that exists is not extended. */
+export type Lease = { readonly ms: number; readonly keepsEarlierEnd: boolean };
 
 /**
  * Ends when the lease is removed. When the machine's uptime passes the one in the lease, it kills the processes of a
@@ -22,12 +25,13 @@ done`;
 export function renewLease(
   file: string,
   group: { readonly layout: CgroupLayout; readonly path: string },
-  ms: number,
+  { ms, keepsEarlierEnd }: Lease,
 ): void {
   const { layout, path } = group;
-  const isNew = !pathExistsSync(file);
-  replaceVolatileSync(file, `${Math.ceil(uptime() + ms / 1000)}\n`);
-  if (!isNew) return;
+  const [former, due] = [readTextSync(file), Math.ceil(uptime() + ms / 1000)];
+  if (keepsEarlierEnd && former !== null && Number(former) <= due) return;
+  replaceVolatileSync(file, `${due}\n`);
+  if (former !== null) return;
   const dir = dirname(freezerFile(layout, path) ?? join(layout.root, 'pids', path, 'cgroup.procs'));
   startChild(['setsid', '--fork', 'sh', '-c', script, 'sh', file, dir], {
     stdio: ['ignore', 'ignore', 'ignore'],

@@ -47,7 +47,7 @@ test('a promotion shows the age and asks, and a forced removal of the node is re
 test('`down -v` removes the copies on both nodes', async () => {
   const { manager, source, standby } = own;
   const counts = () => [source, standby].map((one) => filesOn(one).length);
-  await expect.poll(counts, { timeout: 60_000 }).toEqual([2, 2]);
+  await expect.poll(counts, { timeout: 60_000 }).toEqual([1, 1]);
   await manager.ok(['compose', '-p', 'ledger', 'down', '-v'], { timeoutMs: 120_000 });
   await eventually(
     async () => [source, standby].flatMap(filesOn),

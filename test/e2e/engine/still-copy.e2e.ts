@@ -317,8 +317,11 @@ test('a container is killed when its lease runs out, but not when the lease was 
   const [leased = '', released = ''] = await Promise.all(
     [0, 1].map(() => started({ command: ['sleep', '600'] })),
   );
-  engine.containers.renewLeases([released, leased], 0);
-  engine.containers.renewLeases([leased], 2_000);
+  const renew = (ids, ms, keepsEarlierEnd = false) =>
+    engine.containers.renewLeases(new Map(ids.map((id) => [id, { ms, keepsEarlierEnd }])));
+  renew([released, leased], 0);
+  renew([leased], 2_000);
+  renew([leased], 3_600_000, true);
   await until(() => engine.containers.get(leased)?.state === 'exited');
   expect([leased, released].map((id) => engine.containers.get(id)?.exitCode)).toEqual([137, null]);
 });

@@ -5,7 +5,7 @@ import { shellWord } from '../../../base/shell-word.ts';
 import { projectPathsOf } from './path-volumes.ts';
 import { volumeIdsOf } from '../../lower/templates.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
-import { failoversOf } from '../standby/groups.ts';
+import { fencingsOf } from '../standby/fencing.ts';
 import { holdOn } from './holds.ts';
 import { boundPaths, isLocalVolume, isOverlapping, isProjectPath } from './mounts.ts';
 import { dataName } from './node-data.ts';
@@ -30,7 +30,7 @@ export function dataPlaces(view: View, service: ServiceObject): string[] {
 export function dataWaits(view: View, service: ServiceObject): string[] {
   const holds = new Set(tasksOfService(view, service.id).flatMap((task) => holdOn(view, task) ?? []));
   const lost = get(view, 'node', formerWriter(view, service.id)?.nodeId ?? '');
-  const data = failoversOf(view, service.projectName).has(service.id) ? 'its data' : 'shared storage';
+  const data = fencingsOf(view, service.projectName).has(service.id) ? 'its data' : 'shared storage';
   return [
     ...[...holds].map((hold) => `it is stopped while its data is being ${hold.purpose}`),
     ...(lost === undefined

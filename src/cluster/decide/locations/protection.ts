@@ -125,7 +125,7 @@ function risksOn(
       return [
         {
           cause: `${name} waits until you promote ${standby.volume.name}`,
-          remedy: 'set failover: auto in x-standby',
+          remedy: 'set failover: auto in x-standby, which gives up the last writes without asking',
         },
       ];
     if (ties.length === 0) return crowdingOf(view, service);

@@ -1,13 +1,13 @@
-import { soleWriterMs } from '../../../model/data/data-record.ts';
+import { supports } from '../../../model/node-version.ts';
 import type { NodeObject, ServiceObject } from '../../../model/objects.ts';
-import { leaseMs } from '../../../model/standby/policy.ts';
+import { isLeaseConfirmed, writesForMs } from '../../../model/standby/lease.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { allOf, get, tasksOfService, type View } from '../../state/view.ts';
 import { patch } from '../draft.ts';
 import { isLeaving, isQuiet } from '../facts.ts';
 import { downAfterMs } from '../node-health.ts';
-import { failoversOf } from '../standby/groups.ts';
+import { type Fencing, fencingsOf } from '../standby/fencing.ts';
 import { asVersionOf } from '../versions.ts';
 import { isDeclaredShared, isSharedVolume } from './mounts.ts';
 import { activeServices, activeTasks, noneResting, type Resting } from '../updates/resting.ts';
@@ -39,7 +39,7 @@ export function markSoleWriters(
 ): { readonly changes: Change[]; readonly wakeAtMs: number | null } {
   const changes: Change[] = [];
   let wakeAtMs = Infinity;
-  const failovers = failoversOf(view, projectName);
+  const fencings = fencingsOf(view, projectName);
   for (const service of activeServices(view, projectName, resting))
     for (const task of activeTasks(view, service, resting)) {
       const isMarked = task.isSoleWriter === true;
@@ -49,17 +49,37 @@ export function markSoleWriters(
         const dueMs = stoppedMs(view, node, task);
         if (dueMs > nowMs) wakeAtMs = Math.min(wakeAtMs, dueMs);
         else changes.push(patch<'task'>(task, { isSoleWriter: false }));
-      } else if (!isLeaving(task)) {
-        const failover = failovers.get(service.id);
-        const isWanted =
-          failover === 'auto' || (view.tables.node.size > 1 && isSoleWriter(view, service, task));
-        const awaitsLeader = failover !== undefined;
-        if (isWanted !== isMarked) changes.push(patch<'task'>(task, { isSoleWriter: isWanted }));
-        else if (awaitsLeader !== (task.awaitsLeader === true))
-          changes.push(patch<'task'>(task, { awaitsLeader }));
-      }
+      } else if (!isLeaving(task))
+        changes.push(...mark(view, { service, task }, fencings.get(service.id)));
     }
   return { changes, wakeAtMs: wakeAtMs === Infinity ? null : wakeAtMs };
+}
+
+/**
+ * Gives a task the marks for its data. A lease only changes once the node has confirmed the last one, so the node
+ * always follows either the task's lease or the one in its status.
+ */
+function mark(
+  view: View,
+  { service, task }: { readonly service: ServiceObject; readonly task: TaskObject },
+  fencing: Fencing | undefined,
+): Change[] {
+  const marks = {
+    isSoleWriter:
+      fencing?.isFenced === true || (view.tables.node.size > 1 && isSoleWriter(view, service, task)),
+    awaitsLeader: fencing !== undefined,
+  };
+  const leaseMs = fencing?.leaseMs ?? null;
+  const isSameLease = leaseMs === (task.leaseMs ?? null);
+  if (
+    isSameLease &&
+    marks.isSoleWriter === (task.isSoleWriter === true) &&
+    marks.awaitsLeader === (task.awaitsLeader === true)
+  )
+    return [];
+  const canConfirm = task.nodeId !== null && supports(get(view, 'node', task.nodeId), 'failoverTimes');
+  if (canConfirm && !isLeaseConfirmed(task)) return [];
+  return [patch<'task'>(task, isSameLease ? marks : { ...marks, leaseMs })];
 }
 
 /**
@@ -68,15 +88,8 @@ export function markSoleWriters(
  */
 export function stoppedMs(view: View, node: NodeObject, task: TaskObject): number {
   const restoredMs = allOf(view, 'cluster')[0]?.restore?.timeMs ?? 0;
-  const { silent, grace, margin } = soleWriterMs;
   return (
-    Math.max(node.lastContactMs ?? node.updatedMs, restoredMs) +
-    downAfterMs(view) +
-    silent +
-    grace +
-    margin +
-    // If the node's daemon has died, only the end of its lease stops the container.
-    (task.awaitsLeader === true ? leaseMs : 0)
+    Math.max(node.lastContactMs ?? node.updatedMs, restoredMs) + downAfterMs(view) + writesForMs(task)
   );
 }
 

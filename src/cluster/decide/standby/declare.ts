@@ -4,9 +4,11 @@ import { clusterGap } from '../../../model/node-version.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { Project } from '../../../model/project.ts';
 import {
+  givenDelayOf,
   labelOf,
   pathStandbyProblem,
   policyOf,
+  rebootMsMax,
   standbyKey,
   standbyLabel,
   type StandbyPolicy,
@@ -33,10 +35,8 @@ export function withStandby(view: View, project: Project, volumes: Volumes): Vol
   const [changes, diagnostics] = [[...volumes.changes], [...volumes.diagnostics]];
   for (const [key, id] of volumes.ids) {
     const definition = project.volumes?.[key] ?? {};
-    const note = (message: string, hint: string, severity: Diagnostic['severity'] = 'warning'): void => {
-      const code = severity === 'error' ? 'CLUSTER_KEY_REFUSED' : 'CLUSTER_STANDBY_LIMITED';
-      const path = `volumes.${key}`;
-      diagnostics.push(problem({ severity, code, message: `volume ${key}: ${message}`, hint, path }));
+    const note = (message: string, hint: string, severity?: Diagnostic['severity']): void => {
+      diagnostics.push(noteAt(`volumes.${key}`, [`volume ${key}: ${message}`, hint], severity));
     };
     const at = changes.findIndex((one) => one.kind === 'put' && one.object.id === id);
     const change = changes[at];
@@ -80,15 +80,10 @@ export function checkPathStandby(view: View, deployment: PreparedDeployment): Di
           message: 'it has no data in the project',
           hint: `use a path such as ./data, or a volume with ${standbyKey}`,
         };
-    const warning = (text: string, fix: string): Diagnostic =>
-      problem({
-        severity: 'warning',
-        code: 'CLUSTER_STANDBY_LIMITED',
-        message: text,
-        hint: fix,
-        path: `services.${name}`,
-      });
+    const warning = (text: string, fix: string): Diagnostic => noteAt(`services.${name}`, [text, fix]);
     if (message !== '') return warning(`service ${name} gets no standby copy: ${message}`, hint);
+    const refusal = givenDelayOf(spec) === undefined ? null : versionLimitOf(view, 'pathFailoverTimes');
+    if (refusal !== null) return noteAt(`services.${name}`, refusal, 'error');
     const policy = policyOf({ labels: { [standbyLabel]: labelOf(spec) ?? '' } });
     const former = servicesOfProject(view, deployment.project.name).find((one) => one.name === name);
     const isNew = former === undefined || labelOf(former.spec) !== labelOf(spec);
@@ -97,6 +92,15 @@ export function checkPathStandby(view: View, deployment: PreparedDeployment): Di
       (isNew && policy !== null ? failoverLimitOf(view, policy) : null);
     return limit === null ? [] : warning(`service ${name}: ${limit[0]}`, limit[1]);
   });
+}
+
+function noteAt(
+  path: string,
+  [message, hint]: readonly [string, string],
+  severity: Diagnostic['severity'] = 'warning',
+): Diagnostic {
+  const code = severity === 'error' ? 'CLUSTER_KEY_REFUSED' : 'CLUSTER_STANDBY_LIMITED';
+  return problem({ severity, code, message, hint, path });
 }
 
 /** A message and a hint for a volume whose label has changed. */
@@ -121,7 +125,12 @@ function versionLimitOf(view: View, feature: Feature): readonly [string, string]
   return gap && [`${gap.message}. ${gap.until}`, gap.hint];
 }
 
-function failoverLimitOf(view: View, { failover }: StandbyPolicy): readonly [string, string] | null {
+function failoverLimitOf(
+  view: View,
+  { failover, failoverAfterMs }: StandbyPolicy,
+): readonly [string, string] | null {
+  const gap = failoverAfterMs === rebootMsMax ? null : versionLimitOf(view, 'failoverTimes');
+  if (gap !== null) return gap;
   const nodes = allOf(view, 'node');
   return failover === 'auto' &&
     nodes.length > 1 &&

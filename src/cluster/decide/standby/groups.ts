@@ -1,4 +1,5 @@
 import { derived } from '../../../base/derived.ts';
+import { isSameJson } from '../../../base/record.ts';
 import { type DataGroup, isOldCopy } from '../../../model/data/data-hold.ts';
 import type { NodeObject, VolumeObject } from '../../../model/objects.ts';
 import { policyOf, type StandbyPolicy, undeclaredPolicy } from '../../../model/standby/policy.ts';
@@ -15,7 +16,10 @@ import { servicesUsing } from '../users.ts';
 import { isPathVolume } from '../../../model/data/path-volume.ts';
 import { declaredPaths, pathVolumesNamed } from '../locations/path-volumes.ts';
 
-/** A volume with `x-standby`, and all that moves together with it. The group is copied and promoted as a whole. */
+/**
+ * A volume with `x-standby`, all that moves together with it, and the companions that its copy has. The group is copied
+ * and promoted as a whole.
+ */
 export type Standby = {
   /** Its ID is the key of the record. */
   readonly volume: VolumeObject;
@@ -42,14 +46,15 @@ export const standbysOf: (view: View) => readonly Standby[] = derived((view: Vie
   const all = [...new Set([...declaredVolumes(view), ...declaredPaths(view), ...copied])].flatMap(
     (one) => standbyOf(view, one) ?? [],
   );
-  const rank = ({ record }: Standby): number => (record.emptied ? 0 : record.copy ? 1 : 2);
+  const rank = ({ record }: Standby): number =>
+    record.emptied ? 0 : record.copy ? 1 : record.formerNodeId || record.promoted ? 2 : 3;
+  const size = ({ group }: Standby): number => group.volumeIds.length;
   const found: Standby[] = [];
-  for (const one of all.sort((a, b) => rank(a) - rank(b)))
+  for (const one of all.sort((a, b) => rank(a) - rank(b) || size(b) - size(a)))
     if (!found.some(({ group }) => group.volumeIds.includes(one.volume.id))) found.push(one);
   return found;
 });
 
-/** The strictest settings of the group's volumes apply. */
 function standbyOf(view: View, volume: VolumeObject): Standby | null {
   const record = recordOf(view, standbyRecords, volume.id)?.value ?? { nodeIds: [] };
   // The services that have tied the volumes of a copy together may be gone when the copy is needed.
@@ -59,18 +64,56 @@ function standbyOf(view: View, volume: VolumeObject): Standby | null {
   const group =
     volume.nodeId === null
       ? { nodeId: '', volumeIds: unplacedIds(view, volume, record), slots: [], serviceIds: [] }
-      : groupOf(view, { nodeId: volume.nodeId, volumeIds: [volume.id, ...needed], serviceIds: [] });
+      : groupOf(view, {
+          nodeId: volume.nodeId,
+          volumeIds: [volume.id, ...needed, ...copiedCompanions(view, volume, record)],
+          serviceIds: [],
+        });
+  const policy = strictestPolicy(view, group);
+  if (policy === null && record.copy === undefined) return null;
+  return { volume, group, policy: policy ?? undeclaredPolicy, record, isDeclared: policy !== null };
+}
+
+/** null: no volume of the group has `x-standby`. */
+function strictestPolicy(view: View, group: DataGroup): StandbyPolicy | null {
   const policies = volumesOf(view, group).flatMap((one) => policyOf(one) ?? []);
-  if (policies.length === 0)
-    return record.copy === undefined
-      ? null
-      : { volume, group, policy: undeclaredPolicy, record, isDeclared: false };
-  const policy: StandbyPolicy = {
+  if (policies.length === 0) return null;
+  return {
     everyMs: Math.min(...policies.map((one) => one.everyMs)),
     pauseMsMax: Math.min(...policies.map((one) => one.pauseMsMax)),
     failover: policies.every((one) => one.failover === 'auto') ? 'auto' : 'manual',
+    failoverAfterMs: Math.max(...policies.map((one) => one.failoverAfterMs)),
   };
-  return { volume, group, policy, record, isDeclared: true };
+}
+
+/** A volume and all that services tie to it, without its companions. */
+export function tiedGroupOf(view: View, { id, nodeId }: VolumeObject): DataGroup {
+  return groupOf(view, { nodeId: nodeId ?? '', volumeIds: [id], serviceIds: [] });
+}
+
+/** Companions are volumes of one application on one node, with equal `x-standby`. They are copied at one moment. */
+export function areCompanions(view: View, a: VolumeObject, b: VolumeObject): boolean {
+  if (
+    a.id === b.id ||
+    a.projectName === null ||
+    a.projectName !== b.projectName ||
+    a.nodeId !== b.nodeId
+  )
+    return false;
+  const [left, right] = [a, b].map((one) => strictestPolicy(view, tiedGroupOf(view, one)));
+  return left !== null && isSameJson(left, right);
+}
+
+/** The IDs of a volume's companions for which its copy is the newest one. */
+function copiedCompanions(view: View, volume: VolumeObject, record: StandbyRecord): string[] {
+  const { copy } = record;
+  if (copy === undefined || copy.volumes.length < 2) return [];
+  const newer = recordsOf(view, standbyRecords).flatMap(({ value: { copy: other } }) =>
+    other !== undefined && other.timeMs > copy.timeMs ? other.volumes.map((one) => one.name) : [],
+  );
+  return originalsOf(view, record)
+    .filter((one) => !newer.includes(one.name) && areCompanions(view, volume, one))
+    .map((one) => one.id);
 }
 
 /** The named volumes and the paths of a copy that nobody has removed since. */
@@ -136,16 +179,12 @@ export function copiedName(view: View, standby: Standby): string | undefined {
     ?.name;
 }
 
-/** How the services of a project would fail over to a standby copy, by their IDs. */
-export function failoversOf(view: View, projectName: string): Map<string, StandbyPolicy['failover']> {
-  if (view.tables.node.size < 2) return new Map();
-  const volumes = declaredVolumes(view).filter(({ id }) =>
-    servicesUsing(view, 'volumes', id).some((one) => one.projectName === projectName),
-  );
-  const standbys = [...volumes, ...declaredPaths(view, projectName)].flatMap(
-    (one) => standbyOf(view, one) ?? [],
-  );
-  return new Map(
-    standbys.flatMap(({ group, policy }) => group.serviceIds.map((id) => [id, policy.failover])),
+/** Whether a service of the project has data with `x-standby`. */
+export function declaresStandby(view: View, projectName: string): boolean {
+  return (
+    declaredPaths(view, projectName).length > 0 ||
+    declaredVolumes(view).some(({ id }) =>
+      servicesUsing(view, 'volumes', id).some((one) => one.projectName === projectName),
+    )
   );
 }

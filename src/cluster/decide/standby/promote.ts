@@ -1,7 +1,8 @@
 import { AppError } from '../../../base/app-error.ts';
 import { copyLabels, type LeftVolume } from '../../../model/data/data-hold.ts';
 import { isPathVolume } from '../../../model/data/path-volume.ts';
-import { ageMsMax, failoverDelayMs, standbyKey } from '../../../model/standby/policy.ts';
+import { leaseOf } from '../../../model/standby/lease.ts';
+import { ageMsMax, standbyKey } from '../../../model/standby/policy.ts';
 import { ageText, standbyRecords } from '../../../model/standby/standby.ts';
 import type { VolumeObject } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
@@ -14,17 +15,27 @@ import { findVolume, servicesOf, volumesOf } from '../locations/groups.ts';
 import { handOver, leftCopies, obstacleOn, tasksOfGroup } from '../locations/move.ts';
 import { restoreObstacle } from '../locations/restoring.ts';
 import { stoppedMs } from '../locations/sole-writers.ts';
-import { copyOf, type Standby, standbyNamed, uncopiedVolumes } from './groups.ts';
+import { failoverDelayMs } from './fencing.ts';
+import { copyOf, type Standby, standbyNamed, tiedGroupOf, uncopiedVolumes } from './groups.ts';
 import { withoutRuns } from './rounds.ts';
 
 export type Promotion = Standby & {
   readonly copy: NonNullable<ReturnType<typeof copyOf>>;
   /** Those of the group's volumes. */
   readonly names: readonly string[];
+  /** Those of `names` that no service ties to the volume that was asked for. */
+  readonly companions: readonly string[];
   /** The volume's node stops the containers by itself when it loses contact. */
   readonly isFenced: boolean;
   /** Until then, a fenced container may still write on the lost node. 0 if there is no such container. */
   readonly writesUntilMs: number;
+};
+
+type Installed = {
+  readonly promotion: Promotion;
+  readonly left: readonly LeftVolume[];
+  readonly isAuto: boolean;
+  readonly nowMs: number;
 };
 
 type Loss = { readonly copiedMs: number; readonly lostMs: number };
@@ -37,7 +48,7 @@ export function planPromotion(view: View, name: string): Promotion {
       message: `volume ${name} can't be promoted: ${reason}`,
       hint,
     });
-  findVolume(view, name);
+  const tiedIds = tiedGroupOf(view, findVolume(view, name)).volumeIds;
   const standby = standbyNamed(view, name);
   if (standby === undefined)
     throw refuse(
@@ -60,7 +71,17 @@ export function planPromotion(view: View, name: string): Promotion {
     throw refuse(`its copy is on ${copy.node.hostname}, and ${obstacle.reason}`, obstacle.hint);
   const isFenced = standby.policy.failover === 'auto' && unfencedWriter(view, standby) === undefined;
   const names = volumesOf(view, standby.group).map((one) => one.name);
-  return { ...standby, copy, names, isFenced, writesUntilMs: writesUntilMs(view, standby) };
+  const companions = volumesOf(view, standby.group).flatMap((one) =>
+    one.name === name || tiedIds.includes(one.id) ? [] : one.name,
+  );
+  return {
+    ...standby,
+    copy,
+    names,
+    companions,
+    isFenced,
+    writesUntilMs: writesUntilMs(view, standby),
+  };
 }
 
 function writesUntilMs(view: View, { group }: Standby): number {
@@ -73,8 +94,13 @@ function writesUntilMs(view: View, { group }: Standby): number {
 function unfencedWriter(view: View, { group }: Standby): TaskObject | undefined {
   return tasksOfGroup(view, group).find(
     (task) =>
-      (isAlive(task) || (task.desired === 'running' && !hasEnded(task))) && task.isSoleWriter !== true,
+      (isAlive(task) || (task.desired === 'running' && !hasEnded(task))) && !isKnownAsFenced(task),
   );
+}
+
+/** The node may have lost contact just before a task got its first lease. */
+function isKnownAsFenced(task: TaskObject): boolean {
+  return task.isSoleWriter === true && (leaseOf(task) === null || task.status.leaseMs !== undefined);
 }
 
 /**
@@ -83,7 +109,7 @@ function unfencedWriter(view: View, { group }: Standby): TaskObject | undefined 
  */
 export function decidePromotion(
   view: View,
-  { promotion, left }: { readonly promotion: Promotion; readonly left: readonly LeftVolume[] },
+  { promotion, left, isAuto, nowMs }: Installed,
   ids: IdGenerator,
 ): Change[] {
   const { volume, record, copy } = promotion;
@@ -96,13 +122,15 @@ export function decidePromotion(
   const paths = left.map((one) => one.name).filter(isPathVolume);
   const lost = loss !== null &&
     paths.length > 0 && { lostWrites: { ...loss, paths, nodeId: group.nodeId } };
+  const names = isAuto ? promotion.names : promotion.companions;
+  const unasked = names.length > 0 && { promoted: { names, copiedMs: copy.timeMs, timeMs: nowMs } };
   const copies = group.nodeId === '' ? [] : leftCopies(view, { group, to: copy.node, left }, ids);
   return [
     ...handOver(view, { group, to: copy.node, copies: copies.map((one) => withLoss(one, loss)) }, ids),
     ...servicesOf(view, group).flatMap((one) =>
       one.run === undefined ? [] : [patch<'service'>(one, { desired: 'removed' })],
     ),
-    putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former, ...lost }),
+    putRecord(standbyRecords, volume.id, { nodeIds: record.nodeIds, ...former, ...lost, ...unasked }),
   ];
 }
 
@@ -144,5 +172,7 @@ export function autoFailover(
   if (missing !== undefined) return { reason: `the copy lacks volume ${missing.name}` };
   const unfenced = unfencedWriter(view, standby);
   if (unfenced !== undefined) return { reason: `${unfenced.containerName} may still be writing` };
-  return { dueMs: Math.max(lostMs, watchedSinceMs) + failoverDelayMs };
+  // The node may not have heard of a shorter delay.
+  const delayMs = Math.max(failoverDelayMs(view, standby), writesUntilMs(view, standby) - lostMs);
+  return { dueMs: Math.max(lostMs, watchedSinceMs) + delayMs };
 }

@@ -1,7 +1,7 @@
 import { AppError } from '../../../base/app-error.ts';
 import { copyLabels, type DataGroup } from '../../../model/data/data-hold.ts';
 import type { NodeObject } from '../../../model/objects.ts';
-import { failoverDelayMs } from '../../../model/standby/policy.ts';
+import { rebootMsMax } from '../../../model/standby/policy.ts';
 import {
   type CopiedVolume,
   type StandbyCopy,
@@ -39,11 +39,11 @@ export function standbyNode(view: View, standby: Standby, nowMs: number): NodeOb
   if (
     present?.status === 'down' &&
     present.availability !== 'drain' &&
-    nowMs - (present.lastContactMs ?? 0) < failoverDelayMs
+    nowMs - (present.lastContactMs ?? 0) < rebootMsMax
   )
     throw failure({
       reason: `${present.hostname}, which has the copy, is down`,
-      hint: 'flotilla node ls',
+      hint: `start ${present.hostname} again; after five minutes, another node gets the copy`,
     });
   const rank = ({ id }: NodeObject): number =>
     id === record.formerNodeId ? 0 : id === present?.id ? 1 : id === record.failure?.nodeId ? 3 : 2;
@@ -58,7 +58,7 @@ export function standbyNode(view: View, standby: Standby, nowMs: number): NodeOb
       reasons.length === 0
         ? 'there is no other node'
         : `no other node can take over (${reasons.join('; ')})`,
-    hint: 'the copy needs a second node that can run the services of the volume: flotilla node ls',
+    hint: 'the copy needs a second node that is up, is active, and meets the constraints of the services: start or add one',
   });
 }
 

@@ -1,0 +1,43 @@
+import type { DataGroup } from '../../../model/data/data-hold.ts';
+import { nodesLacking } from '../../../model/node-version.ts';
+import { allOf, get, type View } from '../../state/view.ts';
+import { groupOf } from '../locations/groups.ts';
+import { lastingObstacle, obstacleOn, othersByLoad } from '../locations/move.ts';
+import { areCompanions, type Standby, standbysOf } from './groups.ts';
+import { withoutRuns } from './rounds.ts';
+
+/** What one round copies. `group` includes the `joining` companions, which keep their own copies until it succeeds. */
+export type NextCopy = Standby & { readonly joining: readonly Standby[] };
+
+/** The rounds of the cluster. While a joint round fails, those that would join it get rounds of their own, too. */
+export function nextCopiesOf(view: View): NextCopy[] {
+  const rounds: NextCopy[] = [];
+  const single: NextCopy[] = [];
+  for (const one of standbysOf(view)) {
+    const first = rounds.find((other) => canJoin(view, other, one));
+    if (first === undefined) rounds.push({ ...one, joining: [] });
+    else {
+      const group = jointGroup(view, first, one);
+      rounds[rounds.indexOf(first)] = { ...first, group, joining: [...first.joining, one] };
+      if (first.record.failure !== undefined) single.push({ ...one, joining: [] });
+    }
+  }
+  return [...rounds, ...single];
+}
+
+function canJoin(view: View, first: Standby, other: Standby): boolean {
+  // These records wait for the user's decision, and that of `other` would end with the joint round.
+  if (first.record.emptied || other.record.emptied || other.record.lostWrites) return false;
+  if (get(view, 'node', first.group.nodeId)?.status !== 'ready') return false;
+  if (!areCompanions(view, first.volume, other.volume)) return false;
+  const group = withoutRuns(view, jointGroup(view, first, other));
+  return (
+    nodesLacking(allOf(view, 'node'), 'jointCopies').length === 0 &&
+    lastingObstacle(view, group) === null &&
+    othersByLoad(view, group).some((node) => obstacleOn(view, group, node) === null)
+  );
+}
+
+function jointGroup(view: View, { group }: Standby, other: Standby): DataGroup {
+  return groupOf(view, { ...group, volumeIds: [...group.volumeIds, ...other.group.volumeIds] });
+}

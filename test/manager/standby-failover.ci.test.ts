@@ -1,0 +1,155 @@
+import { describe, expect, test } from 'vitest';
+import { patch } from '../../src/cluster/decide/draft.ts';
+import { standbyStatuses } from '../../src/cluster/decide/standby/status.ts';
+import { recordsOf } from '../../src/cluster/state/records.ts';
+import { leaseOf } from '../../src/model/standby/lease.ts';
+import { standbyRecords } from '../../src/model/standby/standby.ts';
+import { deployment, service } from '../cluster/world.ts';
+import { clock, pass, resetBetweenTests, setUp, shop } from './standby-rig.ts';
+
+resetBetweenTests();
+
+const versions = ['0.6.0', '0.6.0', '0.6.0'];
+const after = (delay: string) => ({ failover: 'auto', failover_after: delay });
+
+/** The node reports the leases that it has got. */
+function confirm({ decide, tasks }) {
+  return decide(() =>
+    tasks().map((one) => patch(one, { status: { ...one.status, leaseMs: leaseOf(one) } })),
+  );
+}
+
+/** Cuts node2 off, and counts the seconds until no container is left on it. */
+async function secondsToTakeOver({ cut, tasks }): Promise<number> {
+  const beganMs = clock.nowMs();
+  const seconds = () => (clock.nowMs() - beganMs) / 1000;
+  await cut('node2');
+  while (seconds() < 400 && tasks().some((one) => one.nodeId === 'node2')) await pass(1);
+  return seconds() < 400 ? Math.round(seconds() / 5) * 5 : Infinity;
+}
+
+describe('the time of a failover', () => {
+  test.for([
+    [{ failover: 'auto' }, 300, 120_000],
+    [after('1m'), 60, 45_000],
+  ])('%o takes over after %i s', async ([standby, seconds, leaseMs]) => {
+    const rig = await setUp(standby, { versions });
+    await confirm(rig);
+    expect(rig.tasks()).toMatchObject([{ isSoleWriter: true, leaseMs }]);
+    expect(await secondsToTakeOver(rig)).toBe(seconds);
+  });
+
+  test('stays at five minutes while any node has version 0.5, and the deployment says so', async () => {
+    const rig = await setUp(after('1m'), { versions: ['0.6.0', '0.6.0', '0.5.0'] });
+    expect(rig.diagnostics).toMatchObject([
+      { severity: 'warning', message: expect.stringContaining('node3 has 0.5.0') },
+    ]);
+    expect(rig.tasks().map(leaseOf)).toEqual([null]);
+    expect(await secondsToTakeOver(rig)).toBe(300);
+  });
+
+  test.for([[['5m', '1m']], [['1m', '5m', '1m']]])(
+    'waits for the longest lease that the node may have after %o',
+    async ([[first, ...later]]) => {
+      const rig = await setUp(after(first), { versions });
+      await confirm(rig);
+      for (const delay of later) await rig.up(shop(after(delay)));
+      expect(await secondsToTakeOver(rig)).toBe(130);
+    },
+  );
+
+  test('never comes if the node may not have heard of `auto`', async () => {
+    const rig = await setUp({}, { versions });
+    await rig.up(shop(after('1m')));
+    expect(await secondsToTakeOver(rig)).toBe(Infinity);
+    expect(rig.problems()[0].cause).toContain('may still be writing');
+  });
+
+  test('stops no container before the first copy', async () => {
+    const { tasks, nodes } = await setUp(after('1m'), { versions, failing: 'node1 node3' });
+    expect(tasks()).toMatchObject([{ isSoleWriter: false }]);
+    nodes.failing = '';
+    await pass(61);
+    expect(tasks()).toMatchObject([{ isSoleWriter: true }]);
+  });
+});
+
+/** Two services with a volume each. */
+function site(data: object, files = data, web = {}) {
+  const mounting = (source: string, more = {}) =>
+    service({ network_mode: 'none', volumes: [{ type: 'volume', source, target: '/d' }], ...more });
+  const volumes = { data: { 'x-standby': data }, files: { 'x-standby': files } };
+  return deployment({ db: mounting('data'), web: mounting('files', web) }, { project: { volumes } });
+}
+
+const statusesIn = ({ store }) => standbyStatuses(store.view(), clock.nowMs());
+const copiesIn = ({ store }) =>
+  recordsOf(store.view(), standbyRecords)
+    .flatMap(({ value }) => value.copy?.volumes.map((one) => one.name).join() ?? [])
+    .sort();
+const [joint, apart] = [['shop_data,shop_files'], ['shop_data', 'shop_files']];
+
+describe('the volumes of an application', () => {
+  test('are copied at one moment and promoted by one command, and a command for the other one does nothing', async () => {
+    const rig = await setUp({}, { versions, given: site({}) });
+    expect([copiesIn(rig), rig.nodes.calls]).toEqual([joint, ['copy node2 node1']]);
+    await rig.cut('node2');
+    const [, along] = await Promise.all([
+      rig.promote('shop_files'),
+      rig.standbys.takeEarlierPromotion('shop_data'),
+      pass(3),
+    ]);
+    expect(rig.tasks().map((one) => one.nodeId)).toEqual(['node1', 'node1']);
+    expect([along !== null, rig.standbys.earlierPromotion('shop_data')]).toEqual([true, null]);
+    expect(copiesIn(rig)).toEqual(joint);
+  });
+
+  test('part when their settings differ, and join again', async () => {
+    const rig = await setUp({}, { versions, given: site({}) });
+    await rig.up(site({}, { every: '30s' }));
+    await pass(61);
+    expect(copiesIn(rig)).toEqual(apart);
+    await rig.up(site({}));
+    await pass(3);
+    expect(copiesIn(rig)).toEqual(joint);
+  });
+
+  test('do not lose their copy to a service that no other node may run', async () => {
+    const web = { deploy: { resources: {}, placement: { constraints: ['node.id==node2'] } } };
+    expect(copiesIn(await setUp({}, { versions, given: site({}, {}, web) }))).toEqual(['shop_data']);
+  });
+
+  async function upgraded(nodes: object) {
+    const rig = await setUp(
+      {},
+      { versions: ['0.5.0', '0.6.0', '0.6.0'], given: site({ every: '10s' }) },
+    );
+    expect(copiesIn(rig)).toEqual(apart);
+    Object.assign(rig.nodes, nodes);
+    await rig.change('node1', { daemonVersion: '0.6.0' });
+    await pass(120);
+    return rig;
+  }
+
+  test('replace the separate copies of version 0.5 with a joint one', async () => {
+    expect(copiesIn(await upgraded({}))).toEqual(joint);
+  });
+
+  test('keep these copies usable while the joint one fails', async () => {
+    const rig = await upgraded({ volumesMax: 1 });
+    expect(rig.problems()).toMatchObject([{ fix: expect.stringContaining('max_pause') }]);
+    await rig.cut('node2');
+    for (const name of apart) await Promise.all([rig.promote(name), pass(2)]);
+    expect(rig.tasks().map((one) => one.nodeId)).toEqual(['node1', 'node1']);
+  });
+
+  test.for(apart)('keep the separate copy of %s if it was emptied', async (emptied) => {
+    const rig = await upgraded({ emptied });
+    expect(copiesIn(rig)).toEqual(apart);
+    expect(
+      statusesIn(rig)
+        .filter((one) => one.isEmptied)
+        .map((one) => one.volume),
+    ).toEqual([emptied]);
+  });
+});
