@@ -174,7 +174,8 @@ function pauseObstacle(view: View, service: ServiceObject): Obstacle | null {
     : null;
 }
 
-export function obstacleOn(view: View, group: DataGroup, to: NodeObject): Obstacle | null {
+/** The part of `obstacleOn` that is quick to check: the node's state and version, and the services' constraints. */
+export function evidentObstacleOn(view: View, group: DataGroup, to: NodeObject): Obstacle | null {
   if (to.status !== 'ready') return { reason: 'it is down', hint: 'flotilla node ls' };
   if (to.availability !== 'active')
     return {
@@ -183,8 +184,7 @@ export function obstacleOn(view: View, group: DataGroup, to: NodeObject): Obstac
     };
   const outdated = pathVersionObstacle(view, group, to);
   if (outdated !== null) return outdated;
-  const services = servicesOf(view, group);
-  for (const service of services) {
+  for (const service of servicesOf(view, group)) {
     const unmet = unmetConstraint(service.spec.deploy?.placement?.constraints ?? [], to);
     if (unmet !== undefined)
       return {
@@ -192,6 +192,12 @@ export function obstacleOn(view: View, group: DataGroup, to: NodeObject): Obstac
         hint: "change the constraint or the node's labels first",
       };
   }
+  return null;
+}
+
+export function obstacleOn(view: View, group: DataGroup, to: NodeObject): Obstacle | null {
+  const evident = evidentObstacleOn(view, group, to);
+  if (evident !== null) return evident;
   // The scheduler knows all other reasons.
   let count = 0;
   const next = (): string => `trial${(count += 1)}`;
@@ -200,7 +206,7 @@ export function obstacleOn(view: View, group: DataGroup, to: NodeObject): Obstac
   draft.apply(handOver(view, { group, to, copies: [] }, ids));
   converge(draft, [], ids);
   const moved = new Set(tasksOfGroup(view, group).map((task) => `${task.serviceId}/${task.slot}`));
-  const error = services
+  const error = servicesOf(view, group)
     .flatMap(({ id }) => tasksOfService(draft.view, id))
     .filter((task) => task.nodeId === null && moved.has(`${task.serviceId}/${task.slot}`))
     .find((task) => task.status.error?.code === 'CLUSTER_NO_NODE')?.status.error;

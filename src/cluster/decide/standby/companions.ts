@@ -2,7 +2,7 @@ import type { DataGroup } from '../../../model/data/data-hold.ts';
 import { nodesLacking } from '../../../model/node-version.ts';
 import { allOf, get, type View } from '../../state/view.ts';
 import { groupOf } from '../locations/groups.ts';
-import { lastingObstacle, obstacleOn, othersByLoad } from '../locations/move.ts';
+import { evidentObstacleOn, lastingObstacle, othersByLoad } from '../locations/move.ts';
 import { areCompanions, type Standby, standbysOf } from './groups.ts';
 import { withoutRuns } from './rounds.ts';
 
@@ -34,7 +34,7 @@ function canJoin(view: View, first: Standby, other: Standby): boolean {
   return (
     nodesLacking(allOf(view, 'node'), 'jointCopies').length === 0 &&
     lastingObstacle(view, group) === null &&
-    othersByLoad(view, group).some((node) => obstacleOn(view, group, node) === null)
+    othersByLoad(view, group).some((node) => evidentObstacleOn(view, group, node) === null)
   );
 }
 
