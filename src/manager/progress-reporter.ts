@@ -9,7 +9,8 @@ import type { NetworkObject, ServiceObject, VolumeObject } from '../model/object
 import type { TaskObject } from '../model/task-object.ts';
 import type { Goal, Phase, ProgressEvent } from '../model/progress.ts';
 import { canaryProgress } from './canary-progress.ts';
-import { failureIn, hasSuccessor, serviceOf, type GoalScope } from '../cluster/decide/goals.ts';
+import { failureIn, hasSuccessor, type GoalScope } from '../cluster/decide/goals.ts';
+import { serviceOf } from '../cluster/decide/task-goal.ts';
 import type { Commit } from './store/store.ts';
 
 export type Scope = Pick<GoalScope, 'updating' | 'slot'> & {

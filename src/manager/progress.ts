@@ -10,11 +10,11 @@ import type { ChangeEvent } from '../model/progress.ts';
 import {
   deferredIn,
   type Failure,
-  isToRun,
   judgeGoal,
   leftOnLostNodes,
   skippedIn,
 } from '../cluster/decide/goals.ts';
+import { isToRun } from '../cluster/decide/task-goal.ts';
 import { stopFailuresIn } from '../model/services/stop-failure.ts';
 import { updatingOf } from '../model/services/updating.ts';
 import { Proof } from './proof.ts';

@@ -4,7 +4,8 @@ import { isDecided } from '../cluster/decide/converge.ts';
 import { isLeaving } from '../cluster/decide/facts.ts';
 import { isOutOfReach } from '../cluster/decide/relocate.ts';
 import { get, servicesOfProject, tasksOfService, type View } from '../cluster/state/view.ts';
-import { judgeGoal, type GoalScope, isToRun, provenAtMs } from '../cluster/decide/goals.ts';
+import { judgeGoal, type GoalScope, provenAtMs } from '../cluster/decide/goals.ts';
+import { isToRun } from '../cluster/decide/task-goal.ts';
 import type { AskNodes } from './responses.ts';
 import type { ClusterStore } from './store/store.ts';
 

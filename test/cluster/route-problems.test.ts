@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { patch, put } from '../../src/cluster/decide/draft.ts';
-import { failureOf } from '../../src/cluster/decide/goals.ts';
+import { failureOf } from '../../src/cluster/decide/task-goal.ts';
 import { putRecord } from '../../src/cluster/state/records.ts';
 import { applyChanges } from '../../src/cluster/state/apply.ts';
 import { allOf, get } from '../../src/cluster/state/view.ts';

@@ -2,22 +2,19 @@ import { seeLogs } from '../../base/error-fact.ts';
 import {
   isCurrent,
   isLeaving,
-  isQuiet,
   isWantedSlot,
   projectGraph,
   sortedTasksInReach,
   tasksInReach,
   withoutStopped,
 } from './facts.ts';
-import { derived } from '../../base/derived.ts';
 import { counted } from '../../base/units.ts';
-import { hasEnded, isAlive } from '../state/node-use.ts';
+import { isAlive } from '../state/node-use.ts';
 import { isOutOfReach } from './relocate.ts';
 import { lenderOf } from './updates/lent-routes.ts';
 import { updateError } from './updates/update-text.ts';
-import { reasonOfClosedPort } from './updates/update-failure.ts';
 import { isHalted, presentUpdate } from './update.ts';
-import { dependencyError, healthHint, skippedDependencies, verdictOf } from './verdict.ts';
+import { dependencyError, skippedDependencies, verdictOf } from './verdict.ts';
 import {
   allOf,
   get,
@@ -30,12 +27,10 @@ import {
 import type { ServiceObject } from '../../model/objects.ts';
 import type { ObjectError, TaskObject } from '../../model/task-object.ts';
 import type { ServiceUpdate } from '../../model/service-update.ts';
-import { isJob } from '../../model/services/service-kinds.ts';
 import { isOnlyCause } from '../../model/failure-causes.ts';
 import type { Goal } from '../../model/progress.ts';
 import { moveOf } from '../../model/task-move.ts';
 import { hasLeavingGuests } from './docker-clients/guests.ts';
-import { awaitedRestartsMax } from '../restart.ts';
 import { activeSlots } from './updates/active-slots.ts';
 import { slowStopText } from './updates/slow-stops.ts';
 import {
@@ -46,6 +41,7 @@ import {
 } from './members/deferred-slots.ts';
 import { restartFailure } from './members/restart-turns.ts';
 import { awaitedPlacings, placingError } from './locations/placed-files.ts';
+import { failureOf, hasReached, isToRun, serviceOf } from './task-goal.ts';
 
 export type GoalScope = {
   readonly projectName: string;
@@ -319,58 +315,6 @@ export function leftOnLostNodes(view: View, projectName: string): string[] {
     });
 }
 
-function hasReached(
-  view: View,
-  service: ServiceObject,
-  task: TaskObject,
-  goal: Exclude<Goal, 'removed'>,
-): boolean {
-  const { status } = task;
-  const isUpToDate = status.desired === task.desired;
-  // A job is waited for until it has completed, and has started if its first containers have.
-  if (goal === 'healthy' && isJob(service.spec)) return task.isDone;
-  if (goal !== 'stopped' && isQueued(view, task)) return true;
-  switch (goal) {
-    case 'created':
-      return (
-        task.isDone ||
-        (isUpToDate && (status.state === 'prepared' || status.state === 'exited' || isAlive(task)))
-      );
-    case 'started':
-      return hasStarted(task);
-    case 'restarted':
-      return hasStarted(task) && (task.isDone || hasEnded(task) || hasRestarted(service, task));
-    case 'healthy':
-      return task.isDone || (isRunningAsDesired(task) && hasRestarted(service, task) && isHealthy(task));
-    case 'stopped':
-      return isQuiet(view, task) || hasEnded(task);
-  }
-}
-
-function isRunningAsDesired({ desired, status }: TaskObject): boolean {
-  return desired === 'running' && status.desired === 'running' && status.state === 'running';
-}
-
-/** Also true without a health check. */
-function isHealthy({ status }: TaskObject): boolean {
-  return status.closedPort === undefined && (status.health === 'none' || status.health === 'healthy');
-}
-
-function hasRestarted(service: ServiceObject, task: TaskObject): boolean {
-  return task.restartCount >= service.restartCount && task.status.restartCountDone >= task.restartCount;
-}
-
-function hasStarted(task: TaskObject): boolean {
-  if (task.isDone) return true;
-  return (
-    task.desired === 'running' &&
-    task.status.desired === 'running' &&
-    task.status.startedMs !== null &&
-    task.status.state !== 'starting' &&
-    task.status.state !== 'stopping'
-  );
-}
-
 /**
  * How long a container without a health check has to run before `--wait` considers it ready. A wrong
  * configuration, a missing variable or a syntax error stops most programs earlier.
@@ -391,91 +335,6 @@ export function provenAtMs(view: View, scope: GoalScope): number {
     (task) => !isLeaving(task) && task.status.state === 'running' && task.status.health === 'none',
   );
   return Math.max(0, ...unproven.map((task) => (task.status.startedMs ?? 0) + provenRunMs));
-}
-
-/** The error that permanently prevents a task from reaching the goal, if there is one. */
-export function failureOf(view: View, task: TaskObject, goal: Goal): ObjectError | null {
-  const { status } = task;
-  if (status.state === 'rejected')
-    return (
-      status.error ?? {
-        code: 'CLUSTER_TASK_FAILED',
-        message: `container ${task.containerName} could not be created`,
-        hint: null,
-      }
-    );
-  if (
-    status.error?.code === 'CLUSTER_NO_NODE' &&
-    !allOf(view, 'node').some((node) => node.status === 'ready')
-  )
-    return null;
-  if (isQueued(view, task)) return null;
-  if (status.error?.code === 'CLUSTER_NODE_DOWN' && isToRun(goal))
-    return serviceOf(view, task)?.places === undefined ? status.error : null;
-  // Another container of the slot is about to release what this one needs.
-  if (status.error !== null && status.error.code.startsWith('CLUSTER_') && !isAlive(task))
-    return status.error;
-  if (goal !== 'healthy') return null;
-  if (
-    status.state === 'restarting' &&
-    status.restarts >= awaitedRestartsMax &&
-    !isAnyStarting(view, task)
-  )
-    return {
-      code: 'CLUSTER_TASK_FAILED',
-      message:
-        `container ${task.containerName} keeps exiting (${status.exitCode ?? '?'}): it was ` +
-        `restarted ${status.restarts} times`,
-      ...seeLogs(task.containerName),
-    };
-  if (hasEnded(task) && !task.isDone && status.exitCode !== 0)
-    return {
-      code: 'CLUSTER_TASK_FAILED',
-      message: `container ${task.containerName} exited (${status.exitCode ?? '?'})`,
-      ...seeLogs(task.containerName),
-    };
-  if (isRunningAsDesired(task) && status.health === 'unhealthy')
-    return {
-      code: 'CLUSTER_TASK_FAILED',
-      message: `container ${task.containerName} is unhealthy`,
-      hint: healthHint(task.containerName),
-    };
-  const service = serviceOf(view, task);
-  const deafness =
-    service !== undefined && isRunningAsDesired(task) ? reasonOfClosedPort(task, service) : null;
-  if (deafness === null) return null;
-  return {
-    code: 'CLUSTER_TASK_FAILED',
-    message: `container ${task.containerName} ${deafness}`,
-    hint: 'check the port in x-ingress, and that the program listens on 0.0.0.0',
-  };
-}
-
-/** The IDs of jobs with a container that has a node, and is going to leave its place there to the next one. */
-const advancingJobs = derived((view: View) => {
-  const isUnderWay = (task: TaskObject): boolean =>
-    task.nodeId !== null && !task.isDone && !hasEnded(task) && task.status.state !== 'rejected';
-  return new Set(
-    allOf(view, 'service')
-      .filter((one) => isJob(one.spec) && tasksInReach(view, one.id).some(isUnderWay))
-      .map((one) => one.id),
-  );
-});
-
-/** It waits for a node until other containers of its job have completed. */
-function isQueued(view: View, { status, serviceId }: TaskObject): boolean {
-  return status.error?.code === 'CLUSTER_NO_NODE' && advancingJobs(view).has(serviceId);
-}
-
-export function isToRun(goal: Goal): boolean {
-  return goal === 'started' || goal === 'healthy' || goal === 'restarted';
-}
-
-/** A container may keep exiting until another one of its application is healthy, such as its database. */
-function isAnyStarting(view: View, { projectName }: TaskObject): boolean {
-  return servicesOfProject(view, projectName)
-    .flatMap((one) => tasksOfService(view, one.id))
-    .some(({ status }) => status.state === 'running' && status.health === 'starting');
 }
 
 /** What a goal is still waiting for, one phrase per container, to explain a timeout. */
@@ -516,10 +375,6 @@ function situationOf({ desired, status }: TaskObject): string {
   if (status.state === 'running' && status.health !== 'none')
     return status.health === 'starting' ? 'has not passed its health check yet' : `is ${status.health}`;
   return `is ${status.state}`;
-}
-
-export function serviceOf(view: View, task: TaskObject): ServiceObject | undefined {
-  return get(view, 'service', task.serviceId);
 }
 
 /** The container is about to be replaced. In: the other tasks of its slot. */

@@ -2,7 +2,8 @@ import { evidenceLines } from '../../../model/service-update.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
 import type { View } from '../../state/view.ts';
 import { projectGraph } from '../facts.ts';
-import { type Failure, serviceOf } from '../goals.ts';
+import { type Failure } from '../goals.ts';
+import { serviceOf } from '../task-goal.ts';
 import { verdictOf } from '../verdict.ts';
 
 /** The replicas of a service usually fail for one reason, so only one of them is quoted. */
