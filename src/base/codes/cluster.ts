@@ -63,7 +63,8 @@ export const clusterCodes = {
     'The key `x-standby` has no effect yet, has a drawback in this cluster, or was removed.',
   CLUSTER_PROMOTION_REFUSED: "A volume has no standby copy, or the node of the copy can't take over.",
   CLUSTER_VOLUME_KEPT:
-    'A removed volume had backups or a standby copy, so its files are kept for a week; or a removed application has left files in its own directory.',
+    'A removed volume had backups or a standby copy, so its files are kept for a week; ' +
+    'or a removed application has left files in its own directory.',
   CLUSTER_DATA_BUSY:
     "Another command is moving, backing up or restoring the data, or its container can't be interrupted.",
   CLUSTER_HOLD_LOST:

@@ -46,7 +46,9 @@ async function run({ args: [given], options }: Parsed, context: CliContext): Pro
     throw new AppError({
       code: 'DAEMON_NODE_OUTDATED',
       message: 'a rollback that keeps the present settings needs version 0.6 on the server',
-      hint: `to restore a revision with its former settings: flotilla compose -p ${project} rollback ${given ?? ''}`.trim(),
+      hint:
+        'to restore a revision with its former settings: ' +
+        `flotilla compose -p ${project} rollback ${given ?? ''}`.trim(),
       cause: error,
     });
   }

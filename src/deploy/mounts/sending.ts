@@ -159,7 +159,8 @@ export async function* sendOffers(
       const removed = result.removed.map((name) =>
         mountName(join(offer.path, name), deployment.workingDir),
       );
-      const details = `${counted(count, 'file')} to ${hostname}${removed.length > 0 ? `; removed ${firstOf(removed)}` : ''}`;
+      const removals = removed.length > 0 ? `; removed ${firstOf(removed)}` : '';
+      const details = `${counted(count, 'file')} to ${hostname}${removals}`;
       const event = {
         kind: 'progress',
         id: `Path ${shown}`,

@@ -34,7 +34,7 @@ export type Placing = WantedFiles & {
   readonly error: string | undefined;
 };
 
-/** The wanted files that are not in place. */
+/** Lists the paths that don't have their wanted files yet. */
 export function openPlacings(view: View, projectName: string): Placing[] {
   const placed = get(view, 'project', projectName)?.placedFiles;
   if (placed === undefined) return [];
@@ -47,7 +47,7 @@ export function openPlacings(view: View, projectName: string): Placing[] {
   });
 }
 
-/** Those that can be placed now. */
+/** Lists the paths that can get their files now: the node is up, the data stays, and the containers exist. */
 export function duePlacings(view: View, projectName: string): Placing[] {
   const open = openPlacings(view, projectName);
   // An inner path must not create the outer one, so paths that lie in each other are due together.
@@ -64,7 +64,10 @@ export function duePlacings(view: View, projectName: string): Placing[] {
   );
 }
 
-/** Those that a command waits for. A leader of version 0.5 changes the wanted files, but never places them. */
+/**
+ * Lists the paths whose files a command has to wait for. A leader of version 0.5 never places files, so beside such a
+ * manager, a command only waits for the placings that a newer leader has asked for.
+ */
 export function awaitedPlacings(view: View, projectName: string): Placing[] {
   const due = duePlacings(view, projectName);
   if (
@@ -80,7 +83,7 @@ export function awaitedPlacings(view: View, projectName: string): Placing[] {
   );
 }
 
-/** The owner of a new path is the user of its containers, so it waits for those that are being created. */
+/** Whether the tasks have their containers. A new path waits for them, because their user becomes its owner. */
 function hasContainers(tasks: readonly TaskObject[]): boolean {
   const wanted = tasks.filter(
     ({ desired, status }) => desired !== 'fetched' && status.state !== 'rejected',
@@ -129,7 +132,7 @@ export function placingError(
   };
 }
 
-/** The state after a deployment. A restore brings data that has got the files of its backup. */
+/** Begins a new round of placing for a deployment. Restored data counts as having the files of its backup. */
 export function placedAfter(
   before: PlacedFiles | undefined,
   { run, loadedFrom, source, versions, restoredFrom, files = {} }: PreparedDeployment,

@@ -59,9 +59,10 @@ export function releaseAdvice(view: View, projectName: string, failure: ReleaseF
   // The logs of replaced containers go back many versions.
   const which = serviceName === undefined ? '--tail 50' : `--tail 50 ${serviceName}`;
   if (returnedTo === null) return advice`deploy a correction; to see more output: ${logs} ${which}`;
-  return Object.keys(held).length === 0
-    ? advice`deploy a correction; to see the output of the failed version: ${logs} --previous ${which}`
-    : advice`deploy a correction; or, if the previous version can read the data: ${undoAction(view, projectName, returnedTo)}`;
+  if (Object.keys(held).length === 0)
+    return advice`deploy a correction; to see the output of the failed version: ${logs} --previous ${which}`;
+  const undo = undoAction(view, projectName, returnedTo);
+  return advice`deploy a correction; or, if the previous version can read the data: ${undo}`;
 }
 
 export function releaseOf(view: View, projectName: string): Release | undefined {

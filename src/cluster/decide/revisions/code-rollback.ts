@@ -35,7 +35,9 @@ export function rollbackTarget(view: View, projectName: string, number: number |
   if (target === undefined)
     throw new AppError({
       code: 'CLUSTER_REVISION_NOT_FOUND',
-      message: `${projectName} has no earlier revision that has worked and has other code, and that no rollback has undone`,
+      message:
+        `${projectName} has no earlier revision that has worked and has other code, ` +
+        'and that no rollback has undone',
       hint:
         `\`flotilla compose -p ${projectName} history\` lists the revisions; ` +
         `to undo a change of the settings: flotilla compose -p ${projectName} rollback`,
