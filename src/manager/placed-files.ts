@@ -7,10 +7,10 @@ import {
 } from '../cluster/decide/locations/placed-files.ts';
 import { wantedFilesOf } from '../cluster/decide/locations/wanted-files.ts';
 import { versionOf } from '../cluster/decide/versions.ts';
-import { isPartKey, partKey, pathOfPart } from '../cluster/lower/project-files.ts';
+import { isPartKey, pathOfPart } from '../cluster/lower/project-files.ts';
 import { allOf, configsOfProject, get, revisionsOfProject, type View } from '../cluster/state/view.ts';
 import { isWithin } from '../base/absolute-path.ts';
-import { fillKey, seedKey } from '../model/data/file-keys.ts';
+import { fillKey, partKey, seedKey } from '../model/data/file-keys.ts';
 import type { Records } from './records.ts';
 import { sourceOfRevision } from '../cluster/decide/revisions/kept-source.ts';
 import type { PlacedList } from '../model/data/placed-files.ts';

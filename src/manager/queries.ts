@@ -6,7 +6,7 @@ import { put } from '../cluster/decide/draft.ts';
 import { pathChanges } from '../cluster/decide/locations/changed-paths.ts';
 import { lostDataOf } from '../cluster/decide/locations/lost-data.ts';
 import { type ReadOnlyPath, readOnlyPathsOf } from '../cluster/decide/locations/read-only-paths.ts';
-import { pathsInPlace } from '../cluster/lower/project-files.ts';
+import { pathsInPlace, unlistedPaths } from '../cluster/lower/project-files.ts';
 import { claimsAfter, type ServiceClaims } from '../cluster/decide/locations/claims.ts';
 import { currentData, dataOnNode } from '../cluster/decide/locations/node-data.ts';
 import { mountRowsOf } from '../cluster/decide/locations/mount-rows.ts';
@@ -160,6 +160,8 @@ export type Queries = {
   readonly contestedData: (deployment: PreparedDeployment) => readonly ContestedData[];
   /** The paths that the services of an application mount where they are, and not as copies. */
   readonly pathsInPlace: (projectName: string) => readonly string[];
+  /** Those of `pathsInPlace` for which a service has no list of files. */
+  readonly unlistedPaths: (projectName: string) => readonly string[];
   /** Service name → the nodes that could get its containers after a deployment. */
   readonly possibleNodes: (
     checked: CheckedDeployment,
@@ -316,6 +318,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     pathChanges: (deployment) => pathChanges(store.view(), deployment),
     contestedData: (deployment) => contestedData(store.view(), deployment),
     pathsInPlace: (name) => [...new Set(servicesOfProject(store.view(), name).flatMap(pathsInPlace))],
+    unlistedPaths: (name) => [...new Set(servicesOfProject(store.view(), name).flatMap(unlistedPaths))],
     node: (reference) => findNode(store.view(), reference),
     heartbeatMs: () => heartbeatMsOf(store.view()),
     heirOf: (node) => returnedNode(store.view(), node),

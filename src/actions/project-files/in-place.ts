@@ -13,7 +13,7 @@ import { resolveHostPath } from '../../os/paths/own-dir.ts';
 import { sha256OfFile } from '../../os/paths/project-entries.ts';
 import { statFileSync } from '../../os/sync-files.ts';
 import { timeout } from '../../base/clock.ts';
-import { filledPathOf } from '../../model/data/file-keys.ts';
+import { filledPathOf, hasFilesOf } from '../../model/data/file-keys.ts';
 import { pathsOf } from '../../model/data/mount-kinds.ts';
 
 /* Compares the files that a shell on the server has deployed with those in its directory. */
@@ -76,7 +76,7 @@ export async function outdatedCopies(context: Context, projectName: string): Pro
   const nodeId = queries.get('project', projectName)?.nodeId;
   const hasCopies = queries
     .services(projectName)
-    .some(({ spec, refs }) => pathsOf(spec).some((one) => `${one}#0` in refs.configs));
+    .some(({ spec, refs }) => pathsOf(spec).some((one) => hasFilesOf(refs, one)));
   const revision = hasCopies ? queries.storedRevision(projectName, null) : null;
   if (
     nodeId === undefined ||

@@ -2,7 +2,7 @@ import { listPathOnNode } from '../../api/nodes.ts';
 import { isWithin } from '../../base/absolute-path.ts';
 import { isLimited } from '../../model/access/user.ts';
 import { isOwnPath, type Places, withPlaces } from '../../model/confine/own-paths.ts';
-import { fillKey } from '../../model/data/file-keys.ts';
+import { fillKey, hasFilesOf } from '../../model/data/file-keys.ts';
 import { pathsOf, projectDirOf, readAlone } from '../../model/data/mount-kinds.ts';
 import { placeholders } from '../../model/data/sent-files.ts';
 import type { Deployment, PreparedDeployment } from '../../model/deployment.ts';
@@ -50,10 +50,8 @@ export async function placesOf(
   const services = queries.services(project).filter((one) => one.desired !== 'removed');
   const mounted = services.flatMap(({ spec, refs }) =>
     (spec.volumes ?? []).map(readAlone).flatMap(({ kind, source, target, isWritable }) => {
-      const has = (key: string): boolean => Object.hasOwn(refs.configs, `${key}#0`);
-      return kind === 'path' && (isWritable || has(fillKey(source)))
-        ? { source, target, isOfProject: has(fillKey(source)) }
-        : [];
+      const isOfProject = hasFilesOf(refs, fillKey(source));
+      return kind === 'path' && (isWritable || isOfProject) ? { source, target, isOfProject } : [];
     }),
   );
   const recorded = queries

@@ -1,17 +1,8 @@
 import type { AssignedTask } from '../../model/assignment.ts';
 import { pathOf } from '../../model/data/mount-kinds.ts';
-import { filledPathOf, fillKey, isSeedKey } from '../../model/data/file-keys.ts';
+import { filledPathOf, fillKey, hasFilesOf, isSeedKey, partKey } from '../../model/data/file-keys.ts';
 import type { ConfigObject, ServiceRefs, ServiceVersion } from '../../model/objects.ts';
 import type { Mount } from '../../model/project.ts';
-
-/**
- * Files of the project that are deployed with it, so that every node can mount them. The store has them as
- * configs, in parts, because an object can only be so large. A service refers to them by the path that it
- * mounts and the number of the part; no config of a compose file can have such a name.
- */
-export function partKey(path: string, part: number): string {
-  return `${path}#${part}`;
-}
 
 /** Whether a key of `refs.configs` is that of a part. */
 export function isPartKey(key: string): boolean {
@@ -48,9 +39,14 @@ export function pathsInPlace({ spec, refs }: Definition): string[] {
   );
 }
 
+/** The paths that a version mounts in place, and for which it has no list of files. */
+export function unlistedPaths(version: Definition): string[] {
+  return pathsInPlace(version).filter((path) => !hasFilesOf(version.refs, fillKey(path)));
+}
+
 /** Whether the files that this mount refers to are deployed with the service. */
-export function isDeployedMount({ configs }: Pick<ServiceRefs, 'configs'>, mount: Mount): boolean {
-  return pathOf(mount) !== null && configs[partKey(mount.source ?? '', 0)] !== undefined;
+export function isDeployedMount(refs: Pick<ServiceRefs, 'configs'>, mount: Mount): boolean {
+  return pathOf(mount) !== null && hasFilesOf(refs, mount.source ?? '');
 }
 
 type Definition = Pick<ServiceVersion, 'spec' | 'refs'>;

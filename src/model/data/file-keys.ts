@@ -32,3 +32,17 @@ export function filledPathOf(key: string): string | null {
 export function keysOfPath(path: string): string[] {
   return [path, fillKey(path), seedKey(path)];
 }
+
+/**
+ * Files of the project that are deployed with it, so that every node can mount them. The store has them as
+ * configs, in parts, because an object can only be so large. A service refers to them by the path that it
+ * mounts and the number of the part; no config of a compose file can have such a name.
+ */
+export function partKey(path: string, part: number): string {
+  return `${path}#${part}`;
+}
+
+/** Whether a version of a service has the files with this key. */
+export function hasFilesOf({ configs }: { readonly configs: object }, key: string): boolean {
+  return Object.hasOwn(configs, partKey(key, 0));
+}

@@ -113,14 +113,10 @@ async function unlistedChangesOf(
 ): Promise<UnlistedChange[]> {
   // A check before a build has no contents.
   const isListed = (path: string): boolean => (deployment.files?.[fillKey(path)]?.parts[0] ?? '') !== '';
-  const unlisted = context.queries
-    .services(deployment.project.name)
-    .flatMap(({ spec, refs }) =>
-      pathsOf(spec).filter((path) => isListed(path) && !(`${fillKey(path)}#0` in refs.configs)),
-    );
-  if (unlisted.length === 0) return [];
+  const paths = context.queries.unlistedPaths(deployment.project.name).filter(isListed);
+  if (paths.length === 0) return [];
   const { findChanges } = await import('../../project-files/unlisted.ts');
-  return findChanges(context, deployment, { paths: [...new Set(unlisted)], signal });
+  return findChanges(context, deployment, { paths, signal });
 }
 
 async function checkPolicies(plan: DeploymentPlan): Promise<void> {

@@ -1,7 +1,7 @@
-import { fillKey } from '../../../model/data/file-keys.ts';
+import { fillKey, partKey } from '../../../model/data/file-keys.ts';
 import type { ServiceRefs, ServiceVersion } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { filledPathsOf, partKey, pathsInPlace } from '../../lower/project-files.ts';
+import { unlistedPaths } from '../../lower/project-files.ts';
 import { definitionsOfProject, servicesOfProject, type View } from '../../state/view.ts';
 import { type IdGenerator, patch, put } from '../draft.ts';
 import { partObjects } from '../stacks/stack-files.ts';
@@ -12,8 +12,7 @@ export type FormerFiles = Readonly<Record<'projectName' | 'path' | 'digest' | 'a
 /** Adds the files of a path to the running versions that lack a list of them. Their containers stay. */
 export function decideFormerFiles(view: View, files: FormerFiles, idGenerator: IdGenerator): Change[] {
   const { projectName, path, digest, archive } = files;
-  const lacksList = (one: ServiceVersion): boolean =>
-    pathsInPlace(one).includes(path) && !filledPathsOf(one.refs).includes(path);
+  const lacksList = (one: ServiceVersion): boolean => unlistedPaths(one).includes(path);
   const services = servicesOfProject(view, projectName).filter(lacksList);
   const [part] = partObjects(
     { projectName, path: fillKey(path), digest, parts: [archive] },

@@ -1,9 +1,9 @@
-import { fillKey } from '../../../model/data/file-keys.ts';
+import { fillKey, partKey } from '../../../model/data/file-keys.ts';
 import { pathsOf } from '../../../model/data/mount-kinds.ts';
 import { supports } from '../../../model/node-version.ts';
 import type { ServiceObject, ServiceVersion } from '../../../model/objects.ts';
 import type { TaskObject } from '../../../model/task-object.ts';
-import { filledPathsOf, partKey } from '../../lower/project-files.ts';
+import { filledPathsOf } from '../../lower/project-files.ts';
 import { hasEnded, isAlive } from '../../state/node-use.ts';
 import { perProject } from '../../state/per-project.ts';
 import { get, revisionsOfProject, servicesOfProject, type View } from '../../state/view.ts';

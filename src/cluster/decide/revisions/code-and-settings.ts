@@ -1,6 +1,6 @@
 import { isWithin } from '../../../base/absolute-path.ts';
 import { bytesFromBase64 } from '../../../base/base64.ts';
-import { filledPathOf, fillKey, isSeedKey } from '../../../model/data/file-keys.ts';
+import { filledPathOf, fillKey, isSeedKey, partKey } from '../../../model/data/file-keys.ts';
 import type { RevisionObject, ServiceVersion } from '../../../model/objects.ts';
 import { restoreRevision, rollBack } from '../../../model/problems/fix-actions.ts';
 import type { FixAction } from '../../../model/problems/fix.ts';
@@ -12,7 +12,7 @@ import { revisionsOfProject, type View } from '../../state/view.ts';
 import { isSameContent, versionsOf } from '../revisions.ts';
 import { stableText } from '../stable-text.ts';
 import { sourceOfRevision } from './kept-source.ts';
-import { filledPathsOf, partKey } from '../../lower/project-files.ts';
+import { filledPathsOf } from '../../lower/project-files.ts';
 
 /** How a revision differs from an earlier one. */
 export type Difference = {

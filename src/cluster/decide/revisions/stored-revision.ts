@@ -2,7 +2,7 @@ import type { ConfigObject, RevisionObject, ServiceVersion } from '../../../mode
 import type { Project } from '../../../model/project.ts';
 import type { StoredRevision } from '../../../model/revisions/stored-revision.ts';
 import { isOfStack } from '../../../model/services/service-kinds.ts';
-import { isPartKey, partKey, pathOfPart, pathsInPlace } from '../../lower/project-files.ts';
+import { isPartKey, pathOfPart, pathsInPlace } from '../../lower/project-files.ts';
 import {
   get,
   revisionsOfProject,
@@ -17,7 +17,7 @@ import { sourceOfRevision } from './kept-source.ts';
 import type { RevisionSource } from '../../../model/revisions/revision-source.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { isLeaving } from '../facts.ts';
-import { filledPathOf, isSeedKey, seedKey } from '../../../model/data/file-keys.ts';
+import { filledPathOf, isSeedKey, partKey, seedKey } from '../../../model/data/file-keys.ts';
 import { relativePath } from '../../../base/absolute-path.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
 

@@ -1,9 +1,10 @@
 import type { ConfigObject } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
-import { isPartKey, partKey, pathOfPart } from '../../lower/project-files.ts';
+import { isPartKey, pathOfPart } from '../../lower/project-files.ts';
 import { configsOfProject, get, servicesOfProject } from '../../state/view.ts';
 import { type IdGenerator, put, unstored } from '../draft.ts';
 import type { Resolved, StackContext } from '../stack-objects.ts';
+import { partKey } from '../../../model/data/file-keys.ts';
 
 const partsLabel = 'flotilla.parts';
 

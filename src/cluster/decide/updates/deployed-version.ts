@@ -8,10 +8,10 @@ import { canUpdateInPlace } from '../live-update.ts';
 import { stableText } from '../stable-text.ts';
 import { knownVersions, onPresentObjects } from '../versions.ts';
 import {
-  filledPathsOf,
   isPartKey,
   pathOfPart,
   pathsInPlace,
+  unlistedPaths,
   withoutSeeds,
 } from '../../lower/project-files.ts';
 import { isAlive } from '../../state/node-use.ts';
@@ -55,11 +55,7 @@ export function versionFor(
     (one, index) =>
       (index === 0 || tasks.some((task) => task.specHash === one.specHash)) &&
       canUpdateInPlace(one, inPlace(one)) &&
-      !pathsInPlace(one).some(
-        (path) =>
-          unlistedChanges.some((change) => change.path === path) &&
-          !filledPathsOf(one.refs).includes(path),
-      ) &&
+      !unlistedChanges.some(({ path }) => unlistedPaths(one).includes(path)) &&
       isSameImage(one, tasks, image),
   );
   if (same !== undefined)
