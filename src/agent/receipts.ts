@@ -1,7 +1,13 @@
 import { dirname, join } from 'node:path';
 import { isWithin } from '../base/absolute-path.ts';
 import { sha256Hex } from '../base/sha256.ts';
-import { digestOf, isExecutable, type Receipt, type SentEntry } from '../model/data/sent-files.ts';
+import {
+  digestOf,
+  type FormerLists,
+  isExecutable,
+  type Receipt,
+  type SentEntry,
+} from '../model/data/sent-files.ts';
 import { ensureDir, readTextIfThere, writeFileDurable } from '../os/files.ts';
 
 const earlierMax = 10;
@@ -61,6 +67,24 @@ export class Receipts {
     // The oldest removals are the first to be forgotten.
     this.named.delete(name);
     this.named.set(name, { ...last, isRemoved: true });
+  }
+
+  /** Takes over lists that this node has not placed. The oldest list counts as having been there from the start. */
+  replay(former: FormerLists): void {
+    for (const [index, { entries, placedMs }] of former.entries()) {
+      const names = new Set(entries.map((one) => one.name));
+      for (const [name, one] of new Map(this.named))
+        if (one.isTracked && !names.has(name)) this.noteRemoval(name);
+      for (const entry of entries) {
+        const last = this.named.get(entry.name);
+        const isNew = last === undefined || last.isRemoved === true;
+        this.note(entry, {
+          isTracked: entry.claim === 'tracked',
+          ...(index === 0 ? { sinceMs: 0 } : isNew && { sinceMs: placedMs }),
+          ...(index > 0 && last?.digest !== digestOf(entry) && { writtenMs: placedMs }),
+        });
+      }
+    }
   }
 
   async save(): Promise<void> {

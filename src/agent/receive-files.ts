@@ -4,6 +4,7 @@ import { type Owner, withNewOwner } from '../model/data/new-owners.ts';
 import {
   decideSending,
   digestOf,
+  type FormerLists,
   isExecutable,
   type PathOnNode,
   placeholders,
@@ -24,10 +25,7 @@ export type Sending = {
   readonly entries: readonly SentEntry[];
   /** The project has no other entries under version control there, so those that it had earlier are removed. */
   readonly isComplete: boolean;
-  /** The lists that the data has got on other nodes, oldest first. */
-  readonly former?:
-    | readonly { readonly entries: readonly SentEntry[]; readonly placedMs: number }[]
-    | undefined;
+  readonly former?: FormerLists | undefined;
   /** By the name of each mounted path: the users that write to it. Absent: new entries keep their owners. */
   readonly writers?: ReadonlyMap<string, readonly Owner[]> | undefined;
   /** Absent: nothing is changed. It returns null for a file whose content was not sent. */
@@ -69,7 +67,7 @@ export function receiveUnpacked(
 async function receive(dataDir: string, sending: Sending): Promise<SendResult> {
   const { projectName, path, entries, isComplete, former = [], contentOf } = sending;
   const receipts = await Receipts.open(dataDir, projectName, path);
-  replay(receipts, former);
+  receipts.replay(former);
   const place = new FilledPath(path);
   const isEmpty = hasNothing(place, entries, receipts.named);
   if (isEmpty) receipts.named.clear();
@@ -151,24 +149,6 @@ function writeEntries(
       place.setExecutable(entry.name, isExecutable(entry));
   }
   return blocked;
-}
-
-/** Takes over what another node has placed. The oldest list counts as having been there from the start. */
-function replay(receipts: Receipts, former: NonNullable<Sending['former']>): void {
-  for (const [index, { entries, placedMs }] of former.entries()) {
-    const names = new Set(entries.map((one) => one.name));
-    for (const [name, one] of new Map(receipts.named))
-      if (one.isTracked && !names.has(name)) receipts.noteRemoval(name);
-    for (const entry of entries) {
-      const last = receipts.named.get(entry.name);
-      const isNew = last === undefined || last.isRemoved === true;
-      receipts.note(entry, {
-        isTracked: entry.claim === 'tracked',
-        ...(index === 0 ? { sinceMs: 0 } : isNew && { sinceMs: placedMs }),
-        ...(index > 0 && last?.digest !== digestOf(entry) && { writtenMs: placedMs }),
-      });
-    }
-  }
 }
 
 /** Looks at each entry once. A file that the project has not changed isn't read if it has the time of its receipt. */

@@ -1,22 +1,29 @@
 import { withParents } from '../base/absolute-path.ts';
 import { limits } from '../base/limits.ts';
-import { digestOf } from '../model/data/sent-files.ts';
+import { digestOf, type FormerLists } from '../model/data/sent-files.ts';
 import { packAsCommitted, type PackedFiles } from '../os/packed-files.ts';
 import { FilledPath } from '../os/paths/filled-path.ts';
 import { Receipts } from './receipts.ts';
 
-type Wanted = { readonly project: string; readonly path: string; readonly names: readonly string[] };
+type Wanted = {
+  readonly project: string;
+  readonly path: string;
+  readonly names: readonly string[];
+  readonly former: FormerLists;
+};
 
 /**
- * Packs the files that a command of version 0.5 has sent to a path, and that no container has changed: those under
- * version control, and those of `names`. One of `names` needs no receipt. null: they are too large for the store.
+ * Packs the files that a path has got from its project, and that no container has changed: those under version
+ * control, and those of `names`. One of `names` needs no receipt. null: they are too large for the store.
  * `dataDir`: that of the agent.
  */
 export async function packSentFiles(
   dataDir: string,
-  { project, path, names }: Wanted,
+  { project, path, names, former }: Wanted,
 ): Promise<PackedFiles | null> {
-  const { named } = await Receipts.open(dataDir, project, path);
+  const receipts = await Receipts.open(dataDir, project, path);
+  receipts.replay(former);
+  const { named } = receipts;
   const [place, also] = [new FilledPath(path), new Set(names)];
   const sent = [...named].flatMap(([name, receipt]) => {
     const found = receipt.isTracked || also.has(name) ? place.entry(name) : null;
@@ -36,4 +43,18 @@ export async function packSentFiles(
     entries,
     limits.deployedPartBytesMax,
   );
+}
+
+/** Returns those of the paths to which this node has written files of the project. */
+export async function findSentPaths(
+  dataDir: string,
+  { project, paths }: { readonly project: string; readonly paths: readonly string[] },
+): Promise<string[]> {
+  const ofDirectory = digestOf({ kind: 'dir', digest: '' });
+  const found: string[] = [];
+  for (const path of paths) {
+    const { named } = await Receipts.open(dataDir, project, path);
+    if (named.values().some((one) => one.digest !== ofDirectory)) found.push(path);
+  }
+  return found;
 }

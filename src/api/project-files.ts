@@ -1,5 +1,5 @@
-import { flag, integer, listOf, mapOf, nullable, object, optional, text } from '../base/shape.ts';
-import { sendResult, sentEntry } from '../model/data/sent-files.ts';
+import { flag, listOf, mapOf, nullable, object, optional, text } from '../base/shape.ts';
+import { formerLists, sendResult, sentEntry } from '../model/data/sent-files.ts';
 import { bytes, message, operation } from './operation.ts';
 
 const sending = {
@@ -66,8 +66,7 @@ export const receiveProjectFiles = operation({
       project: text,
       ownDir: optional(text),
       dryRun: flag,
-      /** The lists that the data has got on other nodes, oldest first. */
-      former: optional(listOf(object({ entries: listOf(sentEntry), placedMs: integer }))),
+      former: optional(formerLists),
       /** The containers that write to the path or below it. New entries get their owners from these. */
       writers: optional(listOf(object({ name: text, containerId: text, user: optional(text) }))),
     }),
@@ -96,8 +95,19 @@ export const packSentFilesOnNode = operation({
   summary:
     'Pack the files that a writable path on the node has got from its project, as far as no container has changed ' +
     'them: those under version control, and those of `names`. null: they are too large',
-  body: message(object({ project: text, path: text, names: listOf(text) })),
+  body: message(object({ project: text, path: text, names: listOf(text), former: formerLists })),
   response: message(object({ files: nullable(object({ digest: text, archive: text })) })),
+});
+
+export const findSentPathsOnNode = operation({
+  method: 'POST',
+  path: '/v1/node/sent-paths',
+  permission: 'admin',
+  callers: 'managers',
+  runsOn: 'here',
+  summary: 'Those of these paths on the node that have got files from their project',
+  body: message(object({ project: text, paths: listOf(text) })),
+  response: message(object({ paths: listOf(text) })),
 });
 
 export const digestFilesOnNode = operation({

@@ -2,6 +2,7 @@ import {
   decidePlaced,
   duePlacings,
   inheritedLists,
+  isInData,
   type Placed,
   type Placing,
 } from '../cluster/decide/locations/placed-files.ts';
@@ -15,6 +16,7 @@ import type { Records } from './records.ts';
 import { sourceOfRevision } from '../cluster/decide/revisions/kept-source.ts';
 import type { PlacedList } from '../model/data/placed-files.ts';
 import { decideFormerFiles, type FormerFiles } from '../cluster/decide/locations/former-files.ts';
+import type { FormerLists, SentEntry } from '../model/data/sent-files.ts';
 
 /* What the leader reads and writes while it places files. This is not among the queries, so it is loaded on demand. */
 
@@ -29,8 +31,6 @@ export type PlacingInput = {
   readonly seed: Parts;
   /** What the data has got on other nodes. A list that the store has dropped is left out. */
   readonly former: readonly (PlacedList & { readonly fill: Parts })[];
-  /** Name → digest, for the files from Git that the path had while containers mounted it in a shell's directory. */
-  readonly inPlace: ReadonlyMap<string, string>;
   /** The mounted paths in it, by their names. The path itself has the empty name. */
   readonly mounted: readonly string[];
   readonly writers: readonly {
@@ -80,24 +80,44 @@ export function inputOf(view: View, placing: Placing): PlacingInput {
     fill: partsOf(fillKey(path)),
     seed: partsOf(seedKey(path)),
     former,
-    inPlace: inPlaceFiles(view, placing),
     mounted,
     writers,
   };
 }
 
-/** Only counts until the path has got its first list. */
-function inPlaceFiles(view: View, { projectName, path }: Placing): Map<string, string> {
+/**
+ * Returns what a path had while a shell mounted it, until the path gets its first list. A container may have written
+ * a file that is not as Git has it, so only that shell (`isLocal`) may replace one: its own file has those writes.
+ */
+export function listsOfShell(
+  view: View,
+  {
+    projectName,
+    path,
+    isLocal = false,
+  }: Pick<Placing, 'projectName' | 'path'> & { readonly isLocal?: boolean | undefined },
+): FormerLists {
   const { paths = [] } = get(view, 'project', projectName)?.placedFiles ?? {};
-  if (paths.some((one) => one.path === path && one.lists.length > 0)) return new Map();
+  const isPlaced = paths.some((one) => one.path === path && one.lists.length > 0);
+  if (isPlaced || !isInData(view, { projectName, path })) return [];
   for (const revision of revisionsOfProject(view, projectName)) {
-    const { inPlace = {}, unedited = [] } = sourceOfRevision(view, revision) ?? {};
-    const own = Object.entries(inPlace).filter(([file]) => isWithin(path, file));
-    const code = own.filter(([file]) => unedited.includes(file));
-    if (own.length > 0)
-      return new Map(code.map(([file, digest]) => [file.slice(path.length + 1), digest]));
+    const { inWritable = {}, packed = {} } = sourceOfRevision(view, revision) ?? {};
+    const own = Object.entries(inWritable).filter(([file]) => isWithin(path, file));
+    if (own.length === 0 || fillKey(path) in packed) continue;
+    const entries = own
+      .filter(([, one]) => one.isCommitted || isLocal)
+      .map(([file, { digest, isExecutable, isCommitted }]): SentEntry => ({
+        name: file.slice(path.length + 1),
+        kind: 'file',
+        digest,
+        mode: isExecutable ? 0o755 : 0o644,
+        uid: 0,
+        gid: 0,
+        claim: isCommitted ? 'tracked' : 'unversioned',
+      }));
+    return [{ entries, placedMs: 0 }];
   }
-  return new Map();
+  return [];
 }
 
 /** All archives of an application's files that the store has, by their digests. */

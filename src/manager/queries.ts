@@ -44,13 +44,14 @@ import { undoAction } from '../cluster/decide/revisions/code-and-settings.ts';
 import { neededImages } from '../cluster/decide/revisions.ts';
 import { type HeldImage, unneededImages } from '../cluster/decide/unneeded-images.ts';
 import {
+  chosenRevision,
+  deploymentDetails,
+  type DeploymentDetails,
   revisionProject,
   type RevisionSummary,
-  type DeploymentDetails,
-  deploymentDetails,
-  summarizeRevisions,
   type Rollback,
   rollbackDeployment,
+  summarizeRevisions,
 } from '../cluster/decide/rollback.ts';
 import { possibleNodes } from '../cluster/decide/schedule/schedule.ts';
 import { versionOf } from '../cluster/decide/versions.ts';
@@ -103,6 +104,7 @@ import {
   memberVolumes,
   inUseHint,
 } from '../cluster/decide/members/member-volumes.ts';
+import { type UnkeptFiles, unkeptFiles } from '../cluster/decide/revisions/rollback-files.ts';
 
 /**
  * Queries on the local state. The daemon may not import the functions of the room `cluster`, so it calls them
@@ -196,6 +198,7 @@ export type Queries = {
   readonly deploymentDetails: (projectName: string, number: number) => DeploymentDetails;
   /** See cluster/decide/revisions/code-rollback.ts for these two. */
   readonly rollbackTarget: (projectName: string, number: number | null) => RollbackTarget;
+  readonly unkeptFiles: (projectName: string, number: number) => UnkeptFiles;
   readonly asRollback: <Given extends PreparedDeployment>(deployment: Given) => Given;
   /** The command that undoes what was deployed after this revision. */
   readonly undoCommand: (projectName: string, number: number) => string;
@@ -337,6 +340,7 @@ export function createQueries(store: Pick<ClusterStore, 'view' | 'onCommit'>): Q
     revisions: (projectName, reader) => summarizeRevisions(store.view(), projectName, reader),
     rollbackTarget: (projectName, number) => rollbackTarget(store.view(), projectName, number),
     undoCommand: (projectName, number) => undoAction(store.view(), projectName, number).command,
+    unkeptFiles: (name, number) => unkeptFiles(store.view(), chosenRevision(store.view(), name, number)),
     asRollback: (deployment) => asRollback(store.view(), deployment),
     revisionProject: (projectName, number) => revisionProject(store.view(), projectName, number),
     storedRevision: (projectName, number) => storedRevision(store.view(), projectName, number),

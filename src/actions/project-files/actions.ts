@@ -3,6 +3,7 @@ import {
   digestFilesOnNode,
   digestPathOnNode,
   findMissingFileContents,
+  findSentPathsOnNode,
   inspectFilePlacing,
   missingContentsOnNode,
   packSentFilesOnNode,
@@ -80,6 +81,10 @@ export const projectFileActions: readonly Action[] = [
       await import('../../agent/sent-files.ts')
     ).packSentFiles(`${daemon.rootDir}/agent`, body);
     return { files: packed && { digest: packed.digest, archive: base64FromBytes(packed.archive) } };
+  }),
+  action(findSentPathsOnNode, async ({ daemon }, { body }) => {
+    const { findSentPaths } = await import('../../agent/sent-files.ts');
+    return { paths: await findSentPaths(`${daemon.rootDir}/agent`, body) };
   }),
   action(digestPathOnNode, async (_, { body }) => ({ digest: digestOfPath(body.path) })),
   action(digestFilesOnNode, async (_, { body }) => ({ digests: body.paths.map(digestOfFile) })),

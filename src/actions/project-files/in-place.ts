@@ -1,4 +1,4 @@
-import { digestFilesOnNode, digestPathOnNode } from '../../api/project-files.ts';
+import { digestPathOnNode } from '../../api/project-files.ts';
 import { isAppError } from '../../base/app-error.ts';
 import type { PreparedDeployment } from '../../model/deployment.ts';
 import type { Context } from '../context.ts';
@@ -6,8 +6,6 @@ import { limits } from '../../base/limits.ts';
 import { firstOf } from '../../base/units.ts';
 import { mountName } from '../../model/data/mount-table.ts';
 import type { ClusterProblem } from '../../model/problems/problem.ts';
-import type { ChangeEvent } from '../../model/progress.ts';
-import type { RevisionSource } from '../../model/revisions/revision-source.ts';
 import { packFiles } from '../../os/packed-files.ts';
 import { resolveHostPath } from '../../os/paths/own-dir.ts';
 import { sha256OfFile } from '../../os/paths/project-entries.ts';
@@ -18,7 +16,6 @@ import { pathsOf } from '../../model/data/mount-kinds.ts';
 
 /* Compares the files that a shell on the server has deployed with those in its directory. */
 
-const namedMax = 20;
 const answerMsMax = 2_000;
 
 /**
@@ -38,36 +35,6 @@ export async function sameInPlaceOf(
     if (found?.digest === files[path]?.digest) same.push(path);
   }
   return same;
-}
-
-/** A rollback changes no file in the directory of a shell, so it names those that differ from its revision. */
-export async function* differingFileWarnings(
-  { queries, node }: Pick<Context, 'queries' | 'node'>,
-  {
-    projectName,
-    source,
-    signal,
-  }: { projectName: string; source: RevisionSource | null | undefined; signal: AbortSignal },
-): AsyncGenerator<ChangeEvent, void, undefined> {
-  const nodeId = queries.get('project', projectName)?.nodeId;
-  const paths = Object.keys(source?.inPlace ?? {});
-  if (source == null || nodeId === undefined || paths.length === 0) return;
-  const found = await unlessRefused(node(nodeId).call(digestFilesOnNode, { body: { paths } }, signal));
-  const differing = paths.filter(
-    (path, index) => found !== null && found.digests[index] !== source.inPlace?.[path],
-  );
-  if (differing.length === 0) return;
-  const names = firstOf(
-    differing.map((path) => mountName(path, source.workingDir)),
-    namedMax,
-  );
-  yield {
-    kind: 'warning',
-    code: 'CLUSTER_ROLLBACK_RISK',
-    message:
-      `the containers mount files in ${source.workingDir} that differ from those of this revision: ${names} ` +
-      `(put them back, and run: flotilla compose -p ${projectName} restart)`,
-  };
 }
 
 /** Lists the small copies whose originals have changed in the directory of a shell, as a renewed certificate does. */

@@ -13,6 +13,8 @@ import { notPermitted } from '../confine/refusal.ts';
 import type { ManagerContext } from '../context.ts';
 import { noteLinksOnNodes } from '../own-dirs/links.ts';
 import { placesOf } from './places.ts';
+import { listsOfShell } from '../../manager/placed-files.ts';
+import { supports } from '../../model/node-version.ts';
 
 type Place = { readonly path: string; readonly ownDir?: string };
 type Offered = ValueOf<(typeof sendProjectFiles)['body']['shape']> & { readonly dryRun: boolean };
@@ -45,11 +47,19 @@ export async function offer(
       signal: caller.signal,
     });
   const sending = { project, path, entries, isComplete, dryRun, ...(ownDir && { ownDir }) };
-  const send = async ({ id, hostname }: NodeObject): Promise<Answer> => {
+  const former = listsOfShell(context.records.read(), {
+    projectName: project,
+    path,
+    isLocal: body.isLocal,
+  });
+  const send = async (node: NodeObject): Promise<Answer> => {
+    const { id, hostname } = node;
+    const own =
+      supports(node, 'placedFiles') && having.includes(node) ? { ...sending, former } : sending;
     try {
       return {
         hostname,
-        result: await context.node(id).call(receiveProjectFiles, { body: sending }, caller.signal),
+        result: await context.node(id).call(receiveProjectFiles, { body: own }, caller.signal),
       };
     } catch (error) {
       if (!isAppError(error)) throw error;

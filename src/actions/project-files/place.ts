@@ -6,6 +6,7 @@ import { limits } from '../../base/limits.ts';
 import {
   allDuePlacings,
   inputOf,
+  listsOfShell,
   type Placing,
   type PlacingInput,
   recordPlacing,
@@ -14,6 +15,7 @@ import type { Controller, Due } from '../../manager/runner.ts';
 import { contentsOf, type FileList, parseFileList } from '../../model/data/file-list.ts';
 import type { PlacingOutcome } from '../../model/data/placed-files.ts';
 import {
+  type FormerLists,
   hasFiles,
   type SendResult,
   type SentEntry,
@@ -70,12 +72,16 @@ async function place(context: ManagerContext, placing: Placing, signal: AbortSig
   if (isLocal === true && nodeId === projectNodeId)
     return recordPlacing(records, placing, { placedMs: clock.nowMs() });
   const isNew = supports(queries.get('node', nodeId), 'placedFiles');
+  const former = [
+    ...listsOfShell(records.read(), { ...placing, isLocal }),
+    ...(await formerLists(input, entries)),
+  ];
   const sending = {
     project,
     path,
     isComplete: isNew || entries.every((one) => one.claim === 'tracked'),
     ...(ownDir && { ownDir }),
-    ...(isNew && { former: await formerLists(input, entries), writers: input.writers }),
+    ...(isNew && { former, writers: input.writers }),
   };
   const send = (sent: readonly SentEntry[], dryRun: boolean): Promise<SendResult> => {
     const body = { ...sending, entries: isNew ? sent : sent.flatMap(forOlderNode), dryRun };
@@ -124,13 +130,9 @@ async function open(parts: readonly string[]): Promise<Opened> {
 }
 
 async function formerLists(
-  { former, inPlace, mounted }: PlacingInput,
+  { former, mounted }: PlacingInput,
   wanted: readonly SentEntry[],
-): Promise<{ entries: SentEntry[]; placedMs: number }[]> {
-  if (inPlace.size > 0) {
-    const file = { kind: 'file', mode: 0o644, uid: 0, gid: 0, claim: 'tracked' } as const;
-    return [{ entries: [...inPlace].map(([name, digest]) => ({ ...file, name, digest })), placedMs: 0 }];
-  }
+): Promise<FormerLists> {
   return Promise.all(
     former.map(async ({ fill, placedMs, isUnversioned = hasNoVersions(wanted) }) => {
       const claim = isUnversioned ? 'unversioned' : 'tracked';

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import type { ValueOf } from '../../base/shape.ts';
 import { rollbackCode } from '../../api/projects.ts';
@@ -8,6 +9,7 @@ import type { Context } from '../context.ts';
 import { homeOf, runJobAs } from '../projects/sources.ts';
 import { revisionFor } from './actions.ts';
 import { overrideOf, variablesOf } from './variables.ts';
+import { unrestoredFiles } from '../project-files/unrestored.ts';
 
 type Request = { readonly project: string; readonly body: ValueOf<typeof rollbackCode.body.shape> };
 
@@ -37,6 +39,11 @@ export async function* rollBackCode(
     timeoutMs: body.timeoutMs ?? null,
   };
   for (const one of warnings) yield warningOf(one);
+  const files = await unrestoredFiles(context, { project, number }, caller.signal);
+  yield* files.warnings;
+  // A revision without its source is restored as by `compose rollback`, which gives the same warnings.
+  const isRepeated = (event: ChangeEvent): boolean =>
+    files.warnings.some((one) => isDeepStrictEqual(one, event));
   const id = `Code of revision ${number}`;
   let reported = 0;
   for await (const one of runJobAs(context, job, caller)) {
@@ -47,8 +54,8 @@ export async function* rollBackCode(
         .flatMap((found) => (found.severity === 'error' ? [] : warningOf(found)));
       reported = Math.max(reported, one.diagnostics.length);
     } else if (one.kind === 'change') {
-      if (one.event.kind === 'done') yield { kind: 'progress', id, status: 'done', text: 'Restored' };
-      yield one.event;
+      if (one.event.kind === 'done') yield { kind: 'progress', id, status: 'done', ...files.ending };
+      if (!isRepeated(one.event)) yield one.event;
     }
   }
 }

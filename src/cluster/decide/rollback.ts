@@ -22,6 +22,7 @@ import { logOf } from './revisions/deployment-log.ts';
 import { resultOf } from './revisions/deployment-result.ts';
 import { rollbackWarnings } from './revisions/rollback-warnings.ts';
 import { copiedFilesOf } from './revisions/kept-source.ts';
+import { filesAfterMove } from './revisions/rollback-files.ts';
 
 export type Rollback = Pick<PreparedDeployment, 'missingFiles' | 'request'> & {
   readonly projectName: string;
@@ -64,7 +65,8 @@ export function rollbackDeployment(
   { projectName, number, usesCopies }: Rollback,
 ): PreparedDeployment | null {
   if (number === null && restoredRevision(view, projectName) !== null) return null;
-  return deploymentOf(view, chosenRevision(view, projectName, number), { usesCopies });
+  const revision = chosenRevision(view, projectName, number);
+  return { ...deploymentOf(view, revision, { usesCopies }), restores: revision.number };
 }
 
 export function deploymentOf(
@@ -76,6 +78,10 @@ export function deploymentOf(
   const versions = versionsOf(view, revision);
   const services: Record<string, Service> = {};
   for (const [name, { spec }] of Object.entries(versions)) services[name] = spec;
+  const files = {
+    ...filesAfterMove(view, revision),
+    ...(usesCopies === true && copiedFilesOf(view, revision).files),
+  };
   const scale = Object.entries(revision.services).map(([name, { replicas }]) => [name, replicas]);
   return {
     project: {
@@ -99,7 +105,7 @@ export function deploymentOf(
       noRerun: true,
       pull: 'never',
     },
-    ...(usesCopies === true && copiedFilesOf(view, revision)),
+    ...(Object.keys(files).length > 0 && { files }),
   };
 }
 

@@ -2,7 +2,7 @@ import { join, relative } from 'node:path';
 import { isWithin } from '../../base/absolute-path.ts';
 import { fillKey, seedKey } from '../../model/data/file-keys.ts';
 import { type ReadMount, sourcesOf } from '../../model/data/mount-kinds.ts';
-import { hasFiles, type SentEntry } from '../../model/data/sent-files.ts';
+import { hasFiles, isCode, type SentEntry } from '../../model/data/sent-files.ts';
 import { checkoutOf, trackedNames } from '../../os/paths/project-entries.ts';
 import type { LoadedProject } from '../load-project.ts';
 import type { Packer } from './copies.ts';
@@ -149,7 +149,7 @@ export function packWritable(
   const { loaded, way, isLaptop } = delivering;
   const { path, entries } = offer;
   if (!hasFiles(entries) && !isCreated(loaded, path)) return undefined;
-  const code = entries.filter(({ claim }) => claim === 'tracked' || claim === 'unversioned');
+  const code = entries.filter(isCode);
   const unsent = packer.addFill(fillKey(path), path, code.length > 0 ? code : [emptyDir]);
   if (unsent !== undefined || way === 'checkout' || entries.length === 0) return unsent;
   // A path that has files never gets those outside version control. It only has to know that they aren't removed.

@@ -72,10 +72,17 @@ export async function* withSource(
   if (!hasPaths(files.project)) return { ...deployment, loadedFrom: { ...loadedFrom, files: kept } };
   const { copiesOf, filesInPlace } = await import('./mounted-copies.ts');
   const copies = copiesOf(deployment, source.revision, leftChars);
-  const { inPlace, unedited } = source.revision?.source ?? (await filesInPlace(deployment, source.env));
+  const { inPlace, inWritable } =
+    source.revision?.source ?? (await filesInPlace(deployment, source.env));
   return {
     ...deployment,
-    loadedFrom: { ...loadedFrom, files: kept, copies, ...(inPlace && { inPlace, unedited }) },
+    loadedFrom: {
+      ...loadedFrom,
+      files: kept,
+      copies,
+      ...(inPlace && { inPlace }),
+      ...(inWritable && { inWritable }),
+    },
   };
 }
 

@@ -6,9 +6,10 @@ import { isOfProject, mountsOf } from '../mounts/project-mounts.ts';
 import { isNameOfFile, sourcesOf } from '../../model/data/mount-kinds.ts';
 import type { OpenedRevision } from '../../model/revisions/stored-revision.ts';
 import { join } from 'node:path';
-import { keysOfPath } from '../../model/data/file-keys.ts';
-import { trackedNames, uneditedNames } from '../../os/paths/project-entries.ts';
+import { keysOfPath, seedKey } from '../../model/data/file-keys.ts';
+import { checkoutOf, trackedNames, uneditedNames } from '../../os/paths/project-entries.ts';
 import { entriesAt } from '../mounts/sending.ts';
+import { isExecutable, type SentEntry } from '../../model/data/sent-files.ts';
 
 /** All copies together, uncompressed. More would slow down every `up` on a laptop. */
 const bytesMax = 512 * 1024;
@@ -48,32 +49,68 @@ function copyOf(path: string, leftBytes: number): RevisionSource['copies'][strin
 /** A larger directory is left out, for the same reason. */
 const inPlaceLimits = { bytesMax: 2 * 1024 * 1024, entriesMax: 200 };
 
-/** Lists the files that containers mount where they are, so that a rollback can name what differs. */
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Lists the files that containers mount in a shell's directory. A rollback names those of `inPlace` that differ, and
+ * `inWritable` tells the first placing in a path which files no container has changed.
+ */
 export async function filesInPlace(
   deployment: Deployment,
-  env: Readonly<Record<string, string | undefined>>,
-): Promise<Pick<RevisionSource, 'inPlace' | 'unedited'>> {
-  const { files = {}, isRemote } = deployment;
+  env: Environment,
+): Promise<Pick<RevisionSource, 'inPlace' | 'inWritable'>> {
+  const { files = {}, isRemote, workingDir } = deployment;
   const mounts = isRemote === true ? [] : mountsOf(deployment).filter(isOfProject);
-  const digests = new Map<string, string>();
-  for (const path of sourcesOf(mounts, 'source', 'project-data').filter((one) =>
-    keysOfPath(one).every((key) => !(key in files)),
-  )) {
-    const isCode =
-      mounts.some((one) => one.source === path && one.kind === 'source') || isNameOfFile(path);
-    const tracked = isCode ? null : await trackedNames(path, env);
-    if (tracked?.size === 0) continue;
-    const entries = entriesAt(path, () => 'tracked', {
-      isWanted: (name) => tracked?.has(name) !== false,
-      most: inPlaceLimits,
-    });
-    for (const { kind, name, digest } of entries ?? [])
-      if (kind === 'file') digests.set(join(path, name), digest);
+  // A push has no seeds.
+  const paths = sourcesOf(mounts, 'source', 'project-data').filter(
+    (one) => seedKey(one) in files || keysOfPath(one).every((key) => !(key in files)),
+  );
+  const inPlace = new Map<string, string>();
+  const inWritable = new Map<string, NonNullable<RevisionSource['inWritable']>[string]>();
+  const written = sourcesOf(mounts, 'project-data').filter((one) => paths.includes(one));
+  const hasGit = written.length > 0 && (await checkoutOf(workingDir, env)) !== null;
+  for (const path of paths) {
+    const isWritten = written.includes(path);
+    const code = await codeIn(path, !isWritten || isNameOfFile(path), env);
+    for (const { name, digest } of code) inPlace.set(join(path, name), digest);
+    if (!isWritten) continue;
+    const committed = new Set(code.length > 0 ? await uneditedNames(path, env) : []);
+    for (const one of hasGit || code.length > 0 ? code : await withoutDatabases(deployment, path))
+      inWritable.set(join(path, one.name), {
+        digest: one.digest,
+        isExecutable: isExecutable(one),
+        isCommitted: committed.has(one.name),
+      });
   }
-  if (digests.size === 0) return {};
-  const inPlace = Object.fromEntries([...digests].slice(0, inPlaceLimits.entriesMax));
-  const unedited = new Set<string>();
-  for (const path of sourcesOf(mounts, 'project-data'))
-    for (const name of await uneditedNames(path, env)) unedited.add(join(path, name));
-  return { inPlace, unedited: Object.keys(inPlace).filter((one) => unedited.has(one)) };
+  const limited = <Value>(all: ReadonlyMap<string, Value>): Record<string, Value> =>
+    Object.fromEntries(all.entries().take(inPlaceLimits.entriesMax));
+  return {
+    ...(inPlace.size > 0 && { inPlace: limited(inPlace) }),
+    ...(inWritable.size > 0 && { inWritable: limited(inWritable) }),
+  };
+}
+
+/** Lists all files of a path, or only those under version control. */
+async function codeIn(path: string, isAllCode: boolean, env: Environment): Promise<SentEntry[]> {
+  if (isAllCode) return smallFiles(path);
+  const tracked = await trackedNames(path, env);
+  return tracked.size === 0 ? [] : smallFiles(path, (name) => tracked.has(name));
+}
+
+/** Lists the files of a path that may be code in a project without Git. */
+async function withoutDatabases(deployment: Deployment, path: string): Promise<SentEntry[]> {
+  const found = smallFiles(path);
+  if (found.length === 0) return [];
+  const { databaseDirsOf, screen, without } = await import('../mounts/withheld.ts');
+  const { withheld } = screen(path, { databaseDirs: databaseDirsOf(deployment) });
+  const isWanted = without(
+    withheld.filter((one) => one.kind === 'database'),
+    path,
+  );
+  return found.filter((one) => isWanted(one.name));
+}
+
+function smallFiles(path: string, isWanted: (name: string) => boolean = () => true): SentEntry[] {
+  const entries = entriesAt(path, () => 'tracked', { isWanted, most: inPlaceLimits }) ?? [];
+  return entries.filter((one) => one.kind === 'file');
 }

@@ -1,3 +1,5 @@
+import type { FormerLists } from './sent-files.ts';
+
 /** What the leader has placed in the writable paths of an application: cluster/decide/locations/placed-files.ts. */
 export type PlacedFiles = {
   /** Counts the deployments. Each one has its files placed again, because a path may have changed in the meantime. */
@@ -37,9 +39,13 @@ export type PlacingOutcome = {
   readonly differingCount: number;
 };
 
-/** A path that a deployment changes, and whose running revision has no list. `names`: what a rollback needs. */
+/**
+ * What a deployment does to a path whose running revision has no list. `names`: the entries that a rollback needs from
+ * the node; empty if the deployment changes nothing there.
+ */
 export type UnlistedChange = {
   readonly path: string;
   readonly nodeId: string;
   readonly names: readonly string[];
+  readonly former: FormerLists;
 };

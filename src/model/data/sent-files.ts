@@ -42,6 +42,10 @@ export const sentEntry = named(
   }),
 );
 
+/** The lists of files that a path has had and for which its node has no receipts, oldest first. */
+export type FormerLists = ValueOf<typeof formerLists>;
+export const formerLists = listOf(object({ entries: listOf(sentEntry), placedMs: integer }));
+
 export type SendResult = ValueOf<typeof sendResult>;
 export const sendResult = named(
   'SendResult',
@@ -106,6 +110,11 @@ export function withoutPlaceholders<Entry extends Pick<SentEntry, 'name'>>(
       .every(({ name }) => placeholders.has(name.slice(prefix.length)));
     return isPlain ? left.filter((one) => !isInside(one)) : left;
   }, entries);
+}
+
+/** Whether an entry belongs to the revision. */
+export function isCode({ claim }: SentEntry): boolean {
+  return claim === 'tracked' || claim === 'unversioned';
 }
 
 export function isExecutable({ kind, mode }: Pick<SentEntry, 'kind' | 'mode'>): boolean {

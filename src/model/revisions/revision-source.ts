@@ -42,8 +42,8 @@ export const revisionSource = named(
     copies: mapOf(object({ digest: text, archive: text })),
     /** Path → digest, for the small files that a shell on the server mounts where they are. */
     inPlace: optional(texts),
-    /** Those of `inPlace` that lie in writable paths, and are as Git has them. The others there may be data. */
-    unedited: optional(listOf(text)),
+    /** By path: the small files in a shell's writable paths. `isCommitted`: it is as Git has it, so it is no data. */
+    inWritable: optional(mapOf(object({ digest: text, isExecutable: flag, isCommitted: flag }))),
     /** The written paths below a copy are mounted into it. */
     sharesWrites: optional(flag),
     /** The mounted paths whose files could not be delivered, so that the nodes have kept older ones. */

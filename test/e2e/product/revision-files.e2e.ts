@@ -29,7 +29,7 @@ beforeAll(async () => {
 afterAll(async () => {
   server?.close();
   for (const name of ['site', 'wiki']) await world.run(['git', 'rm', name]);
-  for (const name of ['conf', 'wiki', 'site', 'pics', 'big', 'shell', 'seeds', 'moved'])
+  for (const name of ['conf', 'wiki', 'site', 'pics', 'big', 'shell', 'seeds', 'moved', 'heavy'])
     await world.run(['compose', '-p', name, 'down', '-v', '-t', '0']);
 }, 60_000);
 
@@ -263,6 +263,7 @@ test('a laptop that follows a shell updates the files from Git, and leaves what 
   const app = idle(['./app:/app:ro', './app/data:/data', './users.json:/users.json']);
   const files = {
     'compose.yaml': fileOf('moved', { app }),
+    'app/data/menu': 'one ',
     'app/data/theme': 'one ',
     'users.json': 'nobody ',
   };
@@ -271,6 +272,27 @@ test('a laptop that follows a shell updates the files from Git, and leaves what 
   await ok('compose up -d', { cwd });
   await inside('moved-app', 'echo -n "ann " >/users.json; echo -n upload >/data/upload');
   await ok('compose up -d --force-recreate', { cwd });
+  await inside('moved-app', 'echo -n "own " >/data/menu; touch /old');
   await laptopOf(world, 'ann', { ...files, 'app/data/theme': 'two ' }).ok('compose up -d');
-  expect(await inside('moved-app', 'cat /users.json /data/*')).toBe('ann two upload');
+  const seen = () => inside('moved-app', 'test ! -e /old && cat /users.json /data/*');
+  expect(await seen()).toBe('ann own two upload');
+  await ok('rollback -p moved');
+  expect(await seen()).toBe('ann own one upload');
+}, 120_000);
+
+test("a rollback doesn't claim files that were too large to save", async () => {
+  const files = {
+    'compose.yaml': fileOf('heavy', { app: idle(['./site:/site']) }),
+    'site/a': randomBytes(1_400_000).toString('base64'),
+  };
+  const cwd = world.project(files);
+  for (const args of ['init -q', 'add .']) execFileSync('git', args.split(' '), { cwd });
+  await ok('compose up -d', { cwd });
+  await inside('heavy-app', 'touch /old');
+  const ann = laptopOf(world, 'ann', { ...files, 'site/a': 'two' });
+  expect(await ann.ok('compose up -d')).toContain('/site could not be saved');
+  expect(await inside('heavy-app', 'test ! -e /old && cat /site/a')).toBe('two');
+  expect(await ok('rollback -p heavy 1')).toMatch(
+    /has not kept its files in \.\/site[^]*Restored +without some/,
+  );
 }, 120_000);

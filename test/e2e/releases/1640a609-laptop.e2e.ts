@@ -1,4 +1,4 @@
-import { chmodSync } from 'node:fs';
+import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { laptopOf } from '../product/laptop.ts';
@@ -43,5 +43,39 @@ test('the first change after that command is checked, and can be rolled back', a
   await ann.ok('compose up --atomic');
   await ann.ok('rollback');
   expect(await seen()).toBe('one');
+  await ann.ok('compose down -t 0');
+}, 600_000);
+
+test('without Git, the running revision gets all its files, and an earlier one says that it lacks them', async () => {
+  const released = builtRelease('1640a609');
+  const idle = { image: 'busybox', command: 'sleep 1d', stop_signal: 'KILL' };
+  const fileOf = (version: string) =>
+    JSON.stringify({
+      name: 'plain',
+      services: {
+        app: { ...idle, volumes: ['./conf:/conf', './more:/more'] },
+        other: { ...idle, environment: { version } },
+      },
+    });
+  const files = { 'compose.yaml': fileOf('1'), 'conf/a': '1', 'conf/b': '1', 'more/c': '1' };
+  const ann = laptopOf(world, 'ann', files, { seenAt: world.project({ empty: '' }) });
+  const deploy = (changed: Record<string, string>, release?: typeof released) => {
+    for (const [name, text] of Object.entries(changed)) writeFileSync(join(ann.dir, name), text);
+    return ann.ok('compose up -d', release);
+  };
+  const seen = async () =>
+    (await world.ok(['exec', 'plain-app-1', 'sh', '-c', 'cat /conf/* /more/*'])).stdout;
+  const lacking = /has not kept its files in \.\/conf.*\.\/more[^]*Restored +without some/;
+  rmSync(join(ann.dir, '.git'), { recursive: true });
+  await deploy({}, released);
+  await deploy({ 'compose.yaml': fileOf('2') }, released);
+  expect(await ann.ok('rollback --dry-run 1')).toMatch(lacking);
+  await deploy({ 'conf/a': '3' });
+  await deploy({ 'conf/b': '4', 'more/c': '4' });
+  expect(await seen()).toBe('344');
+  expect(await ann.ok('rollback 2')).not.toContain('without some');
+  expect(await seen()).toBe('111');
+  for (const line of ['rollback 1', 'compose rollback 1'])
+    expect(await ann.ok(line), line).toMatch(lacking);
   await ann.ok('compose down -t 0');
 }, 600_000);

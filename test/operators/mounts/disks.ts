@@ -1,5 +1,6 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import * as receiving from '../../../src/agent/receive-files.ts';
+import * as sent from '../../../src/agent/sent-files.ts';
 import { isWithin } from '../../../src/base/absolute-path.ts';
 import * as packing from '../../../src/os/packed-files.ts';
 import { FilledPath } from '../../../src/os/paths/filled-path.ts';
@@ -47,6 +48,19 @@ export const receiveFiles: typeof receiving.receiveFiles = (dataDir, sending) =>
 
 export const receiveUnpacked: typeof receiving.receiveUnpacked = (dataDir, sending) =>
   onDisk(receiving.receiveUnpacked(...placed(dataDir, sending)));
+
+export const packSentFiles: typeof sent.packSentFiles = (dataDir, wanted) =>
+  onDisk(sent.packSentFiles(...placed(dataDir, wanted)));
+
+export const findSentPaths: typeof sent.findSentPaths = async (dataDir, { project, paths }) => {
+  const found: string[] = [];
+  for (const path of paths) {
+    const [dir, real] = placed(dataDir, { path });
+    if ((await onDisk(sent.findSentPaths(dir, { project, paths: [real.path] }))).length > 0)
+      found.push(path);
+  }
+  return found;
+};
 
 export const unpackFiles: typeof packing.unpackFiles = (...given) =>
   onDisk(packing.unpackFiles(...given));

@@ -18,7 +18,7 @@ await useStandIns([
     ofSteps,
   ],
   [/\/(project-steps|former-owners)\.ts$/, null],
-  [/\/src\/(agent|actions)\/\S+ \S+\/(paths\/own-dir|receive-files)\.ts$/, onDisks],
+  [/\/src\/(agent|actions)\/\S+ \S+\/(paths\/own-dir|receive-files|agent\/sent-files)\.ts$/, onDisks],
   [/\/src\/(agent|actions)\/project-files\S+ \S+\/packed-files\.ts$/, onDisks],
   [/\/src\/actions\/git\/\S+ \S+\/(remote|source-process)\.ts$/, ofPush],
   [/\/src\/(agent\/project-files|deploy\/\S+)\.ts /, null],

@@ -45,6 +45,9 @@ export async function* admit(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, 
   // Containers may have written to the paths that were compared.
   const hasComparedPaths = planned.missingFiles?.length !== 0;
   const located = hasComparedPaths ? await locate(context, planned, caller) : planned;
+  const present = pinned({ ...plan, deployment: located });
+  const gate = await currentGateOf(context, caller);
+  const deployment = gate === null ? present : yield* gate.admit(present, { isDryRun: false });
   const hasUnlisted = (located.unlistedChanges ?? []).length > 0;
   if (hasUnlisted)
     yield* (await import('../../project-files/unlisted.ts')).keepFormerFiles(
@@ -52,9 +55,6 @@ export async function* admit(plan: DeploymentPlan): AsyncGenerator<ChangeEvent, 
       located,
       caller.signal,
     );
-  const present = pinned({ ...plan, deployment: located });
-  const gate = await currentGateOf(context, caller);
-  const deployment = gate === null ? present : yield* gate.admit(present, { isDryRun: false });
   const isAsPlanned =
     !hasComparedPaths && !hasUnlisted && deployment === present && hasSameChoices(present, planned);
   return { ...plan, deployment, gate, checked: isAsPlanned ? plan.checked : undefined };

@@ -105,10 +105,10 @@ export async function locate(
   };
 }
 
-/** A command of version 0.5 has left no list of the files that it has sent, so the nodes say whether they change. */
+/** Finds out what the deployment changes in the paths for which the running services have no list of files. */
 async function unlistedChangesOf(
   context: ManagerContext,
-  deployment: Deployment,
+  deployment: PreparedDeployment,
   signal: AbortSignal,
 ): Promise<UnlistedChange[]> {
   // A check before a build has no contents.

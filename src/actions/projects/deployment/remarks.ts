@@ -8,7 +8,6 @@ import { pausedIn, pausedWarnings } from '../paused-containers.ts';
 import { startedServices } from '../preflight.ts';
 import { leftOnNewVersion } from '../releases.ts';
 import type { Admitted, Applied } from './apply.ts';
-import { differingFileWarnings } from '../../project-files/in-place.ts';
 
 type Events = Iterable<ChangeEvent> | AsyncIterable<ChangeEvent>;
 
@@ -18,17 +17,9 @@ type Remark = (applied: Applied) => Events | Promise<Events>;
 export type Remarks = { readonly onSuccess: readonly Remark[]; readonly onFailure: readonly Remark[] };
 
 export const deploymentRemarks: Remarks = {
-  onSuccess: [
-    differingFiles,
-    keptImages,
-    blockedTraffic,
-    pausedContainers,
-    failoverRisks,
-    routes,
-    routedPorts,
-  ],
+  onSuccess: [keptImages, blockedTraffic, pausedContainers, failoverRisks, routes, routedPorts],
   // A firewall may be the reason why a service has not become healthy.
-  onFailure: [differingFiles, blockedTraffic, partlyDeployed],
+  onFailure: [blockedTraffic, partlyDeployed],
 };
 
 export const restoreRemarks: Remarks = {
@@ -68,13 +59,6 @@ export async function* followDeployment(
 export function pausedContainers({ context, deployment }: Admitted): Events {
   const services = startedServices(deployment).map(([name]) => name);
   return pausedWarnings(pausedIn(context, { projectName: deployment.project.name, services }));
-}
-
-function differingFiles({ context, caller: { signal }, deployment }: Applied): Events {
-  const { project, loadedFrom: source, redeploy, isConfined } = deployment;
-  // A deployer must not choose what root reads.
-  if (redeploy?.restores === undefined || isConfined === true || signal.aborted) return [];
-  return differingFileWarnings(context, { projectName: project.name, source, signal });
 }
 
 async function keptImages({ keepImages }: Applied): Promise<Events> {

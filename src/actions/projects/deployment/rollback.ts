@@ -10,7 +10,6 @@ import { missingFilesOf } from '../missing-files.ts';
 import { startedServices } from '../preflight.ts';
 import { confined } from './accept.ts';
 import { isLimited } from '../../../model/access/user.ts';
-import { differingFileWarnings } from '../../project-files/in-place.ts';
 
 type RollbackRequest = {
   readonly revision?: number | undefined;
@@ -44,6 +43,13 @@ export async function* rollback(
     );
     await refuseUntrustedLinks(context, deployment, { starting, isDryRun, signal: caller.signal });
   }
+  const { unrestoredFiles } = await import('../../project-files/unrestored.ts');
+  const number = deployment?.restores ?? context.queries.storedRevision(projectName, null)?.number ?? 0;
+  const { warnings, ending } = await unrestoredFiles(
+    context,
+    { project: projectName, number },
+    caller.signal,
+  );
   // After another deployment in the meantime, the previous revision is not the one that was checked.
   const latest = context.queries.rollbackDeployment(wanted);
   if (latest !== null) await confined(context, latest, caller);
@@ -54,10 +60,7 @@ export async function* rollback(
     request: { user: caller.user?.name, goal },
   });
   const id = `Revision ${result.restored}`;
-  const { source, isConfined } = context.queries.storedRevision(projectName, result.restored) ?? {};
-  // A deployer must not choose what root reads.
-  if (isConfined === false)
-    yield* differingFileWarnings(context, { projectName, source, signal: caller.signal });
+  yield* warnings;
   yield { kind: 'progress', id, status: 'working', text: 'Restoring' };
   for await (const event of follow(
     { ...context, control },
@@ -69,7 +72,7 @@ export async function* rollback(
   )) {
     if (event.kind === 'done' && restored !== null && !isDryRun)
       yield* routeEvents(context, restored, caller);
-    if (event.kind === 'done') yield { kind: 'progress', id, status: 'done', text: 'Restored' };
+    if (event.kind === 'done') yield { kind: 'progress', id, status: 'done', ...ending };
     yield event;
   }
 }

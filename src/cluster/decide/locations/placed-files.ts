@@ -188,11 +188,15 @@ export function inheritedLists(view: View, placing: Placing): PlacedPath['lists'
   const former = paths.findLast(
     (one) => one.path === placing.path && !isInUse(view, placing.projectName, one),
   );
-  // A path that containers only read stays behind when the data within it moves.
-  const hasCome = locationsOf(view, placing.projectName).some(
-    (one) => one.kind === 'path' && isWithin(one.source, placing.path),
-  );
-  return former !== undefined && (hasCome || former.nodeId === '') ? former.lists : [];
+  return former !== undefined && (isInData(view, placing) || former.nodeId === '') ? former.lists : [];
+}
+
+/** Whether a path lies in the application's data, and so moves with it. One that containers only read stays behind. */
+export function isInData(
+  view: View,
+  { projectName, path }: Pick<Placing, 'projectName' | 'path'>,
+): boolean {
+  return locationsOf(view, projectName).some((one) => one.kind === 'path' && isWithin(one.source, path));
 }
 
 export type Placed =

@@ -134,17 +134,27 @@ function newPathTie(
     view,
     fitting.map((one) => one.id),
   );
-  const names = new Set(sharers.map(ownerName));
-  const withData = new Set([
-    ...locations.flatMap((one) => (names.has(one.serviceName) ? one.nodeId : [])),
-    ...sharers.flatMap((one) => localVolumesOf(view, one).map(({ nodeId }) => nodeId)),
-  ]);
+  const withData = new Set(nodesWithDataOf(view, service, locations));
   const chosen =
     (withData.has(projectNodeId) ? undefined : fitting.find(({ id }) => withData.has(id))) ??
     fitting.find(({ id }) => id === projectNodeId) ??
     fitting.find(({ id }) => placed.some((one) => one.nodeId === id));
   const nodeId = chosen?.id ?? first?.nodeId ?? projectNodeId;
   return tieOf(view, `its path ${source} is going to be`, [{ nodeId }]);
+}
+
+/** The nodes that have data of a service, or of those that have to run beside it. */
+export function nodesWithDataOf(
+  view: View,
+  service: ServiceObject,
+  locations: readonly Location[],
+): string[] {
+  const sharers = linkedServices(view, service);
+  const names = new Set(sharers.map(ownerName));
+  return [
+    ...locations.flatMap((one) => (names.has(one.serviceName) ? one.nodeId : [])),
+    ...sharers.flatMap((one) => localVolumesOf(view, one).flatMap(({ nodeId }) => nodeId ?? [])),
+  ];
 }
 
 /** The service, and all that share a volume or a path of the project with it, also by way of others. */

@@ -9,6 +9,7 @@ import { chosenRevision, skippedOneOffs } from '../rollback.ts';
 import { differenceOf } from './code-and-settings.ts';
 import { resultOf } from './deployment-result.ts';
 import { badVersionWarnings } from './rollback-warnings.ts';
+import { filesAfterMove } from './rollback-files.ts';
 
 // `flotilla rollback` deploys the code of a revision with the present settings. The loader merges the two:
 // deploy/revisions/roll-back.ts.
@@ -99,8 +100,10 @@ export function asRollback<Given extends Deployment>(
   const former = services.map(
     ([name, one]) => [name, withFormerBuilds(one, versions[name]?.spec ?? one)] as const,
   );
+  const files = { ...filesAfterMove(view, revision), ...given.files };
   return {
     ...given,
+    ...(Object.keys(files).length > 0 && { files }),
     project: { ...project, services: Object.fromEntries(former) },
     disabledServices: [
       ...disabledServices,

@@ -1,7 +1,7 @@
 import type { Diagnostic } from '../../../base/diagnostic.ts';
 import type { RevisionObject } from '../../../model/objects.ts';
 import { overridePath } from '../../../model/revisions/override.ts';
-import { get, revisionsOfProject, type View } from '../../state/view.ts';
+import { revisionsOfProject, type View } from '../../state/view.ts';
 import { hasFailed, isSameContent, presentRevision, versionsOf } from '../revisions.ts';
 import { stableText } from '../stable-text.ts';
 import { problem } from '../stack-objects.ts';
@@ -9,10 +9,6 @@ import { resultOf } from './deployment-result.ts';
 import { sourceOfRevision } from './kept-source.ts';
 import { routesOf } from '../../../model/ingress/routes.ts';
 import { bytesFromBase64 } from '../../../base/base64.ts';
-import { firstOf } from '../../../base/units.ts';
-import { pathsOf } from '../../../model/data/mount-kinds.ts';
-import { mountName } from '../../../model/data/mount-table.ts';
-import { filledPathsOf } from '../../lower/project-files.ts';
 
 type Warning = { readonly message: string; readonly hint: string };
 
@@ -28,23 +24,7 @@ export function rollbackWarnings(view: View, revision: RevisionObject): Diagnost
 
 /** What any rollback to this revision says about its code. */
 export function badVersionWarnings(view: View, revision: RevisionObject): Diagnostic[] {
-  return [badVersion, unlistedFiles].flatMap((find) => asRisk(find(view, revision)));
-}
-
-/** A command of version 0.5 has sent a laptop's files without keeping them. */
-function unlistedFiles(view: View, revision: RevisionObject): Warning | null {
-  const { number, projectName } = revision;
-  const versions = Object.values(versionsOf(view, revision));
-  const listed = new Set(versions.flatMap((one) => filledPathsOf(one.refs)));
-  const mounted = new Set(versions.flatMap((one) => pathsOf(one.spec)));
-  const paths = (get(view, 'project', projectName)?.placedFiles?.paths ?? [])
-    .filter((one) => one.hasFiles === true && mounted.has(one.path) && !listed.has(one.path))
-    .map((one) => mountName(one.path, revision.workingDir));
-  if (paths.length === 0) return null;
-  return {
-    message: `revision ${number} has not kept its files in ${firstOf([...new Set(paths)])}, so the present ones stay`,
-    hint: 'to get the former files back, deploy that version from its directory',
-  };
+  return asRisk(badVersion(view, revision));
 }
 
 function asRisk(warning: Warning | null): Diagnostic[] {

@@ -1,8 +1,8 @@
-import type { ConfigObject, RevisionObject, ServiceVersion } from '../../../model/objects.ts';
+import type { RevisionObject } from '../../../model/objects.ts';
 import type { Project } from '../../../model/project.ts';
 import type { StoredRevision } from '../../../model/revisions/stored-revision.ts';
 import { isOfStack } from '../../../model/services/service-kinds.ts';
-import { isPartKey, pathOfPart, pathsInPlace } from '../../lower/project-files.ts';
+import { isPartKey, pathsInPlace } from '../../lower/project-files.ts';
 import {
   get,
   revisionsOfProject,
@@ -17,9 +17,10 @@ import { sourceOfRevision } from './kept-source.ts';
 import type { RevisionSource } from '../../../model/revisions/revision-source.ts';
 import { isAlive } from '../../state/node-use.ts';
 import { isLeaving } from '../facts.ts';
-import { filledPathOf, isSeedKey, partKey, seedKey } from '../../../model/data/file-keys.ts';
+import { filledPathOf, isSeedKey, seedKey } from '../../../model/data/file-keys.ts';
 import { relativePath } from '../../../base/absolute-path.ts';
 import { cleanPath } from '../../../base/clean-path.ts';
+import { filesOf } from '../stacks/stack-files.ts';
 
 /**
  * A revision with everything that is needed to deploy it again; by default, the one that runs.
@@ -127,16 +128,6 @@ function lacksOf(revision: RevisionObject, source: StoredRevision['source']): st
       ? ['the changes that were made without its files, as by `service update`']
       : []),
   ];
-}
-
-function filesOf(view: View, { refs }: ServiceVersion): [string, StoredRevision['mounted'][string]][] {
-  const keys = Object.keys(refs.configs).filter(isPartKey);
-  return [...Map.groupBy(keys, pathOfPart)].map(([path, own]) => {
-    const parts = own.flatMap(
-      (_, part): ConfigObject | [] => get(view, 'config', refs.configs[partKey(path, part)] ?? '') ?? [],
-    );
-    return [path, { digest: parts[0]?.digest ?? '', parts: parts.map((one) => one.dataBase64) }];
-  });
 }
 
 export function definitionOf(

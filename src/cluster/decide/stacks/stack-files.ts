@@ -1,7 +1,7 @@
-import type { ConfigObject } from '../../../model/objects.ts';
+import type { ConfigObject, ServiceVersion } from '../../../model/objects.ts';
 import type { Change } from '../../../model/transaction.ts';
 import { isPartKey, pathOfPart } from '../../lower/project-files.ts';
-import { configsOfProject, get, servicesOfProject } from '../../state/view.ts';
+import { configsOfProject, get, servicesOfProject, type View } from '../../state/view.ts';
 import { type IdGenerator, put, unstored } from '../draft.ts';
 import type { Resolved, StackContext } from '../stack-objects.ts';
 import { partKey } from '../../../model/data/file-keys.ts';
@@ -27,7 +27,7 @@ export function resolveFiles(context: StackContext, paths: ReadonlySet<string>):
   return { ids, changes, diagnostics: [] };
 }
 
-type Archive = Readonly<Record<'projectName' | 'path' | 'digest', string>> & {
+export type Archive = Readonly<Record<'projectName' | 'path' | 'digest', string>> & {
   readonly parts: readonly string[];
 };
 
@@ -46,6 +46,20 @@ export function partObjects(
     dataBase64,
     digest,
   }));
+}
+
+/** The archives that a version has, by their keys in `Deployment.files`. */
+export function filesOf(
+  view: View,
+  { refs }: ServiceVersion,
+): [string, Pick<Archive, 'digest' | 'parts'>][] {
+  const keys = Object.keys(refs.configs).filter(isPartKey);
+  return [...Map.groupBy(keys, pathOfPart)].map(([path, own]) => {
+    const parts = own.flatMap(
+      (_, part): ConfigObject | [] => get(view, 'config', refs.configs[partKey(path, part)] ?? '') ?? [],
+    );
+    return [path, { digest: parts[0]?.digest ?? '', parts: parts.map((one) => one.dataBase64) }];
+  });
 }
 
 type Part = { readonly key: string; readonly object: ConfigObject };

@@ -55,7 +55,9 @@ export function versionFor(
     (one, index) =>
       (index === 0 || tasks.some((task) => task.specHash === one.specHash)) &&
       canUpdateInPlace(one, inPlace(one)) &&
-      !unlistedChanges.some(({ path }) => unlistedPaths(one).includes(path)) &&
+      !unlistedChanges.some(
+        ({ path, names }) => names.length > 0 && unlistedPaths(one).includes(path),
+      ) &&
       isSameImage(one, tasks, image),
   );
   if (same !== undefined)
