@@ -65,7 +65,10 @@ export function databaseDirsOf(deployment: Mounting): string[] {
 }
 
 /** Returns a filter for the names in `path` that leaves out what is withheld. */
-export function without(withheld: readonly Withheld[], path: string): (name: string) => boolean {
+export function without(
+  withheld: readonly Pick<Withheld, 'path'>[],
+  path: string,
+): (name: string) => boolean {
   return (name) => !withheld.some((one) => isWithin(one.path, join(path, name)));
 }
 

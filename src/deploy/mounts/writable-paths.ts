@@ -8,7 +8,7 @@ import type { LoadedProject } from '../load-project.ts';
 import type { Packer } from './copies.ts';
 import type { Finding } from './findings.ts';
 import { screenWritable } from './laptop-files.ts';
-import { allMountsOf, type Delivering } from './project-mounts.ts';
+import { allMountsOf, type Delivering, mountsOf } from './project-mounts.ts';
 import { compare, emptyFileAt, entriesAt, type Offer } from './sending.ts';
 import { type Withheld, without } from './withheld.ts';
 
@@ -59,7 +59,8 @@ export async function listWritable(
   const isLacking = async (): Promise<boolean> =>
     (await (asked ??= ask(empty))).some((one) => one.result?.wasEmpty);
   // Usually this node has the path itself, and reading its files would take long.
-  if (way === 'here' && (await (asked ??= ask(empty))).length === 0) return null;
+  const isOnlyHere = way === 'here' && (await (asked ??= ask(empty))).length === 0;
+  if (isOnlyHere) return listForMoves(delivering, empty, packer);
   const screened = way === 'checkout' ? [] : screenWritable(loaded, path);
   // A database in the directory of a shell keeps its service on this node, whatever the constraints say.
   if (
@@ -70,9 +71,10 @@ export async function listWritable(
   )
     return null;
   const withheld = isLaptop ? screened : [];
+  const below = way === 'here' && delivering.isPlaced ? writtenBelow(loaded, path) : [];
   const { entries, unsent } = withheld.some((one) => one.path === path)
     ? { entries: await asWithheldWhole(path, isLacking), unsent: undefined }
-    : await listFiles(delivering, { path, withheld, packer, isLacking });
+    : await listFiles(delivering, { path, withheld: [...withheld, ...below], packer, isLacking });
   // Files that are too large to travel keep the service here, too.
   if (!isLaptop && way === 'here' && !empty.isGlobal && unsent !== undefined && (await isLacking()))
     return null;
@@ -83,6 +85,53 @@ export async function listWritable(
   const known = (entries ?? []).filter((one) => delivering.isPlaced || one.claim !== 'withheld');
   const offer = { ...empty, entries: known, isComplete };
   return { offer, answers: await ask(offer), unsent, withheld, isListed: entries !== null };
+}
+
+/**
+ * Lists a path in a shell's directory that the running services only read, such as the parent of a written path. It is
+ * no data, so it doesn't move with them, and their next node needs it from the revision. null: the path is written, or
+ * can't travel.
+ */
+async function listForMoves(
+  delivering: Delivering,
+  empty: Offer,
+  packer: Packer,
+): Promise<Listing | null> {
+  const { loaded, isPlaced, isLaptop, isLenient } = delivering;
+  const { path } = empty;
+  const isOfShell = !isLaptop && loaded.deployment.isConfined !== true;
+  if (!isOfShell || !isPlaced || isLenient === true) return null;
+  if (writtenPaths(loaded).some((one) => isWithin(one, path))) return null;
+  const withheld = writtenBelow(loaded, path);
+  const isWanted = without(withheld, path);
+  if (
+    screenWritable(loaded, path).some(
+      (one) => one.kind === 'database' && isWanted(relative(path, one.path)),
+    )
+  )
+    return null;
+  const { entries, unsent } = await listFiles(delivering, {
+    path,
+    withheld,
+    packer,
+    isLacking: async () => true,
+  });
+  if (entries === null || unsent !== undefined) return null;
+  return { offer: { ...empty, entries }, answers: [], withheld: [], isListed: true };
+}
+
+function writtenPaths({ deployment }: LoadedProject): string[] {
+  return sourcesOf(
+    mountsOf(deployment).filter((one) => one.isWritable),
+    'project-data',
+  );
+}
+
+/** The written paths in a path that is only read. Each has a list of its own. */
+function writtenBelow(loaded: LoadedProject, path: string): Pick<Withheld, 'path'>[] {
+  const written = writtenPaths(loaded);
+  if (written.some((one) => isWithin(one, path))) return [];
+  return written.flatMap((one) => (isWithin(path, one) ? { path: one } : []));
 }
 
 /** For a path that is a database itself. One that is a single file starts empty on a node that lacks it. */
@@ -96,7 +145,7 @@ async function listFiles(
   { loaded, way, isPlaced }: Delivering,
   listing: {
     path: string;
-    withheld: readonly Withheld[];
+    withheld: readonly Pick<Withheld, 'path'>[];
     packer: Packer;
     isLacking: () => Promise<boolean>;
   },
@@ -132,7 +181,7 @@ async function listFiles(
     (one) => ({ ...emptyDir, name: relative(path, one.path), claim: 'withheld' }) as const,
   );
   return {
-    entries: entries && [...entries, ...kept],
+    entries: entries && (entries.length === 0 ? [] : [...entries, ...kept]),
     unsent:
       whole === null || entries === null
         ? `it is too large, or can't be read; ${packer.tooLarge}`
@@ -153,7 +202,7 @@ export function packWritable(
   const unsent = packer.addFill(fillKey(path), path, code.length > 0 ? code : [emptyDir]);
   if (unsent !== undefined || way === 'checkout' || entries.length === 0) return unsent;
   // A path that has files never gets those outside version control. It only has to know that they aren't removed.
-  const isLacking = answers.some((one) => one.result?.wasEmpty !== false);
+  const isLacking = answers.length === 0 || answers.some((one) => one.result?.wasEmpty !== false);
   const seeded = entries.map((one): SentEntry =>
     isLacking || one.claim !== 'untracked' || one.kind === 'dir'
       ? one

@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { listStandbyCopies } from '../../../src/api/standby.ts';
 import { deploy, writeOnServer } from './code-steps.ts';
 import { isWrittenInProject, toolService } from './compose-file.ts';
@@ -113,8 +114,27 @@ export async function move(story: Story): Promise<void> {
   const listed = await story.expect(true, site.run('node', 'ls', '--format', '{{.Hostname}}'));
   const node = pick(...listed.trim().split('\n').sort().slice(1));
   story.note(`${name} to ${node}`);
-  await story.expect(true, machines.run(['volume', 'move', name, node], site.owner));
+  const attempt = () => machines.run(['volume', 'move', name, node], site.owner);
+  let outcome = await attempt();
+  if (
+    !outcome.isOk &&
+    uncopiedMounts(story).some((one) =>
+      outcome.output.includes(`/${basename(one.source === '.' ? one.path : one.source)},`),
+    )
+  ) {
+    await story.refuse(async () => outcome);
+    if (!site.isShell || !story.fits(story.model.code)) return;
+    await deploy(story, 'shell', story.model.code);
+    outcome = await attempt();
+  }
+  await story.expect(true, Promise.resolve(outcome));
   await story.judge();
+}
+
+/** The read-only paths that a revision may lack: missing ones, and those that a shell has mounted on one machine. */
+function uncopiedMounts({ layout, site, lastWay }: Story): Mount[] {
+  const isInPlace = site.isShell && !layout.startsAsCluster && lastWay === undefined;
+  return layout.mounts.filter((one) => one.isReadOnly && (isInPlace || one.content === 'missing'));
 }
 
 /** Waits for copies that have all writes, and promotes one. */

@@ -97,9 +97,13 @@ export function layoutOf(seed: number, { only, from }: Wishes = {}): Layout {
   // Version 0.4.0 sends no files to a writable path.
   const isUnsent = ({ place, path }: Mount): boolean =>
     from === '0.4.0' && place === 'project' && all.some((one) => one.path === path && !one.isReadOnly);
-  // A read-only directory that the project lacks is a path of one node.
+  // A read-only directory that the project lacks is a path of one node. A move is refused then, which the story checks.
+  const mayLack = !hasStandby && seed % 4 === 0;
   const isFilled = (mount: Mount): boolean =>
-    isMovable && !mount.isFile && all.some((one) => one.path === mount.path && one.isReadOnly);
+    isMovable &&
+    !(mayLack && mount.content === 'missing') &&
+    !mount.isFile &&
+    all.some((one) => one.path === mount.path && one.isReadOnly);
   const mounts = all.map((one): Mount => {
     if (isUnsent(one)) return { ...one, content: 'missing', isFile: false };
     return isFilled(one) ? { ...one, content: 'filled' } : one;
@@ -111,6 +115,7 @@ export function layoutOf(seed: number, { only, from }: Wishes = {}): Layout {
   if (pick(true, false, false) && isNew && read !== undefined)
     mounts.push({ ...read, name: 'tool', target: '/mnt/tool', isReadOnly: false, users: [toolService] });
   const startsAsCluster = pick(true, false, false) || hasStandby;
+  const isLacking = mounts.some((one) => one.isReadOnly && one.content === 'missing');
   const layout = {
     ways: chosen.filter((one) => hasGit || one !== 'push'),
     mounts,
@@ -121,7 +126,10 @@ export function layoutOf(seed: number, { only, from }: Wishes = {}): Layout {
     hasStandby,
     hasGeneratedPassword: pick(true, false) && isNew,
     hasMigration: pick(true, false, false, false),
-    onWorker: pick(true, false) && startsAsCluster && isMovable && isNew ? pick(...services) : undefined,
+    onWorker:
+      pick(true, false) && startsAsCluster && isMovable && isNew && !isLacking
+        ? pick(...services)
+        : undefined,
     // Only root can give a file to another user.
     unprivileged: services.filter(() => pick(true, false, false) && isNew && process.getuid() === 0),
   };

@@ -15,9 +15,7 @@ type Step = {
 const isMadeUp = ({ layout }: Story): boolean => layout.publicDir === undefined;
 const hasPresentSettings = ({ model }: Story): boolean => model.settings === model.stored;
 const otherCode = ({ revisions, model }: Story) => revisions.findLast((one) => one.code !== model.code);
-/** The containers that a shell has started on one machine mount its directory, until a deployment replaces them. */
-const canMove = (story: Story): boolean =>
-  data.movableMounts(story).length > 0 && (!story.site.isShell || story.layout.startsAsCluster);
+const canMove = (story: Story): boolean => data.movableMounts(story).length > 0;
 
 const steps: Readonly<Record<string, Step>> = {
   edit: { take: code.edit, weight: 2 },

@@ -19,6 +19,9 @@ test.for([
   [1011, 'no service goes on to its new version after a failed migration'],
   [1032, 'a file keeps its x bit in the editor'],
   [3003, 'services that read the path of a tool move together'],
+  [3034, "a shell's read-only directory follows the written path in it"],
+  [3057, "a shell's directory that only a tool writes to follows the written path in it"],
+  [10014, 'a shell without Git updates a file that has moved'],
 ] as const)('seed %i: %s', { timeout: 600_000 }, ([seed]) => {
   expectToPass(1, `--seed=${seed}`);
 });
