@@ -28,6 +28,8 @@ export type Sending = {
   readonly former?: FormerLists | undefined;
   /** By the name of each mounted path: the users that write to it. Absent: new entries keep their owners. */
   readonly writers?: ReadonlyMap<string, readonly Owner[]> | undefined;
+  /** The path is the application's own directory. That exists before it is mounted, and counts as new while empty. */
+  readonly isOwnDir?: boolean;
   /** Absent: nothing is changed. It returns null for a file whose content was not sent. */
   readonly contentOf?: (entry: SentEntry) => Content | null;
 };
@@ -121,22 +123,26 @@ function isRemovable({ name, claim }: SentEntry, node: PathOnNode): boolean {
 /** Returns the names of the entries that could not be written. */
 function writeEntries(
   place: FilledPath,
-  { entries, writers, contentOf }: Sending & Required<Pick<Sending, 'contentOf'>>,
+  { entries, writers, contentOf, isOwnDir }: Sending & Required<Pick<Sending, 'contentOf'>>,
   { node, due }: { readonly node: PathOnNode; readonly due: ReadonlySet<string> },
 ): Set<string> {
   const named = new Map(entries.map((one) => [one.name, one]));
   // Root owns an empty directory that a mount has made, and that says nothing about the files in it.
-  const isTopUnowned = node.isEmpty && place.entry('')?.uid === 0;
+  const isTopUnowned = (): boolean =>
+    node.isEmpty && node.entry('') !== null && place.entry('')?.uid === 0;
   const owned = (entry: SentEntry): SentEntry => {
     if (writers === undefined) return entry;
     const parent = entry.name === '' ? undefined : parentOf(entry.name);
-    const dir = parent === undefined || (parent === '' && isTopUnowned) ? null : place.entry(parent);
+    const dir = parent === undefined || (parent === '' && isTopUnowned()) ? null : place.entry(parent);
     const ofDirectory = dir && { uid: dir.uid, gid: dir.gid };
     return withNewOwner(entry, parent === undefined ? undefined : named.get(parent), {
       writers,
       ofDirectory,
     });
   };
+  const top = named.get('');
+  if (isOwnDir === true && top?.kind === 'dir' && writers !== undefined && isTopUnowned())
+    place.setOwner(owned(top));
   const blocked = new Set<string>();
   for (const entry of entries.filter((one) => due.has(one.name))) {
     const present = node.entry(entry.name);

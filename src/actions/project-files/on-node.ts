@@ -30,6 +30,7 @@ export async function receiveOnNode(
   return receiveFiles(dataDir, {
     ...sending,
     projectName: project,
+    isOwnDir: sending.path === ownDir,
     writers: writers && (await usersOf(context, writers)),
     contentOf: contentReader(contentsHere(context, project)),
   });

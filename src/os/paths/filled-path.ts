@@ -81,6 +81,11 @@ export class FilledPath {
     return this.#using(name, (fd) => (fstatSync(fd).isDirectory() ? readdirSync(at(fd)) : null));
   }
 
+  /** Gives the path itself the owner and the mode of an entry. */
+  setOwner(entry: ProjectEntry): void {
+    this.#using('', (fd) => using(openSync(at(fd), 'r'), (opened) => setOwnerOf(opened, entry)));
+  }
+
   /** Sets the x bits of a file for those who may read it, or clears them. */
   setExecutable(name: string, isExecutable: boolean): void {
     this.#using(name, (fd) => {
@@ -171,15 +176,19 @@ function create(dir: number, name: Buffer, entry: ProjectEntry, content: Content
       : openFlags.writeOnly | openFlags.create | openFlags.exclusive;
   using(openAt(dir, name, flags, 0o600), (fd) => {
     if (entry.kind === 'file') writeContent(fd, content);
-    try {
-      fchownSync(fd, entry.uid, entry.gid);
-    } catch (error) {
-      // A daemon without root only has some IDs.
-      if (!['EINVAL', 'EPERM'].includes(errorName(error) ?? '')) throw error;
-    }
-    fchmodSync(fd, entry.mode & (entry.kind === 'dir' ? 0o3777 : 0o777));
+    setOwnerOf(fd, entry);
   });
   return true;
+}
+
+function setOwnerOf(fd: number, entry: ProjectEntry): void {
+  try {
+    fchownSync(fd, entry.uid, entry.gid);
+  } catch (error) {
+    // A daemon without root only has some IDs.
+    if (!['EINVAL', 'EPERM'].includes(errorName(error) ?? '')) throw error;
+  }
+  fchmodSync(fd, entry.mode & (entry.kind === 'dir' ? 0o3777 : 0o777));
 }
 
 function writeContent(fd: number, content: Content): void {
