@@ -60,9 +60,10 @@ export function placeOf(
   for (const { source, target, isOfProject } of used) {
     const same = choices.find(({ path }) => path === source);
     if (same !== undefined) return same;
-    const isInUnknownDir =
-      isOfProject && choices.every(({ dir }) => !isWithin(dir, source)) && !isWithin(ownDir, source);
-    if (isInUnknownDir && target === mount.target && relative !== '' && source.endsWith(tail))
+    const isInUnknownDir = isOfProject && choices.every(({ dir }) => !isWithin(dir, source));
+    if (!isInUnknownDir || target !== mount.target) continue;
+    if (relative === '' && source === ownDir) return { path: source, dir: source };
+    if (relative !== '' && source.endsWith(tail))
       return { path: source, dir: source.slice(0, -tail.length) };
   }
   // Paths that lie in each other share their files, so they have to be in one directory.
@@ -88,12 +89,21 @@ export function withPlaces<Given extends Deployment>(deployment: Given, places: 
   const mounts = readMounts(project, projectDir).filter(
     ({ kind }) => kind === 'source' || kind === 'project-data',
   );
-  const placed = new Map<string, ReturnType<typeof placeOf>>();
-  // A path may have several mounts, of which only one is known.
+  const inPlace = mounts.filter((one) => files?.[one.source] === undefined);
   const isUsed = (path = ''): boolean => places.used.some((one) => one.source === path);
-  for (const mount of mounts.filter((one) => files?.[one.source] === undefined))
-    if (!isUsed(placed.get(mount.source)?.path))
-      placed.set(mount.source, placeOf(mount, deployment, places));
+  const placeAll = (known: Places): Map<string, ReturnType<typeof placeOf>> => {
+    const found = new Map<string, ReturnType<typeof placeOf>>();
+    // A path may have several mounts, of which only one is known.
+    for (const mount of inPlace)
+      if (!isUsed(found.get(mount.source)?.path))
+        found.set(mount.source, placeOf(mount, deployment, known));
+    return found;
+  };
+  // One path may reveal a directory that is no longer known, and that the paths in and around it have to share.
+  const first = placeAll(places);
+  const revealed = [...first].flatMap(([source, one]) => (isWithin(workingDir, source) ? one.dir : []));
+  const second = placeAll({ ...places, dirs: [...places.dirs, ...revealed] });
+  const placed = new Map([...second, ...[...first].filter(([, one]) => isUsed(one.path))]);
   if ([...placed].every(([source, { path }]) => source === path)) return deployment;
   refuseMerged(placed, workingDir);
   const dirs = [...placed.values()].map((one) => one.dir);

@@ -23,6 +23,7 @@ test.for([
   [3057, "a shell's directory that only a tool writes to follows the written path in it"],
   [10014, 'a shell without Git updates a file that has moved'],
   [10063, 'the own directory is writable without root'],
+  [10139, 'after `down`, a checkout finds the data that the editor has begun'],
 ] as const)('seed %i: %s', { timeout: 600_000 }, ([seed]) => {
   expectToPass(1, `--seed=${seed}`);
 });
