@@ -6,6 +6,8 @@ import { allOf, get } from '../../src/cluster/state/view.ts';
 import type { PreparedDeployment } from '../../src/model/deployment.ts';
 import { standaloneProject } from '../../src/model/standalone.ts';
 import { deployment, service, World } from './world.ts';
+import { runRecords } from '../../src/model/git.ts';
+import { putRecord } from '../../src/cluster/state/records.ts';
 
 function up(world: World, one: PreparedDeployment): void {
   expect(world.up(one).isRefused).toBe(false);
@@ -41,6 +43,25 @@ describe('revisions of an application', () => {
     up(world, deployment({ web: web('web:1') }));
     up(world, deployment({ web: web('web:2'), db: service() }));
     expect(history(world)).toEqual(['2* db: added; web: image: web:1 → web:2', '1 ']);
+  });
+
+  test("keep a laptop's deployment when a push repeats it", () => {
+    const world = new World();
+    const same = deployment({ web: web('web:1') });
+    up(world, { ...same, request: { user: 'ann', goal: 'started' } });
+    for (const [number, commit] of [
+      [1, 'a'],
+      [2, 'b'],
+    ] as const) {
+      const run = { number, commit, state: 'running', trigger: 'sync', createdMs: 0 };
+      world.decide(() => [putRecord(runRecords, 'shop', [run] as never)]);
+      up(world, { ...same, commit });
+    }
+    expect(history(world)).toEqual(['2* ', '1 ']);
+    expect(summarizeRevisions(world.view, 'shop')).toMatchObject([
+      { commit: 'b', run: 2 },
+      { user: 'ann' },
+    ]);
   });
 
   test('do not mention how many containers a global service has', () => {

@@ -34,8 +34,8 @@ type Content = Pick<RevisionObject, 'workingDir' | 'configFiles' | 'services' | 
 
 /**
  * Records the state of an application after a deployment, so that a rollback can restore it. If the newest
- * revision has the same content, that revision is updated instead, unless its deployment has failed or was
- * interrupted: that result stays in the history. In: the changes of the deployment, and its services.
+ * revision has the same content, that revision is updated instead, unless its deployment has failed, was
+ * interrupted or was somebody else's: that stays in the history. In: the changes of the deployment, and its services.
  */
 export function recordRevision(
   view: View,
@@ -95,16 +95,18 @@ export function recordRevision(
     stableText([kept ?? null, texts]) === stableText([same.kept ?? null, same.source ?? []])
   )
     return [];
-  const number = (last?.number ?? 0) + (isRepeated ? 0 : 1);
-  const originalMs = isRepeated ? same.originalMs : (origin?.originalMs ?? origin?.createdMs);
+  const record = newRecord(view, deployment, { deployed, origin });
+  const isUpdated = isRepeated && (isAmendment(deployment) || isSameDeployer(same.deployment, record));
+  const number = (last?.number ?? 0) + (isUpdated ? 0 : 1);
+  const originalMs = isUpdated ? same.originalMs : (origin?.originalMs ?? origin?.createdMs);
   const revision: RevisionObject = {
     kind: 'revision',
-    id: isRepeated ? same.id : idGenerator.id(),
+    id: isUpdated ? same.id : idGenerator.id(),
     ...unstored,
     projectName: project.name,
     number,
     ...content,
-    deployment: newRecord(view, deployment, { deployed, origin }),
+    deployment: record,
     ...(originalMs === undefined ? {} : { originalMs }),
     ...(commit === undefined ? {} : { commit }),
     ...(kept === undefined ? {} : { kept }),
@@ -140,6 +142,13 @@ function newRecord(
       ? {}
       : { awaited: { goal, services: deployed, fromRevision: view.revision } }),
   };
+}
+
+/** Whether both are pushes, or commands of one user. A revision that was adopted or has no record is nobody's. */
+function isSameDeployer(before: DeploymentRecord | undefined, after: DeploymentRecord): boolean {
+  if (before === undefined || before.adoptedFrom !== undefined) return true;
+  if (before.run !== undefined) return after.run !== undefined;
+  return after.run === undefined && before.user === after.user;
 }
 
 /** Whether it changes the revision that runs, and brings no project of its own: an edit, or `service update`. */

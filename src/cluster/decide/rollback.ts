@@ -289,7 +289,9 @@ function changesOf(
   const before = earlier.find((one) => !isSameContent(one, revision));
   const changes = changesBetween(view, { before, after: revision }, reader);
   const [last] = earlier;
-  return last === before ? changes : [...changes, `another attempt at revision ${last?.number}`];
+  if (last === undefined || last === before) return changes;
+  const hasWorked = !hasFailed(last) && resultOf(last) === 'succeeded';
+  return hasWorked ? [] : [...changes, `another attempt at revision ${last.number}`];
 }
 
 function changesBetween(
