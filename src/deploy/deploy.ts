@@ -60,6 +60,10 @@ export async function* deployLoaded(
     throw nothingSelected(disabledServices);
   refuseManualJobs(project, deployment.services);
   yield { kind: 'loaded', project };
+  const { variables = {}, revision, texts, checkoutDir } = loaded.source;
+  // A committed `.env` has defaults, which are meant to be replaced.
+  if (Object.keys(variables).length > 0 && (revision ?? texts ?? checkoutDir) === undefined)
+    yield* (await import('./revisions/overruled-dotenv.ts')).reportOverruledDotenv(loaded);
   const stack = options.isStack === true ? asStack(project) : { project, warnings: [] };
   for (const message of stack.warnings) yield { kind: 'warning', message };
   const meant = { ...loaded, deployment: { ...loaded.deployment, project: stack.project } };

@@ -410,3 +410,14 @@ describe('a push', () => {
     );
   });
 });
+
+test("`up` names the stored variables that replace values of the caller's .env", async () => {
+  const { state, up, again, push } = rig();
+  state.variables = stored({ OTHER: 'a', SAME: 'a', SHELL: 'a', UNUSED: 'a', ABSENT: 'a' });
+  const cwd = directory({
+    'compose.yaml': compose({ command: '$OTHER $SAME $SHELL $ABSENT' }),
+    '.env': 'OTHER=b\nSAME=a\nSHELL=b\nUNUSED=b\n',
+  });
+  expect(JSON.stringify(await up({ cwd, env: { SHELL: 'c' } }))).toContain('over your .env: OTHER (');
+  expect(JSON.stringify([await again(), await push(cwd)])).not.toContain('your .env');
+});
