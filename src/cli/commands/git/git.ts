@@ -11,7 +11,7 @@ import {
   resumeGitSource,
   syncGitSource,
 } from '../../../api/git.ts';
-import { AppError } from '../../../base/app-error.ts';
+import { AppError, isAppError } from '../../../base/app-error.ts';
 import { bytesSize, counted } from '../../../base/units.ts';
 import { type GitRun, stateText } from '../../../model/git.ts';
 import { formatFlag } from '../../compose/options.ts';
@@ -22,6 +22,7 @@ import { spanText } from '../../print/human.ts';
 import { plainLine } from '../../print/plain-text.ts';
 import { type Columns, listText, type Row } from '../../print/rows.ts';
 import { declareSettings, putSource, queuedText } from './git-settings.ts';
+import { listRevisions } from '../../../api/projects.ts';
 
 const withFormat = (command: Command): Command => command.option(...formatFlag);
 
@@ -205,7 +206,7 @@ async function pause({ args: [project = ''] }: Parsed, context: CliContext): Pro
 async function resume({ args: [project = ''] }: Parsed, context: CliContext): Promise<void> {
   const { run } = await (await context.daemon()).call(resumeGitSource, { project });
   await context.out.write(
-    `${run === null ? `${project} is not paused any more` : queuedText(project, run)}\n`,
+    `${run === null ? `${project} is not paused any more` : queuedText(project)}\n`,
   );
 }
 
@@ -245,12 +246,33 @@ async function printLog(
       await context.out.write(`${plainLine(event.text)}\n`);
       continue;
     }
-    const { number, state } = event.run;
+    const { state } = event.run;
     if (input.follow && (state === 'failed' || state === 'superseded'))
       throw new AppError({
         code: 'DAEMON_GIT_FAILED',
-        message: `run ${number} ${endTexts[stateText(event.run)] ?? 'has failed'}`,
+        message: `the run ${endTexts[stateText(event.run)] ?? 'has failed'}`,
       });
-    await context.err.write(`Run ${number}: ${stateText(event.run)}\n`);
+    await context.err.write(
+      `${await titleOf(context, input.project, event.run)}: ${stateText(event.run)}\n`,
+    );
   }
+}
+
+/** Names a run by the revision that it has made, because the history and a rollback use that number. */
+async function titleOf(
+  context: CliContext,
+  project: string,
+  { number, commit }: GitRun,
+): Promise<string> {
+  const revisions = await (
+    await context.daemon()
+  )
+    .call(listRevisions, { project })
+    .catch((error: unknown) => {
+      if (isAppError(error)) return [];
+      throw error;
+    });
+  const made = revisions.find((one) => one.run === number && one.commit === commit);
+  if (made !== undefined) return `Revision ${made.number}`;
+  return commit == null ? 'Run' : `Commit ${commit.slice(0, 12)}`;
 }
