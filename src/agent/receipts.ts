@@ -71,12 +71,13 @@ export class Receipts {
 
   /** Takes over lists that this node has not placed. The oldest list counts as having been there from the start. */
   replay(former: FormerLists): void {
-    for (const [index, { entries, placedMs }] of former.entries()) {
+    for (const [index, { entries, placedMs, isOfShell = false }] of former.entries()) {
       const names = new Set(entries.map((one) => one.name));
       for (const [name, one] of new Map(this.named))
-        if (one.isTracked && !names.has(name)) this.noteRemoval(name);
+        if (!isOfShell && one.isTracked && !names.has(name)) this.noteRemoval(name);
       for (const entry of entries) {
         const last = this.named.get(entry.name);
+        if (isOfShell && last !== undefined) continue;
         const isNew = last === undefined || last.isRemoved === true;
         this.note(entry, {
           isTracked: entry.claim === 'tracked',

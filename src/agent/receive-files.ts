@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { withParents } from '../base/absolute-path.ts';
+import { isWithin, withParents } from '../base/absolute-path.ts';
 import { type Owner, withNewOwner } from '../model/data/new-owners.ts';
 import {
   decideSending,
@@ -176,8 +176,13 @@ function viewOf(
   };
   const seen = new Map<string, ReturnType<PathOnNode['entry']>>();
   let isUntouched: boolean | undefined;
+  // A path is still new if only the data within it has arrived, which its list withholds.
+  const isOfInnerData = (name: string): boolean =>
+    receipts.size === 0 && entries.some((one) => one.claim === 'withheld' && isWithin(name, one.name));
   const hasOnlyReceived = (dir: string): boolean =>
-    (place.names(dir) ?? []).every((one) => placeholders.has(one) || receipts.has(join(dir, one)));
+    (place.names(dir) ?? []).every(
+      (one) => placeholders.has(one) || receipts.has(join(dir, one)) || isOfInnerData(one),
+    );
   return {
     receipts,
     isEmpty,

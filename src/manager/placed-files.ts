@@ -2,25 +2,23 @@ import {
   decidePlaced,
   duePlacings,
   inheritedLists,
-  isInData,
   type Placed,
   type Placing,
 } from '../cluster/decide/locations/placed-files.ts';
 import { wantedFilesOf } from '../cluster/decide/locations/wanted-files.ts';
 import { versionOf } from '../cluster/decide/versions.ts';
 import { isPartKey, pathOfPart } from '../cluster/lower/project-files.ts';
-import { allOf, configsOfProject, get, revisionsOfProject, type View } from '../cluster/state/view.ts';
+import { allOf, configsOfProject, get, type View } from '../cluster/state/view.ts';
 import { isWithin } from '../base/absolute-path.ts';
 import { fillKey, partKey, seedKey } from '../model/data/file-keys.ts';
 import type { Records } from './records.ts';
-import { sourceOfRevision } from '../cluster/decide/revisions/kept-source.ts';
 import type { PlacedList } from '../model/data/placed-files.ts';
 import { decideFormerFiles, type FormerFiles } from '../cluster/decide/locations/former-files.ts';
-import type { FormerLists, SentEntry } from '../model/data/sent-files.ts';
+import { listsOfShell } from '../cluster/decide/locations/shell-files.ts';
 
 /* What the leader reads and writes while it places files. This is not among the queries, so it is loaded on demand. */
 
-export type { Placing };
+export { listsOfShell, type Placing };
 
 /** An archive in base64, in parts. */
 type Parts = readonly string[];
@@ -83,41 +81,6 @@ export function inputOf(view: View, placing: Placing): PlacingInput {
     mounted,
     writers,
   };
-}
-
-/**
- * Returns what a path had while a shell mounted it, until the path gets its first list. A container may have written
- * a file that is not as Git has it, so only that shell (`isLocal`) may replace one: its own file has those writes.
- */
-export function listsOfShell(
-  view: View,
-  {
-    projectName,
-    path,
-    isLocal = false,
-  }: Pick<Placing, 'projectName' | 'path'> & { readonly isLocal?: boolean | undefined },
-): FormerLists {
-  const { paths = [] } = get(view, 'project', projectName)?.placedFiles ?? {};
-  const isPlaced = paths.some((one) => one.path === path && one.lists.length > 0);
-  if (isPlaced || !isInData(view, { projectName, path })) return [];
-  for (const revision of revisionsOfProject(view, projectName)) {
-    const { inWritable = {}, packed = {} } = sourceOfRevision(view, revision) ?? {};
-    const own = Object.entries(inWritable).filter(([file]) => isWithin(path, file));
-    if (own.length === 0 || fillKey(path) in packed) continue;
-    const entries = own
-      .filter(([, one]) => one.isCommitted || isLocal)
-      .map(([file, { digest, isExecutable, isCommitted }]): SentEntry => ({
-        name: file.slice(path.length + 1),
-        kind: 'file',
-        digest,
-        mode: isExecutable ? 0o755 : 0o644,
-        uid: 0,
-        gid: 0,
-        claim: isCommitted ? 'tracked' : 'unversioned',
-      }));
-    return [{ entries, placedMs: 0 }];
-  }
-  return [];
 }
 
 /** All archives of an application's files that the store has, by their digests. */

@@ -72,10 +72,9 @@ async function place(context: ManagerContext, placing: Placing, signal: AbortSig
   if (isLocal === true && nodeId === projectNodeId)
     return recordPlacing(records, placing, { placedMs: clock.nowMs() });
   const isNew = supports(queries.get('node', nodeId), 'placedFiles');
-  const former = [
-    ...listsOfShell(records.read(), { ...placing, isLocal }),
-    ...(await formerLists(input, entries)),
-  ];
+  const inherited = await formerLists(input, entries);
+  const former =
+    inherited.length > 0 ? inherited : listsOfShell(records.read(), { ...placing, isLocal });
   const sending = {
     project,
     path,

@@ -44,7 +44,14 @@ export const sentEntry = named(
 
 /** The lists of files that a path has had and for which its node has no receipts, oldest first. */
 export type FormerLists = ValueOf<typeof formerLists>;
-export const formerLists = listOf(object({ entries: listOf(sentEntry), placedMs: integer }));
+export const formerLists = listOf(
+  object({
+    entries: listOf(sentEntry),
+    placedMs: integer,
+    /** A shell has mounted these files. Any receipt of the node is newer. */
+    isOfShell: optional(flag),
+  }),
+);
 
 export type SendResult = ValueOf<typeof sendResult>;
 export const sendResult = named(

@@ -27,3 +27,11 @@ test.for([
 ] as const)('seed %i: %s', { timeout: 600_000 }, ([seed]) => {
   expectToPass(1, `--seed=${seed}`);
 });
+
+test.for([20004, 20007])(
+  "seed %i: a shell's files go back after a move",
+  { timeout: 600_000 },
+  (seed) => {
+    expectToPass(1, `--seed=${seed}`, '--only=shell', '--steps=edit,move,rollback,edit');
+  },
+);
