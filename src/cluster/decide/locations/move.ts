@@ -180,7 +180,7 @@ function filesObstacle(view: View, group: DataGroup, to: NodeObject): Obstacle |
     if (staying !== undefined)
       return {
         reason: `${labelOf(view, service)} reads ${staying.source}, of which its revision has no copy`,
-        hint: `deploy ${projectName} again with files in that path: see "Moves" in docs/project-files.md`,
+        hint: 'deploy it again with files in that path: see "Moves" in docs/project-files.md',
       };
   }
   return null;
